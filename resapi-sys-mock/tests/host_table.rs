@@ -239,11 +239,8 @@ fn accepts_older_and_newer_table_versions() {
     fn check(size: u32, version: u32, code: Option<u32>) {
         let table = HostTable { size, version, ..HostTable::EMPTY };
         // SAFETY: the table has at least the bytes of this version, whatever it says.
-        assert_eq!(
-            unsafe { HostClient::new(&table) }.err(),
-            code,
-            "size {size}, version {version}"
-        );
+        let client = unsafe { HostClient::new(&table) };
+        assert_eq!(client.err(), code, "size {size}, version {version}");
     }
     let size = HostTable::EMPTY.size;
     check(size, HOST_TABLE_VERSION, None);

@@ -388,10 +388,10 @@ impl LabState {
                     (None, true) => drop(state.cuts.insert(direction)),
                     (None, false) => state.restore_link(&direction),
                     (Some(network), true) => {
-                        drop(state.network_cuts.insert((network, direction.0, direction.1)))
+                        state.network_cuts.insert((network, direction.0, direction.1));
                     }
                     (Some(network), false) => {
-                        drop(state.network_cuts.remove(&(network, direction.0, direction.1)))
+                        state.network_cuts.remove(&(network, direction.0, direction.1));
                     }
                 }
             }

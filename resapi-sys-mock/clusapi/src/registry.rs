@@ -445,10 +445,8 @@ mod tests {
         let mut absolute = bytes;
         absolute[3] = 0;
         // SAFETY: as above; only its header is read.
-        assert_eq!(
-            unsafe { read_security_descriptor(absolute.as_ptr()) },
-            Err(ERROR_INVALID_SECURITY_DESCR)
-        );
+        let result = unsafe { read_security_descriptor(absolute.as_ptr()) };
+        assert_eq!(result, Err(ERROR_INVALID_SECURITY_DESCR));
     }
 
     #[test]

@@ -36,9 +36,8 @@ impl Key {
     pub(crate) fn open(self, path: &str) -> Result<OwnedKey, u32> {
         let (path, mut result) = (wide::to_units(path), std::ptr::null_mut());
         // SAFETY: the text is NUL-terminated, `result` is ours; libclusapi checks the handle.
-        check_status(
-            unsafe { ClusterRegOpenKey(self.0, path.as_ptr(), KEY_READ, &mut result) } as u32
-        )?;
+        let status = unsafe { ClusterRegOpenKey(self.0, path.as_ptr(), KEY_READ, &mut result) };
+        check_status(status as u32)?;
         Ok(OwnedKey(Key(result)))
     }
 

@@ -237,8 +237,8 @@ fn start(startup: StartupExports, spec: &TypeSpec) -> Result<LoadedType, LoadErr
         || startup.startup.map_or(0, |export| export as usize),
         |export| export as usize,
     );
-    // SAFETY: a library is never unloaded, and Startup promises a table of the size that it states.
     let (code, table) =
+    // SAFETY: a library is never unloaded, and Startup promises a table of the size that it states.
         if is_verified { unsafe { verifier::start_type(function, call) } } else { call() };
     if code != ERROR_SUCCESS {
         return Err(LoadError::Startup { spec: spec.clone(), code, min, max });

@@ -181,7 +181,7 @@ impl Shrinker<'_> {
         };
         match step.action {
             Action::Challenge => {
-                drop(self.try_change(|schedule| set(schedule, Action::Call(Entry::Arbitrate)))?)
+                self.try_change(|schedule| set(schedule, Action::Call(Entry::Arbitrate)))?;
             }
             Action::Reboot { .. } => {
                 if !self.try_change(|schedule| set(schedule, Action::Kill))? {
@@ -189,7 +189,7 @@ impl Shrinker<'_> {
                 }
             }
             Action::Pause { ms } => {
-                drop(self.minimize(1, ms, |schedule, ms| set(schedule, Action::Pause { ms }))?)
+                self.minimize(1, ms, |schedule, ms| set(schedule, Action::Pause { ms }))?;
             }
             Action::AtCall { calls, fault, ms } => {
                 let with = |count: u64, ms: u64| {

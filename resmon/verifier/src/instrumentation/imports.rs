@@ -133,12 +133,11 @@ impl Arguments {
     /// A text of bytes, without its NUL.
     pub(super) fn bytes(&self, position: usize) -> &[u8] {
         let pointer = self.0[position] as *const std::ffi::c_char;
-        // SAFETY: the table of functions says that the argument is such a text.
         if pointer.is_null() {
-            &[]
-        } else {
-            unsafe { std::ffi::CStr::from_ptr(pointer) }.to_bytes()
+            return &[];
         }
+        // SAFETY: the table of functions says that the argument is such a text.
+        unsafe { std::ffi::CStr::from_ptr(pointer) }.to_bytes()
     }
 
     /// A text of UTF-16 units.
