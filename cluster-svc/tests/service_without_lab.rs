@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use serde_json::{Value, json};
-use wolfden_node::lifecycle::process_files::{self, NodeProcess};
+use wolfden_node::process_files::{self, NodeProcess};
 use wolfden_node::security::api_token::Token;
 use wolfden_server::startup::ReadyLine;
 

@@ -3,7 +3,7 @@
 
 use rustix::process::Signal;
 use serde_json::json;
-use wolfden_node::lifecycle::process_files::{NodeProcess, live_processes};
+use wolfden_node::process_files::{NodeProcess, live_processes};
 use wolfden_test_requirements::requires;
 use wolfden_test_wait::let_time_pass;
 use wolfden_tests::windows::WINE_START_TIMEOUT;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail};
 use rustix::process::Signal;
 use serde_json::{Value, json};
-use wolfden_node::lifecycle::process_files::{self, NodeProcess};
+use wolfden_node::process_files::{self, NodeProcess};
 use wolfden_sim::rng::Rng;
 use wolfden_test_wait::{holds_within, let_time_pass};
 use wolfden_tests::lab::Lab;

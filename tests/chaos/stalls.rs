@@ -8,7 +8,7 @@ use std::time::{Duration, SystemTime};
 
 use rustix::process::Signal;
 use serde_json::json;
-use wolfden_node::lifecycle::process_files::{NodeProcess, live_processes};
+use wolfden_node::process_files::{NodeProcess, live_processes};
 use wolfden_test_requirements::requires;
 use wolfden_test_wait::let_time_pass;
 use wolfden_tests::lab::{self, Lab};

@@ -275,7 +275,7 @@ pub fn signal(process_id: i32, signal: Signal) {
 /// their programs keep running. Returns the processes, for [`thaw`].
 #[must_use]
 pub fn freeze_service_and_monitors(test_dir: &TestDir, node: &str) -> Vec<i32> {
-    use wolfden_node::lifecycle::process_files::{NodeProcess, live_processes};
+    use wolfden_node::process_files::{NodeProcess, live_processes};
     let processes = live_processes(&run_dir(test_dir, node)).into_iter();
     let frozen = processes
         .filter(|process| matches!(process, NodeProcess::Service(_) | NodeProcess::Monitor(_)));
@@ -287,7 +287,7 @@ pub fn thaw(processes: &[i32]) {
     processes.iter().for_each(|pid| signal(*pid, Signal::CONT));
 }
 
-/// The run directory of a node of the test's lab, for `wolfden_node::lifecycle::process_files`.
+/// The run directory of a node of the test's lab, for `wolfden_node::process_files`.
 #[must_use]
 pub fn run_dir(test_dir: &TestDir, node: &str) -> PathBuf {
     let lab: &Path = &test_dir.lab_dir();

@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
-use wolfden_node::lifecycle::process_files;
+use wolfden_node::process_files;
 use wolfden_test_wait::{holds_within, let_time_pass};
 
 use crate::groups;

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use rustix::process::Signal;
 use serde_json::json;
-use wolfden_node::lifecycle::process_files::{self, NodeProcess};
+use wolfden_node::process_files::{self, NodeProcess};
 use wolfden_tests::lab::{self, Lab};
 use wolfden_tests::other_user::make_world_readable;
 use wolfden_tests::processes::Process;

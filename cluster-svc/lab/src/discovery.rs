@@ -11,7 +11,7 @@ use std::path::Path;
 use rustix::fs::{FlockOperation, flock};
 pub use wolfden_client::discovery::LabRecord;
 use wolfden_client::discovery::{lab_file, recorded_labs};
-use wolfden_node::store::identity::replace_file;
+use wolfden_node::durable_file::replace_file;
 use wolfden_os::{private_files, process_info};
 
 use super::lab_state::LabState;

@@ -6,7 +6,7 @@
 //! The lab process locks `lab.lock` in it and records its identity and address there. The OS
 //! releases the lock however the process exits, so a dead lab blocks nothing. Its leftover
 //! processes exit by themselves, and the next lab waits for them
-//! ([`terminate_orphan`](wolfden_node::lifecycle::fencing::terminate_orphan)).
+//! ([`terminate_orphan`](wolfden_node::fencing::terminate_orphan)).
 
 use std::fs::File;
 use std::io::{self, Read, Seek, Write};

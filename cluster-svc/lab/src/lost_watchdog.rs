@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::net::unix::pipe;
-use wolfden_node::lifecycle::process_files::{self, NodeProcess};
+use wolfden_node::process_files::{self, NodeProcess};
 use wolfden_os::{extras, process_info};
 
 use super::lab_state::LabState;

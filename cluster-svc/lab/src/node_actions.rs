@@ -11,7 +11,7 @@ use wolfden_api::codes::win32;
 use wolfden_api::{Level, Refusal};
 use wolfden_engine::ProcessState;
 use wolfden_node::arbitration_record::ArbitrationEvent;
-use wolfden_node::lifecycle::process_files;
+use wolfden_node::process_files;
 use wolfden_os::extras::cgroup;
 use wolfden_os::process_info;
 use wolfden_os::process_set::ProcessSet;

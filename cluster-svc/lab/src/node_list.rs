@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use wolfden_api::names;
-use wolfden_node::lifecycle::start::is_node_folder;
+use wolfden_node::durable_file::replace_file;
 use wolfden_node::net::join::check_node_name;
-use wolfden_node::store::identity::replace_file;
+use wolfden_node::store::node_dirs::is_node_folder;
 
 use super::error::{LabError, NameError};
 use super::lab_dir::OWN_ENTRIES;
@@ -218,7 +218,7 @@ mod tests {
     fn nodes_are_found_by_their_folders_without_the_file() {
         let temp = tempfile::tempdir().expect("temp dir");
         for name in ["n10", "n2", "n1"] {
-            wolfden_node::lifecycle::start::claim_node_folder(&temp.path().join(name))
+            wolfden_node::store::node_dirs::claim_node_folder(&temp.path().join(name))
                 .expect("created");
         }
         std::fs::create_dir_all(temp.path().join("src/store")).expect("created");

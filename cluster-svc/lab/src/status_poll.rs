@@ -10,7 +10,7 @@ use super::arbitration_observer::RecordReader;
 use super::lab_state::LabState;
 use super::node_process::{LabNode, ServiceProcess};
 use super::{discovery, membership};
-use wolfden_node::net::lab_endpoints::{
+use wolfden_node::lab_endpoints::{
     ADDRESSES_PATH, Addresses, CABLES_PATH, CUT_PATH, CutRequest, Unplugged,
 };
 

@@ -14,6 +14,7 @@ mod client_requests;
 mod delays;
 mod input;
 mod monitor_events;
+pub(crate) mod node_handle;
 mod online_queue;
 mod quorum_device;
 mod rejoin;
@@ -50,16 +51,19 @@ use super::net::media_sense;
 use super::net::peers::{PeerTable, Peers};
 use super::net::start_request::StartMode;
 use super::net::wire::Gossip;
-use super::node_handle::{LinkFaults, NodeMetadata};
 use super::security::secret_rotation::Secrets;
 use super::security::tls::Tls;
 use super::store::Store;
 use super::store::identity::Identity;
 use super::witness::{AcquireRequest, Location, PollRequest, Witness, WitnessOutput};
+use crate::event_loop::node_handle::NodeMetadata;
+use crate::monitors::process::MonitorReport;
+use crate::net::peers::LinkFaults;
+use crate::wine::session::WineEvent;
 pub(super) use apply_thread::ApplyThread;
 use client_requests::{PendingRequests, ReplyTo};
 use delays::ClockReadings;
-pub use input::{Input, ResourceTypeRef};
+pub use input::Input;
 use online_queue::OnlineQueue;
 use storage_watch::StorageWatch;
 
@@ -449,7 +453,7 @@ impl Node {
                     self.notify_watchers();
                 }
             }
-            Input::Monitor { monitor, incarnation, event } => match event {
+            Input::Monitor(MonitorReport { monitor, incarnation, event }) => match event {
                 MonitorEvent::Message(message) => {
                     self.on_monitor_message(monitor, incarnation, message)
                 }
@@ -457,18 +461,21 @@ impl Node {
                     self.on_monitor_exited(monitor, incarnation, text, interrupted)
                 }
             },
-            Input::WineWanted => match self.phase {
+            Input::Wine(WineEvent::Wanted) => match self.phase {
                 Phase::Running | Phase::Stopping => self.parts.monitors.start_wine_session(),
                 Phase::MonitorsEnding | Phase::MonitorsKilled => {}
             },
-            Input::WineKeyChanged(key) => {
+            Input::Wine(WineEvent::KeyChanged(key)) => {
                 self.parts.monitors.save_checkpoints(checkpoint_changes::with_key(
                     self.parts.engine.state(),
                     &key,
                 ));
             }
+            Input::Wine(WineEvent::StateWanted(reply)) => {
+                let _ = reply.send(self.parts.engine.snapshot());
+            }
             // The loop checks after each input whether shutdown is complete.
-            Input::WineExited => self.parts.monitors.on_wine_exited(),
+            Input::Wine(WineEvent::Exited) => self.parts.monitors.on_wine_exited(),
             Input::Stop => self.stop(NodeExit::Stopped),
             Input::Restart(mode) => self.stop(NodeExit::Restart(mode)),
             // No timeout here: each resource has its own.

@@ -2,25 +2,25 @@
 //!
 //! The engine only decides; its effects are executed here, with real time, sockets, files and
 //! processes. One task owns the engine ([`event_loop`]) and talks to the other parts through
-//! bounded queues:
+//! bounded queues. The modules form layers: none uses a module that comes before it in this table.
 //!
-//! | module | what it does |
+//! | Module | Responsibility |
 //! |---|---|
-//! | `event_loop` | the task that owns the engine |
-//! | `node_handle` | how clients query the node and submit commands |
-//! | `clock` | the only reader of a clock |
-//! | `format` | the version of stores and messages |
-//! | `store` | the journal and the identity file; detects copies; replaces, forces and repairs a store |
-//! | `net` | connections between nodes, their wire format, and joining |
-//! | `security` | the cluster secret and its rotation, certificates, TLS, tokens, encryption for resource libraries |
+//! | `lifecycle` | puts a node together and starts it |
+//! | `peer_server`, `lab_endpoints` | answer other nodes, and the lab |
+//! | `event_loop` | the task that owns the engine, and the handle through which clients reach it |
 //! | `monitors` | Resource Monitor processes, their registry calls, notifications and findings |
 //! | `wine` | monitors that are Windows programs, for Windows resource DLLs |
-//! | `witness` | the store of the quorum witness on the shared device, while this node hosts it |
-//! | `arbitration_record` | in a lab, what its observer is told of Arbitrate and Release |
+//! | `witness` | the witness's store on the quorum device, while this node hosts the witness |
+//! | `net` | connections between nodes, their handshake and wire format, and joining |
+//! | `store` | the node's folder, journal and identity; replaces, forces and repairs a store |
+//! | `fencing`, `watchdog`, `process_files` | find and kill the node's processes |
+//! | `security` | the cluster secret, certificates, TLS, tokens and encryption for libraries |
+//! | `arbitration_record` | reports Arbitrate and Release to a lab's observer |
 //! | `blob` | the client of the Azure Blob protocol, for the Cloud Witness |
-//! | `shared_storage` | access to storage that may hang |
-//! | `lifecycle` | startup, and fencing of the previous incarnation's processes |
-//! | `log` | cluster.log, recent notices, load statistics |
+//! | `shared_storage`, `durable_file`, `library_file` | access to files |
+//! | `log` | cluster.log, recent notices and load statistics |
+//! | `clock`, `format`, `inbox` | the clock, the format version, and queues to the node's task |
 //!
 //! Clients (the API) see a [`NodeHandle`] and nothing else.
 #![forbid(unsafe_code)]
@@ -30,14 +30,19 @@
 pub mod arbitration_record;
 pub mod blob;
 pub mod clock;
+pub mod durable_file;
 pub mod event_loop;
+pub mod fencing;
 pub mod format;
+mod inbox;
+pub mod lab_endpoints;
 pub mod library_file;
 pub mod lifecycle;
 pub mod log;
 pub mod monitors;
 pub mod net;
-mod node_handle;
+mod peer_server;
+pub mod process_files;
 pub mod security;
 pub mod shared_storage;
 pub mod store;
@@ -45,6 +50,6 @@ pub mod watchdog;
 pub mod wine;
 mod witness;
 
+pub use event_loop::node_handle::{NodeHandle, NodeMetadata, NodeStoppedError};
+pub use net::peers::{LinkFaults, PeerStatus};
 pub use witness::cloud_settings;
-
-pub use node_handle::{LinkFaults, NodeHandle, NodeMetadata, NodeStoppedError, PeerStatus};

@@ -18,6 +18,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use time::UtcDateTime;
+use tokio::io::{AsyncRead, AsyncReadExt};
 use wolfden_api::{Level, Time};
 use wolfden_engine::Notice;
 use wolfden_engine::state::ClusterConfig;
@@ -304,6 +305,33 @@ pub fn format_timestamp(at: Time) -> String {
     format!("{year}/{:02}/{day:02}-{hour:02}:{minute:02}:{second:02}.{ms:03}", u8::from(month))
 }
 
+/// Calls `on_line` for each non-empty line; an overlong line is split.
+pub(crate) async fn for_each_line(
+    mut output: impl AsyncRead + Unpin,
+    mut on_line: impl FnMut(String),
+) {
+    let mut buffer = [0; 1024];
+    let mut line: Vec<u8> = Vec::new();
+    let mut flush = |line: &mut Vec<u8>| {
+        if !line.is_empty() {
+            on_line(String::from_utf8_lossy(line).into_owned());
+            line.clear();
+        }
+    };
+    while let Ok(bytes_read @ 1..) = output.read(&mut buffer).await {
+        for byte in &buffer[..bytes_read] {
+            match byte {
+                b'\n' => flush(&mut line),
+                _ => line.push(*byte),
+            }
+            if line.len() >= MAX_LINE_BYTES {
+                flush(&mut line);
+            }
+        }
+    }
+    flush(&mut line);
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -393,5 +421,14 @@ mod tests {
             std::fs::metadata(folder.path().join("cluster.log.old")).expect("exists").len(),
             MAX_LOG_BYTES
         );
+    }
+
+    #[tokio::test]
+    async fn output_is_split_into_bounded_lines() {
+        let mut received = Vec::new();
+        let long = "x".repeat(MAX_LINE_BYTES + 3);
+        let text = format!("one\n\ntwo\u{e4}\n{long}\nend");
+        for_each_line(text.as_bytes(), |line| received.push(line)).await;
+        assert_eq!(received, ["one", "two\u{e4}", &long[..MAX_LINE_BYTES], "xxx", "end"]);
     }
 }

@@ -11,6 +11,7 @@ pub mod library_findings;
 mod monitor_index;
 pub(crate) mod process;
 pub mod traces;
+mod watchdog_handle;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,21 +21,23 @@ use resmon::MAX_RESOURCES;
 use resmon::protocol::{
     ControlReply, FaultChange, InjectedFault, LibraryVersion, RequestId, ToMonitor,
 };
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{oneshot, watch};
 use wolfden_api::call::{Arguments, EntryPoint, MonitorKey, TypeSpec};
 use wolfden_api::codes::control::{CLUSCTL_RESOURCE_GET_CHARACTERISTICS, is_read_only};
 use wolfden_api::codes::win32;
 use wolfden_api::{Guid, Refusal, RequestError, Time};
 
 use self::monitor_index::MonitorIndex;
-use super::event_loop::{Input, ResourceTypeRef};
-use super::lifecycle::fencing::ServiceLock;
+use self::process::MonitorReport;
 use super::monitors::generic_service_monitor_selection::ServiceMonitorSelector;
 use super::monitors::process::{EventSink, MonitorConfig, MonitorProcess, MonitorProgram};
-use super::watchdog::Watchdog;
 use super::wine::error::WineError;
 use super::wine::host_selection::{HostingError, MonitorHost, MonitorKind, WineHosting};
 use super::wine::session::{self, WineSession, WineSessionConfig};
+use crate::fencing::ServiceLock;
+use crate::inbox::Inbox;
+use crate::monitors::watchdog_handle::Watchdog;
+use crate::wine::session::WineEvent;
 
 /// How many control calls wait for an answer before new ones are refused.
 const MAX_CONTROLS: usize = 256;
@@ -52,8 +55,9 @@ pub(super) type ControlResult = Result<ControlReply, RequestError>;
 pub(super) struct Monitors {
     config: MonitorConfig,
     service_lock: ServiceLock,
-    inbox: mpsc::Sender<Input>,
-    report_inbox: mpsc::Sender<Input>,
+    inbox: Inbox<MonitorReport>,
+    report_inbox: Inbox<MonitorReport>,
+    wine_inbox: Inbox<WineEvent>,
     /// Changes whenever the cluster state may have.
     state_changed: watch::Receiver<u64>,
     running: BTreeMap<MonitorHost, RunningMonitor>,
@@ -154,12 +158,13 @@ impl Monitors {
     pub(super) fn new(
         config: MonitorConfig,
         service_lock: ServiceLock,
-        inbox: mpsc::Sender<Input>,
-        report_inbox: mpsc::Sender<Input>,
+        inbox: Inbox<MonitorReport>,
+        report_inbox: Inbox<MonitorReport>,
+        wine_inbox: Inbox<WineEvent>,
         state_changed: watch::Receiver<u64>,
     ) -> io::Result<Monitors> {
         let watchdog = Watchdog::start(&config)?;
-        session::listen_for_start_requests(&config.run_dir, inbox.clone(), &config.log);
+        session::listen_for_start_requests(&config.run_dir, wine_inbox.clone(), &config.log);
         let wine = WineHosting::new(config.executable.clone(), config.wine_prefix.clone());
         let services = ServiceMonitorSelector::new(config.shared_dir.clone());
         Ok(Monitors {
@@ -167,6 +172,7 @@ impl Monitors {
             service_lock,
             inbox,
             report_inbox,
+            wine_inbox,
             state_changed,
             running: BTreeMap::new(),
             index: MonitorIndex::default(),
@@ -738,7 +744,7 @@ impl Monitors {
             return Ok((wine_config, session.clone()));
         }
         let started = self.service_lock.create_monitor_lock().and_then(|(lock, file)| {
-            WineSession::start(wine_config.clone(), lock, file, self.inbox.clone())
+            WineSession::start(wine_config.clone(), lock, file, self.wine_inbox.clone())
         });
         let session = started.map_err(MonitorStartError::WineSession)?;
         self.wine_session = Some(session.clone());
@@ -746,4 +752,13 @@ impl Monitors {
         self.published_deadline = None;
         Ok((wine_config, session))
     }
+}
+
+/// A resource type and its library, for a type control.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ResourceTypeRef {
+    /// The exact name.
+    pub name: String,
+    /// Its registered `DllName`.
+    pub dll_name: String,
 }

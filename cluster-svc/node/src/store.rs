@@ -14,10 +14,12 @@ pub mod force_quorum;
 pub mod fork_cluster;
 pub mod identity;
 pub(crate) mod journal;
+pub mod node_dirs;
 pub mod registry_export;
 pub mod repair;
 pub mod replace_store;
 
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -26,7 +28,9 @@ use std::time::Duration;
 use clusreg::store::StoreError;
 use tokio::sync::{oneshot, watch};
 use wolfden_api::Millis;
-use wolfden_engine::replica::{RaftSnapshot, StoredState, StoredStateError, VoterId, Write};
+use wolfden_engine::replica::{
+    RaftSnapshot, ReplicaError, StoredState, StoredStateError, VoterId, Write,
+};
 use wolfden_engine::state::ClusterState;
 
 use super::clock::Clock;
@@ -35,6 +39,7 @@ use super::store::identity::Identity;
 use super::store::journal::Journal;
 use super::store::registry_export::{ExportSource, RegistryExporter};
 use crate::format::OtherFormat;
+use crate::store::identity::IdentityError;
 
 /// How many writes may wait for the disk before the node takes no more events. A leader sends a
 /// follower that has fallen behind about ten a second, so this is reached only if a flush takes
@@ -345,6 +350,27 @@ fn into_snapshot(write: Write) -> Option<RaftSnapshot> {
     match write {
         Write::Snapshot(snapshot) | Write::Compact(snapshot) => Some(snapshot),
         Write::HardState(_) | Write::Entries(_) | Write::PeerRecords(_) => None,
+    }
+}
+
+/// Why a node cannot start.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    #[error(transparent)]
+    Store(#[from] NodeStoreError),
+    #[error(transparent)]
+    Identity(#[from] IdentityError),
+    /// The store is intact but the engine rejects it.
+    #[error("the store in {folder} cannot be used: {error}")]
+    Engine { folder: PathBuf, error: ReplicaError },
+    /// Any other I/O error.
+    #[error("the node cannot be started: {0}")]
+    Io(io::Error),
+}
+
+impl From<io::Error> for StartError {
+    fn from(error: io::Error) -> StartError {
+        StartError::Io(error)
     }
 }
 

@@ -9,8 +9,6 @@
 //!
 //! The watchdog outlives a service that crashes, until nothing that it watches is left.
 
-mod handle;
-
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::{self, BufRead};
@@ -23,8 +21,7 @@ use serde::{Deserialize, Serialize};
 use wolfden_os::process_set::ProcessSet;
 use wolfden_os::{lab_clock, process_info};
 
-pub(crate) use self::handle::Watchdog;
-use crate::lifecycle::process_files;
+use crate::process_files;
 
 /// The first command-line argument that selects the watchdog.
 pub const SUBCOMMAND: &str = "watchdog";
@@ -48,10 +45,10 @@ pub(crate) struct ProcessTree {
 
 /// One line of the watchdog's input, as JSON. It replaces earlier lines about the same tree.
 #[derive(Debug, Serialize, Deserialize)]
-struct Watch {
-    tree: ProcessTree,
+pub(crate) struct Watch {
+    pub(crate) tree: ProcessTree,
     /// When to kill the tree, by [`lab_clock::now_ms`]; `None` to stop watching it.
-    deadline_ms: Option<u64>,
+    pub(crate) deadline_ms: Option<u64>,
 }
 
 impl ProcessTree {

@@ -11,9 +11,9 @@ use sha2::Sha256;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use wolfden_api::{Guid, Time};
 use wolfden_node::clock::Clock;
+use wolfden_node::net::join_token::JoinToken;
 use wolfden_node::security::certificate_authority::VALIDITY;
 use wolfden_node::security::cluster_secret::Secret;
-use wolfden_node::security::join_token::JoinToken;
 use wolfden_node::security::resource_encryption::ResourceCipher;
 use wolfden_node::security::tls::{Connection, Tls};
 

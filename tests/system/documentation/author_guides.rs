@@ -96,7 +96,7 @@ grep "^verified.cpp:$(grep -n 'new int' verified.cpp | cut -d: -f1): error: with
 
 /// The generated tests fail for a type whose IsAlive never succeeds.
 const TEMPLATES_THAT_ARE_NEVER_ALIVE: &str = r#"cluster restype new Sick --lang c
-sed -i 's/{ return SickIsAlive(id); }/{ return id != NULL; }/; s/return is_alive;/return is_alive \&\& FALSE;/' sick/sick.c
+sed -i 's/return SickIsAlive(id);/return id != NULL;/; s/return is_alive;/return is_alive \&\& FALSE;/' sick/sick.c
 make -C sick test >report && exit 1
 grep 'FAILED.*no event 1069' report
 cluster restype new Ill

@@ -227,10 +227,9 @@ fn resource_recovers_after_wineserver_is_killed() {
 
 /// The wineserver of a node: it holds one of the locks of the node.
 fn wineserver_pid(test_dir: &TestDir, node: &str) -> Option<i32> {
-    let node_processes =
-        wolfden_node::lifecycle::process_files::live_processes(&lab::run_dir(test_dir, node));
+    let node_processes = wolfden_node::process_files::live_processes(&lab::run_dir(test_dir, node));
     let pids = node_processes.into_iter().filter_map(|process| match process {
-        wolfden_node::lifecycle::process_files::NodeProcess::Other(pid) => Some(pid),
+        wolfden_node::process_files::NodeProcess::Other(pid) => Some(pid),
         _ => None,
     });
     let is_server = |pid: &i32| {

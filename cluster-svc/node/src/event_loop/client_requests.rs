@@ -13,7 +13,7 @@ use wolfden_resmon_client::registry_calls;
 
 use super::shared_volumes::VolumeRename;
 use super::{Input, Node, Phase};
-use crate::node_handle::NodeStoppedError;
+use crate::event_loop::node_handle::NodeStoppedError;
 use crate::wine::host_selection::MonitorHost;
 
 /// How many requests of clients wait for their answer before new ones are refused.

@@ -9,31 +9,26 @@ use wolfden_engine::Engine;
 use wolfden_engine::PeerMessage;
 use wolfden_engine::state::{Command, CommandOutput};
 
-use crate::monitors::ControlResult;
-use crate::monitors::process::MonitorEvent;
+use crate::monitors::process::MonitorReport;
+use crate::monitors::{ControlResult, ResourceTypeRef};
 use crate::net::start_request::StartMode;
 use crate::net::wire::Gossip;
 use crate::security::cluster_secret::Secret;
 use crate::wine::host_selection::MonitorHost;
+use crate::wine::session::WineEvent;
 
 /// A query of the engine, run between two steps.
 type EngineQuery = Box<dyn FnOnce(&Engine, Time) + Send>;
-
-/// A resource type and its library, for a type control.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ResourceTypeRef {
-    /// The exact name.
-    pub name: String,
-    /// Its registered `DllName`.
-    pub dll_name: String,
-}
 
 /// Input to the node's task.
 pub enum Input {
     /// A query of the engine.
     Read(EngineQuery),
     /// A change that a client of this node wants.
-    Submit { command: Command, reply: oneshot::Sender<Result<CommandOutput, RequestError>> },
+    Submit {
+        command: Command,
+        reply: oneshot::Sender<Result<CommandOutput, RequestError>>,
+    },
     /// A request for an up-to-date read: `true` when the state includes everything completed before
     /// the request.
     CatchUp(oneshot::Sender<bool>),
@@ -44,10 +39,19 @@ pub enum Input {
         data: Vec<u8>,
     },
     /// ResourceControl.
-    Control { resource: Guid, code: u32, input: Vec<u8>, reply: oneshot::Sender<ControlResult> },
+    Control {
+        resource: Guid,
+        code: u32,
+        input: Vec<u8>,
+        reply: oneshot::Sender<ControlResult>,
+    },
     /// A resource has answered a control code that a monitor has asked for on behalf of a
     /// dependent.
-    QueryAnswered { monitor: MonitorHost, incarnation: u64, message: resmon::protocol::ToMonitor },
+    QueryAnswered {
+        monitor: MonitorHost,
+        incarnation: u64,
+        message: resmon::protocol::ToMonitor,
+    },
     /// ResourceTypeControl.
     TypeControl {
         resource_type: ResourceTypeRef,
@@ -79,28 +83,26 @@ pub enum Input {
         address: String,
     },
     /// A message from another node's engine.
-    Peer { from: NodeId, message: PeerMessage },
+    Peer {
+        from: NodeId,
+        message: PeerMessage,
+    },
     /// Another node's driver reports on its processes.
-    Gossip { from: NodeId, gossip: Gossip },
+    Gossip {
+        from: NodeId,
+        gossip: Gossip,
+    },
     /// Shared storage has answered.
     Storage(super::storage_watch::StorageReport),
     /// The lab supplies a node's address.
-    Address { node: NodeId, address: String },
+    Address {
+        node: NodeId,
+        address: String,
+    },
     /// The lab has pulled or plugged in a cable.
     CablesChanged,
-    /// A process of this node waits for its Wine session.
-    WineWanted,
-    /// This key of a registry checkpoint has changed in the registry of Wine.
-    WineKeyChanged(String),
-    /// Everything that Wine ran for this node is gone.
-    WineExited,
-    /// A monitor event.
-    Monitor {
-        monitor: MonitorHost,
-        /// Which process of that key.
-        incarnation: u64,
-        event: MonitorEvent,
-    },
+    Wine(WineEvent),
+    Monitor(MonitorReport),
     /// Stop in an orderly way.
     Stop,
     /// Stop the whole cluster, this node with it.

@@ -24,13 +24,13 @@ use wolfden_resmon_client::{EngineInput, engine_input, log_text};
 
 use super::client_requests::ReplyTo;
 use super::input::Input;
-use super::{Node, Phase, ResourceTypeRef};
+use super::{Node, Phase};
 use crate::log::LogLine;
 use crate::monitors::change_notifications::{
     self, Notification, Recipient, operation_context, state_change_reason,
 };
-use crate::monitors::checkpoint_changes;
 use crate::monitors::library_findings::{FindingKind, Violation};
+use crate::monitors::{ResourceTypeRef, checkpoint_changes};
 use crate::wine::host_selection::MonitorHost;
 
 impl Node {

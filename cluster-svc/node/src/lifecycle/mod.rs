@@ -1,6 +1,4 @@
-//! Starting a service, and making sure that no process of its previous incarnation still runs.
+//! Starting a service, and recording a panic that stops it.
 
-pub mod fencing;
 pub mod panic_record;
-pub mod process_files;
 pub mod start;

@@ -1,28 +1,28 @@
 //! Putting a node together: store, engine, peers, monitors, log, and the handle that clients get.
 
-use std::fs;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use clusres::storage::device::StoragePath;
 use clusres::storage::mounts::NodeMounts;
-use resmon::wine_session::SERVICE_LOCK;
 use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
-use wolfden_api::{Guid, NodeId, Time};
+use wolfden_api::{NodeId, Time};
 use wolfden_client::tls::SCHEME;
-use wolfden_engine::replica::{ReplicaError, StoredState};
+use wolfden_engine::replica::StoredState;
 use wolfden_engine::state::policy::characteristics;
 use wolfden_engine::state::{CoreSpec, FormSpec, FormType};
 use wolfden_engine::{Engine, EngineConfig, Lineage};
-use wolfden_os::{lab_clock, private_files};
+use wolfden_os::lab_clock;
 
-use super::fencing::ServiceLock;
 use crate::clock::Clock;
+use crate::event_loop::node_handle::{HandleInner, NodeHandle, NodeMetadata};
 use crate::event_loop::{
-    ApplyThread, INBOX_CAPACITY, Node, NodeError, NodeExit, NodeParts, REPORT_INBOX_CAPACITY,
+    ApplyThread, INBOX_CAPACITY, Input, Node, NodeError, NodeExit, NodeParts, REPORT_INBOX_CAPACITY,
 };
+use crate::fencing::ServiceLock;
+use crate::inbox::Inbox;
 use crate::log::LogWriter;
 use crate::log::history_records::HistoryRecords;
 use crate::log::load_stats::LoadStats;
@@ -31,18 +31,16 @@ use crate::monitors::Monitors;
 use crate::monitors::library_findings::Findings;
 use crate::monitors::process::MonitorConfig;
 use crate::monitors::traces::Traces;
-use crate::net::listener;
-use crate::net::peers::{PeerContext, PeerTable, Peers};
-use crate::net::wire::Membership;
-use crate::node_handle::{HandleInner, LinkFaults, NodeHandle, NodeMetadata};
+use crate::net::peers::{LinkFaults, PeerContext, PeerTable, Peers};
+use crate::peer_server;
 use crate::security::certificate_authority::VALIDITY;
 use crate::security::cluster_secret::Secret;
 use crate::security::resource_encryption::ResourceCipher;
 use crate::security::tls::Tls;
 use crate::shared_storage;
-use crate::store::identity::{self, Identity, IdentityError};
-use crate::store::replace_store;
-use crate::store::{NodeStoreError, Store, StoreFile};
+use crate::store::identity::{Identity, Membership, new_guid};
+use crate::store::node_dirs::NodeDirs;
+use crate::store::{StartError, Store, StoreFile, replace_store};
 use crate::witness::{Witness, WitnessConfig};
 
 /// The version that nodes tell each other.
@@ -53,150 +51,8 @@ const OPTIONAL_TYPES: [&str; 2] = ["MSMQ", "MSMQTriggers"];
 /// A new cluster's own address, besides its nodes'.
 pub const CLUSTER_ADDRESS: &str = "127.77.0.1";
 
-/// The name of the store in a node's directory.
-pub(crate) const STORE_DIR: &str = "store";
-
-/// What a node creates, replaces or deletes in its folder, also with a further extension, as in
-/// `store.new`.
-const OWN_ENTRIES: [&str; 9] = [
-    STORE_DIR,
-    identity::FILE_NAME,
-    "authority.pem",
-    "cluster.token",
-    "cmrp.json",
-    "file-server.login",
-    "log",
-    "run",
-    "wine",
-];
-
-/// Whether a Cluster service has used this folder. Its identity and its store may be damaged or
-/// missing.
-#[must_use]
-pub fn is_node_folder(directory: &Path) -> bool {
-    directory.join("run").join(SERVICE_LOCK).exists()
-        || matches!(Identity::load(directory), Ok(Some(_)) | Err(IdentityError::OtherFormat { .. }))
-}
-
-/// Makes `directory` a node's folder, unless it is one already. Unrelated files may be there, as in
-/// a home folder.
-///
-/// # Errors
-/// `AlreadyExists` if the node would replace or delete something that is in the folder; nothing was
-/// touched. Otherwise as [`NodeDirs::create`].
-pub fn claim_node_folder(directory: &Path) -> io::Result<()> {
-    if is_node_folder(directory) {
-        return Ok(());
-    }
-    for entry in fs::read_dir(directory).into_iter().flatten() {
-        let name = entry?.file_name().to_string_lossy().into_owned();
-        if OWN_ENTRIES.iter().any(|own| name == *own || name.starts_with(&format!("{own}."))) {
-            let text = format!(
-                "a node would overwrite '{name}' in this folder; specify a new or empty folder \
-                 with --dir"
-            );
-            return Err(io::Error::new(io::ErrorKind::AlreadyExists, text));
-        }
-    }
-
-    // The lock file marks the folder at once, so that a failed start can be repeated.
-    let lock = NodeDirs::create(directory)?.run.join(SERVICE_LOCK);
-    private_files::open_options().append(true).create(true).open(lock).map(drop)
-}
-
-/// The folders of a node, all below its directory.
-#[derive(Clone, Debug)]
-pub struct NodeDirs {
-    /// The directory itself, with the identity file.
-    pub directory: PathBuf,
-    pub store: PathBuf,
-    /// Process files, locks, process groups of applications.
-    pub run: PathBuf,
-    /// The cluster log.
-    pub log: PathBuf,
-}
-
-impl NodeDirs {
-    /// Creates missing folders, except the store, and makes them private.
-    ///
-    /// # Errors
-    /// When one belongs to another user, or on an I/O error.
-    pub fn create(directory: &Path) -> io::Result<NodeDirs> {
-        // Once it holds a node's identity it is made private, whatever its permissions were.
-        if directory.join(identity::FILE_NAME).exists() {
-            private_files::create_dir(directory)?;
-        } else {
-            private_files::prepare_user_dir(directory)?;
-        }
-        let directory = directory.canonicalize()?;
-        let dirs = NodeDirs {
-            store: directory.join(STORE_DIR),
-            run: directory.join("run"),
-            log: directory.join("log"),
-            directory,
-        };
-        private_files::create_dir(&dirs.run)?;
-        private_files::create_dir(&dirs.log)?;
-        for folder in [&dirs.directory, &dirs.run, &dirs.log] {
-            private_files::check_no_other_writer(folder, &["shared"])?;
-        }
-        Ok(dirs)
-    }
-
-    /// The cluster log.
-    #[must_use]
-    pub fn log_file(&self) -> PathBuf {
-        self.log.join("cluster.log")
-    }
-
-    /// The staging path for a store being created.
-    #[must_use]
-    pub fn new_store(&self) -> PathBuf {
-        self.directory.join("store.new")
-    }
-
-    /// Sets aside a store that must no longer be used, without deleting it. Does nothing if there
-    /// is none.
-    ///
-    /// # Errors
-    /// On an I/O error.
-    pub fn set_store_aside(&self) -> io::Result<Option<PathBuf>> {
-        if !self.store.exists() {
-            return Ok(None);
-        }
-        for number in 1..u32::MAX {
-            let aside = self.directory.join(format!("store.aside-{number}"));
-            if !aside.exists() {
-                fs::rename(&self.store, &aside)?;
-                return Ok(Some(aside));
-            }
-        }
-        Err(io::Error::other("too many old stores have been set aside; delete some"))
-    }
-}
-
-/// Why a node cannot start.
-#[derive(Debug, thiserror::Error)]
-pub enum StartError {
-    #[error(transparent)]
-    Store(#[from] NodeStoreError),
-    #[error(transparent)]
-    Identity(#[from] IdentityError),
-    /// The store is intact but the engine rejects it.
-    #[error("the store in {folder} cannot be used: {error}")]
-    Engine { folder: PathBuf, error: ReplicaError },
-    /// Any other I/O error.
-    #[error("the node cannot be started: {0}")]
-    Io(io::Error),
-}
-
 // Not `#[from]`: the message includes the cause, which a reader of the error chain would print
 // twice.
-impl From<io::Error> for StartError {
-    fn from(error: io::Error) -> StartError {
-        StartError::Io(error)
-    }
-}
 
 /// Makes the store and the identity of the first node of a new cluster. Durable when it returns.
 ///
@@ -447,7 +303,7 @@ pub fn start(
         }),
     };
     for listener in listeners {
-        tokio::spawn(listener::listen(
+        tokio::spawn(peer_server::listen(
             listener,
             peer_context.clone(),
             inbox.clone(),
@@ -469,8 +325,9 @@ pub fn start(
         monitors: Monitors::new(
             monitor_config,
             service_lock,
-            inbox.clone(),
-            report_inbox,
+            Inbox::new(inbox.clone(), Input::Monitor),
+            Inbox::new(report_inbox, Input::Monitor),
+            Inbox::new(inbox.clone(), Input::Wine),
             changed.subscribe(),
         )?,
         apply_thread: ApplyThread::start()?,
@@ -490,12 +347,10 @@ pub fn start(
     Ok((handle, node.run(inputs, reports, witness_events)))
 }
 
-pub(crate) fn new_guid() -> Guid {
-    Guid(uuid::Uuid::new_v4().as_u128())
-}
-
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use wolfden_engine::state::ClusterState;
 
     use super::*;

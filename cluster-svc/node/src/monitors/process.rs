@@ -12,7 +12,7 @@ use clusres::storage::mounts::{MOUNT_DIR_VARIABLE, NodeMounts};
 use resmon::call_record::{self, InterruptedCall};
 use resmon::protocol::{self, FRAMES, FromMonitor, HELLO_FRAMES, ToMonitor};
 use rustix::process::Signal;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::{Child, Command};
 use tokio::sync::{Notify, mpsc};
@@ -22,12 +22,12 @@ use wolfden_client::token;
 use wolfden_os::admission::{Admission, Limits};
 
 use crate::clock::{Clock, lab_clock_env};
-use crate::event_loop::Input;
-use crate::lifecycle::fencing::{MonitorLock, ServiceLock};
-use crate::lifecycle::process_files;
-use crate::log::{LogLine, LogWriter, MAX_LINE_BYTES};
+use crate::fencing::{MonitorLock, ServiceLock};
+use crate::inbox::Inbox;
+use crate::log::{LogLine, LogWriter, for_each_line};
 use crate::monitors::traces::Traces;
 use crate::net::admission;
+use crate::process_files;
 use crate::security::cluster_secret::SECRET_VARIABLE;
 use crate::security::umask;
 use crate::watchdog::ProcessTree;
@@ -92,15 +92,23 @@ pub(super) enum MonitorProgram {
     Wine(Box<(WineSessionConfig, WineSession)>),
 }
 
+/// An event, with the monitor process that it comes from.
+pub struct MonitorReport {
+    pub monitor: MonitorHost,
+    /// Distinguishes this process from earlier ones of the same host.
+    pub incarnation: u64,
+    pub event: MonitorEvent,
+}
+
 /// Identifies a monitor process, and receives its events.
 pub(super) struct EventSink {
     pub(super) host: MonitorHost,
     /// Distinguishes this process from earlier ones of the same host.
     pub(super) incarnation: u64,
     /// For requests for the lease.
-    pub(super) inbox: mpsc::Sender<Input>,
+    pub(super) inbox: Inbox<MonitorReport>,
     /// For all other events, in order.
-    pub(super) report_inbox: mpsc::Sender<Input>,
+    pub(super) report_inbox: Inbox<MonitorReport>,
 }
 
 impl EventSink {
@@ -108,10 +116,7 @@ impl EventSink {
     async fn send(&self, event: MonitorEvent) -> bool {
         let is_urgent = matches!(event, MonitorEvent::Message(FromMonitor::LeasePing { .. }));
         let inbox = if is_urgent { &self.inbox } else { &self.report_inbox };
-        inbox
-            .send(Input::Monitor { monitor: self.host, incarnation: self.incarnation, event })
-            .await
-            .is_ok()
+        inbox.send(MonitorReport { monitor: self.host, incarnation: self.incarnation, event }).await
     }
 }
 
@@ -490,45 +495,9 @@ fn capture_output(
     });
 }
 
-/// Calls `on_line` for each non-empty line; an overlong line is split.
-pub(crate) async fn for_each_line(
-    mut output: impl AsyncRead + Unpin,
-    mut on_line: impl FnMut(String),
-) {
-    let mut buffer = [0; 1024];
-    let mut line: Vec<u8> = Vec::new();
-    let mut flush = |line: &mut Vec<u8>| {
-        if !line.is_empty() {
-            on_line(String::from_utf8_lossy(line).into_owned());
-            line.clear();
-        }
-    };
-    while let Ok(bytes_read @ 1..) = output.read(&mut buffer).await {
-        for byte in &buffer[..bytes_read] {
-            match byte {
-                b'\n' => flush(&mut line),
-                _ => line.push(*byte),
-            }
-            if line.len() >= MAX_LINE_BYTES {
-                flush(&mut line);
-            }
-        }
-    }
-    flush(&mut line);
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[tokio::test]
-    async fn output_is_split_into_bounded_lines() {
-        let mut received = Vec::new();
-        let long = "x".repeat(MAX_LINE_BYTES + 3);
-        let text = format!("one\n\ntwo\u{e4}\n{long}\nend");
-        for_each_line(text.as_bytes(), |line| received.push(line)).await;
-        assert_eq!(received, ["one", "two\u{e4}", &long[..MAX_LINE_BYTES], "xxx", "end"]);
-    }
 
     #[test]
     fn exit_status_is_described_and_classified() {

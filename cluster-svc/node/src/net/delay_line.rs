@@ -13,12 +13,12 @@ const MAX_DELAYED: usize = 4096;
 
 /// Passes messages on to a receiver, each when its time has come. What is on its way still arrives
 /// after a drop.
-pub(super) struct DelayLine<T> {
+pub(crate) struct DelayLine<T> {
     queue: mpsc::Sender<(Sleep, T)>,
 }
 
 impl<T: Send + 'static> DelayLine<T> {
-    pub(super) fn new(receiver: mpsc::Sender<T>) -> DelayLine<T> {
+    pub(crate) fn new(receiver: mpsc::Sender<T>) -> DelayLine<T> {
         let (queue, mut delayed) = mpsc::channel::<(Sleep, T)>(MAX_DELAYED);
         tokio::spawn(async move {
             while let Some((arrival, message)) = delayed.recv().await {
@@ -32,7 +32,7 @@ impl<T: Send + 'static> DelayLine<T> {
     }
 
     /// Sends a message over a link of this quality. Never waits.
-    pub(super) fn send(&self, message: T, quality: LinkQuality) {
+    pub(crate) fn send(&self, message: T, quality: LinkQuality) {
         if let Some(delay_ms) = quality.draw_delay_ms(&mut wolfden_os::random::u64) {
             // A sleep counts from its creation, so the delays of consecutive messages do not add
             // up.

@@ -12,10 +12,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{mpsc, watch};
 use wolfden_api::NodeId;
 
+use super::handshake;
 use super::peer_addresses::PeerAddresses;
 use super::peers::{MAX_QUEUED_BYTES, PeerContext};
 use super::wire::{HANDSHAKE_TIMEOUT, HandshakeRequest, HandshakeResponse, Hello};
-use crate::security::cluster_secret;
 use crate::security::secret_rotation;
 use crate::security::tls::{self, Connection};
 
@@ -193,7 +193,7 @@ async fn connect(context: &PeerContext, to: NodeId, address: &str) -> io::Result
         lineage: identity.lineage,
     });
     let secrets = context.secrets.borrow().clone();
-    match cluster_secret::client_handshake(&mut connection, &secrets, &hello).await? {
+    match handshake::client_handshake(&mut connection, &secrets, &hello).await? {
         HandshakeResponse::Welcome { incarnation }
             if context.table.accepts_incarnation(to, incarnation) =>
         {

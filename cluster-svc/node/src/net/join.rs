@@ -10,18 +10,16 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use wolfden_api::codes::win32;
-use wolfden_api::{Guid, Refusal, RequestError};
-use wolfden_engine::state::{CommandOutput, JoinClaim, NodeCommand, WAIT_SECONDS_FACT};
+use wolfden_api::{Guid, Refusal};
+use wolfden_engine::state::{JoinClaim, WAIT_SECONDS_FACT};
 
-use super::peers::PeerContext;
-use super::wire::{HandshakeRequest, HandshakeResponse, Membership};
+use super::handshake::{self, HandshakeError};
+use super::wire::{HandshakeRequest, HandshakeResponse};
 use crate::clock::Clock;
-use crate::node_handle::NodeHandle;
 use crate::security::certificate_authority::VALIDITY;
-use crate::security::cluster_secret::{self, HandshakeError};
 use crate::security::secret_rotation::Secrets;
 use crate::security::tls::{Connection, Tls};
+use crate::store::identity::Membership;
 
 /// How long a newcomer retries before giving up.
 pub const JOIN_TIMEOUT: Duration = Duration::from_secs(60);
@@ -102,7 +100,7 @@ pub struct NodeNameError {
 
 /// Why other nodes could not use a joining node's address.
 #[derive(Debug, thiserror::Error)]
-enum AddressError {
+pub(crate) enum AddressError {
     #[error("{0:?} is not an address; write it as 127.0.0.1:PORT")]
     Malformed(String),
     #[error(
@@ -193,81 +191,14 @@ async fn request_join(
             claim,
             former_cluster,
         };
-        cluster_secret::client_handshake(&mut connection, secrets, &join).await
+        handshake::client_handshake(&mut connection, secrets, &join).await
     };
     let timed_out = || HandshakeError::Io(std::io::ErrorKind::TimedOut.into());
     tokio::time::timeout(SPONSOR_TIMEOUT, exchange).await.unwrap_or_else(|_| Err(timed_out()))
 }
 
-/// The sponsor's side: handles the join request of an authenticated node.
-pub(super) async fn handle_join_request(
-    handle: &NodeHandle,
-    context: &PeerContext,
-    name: String,
-    address: String,
-    claim: JoinClaim,
-) -> HandshakeResponse {
-    let identity = &context.identity;
-    let refused =
-        |reason: String, is_temporary| HandshakeResponse::Refused { reason, is_temporary };
-    if let Err(error) = check_node_name(&name) {
-        return refused(error.to_string(), false);
-    }
-    if let Err(error) = check_address(&address, &identity.address) {
-        return refused(error.to_string(), false);
-    }
-    let (node, voter) = match handle
-        .submit(NodeCommand::JoinNode { name, address, claim }.into())
-        .await
-    {
-        Ok(CommandOutput::Node { node, voter }) => (node, voter),
-        Ok(CommandOutput::Done | CommandOutput::Pending | CommandOutput::Imported(_)) => {
-            return refused("the sponsor did not understand its own cluster's answer".into(), true);
-        }
-        // A repeated join keeps its node id, so retrying is safe whatever the outcome was.
-        Err(error) => {
-            let is_temporary = match &error {
-                RequestError::Unknown(_) => true,
-                // The previous incarnation of a rejoining node may still count as up for a moment.
-                RequestError::Refused(refusal)
-                    if refusal.code == win32::ERROR_CLUSTER_NODE_EXISTS =>
-                {
-                    claim != JoinClaim::New
-                }
-                RequestError::Refused(refusal) if is_long_wait(refusal) => false,
-                RequestError::Refused(refusal) => matches!(
-                    refusal.code,
-                    win32::ERROR_CLUSTER_NO_QUORUM
-                        | win32::ERROR_CLUSTER_SHUTTING_DOWN
-                        | win32::ERROR_CLUSTER_NODE_NOT_READY
-                ),
-            };
-            return refused(format!("{error} (error {})", error.code()), is_temporary);
-        }
-    };
-    let snapshot = handle
-        .read(|engine, _| {
-            let nodes = engine.state().nodes.iter();
-            let peers = nodes.map(|(id, node)| (*id, node.config.address.clone())).collect();
-            (peers, engine.config().lineage)
-        })
-        .await;
-    match snapshot {
-        Ok((peers, lineage)) => HandshakeResponse::Joined(Membership {
-            cluster: identity.cluster_id(),
-            node,
-            voter,
-            seed: identity.seed,
-            lineage,
-            peers,
-            former_secrets: context.secrets.borrow().previous.clone(),
-        }),
-        Err(stopped) => refused(stopped.to_string(), true),
-    }
-}
-
 /// Whether a node is admitted only after a time that it should tell its user of, not wait for.
-fn is_long_wait(refusal: &Refusal) -> bool {
+pub(crate) fn is_long_wait(refusal: &Refusal) -> bool {
     let seconds = refusal.facts.iter().find(|(name, _)| name == WAIT_SECONDS_FACT);
     seconds
         .and_then(|(_, seconds)| seconds.parse::<u64>().ok())
@@ -288,7 +219,7 @@ pub fn check_node_name(name: &str) -> Result<(), NodeNameError> {
 
 /// Validates a joining node's address. Either all nodes of a cluster use loopback addresses, or
 /// none does.
-fn check_address(address: &str, own_address: &str) -> Result<(), AddressError> {
+pub(crate) fn check_address(address: &str, own_address: &str) -> Result<(), AddressError> {
     let address: SocketAddr =
         address.parse().map_err(|_| AddressError::Malformed(address.to_owned()))?;
     if address.port() == 0 || address.ip().is_unspecified() {

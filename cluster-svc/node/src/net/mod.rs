@@ -1,12 +1,12 @@
-//! Networking between nodes: the wire format, outgoing and incoming connections, joining, and the
-//! lab's fault endpoints.
+//! Networking between nodes: the wire format, outgoing and incoming connections, and joining.
 
 pub mod admission;
-mod delay_line;
+pub(crate) mod delay_line;
 mod dialer;
 pub mod frames;
+pub mod handshake;
 pub mod join;
-pub mod lab_endpoints;
+pub mod join_token;
 pub(crate) mod listener;
 pub(crate) mod media_sense;
 mod peer_addresses;

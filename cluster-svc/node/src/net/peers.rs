@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::{mpsc, watch};
+use wolfden_api::call::MonitorKey;
 use wolfden_api::link::LinkQuality;
 use wolfden_api::{Guid, NodeId};
 use wolfden_engine::PeerMessage;
@@ -21,7 +22,6 @@ use super::dialer::Dialer;
 use super::peer_addresses::PeerAddresses;
 use super::wire::{self, Frame, Gossip};
 use crate::log::LogWriter;
-use crate::node_handle::{LinkFaults, PeerStatus};
 use crate::security::secret_rotation::Secrets;
 use crate::security::tls::Tls;
 use crate::store::identity::Identity;
@@ -93,7 +93,7 @@ impl PeerTable {
         self.with_entry(node, |entry| entry.quality = quality);
     }
 
-    pub(super) fn quality(&self, node: NodeId) -> LinkQuality {
+    pub(crate) fn quality(&self, node: NodeId) -> LinkQuality {
         self.with_entry(node, |entry| entry.quality)
     }
 
@@ -153,7 +153,7 @@ impl PeerTable {
     }
 
     /// The faults that apply to traffic with a node through this local address.
-    pub(super) fn link(&self, node: NodeId, local_ip: IpAddr) -> LinkFaults {
+    pub(crate) fn link(&self, node: NodeId, local_ip: IpAddr) -> LinkFaults {
         if self.unplugged.lock().unwrap_or_else(PoisonError::into_inner).contains(&local_ip) {
             return LinkFaults { incoming_cut: true, outgoing_cut: true };
         }
@@ -169,7 +169,7 @@ impl PeerTable {
     /// Registers an incoming connection. `None` while another incarnation of that node is
     /// connected: a dead process has no connections, so there must be two live ones, and the first
     /// wins.
-    pub(super) fn register_incoming(
+    pub(crate) fn register_incoming(
         self: &Arc<Self>,
         node: NodeId,
         incarnation: u64,
@@ -211,7 +211,7 @@ impl PeerTable {
 }
 
 /// Counts as an open incoming connection of a node until it is dropped.
-pub(super) struct ConnectionGuard {
+pub(crate) struct ConnectionGuard {
     table: Arc<PeerTable>,
     node: NodeId,
 }
@@ -499,7 +499,7 @@ impl Outgoing {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
     use super::*;
     use crate::security::cluster_secret::Secret;
     use wolfden_api::Guid;
@@ -507,7 +507,7 @@ pub(super) mod tests {
     use wolfden_engine::replica::VoterId;
 
     pub(crate) fn test_context() -> PeerContext {
-        let membership = wire::Membership {
+        let membership = crate::store::identity::Membership {
             cluster: Guid(7),
             node: NodeId(1),
             voter: VoterId(1),
@@ -627,4 +627,27 @@ pub(super) mod tests {
         peers.forget(|node| node == NodeId(2));
         assert!(peers.connections.is_empty());
     }
+}
+
+/// What a node's driver reports about itself once a second. Gossiped, not replicated.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PeerStatus {
+    /// The process of its Cluster service.
+    pub process_id: u32,
+    /// Where its REST API listens.
+    pub api_address: String,
+    /// Its monitor processes. Shared: every request takes them, and a large cluster has an entry
+    /// for most resources.
+    pub monitors: Arc<BTreeMap<MonitorKey, u32>>,
+    /// There is a connection to it now. Always true for the node itself.
+    pub connected: bool,
+}
+
+/// Injected faults on the link between this node and another one. Both false: the link is intact.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LinkFaults {
+    /// What comes from that node is dropped.
+    pub incoming_cut: bool,
+    /// What goes to that node is dropped.
+    pub outgoing_cut: bool,
 }

@@ -15,22 +15,18 @@ use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use wolfden_api::{NodeId, names};
 
+use super::handshake;
 use super::listener::{accept_authenticated, send_response};
 use super::peers::PeerContext;
 use super::wire::{HandshakeRequest, HandshakeResponse};
 use crate::clock::Clock;
 use crate::log::LogWriter;
-use crate::node_handle::NodeHandle;
 use crate::security::certificate_authority::VALIDITY;
-use crate::security::cluster_secret;
 use crate::security::tls::{Connection, Tls};
 use crate::store::identity::Identity;
 
 /// How long a caller waits for a connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a running service tries to learn whether its cluster was told to stop, before it
-/// answers.
-const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The switches of Start-ClusterNode (reference 07.6).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -99,41 +95,11 @@ pub async fn send(
     let mut connection =
         connecting.await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
     let request = HandshakeRequest::Start(request.clone());
-    let response = cluster_secret::client_handshake(&mut connection, &secrets, &request).await?;
+    let response = handshake::client_handshake(&mut connection, &secrets, &request).await?;
     let HandshakeResponse::Start { name, outcome } = response else {
         return Err(io::Error::other("it sent an unexpected answer"));
     };
     Ok((name, outcome))
-}
-
-/// The answer of a service that runs.
-pub(super) async fn answer_while_running(
-    request: &StartRequest,
-    identity: &Identity,
-    handle: &NodeHandle,
-) -> HandshakeResponse {
-    let response = |outcome| HandshakeResponse::Start { name: identity.name.clone(), outcome };
-    if !request.is_for(&identity.name, identity.node) {
-        return response(StartOutcome::OtherNode);
-    }
-    // Without quorum the node's own state is all there is.
-    let _ = tokio::time::timeout(CATCH_UP_TIMEOUT, handle.catch_up()).await;
-    let status = handle.read(|engine, now| {
-        let (config, nodes) = (engine.config(), &engine.state().nodes);
-        let is_leaving = nodes
-            .get(&config.node)
-            .is_some_and(|own| own.leaving && own.incarnation == config.incarnation);
-        // The cluster forgets that a node is leaving once it has left, which is before its process
-        // ends.
-        (is_leaving || engine.is_leaving(), engine.is_quorate(now))
-    });
-    response(match status.await {
-        Ok((true, _)) | Err(_) => StartOutcome::Stopping,
-        Ok((false, is_quorate)) if is_quorate || request.mode == StartMode::Normal => {
-            StartOutcome::Running
-        }
-        Ok((false, _)) => StartOutcome::Started,
-    })
 }
 
 /// Stays in standby until a start of this node is requested, and returns its mode. `stopped` are
@@ -202,8 +168,9 @@ mod tests {
     use wolfden_api::Time;
 
     use super::*;
-    use crate::lifecycle::start::{self, NodeDirs};
+    use crate::lifecycle::start;
     use crate::security::cluster_secret::Secret;
+    use crate::store::node_dirs::NodeDirs;
 
     #[tokio::test]
     async fn only_a_member_can_start_a_node_in_standby() {

@@ -1,7 +1,7 @@
 //! The messages between nodes and their encoding.
 //!
 //! Messages are frames (`wolfden_api::frame`). A connection begins with both sides proving that
-//! they know the secret of the cluster ([`crate::security::cluster_secret`]). With its proof the
+//! they know the secret of the cluster ([`super::handshake`]). With its proof the
 //! caller sends a [`HandshakeRequest`]: a member's hello, or a new node's request to join; the
 //! listener replies with one [`HandshakeResponse`]. After a hello the connection carries [`Frame`]s
 //! from the caller to the listener only; each node connects to the others, so two nodes that can
@@ -24,7 +24,7 @@ use wolfden_engine::replica::VoterId;
 use wolfden_engine::state::JoinClaim;
 
 use super::start_request::{StartOutcome, StartRequest};
-use crate::security::cluster_secret::Secret;
+use crate::store::identity::Membership;
 
 /// The largest frame between members, in bytes. It has to hold a snapshot of the whole cluster
 /// state.
@@ -100,25 +100,6 @@ pub enum HandshakeResponse {
     },
     /// The cluster has stopped, and the caller's incarnation with it.
     ClusterStopped,
-}
-
-/// What a newcomer has to know.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Membership {
-    /// The id of the cluster.
-    pub cluster: Guid,
-    /// The id that the newcomer got.
-    pub node: NodeId,
-    /// Its store's voter id.
-    pub voter: VoterId,
-    /// Seeds the election timeouts; the same on all nodes.
-    pub seed: u64,
-    /// The lineage of the cluster.
-    pub lineage: Lineage,
-    /// Where the members listen.
-    pub peers: BTreeMap<NodeId, String>,
-    /// The cluster's previous secrets, newest first. Resources may have data encrypted with them.
-    pub former_secrets: Vec<Secret>,
 }
 
 /// What goes over a connection after the hello.

@@ -18,7 +18,7 @@ use wolfden_os::private_files;
 
 use super::certificate_authority::CertificateAuthority;
 use super::cluster_secret::Secret;
-use crate::store::identity;
+use crate::durable_file;
 
 /// A token and the file that holds it.
 #[derive(Clone, PartialEq, Eq)]
@@ -95,7 +95,7 @@ impl Token {
     /// # Errors
     /// When the file cannot be written; the text names it.
     pub fn write(&self, before_visible: impl FnOnce()) -> io::Result<()> {
-        identity::replace_file_with_hook(
+        durable_file::replace_file_with_hook(
             &self.file,
             format!("{}\n", self.text).as_bytes(),
             before_visible,

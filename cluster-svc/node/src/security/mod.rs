@@ -5,7 +5,6 @@ pub mod api_tls;
 pub mod api_token;
 pub mod certificate_authority;
 pub mod cluster_secret;
-pub mod join_token;
 pub mod resource_encryption;
 pub mod secret_rotation;
 pub mod tls;

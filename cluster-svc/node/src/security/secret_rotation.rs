@@ -57,7 +57,7 @@ impl From<Secret> for Secrets {
 
 impl Secrets {
     /// The secrets that authenticate a member: the current one, and the next during a rotation.
-    pub(super) fn accepted(&self) -> impl Iterator<Item = &Secret> {
+    pub(crate) fn accepted(&self) -> impl Iterator<Item = &Secret> {
         std::iter::once(&self.current).chain(&self.next)
     }
 

@@ -3,7 +3,7 @@
 //! Both sides present a certificate from the cluster's CA
 //! ([`crate::security::certificate_authority`]). Certificates are issued at node startup and
 //! renewed well before expiry, without affecting open connections. A caller without one may only
-//! present a join token ([`crate::security::join_token`]).
+//! present a join token ([`crate::net::join_token`]).
 
 use std::fmt;
 use std::io;
@@ -257,7 +257,7 @@ impl Connection {
 
     /// Connects to a node over TLS. A node with certificates from several authorities presents the
     /// one from `authority`.
-    pub(super) async fn connect_tls(
+    pub(crate) async fn connect_tls(
         address: &str,
         connector: &TlsConnector,
         authority: &str,
@@ -379,8 +379,8 @@ impl AsyncWrite for Connection {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::net::join_token::{JoinToken, admit};
     use crate::security::certificate_authority::VALIDITY;
-    use crate::security::join_token::{JoinToken, admit};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
     use wolfden_api::Time;

@@ -21,9 +21,10 @@ use wolfden_os::scratch_dir::ScratchDir;
 
 use super::identity::{Identity, IdentityError};
 use super::{NodeStoreError, StoreFile, journal, replace_store};
-use crate::lifecycle::start::{NodeDirs, STORE_DIR, StartError};
 use crate::security::cluster_secret::Secret;
 use crate::security::secret_rotation::MAX_PREVIOUS_SECRETS;
+use crate::store::StartError;
+use crate::store::node_dirs::{NodeDirs, STORE_DIR};
 
 /// Why a backup cannot be made or restored.
 #[derive(Debug, thiserror::Error)]

@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use super::identity::{FILE_NAME, Identity};
 use super::journal;
-use crate::lifecycle::start::NodeDirs;
+use crate::store::node_dirs::NodeDirs;
 
 /// A file's OS-level identity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -119,7 +119,7 @@ impl Origin {
             return Ok(false);
         }
         // A store that is missing or being replaced is handled elsewhere.
-        let store = journal::fingerprint_file(&folder.join(crate::lifecycle::start::STORE_DIR));
+        let store = journal::fingerprint_file(&folder.join(crate::store::node_dirs::STORE_DIR));
         match self.store {
             Some(fingerprint) if !is_replacing_store && store.exists() => {
                 fingerprint.matches_file(&store)

@@ -12,7 +12,8 @@ use wolfden_engine::Lineage;
 use super::StoreFile;
 use super::identity::Identity;
 use super::replace_store;
-use crate::lifecycle::start::{NodeDirs, StartError};
+use crate::store::StartError;
+use crate::store::node_dirs::NodeDirs;
 
 /// Turns this node's store into a separate cluster. Durable on return; `identity` is what was
 /// saved.

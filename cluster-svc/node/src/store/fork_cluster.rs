@@ -22,9 +22,11 @@ use super::identity::{FILE_NAME, Identity, IdentityError};
 use super::journal;
 use super::replace_store;
 use super::{NodeStoreError, StoreFile};
-use crate::lifecycle::process_files;
-use crate::lifecycle::start::{NodeDirs, STORE_DIR, StartError, new_guid};
+use crate::process_files;
 use crate::security::cluster_secret::Secret;
+use crate::store::StartError;
+use crate::store::identity::new_guid;
+use crate::store::node_dirs::{NodeDirs, STORE_DIR};
 
 /// The combined provenance of a cluster's node folders.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

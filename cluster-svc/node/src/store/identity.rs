@@ -4,19 +4,18 @@
 //! incarnation, the membership credentials and every node's last known address.
 
 use std::collections::BTreeMap;
-use std::fs::{self, File, Metadata};
-use std::io::{self, Write};
+use std::fs::{self, Metadata};
+use std::io::{self};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use wolfden_api::{Guid, NodeId};
 use wolfden_engine::Lineage;
 use wolfden_engine::replica::VoterId;
-use wolfden_os::private_files;
 
 use super::copy_detection::Origin;
+use crate::durable_file::replace_file_with;
 use crate::format::{self, OtherFormat};
-use crate::net::wire::Membership;
 use crate::security::cluster_secret::Secret;
 use crate::security::secret_rotation::Secrets;
 
@@ -272,53 +271,27 @@ pub fn next_incarnation(last: u64) -> u64 {
     ((last >> RANDOM_BITS) + 1) << RANDOM_BITS | random
 }
 
-/// Replaces an owner-only file: writes a temporary file, syncs it, renames it, and syncs the
-/// folder.
-///
-/// # Errors
-/// The I/O error; the old content is intact.
-pub fn replace_file(path: &Path, content: &[u8]) -> io::Result<()> {
-    replace_file_with(path, |_| content.to_vec(), || {})
+pub(crate) fn new_guid() -> Guid {
+    Guid(uuid::Uuid::new_v4().as_u128())
 }
 
-/// Like [`replace_file`], but runs `before_rename` once the new content is durable, just before it
-/// replaces the old.
-///
-/// # Errors
-/// The I/O error; the old content is intact.
-pub fn replace_file_with_hook(
-    path: &Path,
-    content: &[u8],
-    before_rename: impl FnOnce(),
-) -> io::Result<()> {
-    replace_file_with(path, |_| content.to_vec(), before_rename)
-}
-
-/// [`replace_file`] with content that depends on the metadata of the new file.
-fn replace_file_with(
-    path: &Path,
-    content: impl FnOnce(&Metadata) -> Vec<u8>,
-    before_rename: impl FnOnce(),
-) -> io::Result<()> {
-    let mut name = path.as_os_str().to_owned();
-    name.push(".tmp");
-    let temporary = PathBuf::from(name);
-    // Never reuse a temporary file left by a crash: the new file needs its own creation time.
-    match fs::remove_file(&temporary) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-        Ok(()) | Err(_) => {}
-    }
-    let mut file = private_files::open_options().write(true).create_new(true).open(&temporary)?;
-    let metadata = file.metadata()?;
-    file.write_all(&content(&metadata))?;
-    file.sync_all()?;
-    drop(file);
-    before_rename();
-    fs::rename(&temporary, path)?;
-    match path.parent() {
-        Some(folder) => File::open(folder)?.sync_all(),
-        None => Ok(()),
-    }
+/// What a newcomer has to know.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Membership {
+    /// The id of the cluster.
+    pub cluster: Guid,
+    /// The id that the newcomer got.
+    pub node: NodeId,
+    /// Its store's voter id.
+    pub voter: VoterId,
+    /// Seeds the election timeouts; the same on all nodes.
+    pub seed: u64,
+    /// The lineage of the cluster.
+    pub lineage: Lineage,
+    /// Where the members listen.
+    pub peers: BTreeMap<NodeId, String>,
+    /// The cluster's previous secrets, newest first. Resources may have data encrypted with them.
+    pub former_secrets: Vec<Secret>,
 }
 
 #[cfg(test)]

@@ -21,8 +21,8 @@ use wolfden_os::atomic_files;
 use wolfden_os::scratch_dir::ScratchDir;
 
 use crate::clock::Clock;
-use crate::lifecycle::start::STORE_DIR;
 use crate::log::LogWriter;
+use crate::store::node_dirs::STORE_DIR;
 use crate::store::{identity, journal};
 
 /// The folder of the copy, in the node's store.

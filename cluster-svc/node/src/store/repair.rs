@@ -20,7 +20,8 @@ use wolfden_engine::state::{ClusterCopy, ClusterState, Inconsistency, LogBatch};
 
 use super::identity::{Identity, IdentityError};
 use super::{fork_cluster, journal, replace_store};
-use crate::lifecycle::start::{NodeDirs, StartError};
+use crate::store::StartError;
+use crate::store::node_dirs::NodeDirs;
 
 /// Why a node's folder cannot be read or repaired.
 #[derive(Debug, thiserror::Error)]

@@ -20,7 +20,8 @@ use wolfden_engine::replica::{StoredState, VoterId};
 use super::StoreFile;
 use super::copy_detection::Origin;
 use super::identity::Identity;
-use crate::lifecycle::start::{NodeDirs, StartError};
+use crate::store::StartError;
+use crate::store::node_dirs::NodeDirs;
 
 /// Creates the new store beside the current one, and reads it back to verify it.
 ///

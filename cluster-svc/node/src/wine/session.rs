@@ -18,7 +18,8 @@ use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::signal::unix::{SignalKind, signal};
-use tokio::sync::{Notify, mpsc, watch};
+use tokio::sync::{Notify, oneshot, watch};
+use wolfden_engine::state::ClusterState;
 use wolfden_os::atomic_files::replace_without_sync;
 
 use resmon::wine_session::{KeeperLine, START_SIGNAL, failure_file, ready_file};
@@ -26,10 +27,9 @@ use resmon::wine_session::{KeeperLine, START_SIGNAL, failure_file, ready_file};
 use super::installation::Installation;
 use super::launch::{self, SESSION_START_TIMEOUT};
 use super::{prefix, session_updates};
-use crate::event_loop::Input;
-use crate::lifecycle::fencing::MonitorLock;
-use crate::log::LogWriter;
-use crate::monitors::process::for_each_line;
+use crate::fencing::MonitorLock;
+use crate::inbox::Inbox;
+use crate::log::{LogWriter, for_each_line};
 use crate::security::cluster_secret::SECRET_VARIABLE;
 use crate::security::umask;
 use crate::watchdog::ProcessTree;
@@ -91,13 +91,21 @@ impl Shared {
     }
 }
 
+/// What the Wine session reports to the node's task.
+pub enum WineEvent {
+    /// A process of this node is waiting for the session to start.
+    Wanted,
+    /// The session needs the current cluster state.
+    StateWanted(oneshot::Sender<Arc<ClusterState>>),
+    /// This key of a registry checkpoint has changed in Wine's registry.
+    KeyChanged(String),
+    /// Everything that Wine ran for this node has exited.
+    Exited,
+}
+
 /// Passes the requests of the node's other processes to start the session on to `inbox`, as long as
 /// the node runs. Called once per incarnation.
-pub(crate) fn listen_for_start_requests(
-    run_dir: &Path,
-    inbox: mpsc::Sender<Input>,
-    log: &LogWriter,
-) {
+pub(crate) fn listen_for_start_requests(run_dir: &Path, inbox: Inbox<WineEvent>, log: &LogWriter) {
     // That of a node that was killed.
     clear_ready(run_dir);
     let mut requests = match signal(SignalKind::from_raw(START_SIGNAL.as_raw())) {
@@ -107,7 +115,7 @@ pub(crate) fn listen_for_start_requests(
         }
     };
     tokio::spawn(async move {
-        while requests.recv().await.is_some() && inbox.send(Input::WineWanted).await.is_ok() {}
+        while requests.recv().await.is_some() && inbox.send(WineEvent::Wanted).await {}
     });
 }
 
@@ -139,7 +147,7 @@ impl WineSession {
         config: WineSessionConfig,
         lock: MonitorLock,
         file: std::fs::File,
-        inbox: mpsc::Sender<Input>,
+        inbox: Inbox<WineEvent>,
     ) -> std::io::Result<WineSession> {
         clear_ready(&config.run_dir);
         let mut command = Command::new(&config.executable);
@@ -186,7 +194,7 @@ async fn supervise(
     mut child: Child,
     stdin: Option<ChildStdin>,
     shared: Arc<Shared>,
-    inbox: mpsc::Sender<Input>,
+    inbox: Inbox<WineEvent>,
 ) {
     let output = child.stdout.take();
     let output_reader = tokio::spawn(serve_keeper(
@@ -228,7 +236,7 @@ async fn supervise(
     }
     shared.state().has_exited = true;
     // Ignored if the node has stopped.
-    let _ = inbox.send(Input::WineExited).await;
+    inbox.send(WineEvent::Exited).await;
 }
 
 /// Handles the keeper's output until it ends, and keeps the session current from the time that its
@@ -238,7 +246,7 @@ async fn serve_keeper(
     stdin: Option<ChildStdin>,
     output: Option<ChildStdout>,
     shared: Arc<Shared>,
-    inbox: mpsc::Sender<Input>,
+    inbox: Inbox<WineEvent>,
 ) {
     let (Some(stdin), Some(output)) = (stdin, output) else { return };
     let (token, has_started, (syncs, requested_syncs)) =
@@ -274,9 +282,7 @@ async fn serve_keeper(
                     // Heartbeats must not wait for a full inbox. A key is reported once until it
                     // has been read.
                     let inbox = inbox.clone();
-                    tokio::spawn(
-                        async move { inbox.send(Input::WineKeyChanged(key)).await.is_ok() },
-                    );
+                    tokio::spawn(async move { inbox.send(WineEvent::KeyChanged(key)).await });
                 }
                 KeeperLine::Text(text) => log_error(&config, &shared, text),
             }

@@ -14,7 +14,7 @@ use clusreg::{Difference, Hive};
 use resmon::wine_session::{FRAMES, KeyValues, ToKeeper};
 use tokio::io::AsyncWriteExt;
 use tokio::process::ChildStdin;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{oneshot, watch};
 use wolfden_api::names;
 use wolfden_engine::state::ClusterState;
 use wolfden_engine::state::properties::windows_version;
@@ -22,8 +22,8 @@ use wolfden_os::atomic_files::replace_without_sync;
 use wolfden_view::{InterfaceView, NameView};
 
 use super::prefix::{ENDPOINT_FILE, HOSTS_FILE};
-use super::session::WineSessionConfig;
-use crate::event_loop::Input;
+use super::session::{WineEvent, WineSessionConfig};
+use crate::inbox::Inbox;
 
 /// The pause after an update, unless a client of the session waits for the next.
 const MIN_UPDATE_INTERVAL: Duration = Duration::from_millis(50);
@@ -39,7 +39,7 @@ pub(super) async fn keep_current(
     mut keeper: ChildStdin,
     token: String,
     mut syncs: watch::Receiver<u64>,
-    inbox: &mpsc::Sender<Input>,
+    inbox: &Inbox<WineEvent>,
 ) -> io::Result<()> {
     replace_without_sync(&config.prefix.join(ENDPOINT_FILE), config.api_address.as_bytes())?;
     let (mut changed, mut listen) = (config.changed.clone(), Some(ToKeeper::Listen { token }));
@@ -81,12 +81,10 @@ pub(super) async fn keep_current(
     }
 }
 
-async fn read_state(inbox: &mpsc::Sender<Input>) -> Option<Arc<ClusterState>> {
+async fn read_state(inbox: &Inbox<WineEvent>) -> Option<Arc<ClusterState>> {
     let (reply, state) = oneshot::channel();
-    inbox
-        .send(Input::Read(Box::new(move |engine, _| drop(reply.send(engine.snapshot())))))
-        .await
-        .ok()?;
+    // If the node has stopped, `reply` is dropped.
+    inbox.send(WineEvent::StateWanted(reply)).await;
     state.await.ok()
 }
 

@@ -4,7 +4,7 @@
 use std::io;
 use std::path::Path;
 
-use wolfden_node::store::identity;
+use wolfden_node::durable_file;
 
 use super::RunOptions;
 use super::error::ServiceError;
@@ -33,7 +33,7 @@ pub(super) fn resolve(
 
 fn save(file: &Path, mut clients: ForeignClients) -> io::Result<ForeignClients> {
     clients.cmrp_users = clients.cmrp_users.map(std::path::absolute).transpose()?;
-    identity::replace_file(file, &serde_json::to_vec_pretty(&clients)?)?;
+    durable_file::replace_file(file, &serde_json::to_vec_pretty(&clients)?)?;
     Ok(clients)
 }
 

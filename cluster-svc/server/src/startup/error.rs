@@ -13,15 +13,15 @@ use tokio::task::JoinError as TaskError;
 use wolfden_api::codes::events;
 use wolfden_node::clock::Clock;
 use wolfden_node::event_loop::NodeError;
-use wolfden_node::lifecycle::fencing::ServiceLockError;
-use wolfden_node::lifecycle::start::StartError;
-use wolfden_node::lifecycle::start::is_node_folder;
+use wolfden_node::fencing::ServiceLockError;
 use wolfden_node::log::LogWriter;
 use wolfden_node::net::join::{JoinError, NodeNameError};
 use wolfden_node::security::cluster_secret::SECRET_VARIABLE;
+use wolfden_node::store::StartError;
 use wolfden_node::store::backup::BackupError;
 use wolfden_node::store::fork_cluster::ForkError;
 use wolfden_node::store::identity::{self, IdentityError};
+use wolfden_node::store::node_dirs::is_node_folder;
 
 use super::RunOptions;
 use crate::cmrp::CmrpError;

@@ -43,17 +43,17 @@ use rejoin::RestartArgs;
 use shutdown::{ShutdownRequest, watch_shutdown};
 use wolfden_node::clock::Clock;
 use wolfden_node::event_loop::NodeExit;
-use wolfden_node::lifecycle::fencing::ServiceLock;
-use wolfden_node::lifecycle::start::{self, NodeDirs, NodeOptions, claim_node_folder};
+use wolfden_node::fencing::ServiceLock;
+use wolfden_node::lab_endpoints;
+use wolfden_node::lifecycle::start::{self, NodeOptions};
 use wolfden_node::log::{LogThread, LogWriter};
 use wolfden_node::net::join;
-use wolfden_node::net::lab_endpoints;
 use wolfden_node::security::api_token::Token;
 use wolfden_node::security::{api_tls, umask};
 use wolfden_node::store::copy_detection::Origin;
-use wolfden_node::store::force_quorum;
 use wolfden_node::store::identity::{self, Identity, next_incarnation};
-use wolfden_node::store::replace_store;
+use wolfden_node::store::node_dirs::{NodeDirs, claim_node_folder};
+use wolfden_node::store::{force_quorum, replace_store};
 use wolfden_node::{LinkFaults, NodeHandle};
 
 /// The options of `run`.

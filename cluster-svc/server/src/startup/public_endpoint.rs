@@ -13,13 +13,14 @@ use tokio::sync::watch;
 use wolfden_engine::state::ClusterState;
 use wolfden_node::NodeHandle;
 use wolfden_node::clock::Clock;
-use wolfden_node::lifecycle::start::NodeDirs;
+use wolfden_node::durable_file;
 use wolfden_node::log::LogWriter;
+use wolfden_node::net::join_token::JoinToken;
 use wolfden_node::security::api_token::Token;
 use wolfden_node::security::certificate_authority::{self, CertificateAuthority};
 use wolfden_node::security::cluster_secret::Secret;
-use wolfden_node::security::join_token::JoinToken;
-use wolfden_node::store::identity::{self, Identity};
+use wolfden_node::store::identity::Identity;
+use wolfden_node::store::node_dirs::NodeDirs;
 
 use super::RunOptions;
 use super::error::{BindError, ServiceError};
@@ -110,7 +111,7 @@ fn write_authority(
     let file = directory.join(certificate_authority::FILE_NAME);
     let addresses: Vec<IpAddr> = addresses.iter().copied().collect();
     let pem = CertificateAuthority::from_secret(secret).pem(&addresses, Clock::start().wall_time());
-    identity::replace_file(&file, pem.as_bytes()).map_err(ServiceError::at_path(&file))
+    durable_file::replace_file(&file, pem.as_bytes()).map_err(ServiceError::at_path(&file))
 }
 
 /// Where clients on the network reach the cluster: the addresses of its nodes and of its core

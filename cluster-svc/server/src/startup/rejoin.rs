@@ -18,9 +18,8 @@ use wolfden_node::event_loop::Rejoin;
 use wolfden_node::log::LogWriter;
 use wolfden_node::net::join::{self, JoinRequest};
 use wolfden_node::net::start_request::StartMode;
-use wolfden_node::net::wire::Membership;
 use wolfden_node::security::umask;
-use wolfden_node::store::identity::Identity;
+use wolfden_node::store::identity::{Identity, Membership};
 
 use super::RunOptions;
 

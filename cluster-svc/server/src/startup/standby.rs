@@ -2,11 +2,11 @@
 //! (`wolfden_node::net::start_request`).
 
 use wolfden_node::clock::Clock;
-use wolfden_node::lifecycle::fencing::ServiceLock;
-use wolfden_node::lifecycle::start::NodeDirs;
+use wolfden_node::fencing::ServiceLock;
 use wolfden_node::log::LogWriter;
 use wolfden_node::net::start_request::{self, StartMode};
 use wolfden_node::store::identity::Identity;
+use wolfden_node::store::node_dirs::NodeDirs;
 
 use super::error::{BootstrapError, ServiceError};
 use super::{RunOptions, listen_addresses, print_line};

@@ -31,8 +31,8 @@ use rustix::io::Errno;
 use wolfden_os::extras::cgroup;
 use wolfden_os::process_set;
 
-use super::process_files::{self, LOCK_VARIABLE};
 use crate::log::LogWriter;
+use crate::process_files::{self, LOCK_VARIABLE};
 use crate::watchdog::ProcessTree;
 
 /// How long monitors that lost their service may take to end by themselves: they take their

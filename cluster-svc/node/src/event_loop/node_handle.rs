@@ -14,7 +14,6 @@ use std::sync::Arc;
 
 use resmon::protocol::{ControlReply, FaultChange, InjectedFault, LibraryVersion};
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
-use wolfden_api::call::MonitorKey;
 use wolfden_api::codes::win32;
 use wolfden_api::{Guid, NodeId, Refusal, RequestError, Time};
 use wolfden_engine::Engine;
@@ -22,15 +21,16 @@ use wolfden_engine::Notice;
 use wolfden_engine::state::{ClusterState, Command, CommandOutput, Update};
 use wolfden_view::history::{NodeRecords, RecordCursor};
 
-use super::event_loop::{Input, ResourceTypeRef};
-use super::log::history_records::HistoryRecords;
-use super::log::load_stats::LoadStats;
-use super::log::notice_history::History;
-use super::monitors::library_findings::{FindingRecord, Findings};
-use super::monitors::traces::{StoredRecord, Traces};
-use super::net::peers::PeerTable;
-use super::security::resource_encryption::ResourceCipher;
-use super::security::secret_rotation::Secrets;
+use crate::event_loop::Input;
+use crate::log::history_records::HistoryRecords;
+use crate::log::load_stats::LoadStats;
+use crate::log::notice_history::History;
+use crate::monitors::ResourceTypeRef;
+use crate::monitors::library_findings::{FindingRecord, Findings};
+use crate::monitors::traces::{StoredRecord, Traces};
+use crate::net::peers::{LinkFaults, PeerStatus, PeerTable};
+use crate::security::resource_encryption::ResourceCipher;
+use crate::security::secret_rotation::Secrets;
 
 /// The node's service has stopped or is stopping.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -72,48 +72,25 @@ pub struct NodeMetadata {
     pub lab: bool,
 }
 
-/// What a node's driver reports about itself once a second. Gossiped, not replicated.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct PeerStatus {
-    /// The process of its Cluster service.
-    pub process_id: u32,
-    /// Where its REST API listens.
-    pub api_address: String,
-    /// Its monitor processes. Shared: every request takes them, and a large cluster has an entry
-    /// for most resources.
-    pub monitors: Arc<BTreeMap<MonitorKey, u32>>,
-    /// There is a connection to it now. Always true for the node itself.
-    pub connected: bool,
-}
-
-/// Injected faults on the link between this node and another one. Both false: the link is intact.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct LinkFaults {
-    /// What comes from that node is dropped.
-    pub incoming_cut: bool,
-    /// What goes to that node is dropped.
-    pub outgoing_cut: bool,
-}
-
 /// A running node, as clients see it.
 #[derive(Clone)]
 pub struct NodeHandle {
-    pub(super) inner: Arc<HandleInner>,
+    pub(crate) inner: Arc<HandleInner>,
 }
 
 /// The state shared by all handles of a node.
-pub(super) struct HandleInner {
-    pub(super) inbox: mpsc::Sender<Input>,
-    pub(super) metadata: NodeMetadata,
-    pub(super) history: Arc<History>,
-    pub(super) records: Arc<HistoryRecords>,
-    pub(super) findings: Arc<Findings>,
-    pub(super) traces: Arc<Traces>,
-    pub(super) changed: watch::Receiver<u64>,
-    pub(super) peers: Arc<PeerTable>,
-    pub(super) load_stats: Arc<LoadStats>,
-    pub(super) cipher: ResourceCipher,
-    pub(super) secrets: watch::Receiver<Secrets>,
+pub(crate) struct HandleInner {
+    pub(crate) inbox: mpsc::Sender<Input>,
+    pub(crate) metadata: NodeMetadata,
+    pub(crate) history: Arc<History>,
+    pub(crate) records: Arc<HistoryRecords>,
+    pub(crate) findings: Arc<Findings>,
+    pub(crate) traces: Arc<Traces>,
+    pub(crate) changed: watch::Receiver<u64>,
+    pub(crate) peers: Arc<PeerTable>,
+    pub(crate) load_stats: Arc<LoadStats>,
+    pub(crate) cipher: ResourceCipher,
+    pub(crate) secrets: watch::Receiver<Secrets>,
 }
 
 impl NodeHandle {

@@ -19,7 +19,7 @@ use wolfden_os::process_set::ProcessSet;
 
 /// Environment variable: the lock of the monitor that a process was started by, for those that
 /// close the file.
-pub(super) const LOCK_VARIABLE: &str = "WOLFDEN_MONITOR_LOCK";
+pub(crate) const LOCK_VARIABLE: &str = "WOLFDEN_MONITOR_LOCK";
 
 /// A process of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -149,12 +149,12 @@ pub(crate) fn processes_of_locks(locks: impl IntoIterator<Item = PathBuf>) -> Pr
 }
 
 /// The file beside a lock that names its monitor's cgroup.
-pub(super) fn control_group_file(lock: &Path) -> PathBuf {
+pub(crate) fn control_group_file(lock: &Path) -> PathBuf {
     lock.with_extension("group")
 }
 
 /// The control group that belongs to a lock.
-pub(super) fn control_group_of(lock: &Path) -> Option<PathBuf> {
+pub(crate) fn control_group_of(lock: &Path) -> Option<PathBuf> {
     fs::read_to_string(control_group_file(lock)).ok().map(PathBuf::from)
 }
 

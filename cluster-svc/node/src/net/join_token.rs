@@ -20,10 +20,10 @@ use tokio_rustls::TlsConnector;
 use wolfden_api::Time;
 use wolfden_client::tls;
 
-use super::certificate_authority::CertificateAuthority;
-use super::cluster_secret::Secret;
-use super::tls::Connection;
 use crate::net::wire;
+use crate::security::certificate_authority::CertificateAuthority;
+use crate::security::cluster_secret::Secret;
+use crate::security::tls::Connection;
 
 /// What every join token begins with.
 const TOKEN_PREFIX: &str = "wolfden-join-";
@@ -146,7 +146,7 @@ impl JoinToken {
                 Err(error) => errors.push((member, error)),
             }
         }
-        if errors.iter().any(|(_, error)| super::tls::is_foreign_certificate(error)) {
+        if errors.iter().any(|(_, error)| crate::security::tls::is_foreign_certificate(error)) {
             return Err(RedeemError::OtherAuthority { errors });
         }
         Err(RedeemError::Unreachable { errors })

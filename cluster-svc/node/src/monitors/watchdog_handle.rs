@@ -8,11 +8,11 @@ use std::time::Duration;
 use tokio::process::{Child, Command};
 use wolfden_api::Time;
 
-use super::{ProcessTree, SUBCOMMAND, Watch};
 use crate::clock::lab_clock_env;
-use crate::lifecycle::process_files;
 use crate::monitors::process::MonitorConfig;
+use crate::process_files;
 use crate::security::cluster_secret::SECRET_VARIABLE;
+use crate::watchdog::{ProcessTree, SUBCOMMAND, Watch};
 
 /// A watchdog that exits at once is not restarted more often than this.
 const MIN_RESTART_INTERVAL: Duration = Duration::from_millis(100);

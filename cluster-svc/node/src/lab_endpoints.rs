@@ -19,7 +19,8 @@ use wolfden_api::codes::win32;
 use wolfden_api::link::LinkQuality;
 use wolfden_engine::StateVersion;
 
-use crate::node_handle::{LinkFaults, NodeHandle};
+use crate::event_loop::node_handle::NodeHandle;
+use crate::net::peers::LinkFaults;
 
 /// The path by which a node's links are cut and restored.
 pub const CUT_PATH: &str = "/api/v1/lab/cut";
