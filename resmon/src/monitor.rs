@@ -48,16 +48,13 @@ use crate::monitor::outbox::Outbox;
 use crate::monitor::registry_client::RegistryClient;
 use crate::monitor::scheduler::{Scheduler, Timer};
 use crate::mutex::lock;
+use crate::platform::STACK_BYTES;
 use crate::protocol::{
     Finding, FromMonitor, LogComponent, RegistryCall, RegistryResponse, RequestId, ToMonitor,
 };
 use crate::resource::Resource;
 use crate::resource::library_call::{Caller, enter_library, load_type};
 use crate::watchdog::{CallInfo, CallTable, TYPE_DEADLOCK_TIMEOUT_MS};
-
-/// The stack of each thread, in bytes. Only what is used of it costs memory; libraries make threads
-/// of their own for work that needs more.
-pub(crate) const STACK_BYTES: usize = 512 * 1024;
 
 /// Maximum number of queued resource type control calls.
 const MAX_QUEUED_TYPE_CALLS: usize = 64;

@@ -14,7 +14,7 @@ pub(crate) use system::{
 pub(crate) use wolfden_os::extras::scheduler::{is_thread_runnable, scheduling_delay_ms};
 
 #[cfg(not(windows))]
-pub(crate) use system::{connect_built_in_types, run_guard};
+pub(crate) use system::run_guard;
 #[cfg(windows)]
 pub(crate) use system::{run_guard, run_service};
 
@@ -65,27 +65,6 @@ mod system {
         let environment =
             clusres::environment::NodeEnvironment { node, shared_dir, run_dir, guard, is_lab };
         clusres::environment::init(environment).map_err(InitError::BuiltInTypes)
-    }
-
-    /// Lets the Cloud Witness ask the Cluster service, which alone has the key of its account.
-    pub(crate) fn connect_built_in_types(monitor: std::sync::Arc<crate::monitor::Monitor>) {
-        use crate::protocol::{RegistryCall, RegistryResponse};
-
-        clusres::storage::cloud_reservation::connect(Box::new(move |resource, code, input| {
-            let query = RegistryCall::QueryCluster {
-                path: String::new(),
-                resource: resource.to_owned(),
-                code,
-                input,
-            };
-            match monitor.registry.call(query) {
-                Ok(RegistryResponse::Value { bytes, .. }) => Ok(bytes),
-                Ok(RegistryResponse::Done { .. } | RegistryResponse::Listing { .. }) => {
-                    Ok(Vec::new())
-                }
-                Err(refusal) => Err(resapi::Error::new(refusal.code, refusal.message)),
-            }
-        }));
     }
 
     /// Runs Open with the resource's id in scope. Built-in types refer to each other by id, but the
@@ -209,3 +188,7 @@ mod system {
         host_pid.unwrap_or_else(std::process::id)
     }
 }
+
+/// The stack of each thread, in bytes. Only what is used of it costs memory; libraries make threads
+/// of their own for work that needs more.
+pub(crate) const STACK_BYTES: usize = 512 * 1024;

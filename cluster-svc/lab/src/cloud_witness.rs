@@ -13,7 +13,7 @@ use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
 use wolfden_engine::state::properties::Timing;
 use wolfden_node::cloud_settings::{LAB_ENDPOINT, LAB_URL_FILE};
-use wolfden_server::rest::error::ApiError;
+use wolfden_server::http::error::ApiError;
 use wolfden_server::rest::parse_json_body;
 use wolfden_server::witness_server::WitnessServer;
 use wolfden_view::request::CloudWitness;

@@ -11,7 +11,7 @@ use axum::response::{IntoResponse, Response};
 use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
 use wolfden_client::rest::{self, Client};
-use wolfden_server::rest::error::ApiError;
+use wolfden_server::http::error::ApiError;
 use wolfden_server::rest::handlers::commands;
 use wolfden_server::rest::parse_json_body;
 use wolfden_view::Accepted;

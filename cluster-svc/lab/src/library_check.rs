@@ -24,7 +24,7 @@ use tokio::time::Instant;
 use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
 use wolfden_api::names::same;
-use wolfden_server::rest::error::ApiError;
+use wolfden_server::http::error::ApiError;
 use wolfden_server::rest::parse_json_body;
 use wolfden_view::request::{ArbitrationTest, LibraryCheck, PREFIX};
 

@@ -19,7 +19,7 @@ use wolfden_engine::quorum::Model;
 use wolfden_engine::{LayoutError, NetworkLayout};
 use wolfden_node::durable_file::replace_file;
 use wolfden_node::lab_endpoints::Unplugged;
-use wolfden_server::rest::error::ApiError;
+use wolfden_server::http::error::ApiError;
 use wolfden_server::rest::parse_json_body;
 use wolfden_view::lab::CableChange;
 

@@ -12,7 +12,7 @@ use wolfden_view::lab::PartitionRequest;
 
 use super::lab_state::LabState;
 use super::routes::to_response;
-use wolfden_server::rest::error::ApiError;
+use wolfden_server::http::error::ApiError;
 
 pub(super) async fn set_partition(State(lab): State<Arc<LabState>>, body: Bytes) -> Response {
     let request: PartitionRequest = match parse_json_body(&body) {

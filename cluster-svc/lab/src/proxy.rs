@@ -21,10 +21,9 @@ use wolfden_view::{Accepted, parse_level};
 use super::lab_state::LabState;
 use super::routes::Wait;
 use super::{discovery, status_poll};
+use wolfden_server::http::error::ApiError;
 use wolfden_server::http::{self, large_responses};
-use wolfden_server::rest::consistency;
-use wolfden_server::rest::error::ApiError;
-use wolfden_server::rest::{MAX_IMPORT_BYTES, reject_dot_segments};
+use wolfden_server::rest::{MAX_IMPORT_BYTES, consistency, reject_dot_segments};
 
 /// The longest body that is passed on, in bytes; nodes refuse what is over their own limit.
 const MAX_BODY_BYTES: usize = 2 * MAX_IMPORT_BYTES;

@@ -16,9 +16,9 @@ use axum::{Json, Router};
 use serde::de::DeserializeOwned;
 use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
+use wolfden_server::http::error::ApiError;
 use wolfden_server::requests::backend::BoxFuture;
 use wolfden_server::rest::auth::{AuthError, READ_ONLY_TOKENS_KEY};
-use wolfden_server::rest::error::ApiError;
 use wolfden_server::rest::handlers::events_and_log::{LogQuery, log_response};
 use wolfden_server::rest::lab_routes::LabRoute;
 use wolfden_server::rest::{

@@ -18,7 +18,7 @@ use wolfden_engine::Topology;
 use wolfden_engine::state::parse_fault_domain;
 use wolfden_engine::state::properties::common::node::FAULT_DOMAIN_ID;
 use wolfden_node::lab_endpoints::{ConfiguredSites, SITES_PATH};
-use wolfden_server::rest::error::ApiError;
+use wolfden_server::http::error::ApiError;
 use wolfden_server::rest::parse_json_body;
 use wolfden_view::lab::{SiteAction, SiteLinkView, SiteView};
 use wolfden_view::request::ObjectPatch;

@@ -20,7 +20,7 @@ use wolfden_api::{Refusal, names};
 use wolfden_client::rest;
 use wolfden_node::arbitration_record::{self, ArbitrationEvent};
 use wolfden_os::private_files;
-use wolfden_server::rest::error::ApiError;
+use wolfden_server::http::error::ApiError;
 use wolfden_server::rest::parse_json_body;
 use wolfden_view::lab::StorageChange;
 

@@ -12,5 +12,5 @@ pub mod history_check;
 pub mod report;
 pub mod study;
 pub mod sweep;
-pub mod template;
+mod text;
 pub mod validation;

@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 
 use serde::Serialize;
 use wolfden_api::{Guid, WindowsVersion};
+use wolfden_engine::quorum::Layout;
 use wolfden_engine::state::properties::Profile;
 use wolfden_engine::state::{ClusterState, NodeState, limits};
 use wolfden_sim::Replicas;
@@ -21,7 +22,7 @@ use wolfden_view::history::format_duration;
 use wolfden_view::simulation::Conditions;
 
 use crate::forecast::{self, ClusterCopy, ForecastError, Question};
-use crate::report::align_columns;
+use crate::text::align_columns;
 
 /// With more members than this, the table lists the missing ones instead.
 const MAX_LISTED_MEMBERS: usize = 8;
@@ -534,4 +535,17 @@ fn table_row(case: Option<&Case>, before: &ClusterStatus) -> Vec<String> {
         });
     }
     cells
+}
+
+/// The layout of a world's cluster, with the site of its witness.
+#[must_use]
+pub fn layout_of(world: &World, state: &ClusterState) -> Layout {
+    Layout::of(
+        state,
+        state
+            .quorum
+            .witness
+            .as_ref()
+            .and_then(|witness| world.sites.site_of_device(&witness.resource)),
+    )
 }

@@ -22,9 +22,9 @@ use wolfden_sim::world::World;
 use wolfden_sim::world::outages::Outages;
 use wolfden_view::states::{NodeState, ResourceState};
 
-use crate::report::align_columns;
-use crate::study::statistics::{self, two_digits};
-use crate::sweep::{Case, Options, Source, Sweep, SweepError, single_faults};
+use crate::study::statistics;
+use crate::sweep::{Case, Options, Source, Sweep, SweepError, layout_of, single_faults};
+use crate::text::{align_columns, two_digits};
 
 /// The shortest time to miss a node with the defaults of any Windows: 1 s x 5, in 2012 R2
 /// (reference 07.2).
@@ -316,19 +316,6 @@ pub fn describe_separate_witness_site(layout: &Layout) -> Option<String> {
 #[must_use]
 pub fn is_witness_site_unknown(layout: &Layout) -> bool {
     layout.model.witness().is_some() && layout.witness_site.is_none() && !layout.sites().is_empty()
-}
-
-/// The layout of a world's cluster, with the site of its witness.
-#[must_use]
-pub fn layout_of(world: &World, state: &ClusterState) -> Layout {
-    Layout::of(
-        state,
-        state
-            .quorum
-            .witness
-            .as_ref()
-            .and_then(|witness| world.sites.site_of_device(&witness.resource)),
-    )
 }
 
 const QUORUM: &str = "Validate Quorum Configuration";

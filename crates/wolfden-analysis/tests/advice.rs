@@ -1,5 +1,6 @@
 //! The quorum advice of `cluster validate` matches what the engine does.
 
+use wolfden_analysis::sweep;
 use wolfden_analysis::sweep::{Options, Source};
 use wolfden_analysis::validation::{self, Outcome, Report};
 use wolfden_engine::quorum::{Layout, Model, Score, SiteFailureKind, advise, explore_layout};
@@ -15,7 +16,7 @@ fn source(setup: &str) -> Source {
 
 fn layout(setup: &str) -> Layout {
     let world = source(setup).world(1).expect("a cluster");
-    validation::layout_of(&world, world.newest_state().expect("a state"))
+    sweep::layout_of(&world, world.newest_state().expect("a state"))
 }
 
 fn validate(setup: &str) -> Report {

@@ -2,8 +2,8 @@
 
 use wolfden_analysis::report;
 use wolfden_analysis::study::availability::{Plan, Rate};
+use wolfden_analysis::study::template::Template;
 use wolfden_analysis::study::{Row, Seeds, Study, StudyError, Summary};
-use wolfden_analysis::template::Template;
 use wolfden_api::Millis;
 use wolfden_engine::quorum::Model;
 use wolfden_engine::state::properties::{Profile, Timing};

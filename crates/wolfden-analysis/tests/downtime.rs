@@ -4,9 +4,9 @@
 use std::ops::Range;
 
 use wolfden_analysis::forecast::{self, Question};
+use wolfden_analysis::study::template::Template;
 use wolfden_analysis::study::{Seeds, Study, Summary};
 use wolfden_analysis::sweep::{self, Options, Source};
-use wolfden_analysis::template::Template;
 use wolfden_analysis::validation;
 use wolfden_sim::Replicas;
 use wolfden_sim::scenario::{self, SimRunner};

@@ -4,8 +4,8 @@ use clusreg::VecSet;
 use wolfden_analysis::report;
 use wolfden_analysis::study::parameters::Parameter;
 use wolfden_analysis::study::statistics::{self, Estimate};
+use wolfden_analysis::study::template::Template;
 use wolfden_analysis::study::{Row, Seeds, Study, StudyError, Summary};
-use wolfden_analysis::template::Template;
 use wolfden_sim::scenario;
 
 /// Web runs on n1 and Db on n2. A node is missed after a second.

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use wolfden_api::call::MonitorKey;
 use wolfden_api::{Millis, NodeId, Time};
 use wolfden_engine::Engine;
-use wolfden_engine::state::ClusterState;
+use wolfden_engine::state::{ClusterState, Resource};
 
 /// Everything a view is made from, at one moment.
 #[derive(Clone, Copy)]
@@ -91,4 +91,13 @@ pub struct NodeProcesses {
     pub api_address: Option<String>,
     /// Its Resource Monitors and their processes.
     pub monitors: Arc<BTreeMap<MonitorKey, u32>>,
+}
+
+/// The process id of the monitor that hosts the resource on its owner node.
+pub(super) fn monitor_process_id(context: ViewContext<'_>, resource: &Resource) -> Option<u32> {
+    let group = context.state.groups.get(&resource.group)?;
+    let peer = context.peers.get(&group.owner)?;
+    // A process under Wine is reported per resource, as if each had its own monitor.
+    let dedicated = peer.monitors.get(&MonitorKey::Separate(resource.id));
+    dedicated.or_else(|| peer.monitors.get(&context.state.monitor_of(resource))).copied()
 }

@@ -51,7 +51,7 @@ pub use self::library::{ControlResult, FindingView, LibraryView, VersionsView};
 pub use self::node::NodeView;
 pub use self::notices::{
     ChangeView, Cursor, NoticeView, ParameterView, Snapshot, SubjectView, level_name, parse_level,
-    rfc3339, subject_parts,
+    subject_parts,
 };
 pub use self::quorum::{QuorumView, VoterView, WitnessProblemView, WitnessView};
 pub use self::refusal::{Outcome, RefusalBody, RefusalView, code_name};
@@ -59,3 +59,4 @@ pub use self::registry::{
     ChoiceView, KeyView, PropertyView, RegistryValue, properties, property_value,
 };
 pub use self::resource::{ResourceView, TypeImplementation, TypeView};
+pub use self::values::rfc3339;

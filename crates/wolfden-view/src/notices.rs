@@ -4,13 +4,13 @@ use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
-use time::UtcDateTime;
-use wolfden_api::{Guid, Level, Time, names};
+use wolfden_api::{Guid, Level, names};
 use wolfden_engine::state::{MoveKind, ResourceState};
 use wolfden_engine::{Change, Notice, NoticePosition, ProcessState, Subject};
 
 use super::{ClusterView, GroupView, NodeView, QuorumView, ResourceView, ViewContext};
 use crate::group::move_kind_name;
+use crate::values::rfc3339;
 
 /// Something that happened.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -291,15 +291,6 @@ impl Snapshot {
             quorum: QuorumView::new(context),
         }
     }
-}
-
-/// A time as clients see it, with milliseconds: `2026-01-31T12:00:00.123Z`.
-#[must_use]
-pub fn rfc3339(time: Time) -> String {
-    let at = UtcDateTime::from_unix_timestamp_nanos(i128::from(time.0) * 1_000_000)
-        .unwrap_or(UtcDateTime::MAX);
-    let (hour, minute, second, ms) = at.as_hms_milli();
-    format!("{}T{hour:02}:{minute:02}:{second:02}.{ms:03}Z", at.date())
 }
 
 #[cfg(test)]

@@ -10,8 +10,8 @@ use wolfden_api::object::Object;
 use wolfden_api::registry::{Value, ValueType};
 use wolfden_engine::state::properties::{self, Property, common};
 
-use super::resource::monitor_process_id;
 use super::{ViewContext, rfc3339};
+use crate::context::monitor_process_id;
 use crate::values::{to_json, type_name};
 
 /// A key.

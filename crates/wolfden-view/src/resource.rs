@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use wolfden_api::call::MonitorKey;
 use wolfden_api::names::same;
 use wolfden_api::{NodeId, Time};
 use wolfden_engine::state::{ClusterState, Resource, ResourceType};
 
 use super::ViewContext;
+use crate::context::monitor_process_id;
 use crate::states;
 use crate::{PropertyView, lookup};
 
@@ -132,15 +132,6 @@ impl ResourceView {
         views.sort_by_cached_key(|view| view.name.clone());
         views
     }
-}
-
-/// The process id of the monitor that hosts the resource on its owner node.
-pub(super) fn monitor_process_id(context: ViewContext<'_>, resource: &Resource) -> Option<u32> {
-    let group = context.state.groups.get(&resource.group)?;
-    let peer = context.peers.get(&group.owner)?;
-    // A process under Wine is reported per resource, as if each had its own monitor.
-    let dedicated = peer.monitors.get(&MonitorKey::Separate(resource.id));
-    dedicated.or_else(|| peer.monitors.get(&context.state.monitor_of(resource))).copied()
 }
 
 /// A resource type.

@@ -6,7 +6,9 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use serde_json::Value as Json;
+use time::UtcDateTime;
 use wolfden_api::Refusal;
+use wolfden_api::Time;
 use wolfden_api::codes::win32;
 use wolfden_api::registry::{Value, ValueType};
 
@@ -194,6 +196,15 @@ pub fn to_sentence(text: &str) -> String {
     chars
         .next()
         .map_or_else(String::new, |first| first.to_uppercase().chain(chars).chain(['.']).collect())
+}
+
+/// A time as clients see it, with milliseconds: `2026-01-31T12:00:00.123Z`.
+#[must_use]
+pub fn rfc3339(time: Time) -> String {
+    let at = UtcDateTime::from_unix_timestamp_nanos(i128::from(time.0) * 1_000_000)
+        .unwrap_or(UtcDateTime::MAX);
+    let (hour, minute, second, ms) = at.as_hms_milli();
+    format!("{}T{hour:02}:{minute:02}:{second:02}.{ms:03}Z", at.date())
 }
 
 #[cfg(test)]

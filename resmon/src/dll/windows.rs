@@ -33,8 +33,8 @@ use windows_sys::Win32::System::Threading::{
 };
 
 use super::handles::find_resource;
-use crate::monitor::STACK_BYTES;
 use crate::mutex::lock;
+use crate::platform::STACK_BYTES;
 
 /// How many events of the system may be watched at the same time.
 const MAX_WATCHED: usize = 1_024;

@@ -110,7 +110,7 @@ fn connect(
     }
     callbacks::install_log_sink();
     #[cfg(not(windows))]
-    platform::connect_built_in_types(Arc::clone(&monitor));
+    connect_built_in_types(Arc::clone(&monitor));
     #[cfg(windows)]
     dll::windows::init();
     // Cannot be set already: a process runs at most one monitor.
@@ -168,4 +168,24 @@ fn read_loop(monitor: &Arc<Monitor>, socket: TcpStream) -> bool {
         monitor.shut_down(SERVICE_LOST_GRACE);
     }
     shutdown_requested
+}
+
+/// Lets the Cloud Witness ask the Cluster service, which alone has the key of its account.
+#[cfg(not(windows))]
+fn connect_built_in_types(monitor: Arc<Monitor>) {
+    use crate::protocol::{RegistryCall, RegistryResponse};
+
+    clusres::storage::cloud_reservation::connect(Box::new(move |resource, code, input| {
+        let query = RegistryCall::QueryCluster {
+            path: String::new(),
+            resource: resource.to_owned(),
+            code,
+            input,
+        };
+        match monitor.registry.call(query) {
+            Ok(RegistryResponse::Value { bytes, .. }) => Ok(bytes),
+            Ok(RegistryResponse::Done { .. } | RegistryResponse::Listing { .. }) => Ok(Vec::new()),
+            Err(refusal) => Err(resapi::Error::new(refusal.code, refusal.message)),
+        }
+    }));
 }

@@ -22,7 +22,7 @@ use wolfden_node::net::admission::Admitted;
 use wolfden_os::admission::{Pool, Refused};
 
 use super::PeerSocket;
-use crate::rest::error::ApiError;
+use crate::http::error::ApiError;
 
 /// Clients with full access.
 pub const OWNER: Pool = Pool { clients: "clients with full access", connections: 1024 };

@@ -13,6 +13,7 @@
 //!   ([`large_responses`]).
 
 mod connections;
+pub mod error;
 pub mod large_responses;
 pub mod open_file_limit;
 mod peer_socket;

@@ -37,12 +37,12 @@ use wolfden_view::request::Control;
 use super::backend::{Backend, BoxFuture};
 use super::browser_auth::{self, PendingLinks};
 use super::consistency;
-use super::error::ApiError;
 use super::exposure::{Exposure, PublicUrl};
 use super::extract;
 use super::handlers::objects::is_control_path;
 use crate::http;
 use crate::http::PeerSocket;
+use crate::http::error::ApiError;
 use crate::requests::authorization;
 
 /// How often an open request or connection checks whether its read-only token was revoked.

@@ -13,8 +13,8 @@ use wolfden_engine::state::{ClusterState, CommandOutput};
 use wolfden_view::{Accepted, ChangeTarget, lookup};
 
 use super::Api;
-use super::error::ApiResult;
 use super::extract::{QueryParams, check_wait};
+use crate::http::error::ApiResult;
 use crate::requests;
 
 /// The operations that a request translates to, and what to report about them.

@@ -26,7 +26,7 @@ use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
 
 use super::Api;
-use super::error::ApiError;
+use crate::http::error::ApiError;
 
 /// The header that reports how fresh the state behind a response is: `current`, `local` or `stale`.
 pub const STATE_HEADER: HeaderName = HeaderName::from_static(wolfden_view::request::STATE_HEADER);

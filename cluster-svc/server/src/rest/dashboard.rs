@@ -12,7 +12,7 @@ use wolfden_api::codes::win32;
 
 use super::PREFIX;
 use super::dashboard_files::{DashboardFiles, UnfinishedBuild};
-use super::error::ApiError;
+use crate::http::error::ApiError;
 
 const UNKNOWN_TYPE: &str = "application/octet-stream";
 

@@ -14,7 +14,7 @@ use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
 use wolfden_view::values::to_sentence;
 
-use super::error::ApiError;
+use crate::http::error::ApiError;
 
 /// Maximum size of a request body, in bytes.
 pub(super) const MAX_BODY_BYTES: usize = 1 << 20;

@@ -18,7 +18,7 @@ use wolfden_view::RefusalBody;
 use wolfden_view::lookup;
 
 use super::Api;
-use super::error::{ApiError, ApiResult};
+use crate::http::error::{ApiError, ApiResult};
 
 /// Marks a forwarded request, so that it is not forwarded a second time.
 const FORWARDED_HEADER: &str = "x-wolfden-passed-on";

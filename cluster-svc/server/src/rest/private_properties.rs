@@ -37,9 +37,9 @@ use wolfden_view::values::{
 };
 use wolfden_view::{ChoiceView, PropertyView, code_name, lookup};
 
-use super::error::ApiResult;
 use super::forward::Hop;
 use super::{Api, consistency};
+use crate::http::error::ApiResult;
 use crate::requests::control_codes::{control_code, operation};
 use crate::requests::derived_properties;
 

@@ -19,10 +19,10 @@ use wolfden_engine::state::ClusterState;
 use wolfden_view::ViewContext;
 
 use super::change_plan::ChangePlan;
-use super::error::ApiResult;
 use super::extract::{self, Empty, MAX_BODY_BYTES, PathParams, QueryParams, WaitQuery};
 use super::openapi::{ToSchema, Type};
 use super::{Api, bytes_response, consistency, to_json_bytes};
+use crate::http::error::ApiResult;
 
 /// A REST route with its OpenAPI description.
 #[cfg_attr(

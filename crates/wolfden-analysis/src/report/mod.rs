@@ -20,8 +20,6 @@ pub mod scenarios;
 pub mod storms;
 pub mod study;
 
-use std::fmt::Write as _;
-
 use wolfden_sim::scenario::{Report, Verdict};
 
 /// A scenario that was run, with its user-facing name.
@@ -76,24 +74,6 @@ pub fn verdict_name(verdict: Verdict) -> &'static str {
         Verdict::Failed => "failed",
         Verdict::Unreadable => "unreadable",
     }
-}
-
-/// Formats rows as left-aligned columns.
-pub(crate) fn align_columns(rows: &[Vec<String>]) -> String {
-    let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
-    let width = |column: usize| {
-        rows.iter().filter_map(|r| r.get(column)).map(|c| c.chars().count()).max().unwrap_or(0)
-    };
-    let widths: Vec<usize> = (0..columns).map(width).collect();
-    let mut text = String::new();
-    for row in rows {
-        let mut line = String::new();
-        for (cell, width) in row.iter().zip(&widths) {
-            let _ = write!(line, "{cell:<width$}  ");
-        }
-        let _ = writeln!(text, "{}", line.trim_end());
-    }
-    text
 }
 
 /// The text without characters that XML and HTML cannot hold, and with the others escaped. For

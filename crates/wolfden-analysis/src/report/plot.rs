@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use super::escape_html;
 use crate::study::parameters::split_unit;
-use crate::study::statistics::two_digits;
+use crate::text::two_digits;
 
 /// The usual width, and the least, in units of which the text has 12.
 pub(super) const WIDTH: f64 = 660.0;

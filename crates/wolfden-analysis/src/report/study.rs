@@ -3,13 +3,14 @@
 
 use std::fmt::Write as _;
 
+use super::escape_html;
 use super::plot::{self, Mark, Plot};
-use super::{align_columns, escape_html};
 use crate::study::advice::{Answer, Conclusion};
 use crate::study::heartbeats::Design;
-use crate::study::statistics::{Estimate, two_digits};
+use crate::study::statistics::Estimate;
 use crate::study::summary::{GroupSummary, MINUTES_PER_YEAR, PointSummary};
 use crate::study::{Setting, Summary, describe};
+use crate::text::{align_columns, two_digits};
 
 const STYLE: &str = include_str!("study.css");
 /// The width of a plot in a file, in units of which its text has 12.

@@ -4,9 +4,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::heartbeats::{DAY_MS, Design, SEPARATE_SITE, positive};
-use super::statistics::{Estimate, two_digits};
+use super::statistics::Estimate;
 use super::summary::PointSummary;
 use super::{StudyError, Summary};
+use crate::text::two_digits;
 
 const DAYS_PER_YEAR: f64 = 365.0;
 const DEFAULT_FALSE_FAILOVERS_PER_YEAR: f64 = 3.0;

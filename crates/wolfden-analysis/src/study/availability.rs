@@ -21,8 +21,8 @@ use wolfden_sim::world::World;
 use super::markov_chain::{self, State, Unit};
 use super::parameters::Parameter;
 use super::{Experiment, Point, Row, Seeds, Setting, Study, StudyError};
+use crate::study::template::Template;
 use crate::sweep::{Source, SweepError};
-use crate::template::Template;
 
 /// A run begins with everything up, which is not typical. It is measured after this many times the
 /// longest time to repair.

@@ -19,15 +19,13 @@ use wolfden_api::{Millis, NodeId, Operation, names};
 use wolfden_engine::quorum::{Layout, VotesError, advise};
 use wolfden_engine::state::{NodeState, properties};
 use wolfden_sim::rng::Rng;
-use wolfden_sim::scenario::Failure;
-use wolfden_sim::scenario::quote_name;
 use wolfden_sim::scenario::script::DEFAULT_SEED;
+use wolfden_sim::scenario::{Failure, quote_name};
 use wolfden_sim::world::World;
 use wolfden_sim::world::outages::Outages;
 
 use super::{Experiment, Point, Row, Seeds, Setting, Study, StudyError};
-use crate::sweep::{Case, Source, SweepError};
-use crate::validation::layout_of;
+use crate::sweep::{Case, Source, SweepError, layout_of};
 
 pub(super) const DAY_MS: f64 = 86_400_000.0;
 /// A range is divided into at most this many steps.

@@ -21,6 +21,7 @@ mod markov_chain;
 pub mod parameters;
 pub mod statistics;
 pub mod summary;
+pub mod template;
 
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
@@ -36,8 +37,8 @@ use self::availability::RandomFailures;
 use self::heartbeats::LossAndDropout;
 use self::parameters::Parameter;
 pub use self::summary::Summary;
+use crate::study::template::Template;
 use crate::sweep::{self, Source, SweepError};
-use crate::template::Template;
 
 /// The most combinations of values in a study.
 pub const MAX_POINTS: usize = 1_000;

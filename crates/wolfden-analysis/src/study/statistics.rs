@@ -69,11 +69,6 @@ pub fn percentile(sorted: &[f64], share: f64) -> f64 {
     sorted.get(rank.saturating_sub(1)).copied().unwrap_or(0.0)
 }
 
-/// A positive number as text, with at least two significant digits.
-pub(crate) fn two_digits(number: f64) -> String {
-    format!("{number:.*}", (1.0 - number.log10().floor()).clamp(0.0, 8.0) as usize)
-}
-
 /// The ratio of the sums of (numerator, denominator), with Student's interval from the residuals.
 fn ratio(runs: &[(f64, f64)]) -> Estimate {
     let (numerator, denominator) = sums(runs);

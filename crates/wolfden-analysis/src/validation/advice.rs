@@ -12,8 +12,8 @@ use wolfden_sim::scenario::{Runner, SimError, SimRunner};
 use wolfden_sim::world::World;
 use wolfden_view::admin_command::AdminCommand;
 
-use super::{Finding, MIN_DETECTION_MS, Outcome, finding, layout_of, warning};
-use crate::sweep::Sweep;
+use super::{Finding, MIN_DETECTION_MS, Outcome, finding, warning};
+use crate::sweep::{Sweep, layout_of};
 
 const NEW_WITNESS: &str = "Advised Witness";
 

@@ -13,9 +13,10 @@ use wolfden_analysis::report::{self, html};
 use wolfden_analysis::study::advice::Limits;
 use wolfden_analysis::study::heartbeats::{Design, Plan};
 use wolfden_analysis::study::parameters::Parameter;
+use wolfden_analysis::study::template::Template;
 use wolfden_analysis::study::{Row, Seeds, Study, StudyError, Summary};
+use wolfden_analysis::sweep;
 use wolfden_analysis::sweep::{Options, Source, SweepError};
-use wolfden_analysis::template::Template;
 use wolfden_analysis::validation::{self, Status, Validation};
 use wolfden_api::Refusal;
 use wolfden_engine::quorum::advise;
@@ -176,10 +177,8 @@ impl StudyJob {
 }
 
 fn advice(world: &World) -> Result<Json, Refusal> {
-    let layout = validation::layout_of(
-        world,
-        world.newest_state().ok_or_else(|| refuse(SweepError::NoNodeUp))?,
-    );
+    let layout =
+        sweep::layout_of(world, world.newest_state().ok_or_else(|| refuse(SweepError::NoNodeUp))?);
     let mut advice = advise(&layout).map_err(refuse)?;
     if validation::is_witness_site_unknown(&layout) {
         advice.warnings.insert(0, validation::UNKNOWN_WITNESS_SITE.to_owned());

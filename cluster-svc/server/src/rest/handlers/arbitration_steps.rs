@@ -16,8 +16,8 @@ use wolfden_api::codes::win32;
 use wolfden_view::NoticeView;
 
 use super::events_and_log::MAX_NOTICES;
+use crate::http::error::ApiResult;
 use crate::rest::Api;
-use crate::rest::error::ApiResult;
 use crate::rest::extract::QueryParams;
 use crate::rest::forward::Hop;
 

@@ -13,10 +13,10 @@ use wolfden_engine::state::{ClusterState, ResourceState};
 use wolfden_node::cloud_settings::CloudSettings;
 use wolfden_view::{ChangeTarget, request};
 
+use crate::http::error::ApiResult;
 use crate::requests::operations::new_id;
 use crate::rest::Api;
 use crate::rest::change_plan::{AcceptedResponse, ChangePlan};
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{JsonBody, QueryParams, WaitQuery};
 
 const DEFAULT_ACCOUNT: &str = "wolfden";

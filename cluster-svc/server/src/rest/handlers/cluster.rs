@@ -7,10 +7,10 @@ use wolfden_api::rpc::Kind;
 use wolfden_api::{NetworkRef, Operation, Refusal};
 use wolfden_view::{ChangeTarget, ClusterView, InterfaceView, NameView, NetworkView};
 
+use crate::http::error::ApiResult;
 use crate::rest::Api;
 use crate::rest::change_plan::{AcceptedResponse, ChangePlan};
 use crate::rest::consistency::Freshness;
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{Empty, JsonBody, QueryParams, WaitQuery};
 use crate::rest::route::{Consistency, Method, Route, change_route, get_route, list_route, route};
 

@@ -19,9 +19,9 @@ use wolfden_view::request::RunCommand;
 
 use super::resources::roll_back_create;
 use super::{cluster, nodes, quorum};
+use crate::http::error::ApiResult;
 use crate::requests::operations::new_id;
 use crate::rest::change_plan::AcceptedResponse;
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{JsonBody, QueryParams, WaitQuery};
 use crate::rest::forward::Hop;
 use crate::rest::route::{Consistency, Method, Route, route};

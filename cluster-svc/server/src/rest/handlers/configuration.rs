@@ -15,8 +15,8 @@ use wolfden_view::values::to_sentence;
 use wolfden_view::{ConfigurationView, DifferenceView, WantedQuorum};
 
 use super::registry::MAX_IMPORT_BYTES;
+use crate::http::error::ApiResult;
 use crate::http::large_responses;
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{QueryParams, read_body};
 use crate::rest::{Api, OBJECT_BYTES, bytes_response};
 

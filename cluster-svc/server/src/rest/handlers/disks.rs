@@ -11,11 +11,11 @@ use wolfden_engine::state::ClusterState;
 use wolfden_view::request::NewDiskResource;
 use wolfden_view::{ChangeTarget, DiskView};
 
+use crate::http::error::ApiResult;
 use crate::requests::available_disks::{self, PHYSICAL_DISK};
 use crate::requests::operations::new_id;
 use crate::rest::Api;
 use crate::rest::change_plan::{AcceptedResponse, ChangePlan};
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{Empty, JsonBody, PathParams, QueryParams, WaitQuery};
 use crate::rest::openapi::Type;
 use crate::rest::route::{BodySchema, Consistency, Method, Route, route};

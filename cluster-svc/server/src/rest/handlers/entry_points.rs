@@ -20,8 +20,8 @@ use wolfden_view::trace::{EntryPointFault, FaultKind, FaultsView, HealthCheck, H
 use wolfden_view::{ViewContext, code_name, lookup};
 
 use super::trace::resource_uri;
+use crate::http::error::ApiResult;
 use crate::rest::Api;
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{Empty, JsonBody, PathParams, QueryParams};
 use crate::rest::forward::Hop;
 use crate::rest::route::{Consistency, Method, Route, route};

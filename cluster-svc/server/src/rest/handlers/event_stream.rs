@@ -23,9 +23,9 @@ use wolfden_node::NodeStoppedError;
 use wolfden_view::{Cursor, NoticeView, Snapshot, ViewContext};
 
 use super::events_and_log::notices_after;
+use crate::http::error::ApiResult;
 use crate::requests::backend::NumberedNotice;
 use crate::rest::consistency::Freshness;
-use crate::rest::error::ApiResult;
 use crate::rest::extract::QueryParams;
 use crate::rest::{Api, OBJECT_BYTES, to_json_bytes};
 

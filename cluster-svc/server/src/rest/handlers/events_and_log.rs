@@ -15,9 +15,9 @@ use wolfden_view::{
     Cursor, NoticeView, ParameterView, ViewContext, level_name, lookup, parse_level,
 };
 
+use crate::http::error::ApiResult;
 use crate::requests::backend::{Backend, NumberedNotice};
 use crate::rest::Api;
-use crate::rest::error::ApiResult;
 use crate::rest::extract::QueryParams;
 use crate::rest::forward::{Hop, PeerRequest};
 

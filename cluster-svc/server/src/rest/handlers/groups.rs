@@ -7,10 +7,10 @@ use wolfden_api::{ChangeOptions, NodeRef, Operation, ProviderChange};
 use wolfden_view::request::{Dependencies, Locks, NewGroup, NewRule, NewSet, Target};
 use wolfden_view::{ChangeTarget, GroupView, PlacementView, RuleView, SetView, lookup};
 
+use crate::http::error::ApiResult;
 use crate::requests::operations::new_id;
 use crate::rest::Api;
 use crate::rest::change_plan::{AcceptedResponse, ChangePlan};
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{Empty, JsonBody, PathParams, QueryParams, check_wait};
 use crate::rest::route::{Consistency, Method, Route, change_route, get_route, list_route, route};
 

@@ -10,8 +10,8 @@ use serde::Deserialize;
 use wolfden_view::history::{History, NodeRecords, RecordCursor, ResourceLane};
 use wolfden_view::request::PREFIX;
 
+use crate::http::error::ApiResult;
 use crate::http::large_responses;
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{Empty, PathParams, QueryParams};
 use crate::rest::forward::{Hop, PeerRequest};
 use crate::rest::history_collector::RecordSource;

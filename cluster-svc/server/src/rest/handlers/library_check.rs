@@ -8,7 +8,7 @@ use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
 use wolfden_view::request::{ArbitrationTest, LibraryCheck};
 
-use crate::rest::error::ApiError;
+use crate::http::error::ApiError;
 use crate::rest::extract::JsonBody;
 
 /// The handler on a standalone node: refuses, and names the command to run instead.

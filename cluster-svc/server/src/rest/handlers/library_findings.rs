@@ -8,8 +8,8 @@ use axum::http::{Method, Uri};
 use wolfden_node::monitors::library_findings::{FindingKind, FindingRecord};
 use wolfden_view::{FindingView, rfc3339};
 
+use crate::http::error::ApiResult;
 use crate::rest::Api;
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{Empty, QueryParams};
 use crate::rest::forward::Hop;
 

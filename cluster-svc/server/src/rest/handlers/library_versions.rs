@@ -17,8 +17,8 @@ use wolfden_api::{Guid, Refusal, Time};
 use wolfden_node::wine::host_selection::is_windows_dll;
 use wolfden_view::{LibraryView, VersionsView, ViewContext, lookup, rfc3339};
 
+use crate::http::error::ApiResult;
 use crate::rest::Api;
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{Empty, JsonBody, PathParams, QueryParams};
 use crate::rest::forward::Hop;
 use crate::rest::route::{Consistency, Method, Route, route};

@@ -20,9 +20,9 @@ use wolfden_engine::state::{Resource, limits};
 use wolfden_node::log::load_stats::BUSY_THRESHOLDS_MS;
 use wolfden_view::{PropertyView, QuorumView, ViewContext, network_state};
 
+use crate::http::error::ApiResult;
 use crate::requests::objects::{characteristics, flags};
 use crate::requests::state_codes::{group_state_code, node_state_code, resource_state_code};
-use crate::rest::error::ApiResult;
 use crate::rest::extract::QueryParams;
 use crate::rest::{Api, bytes_response};
 

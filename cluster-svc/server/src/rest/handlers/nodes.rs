@@ -11,9 +11,9 @@ use wolfden_engine::state::NodeState;
 use wolfden_view::request::{PREFIX, Pause, Resume};
 use wolfden_view::{Accepted, ChangeTarget, NodeView, lookup};
 
+use crate::http::error::ApiResult;
 use crate::rest::Api;
 use crate::rest::change_plan::{AcceptedResponse, ChangePlan};
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{Empty, JsonBody, PathParams, QueryParams, WaitQuery};
 use crate::rest::forward::{Hop, PeerRequest};
 use crate::rest::route::{Consistency, Method, Route, change_route, get_route, list_route, route};

@@ -17,16 +17,14 @@ use wolfden_engine::state::NodeState;
 use wolfden_view::request::{Control, JsonProperties, ObjectPatch};
 use wolfden_view::{ChangeTarget, ControlResult, PropertyView, code_name};
 
+use crate::http::error::{ApiError, ApiResult};
 use crate::requests::control_codes::{ControlOutcome, control};
 use crate::rest::change_plan::{AcceptedResponse, ChangePlan};
-use crate::rest::common_properties;
-use crate::rest::error::{ApiError, ApiResult};
 use crate::rest::extract::{Empty, JsonBody, PathParams, QueryParams, WaitQuery};
 use crate::rest::forward::{Hop, PeerRequest};
 use crate::rest::openapi::Type;
-use crate::rest::private_properties;
 use crate::rest::route::{BodySchema, Consistency, Method, Route, change_route, map_route, route};
-use crate::rest::{Api, PREFIX, consistency};
+use crate::rest::{Api, PREFIX, common_properties, consistency, private_properties};
 
 /// Largest input of a control, in bytes.
 const MAX_CONTROL_INPUT_BYTES: usize = 256 * 1024;

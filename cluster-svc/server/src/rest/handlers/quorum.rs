@@ -15,10 +15,10 @@ use wolfden_engine::state::{ClusterState, ResourceState};
 use wolfden_view::request::SetQuorum;
 use wolfden_view::{ChangeTarget, QuorumView};
 
+use crate::http::error::{ApiError, ApiResult};
 use crate::requests::witness_probe;
 use crate::rest::Api;
 use crate::rest::change_plan::{AcceptedResponse, ChangePlan};
-use crate::rest::error::{ApiError, ApiResult};
 use crate::rest::extract::{Empty, JsonBody, QueryParams, WaitQuery};
 use crate::rest::forward::Hop;
 

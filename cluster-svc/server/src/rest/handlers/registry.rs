@@ -16,9 +16,9 @@ use wolfden_view::request::{BatchBody, SetValues};
 use wolfden_view::values::{from_json, parse_type_name, to_sentence};
 use wolfden_view::{Accepted, ChangeTarget, KeyView};
 
+use crate::http::error::{ApiError, ApiResult};
 use crate::http::large_responses;
 use crate::rest::change_plan::AcceptedResponse;
-use crate::rest::error::{ApiError, ApiResult};
 use crate::rest::extract::{JsonBody, QueryParams, check_wait, read_body};
 use crate::rest::{Api, bytes_response, to_json_bytes};
 

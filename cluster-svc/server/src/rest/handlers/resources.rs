@@ -23,9 +23,9 @@ use wolfden_view::request::{
 use wolfden_view::{ChangeTarget, Outcome, ResourceView, ViewContext, code_name, lookup};
 
 use super::objects::batch_with_properties;
+use crate::http::error::{ApiError, ApiResult};
 use crate::requests::operations::new_id;
 use crate::rest::change_plan::{AcceptedResponse, ChangePlan};
-use crate::rest::error::{ApiError, ApiResult};
 use crate::rest::extract::{Empty, JsonBody, PathParams, QueryParams, WaitQuery};
 use crate::rest::forward::Hop;
 use crate::rest::openapi::{ToSchema, Type};

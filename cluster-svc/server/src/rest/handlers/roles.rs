@@ -17,8 +17,8 @@ use wolfden_view::role::{
 };
 
 use super::commands;
+use crate::http::error::ApiResult;
 use crate::http::large_responses;
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{Empty, JsonBody, PathParams, QueryParams};
 use crate::rest::route::{Consistency, Method, Route, get_route, route};
 use crate::rest::{Api, private_properties};

@@ -26,10 +26,10 @@ use wolfden_node::security::secret_rotation;
 use wolfden_view::request::Rotation;
 use wolfden_view::{RotationView, ViewContext};
 
+use crate::http::error::{ApiError, ApiResult};
 use crate::requests::authorization;
 use crate::rest::Api;
 use crate::rest::auth::{Authenticator, READ_ONLY_TOKENS_KEY};
-use crate::rest::error::{ApiError, ApiResult};
 use crate::rest::extract::{Empty, JsonBody, QueryParams};
 use crate::rest::forward::{Hop, PeerRequest};
 use crate::rest::route::{Consistency, Method, Route, route};

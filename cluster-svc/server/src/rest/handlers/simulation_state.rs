@@ -20,9 +20,9 @@ use wolfden_view::simulation::{Conditions, NodeReport, SimulationState, measure_
 
 use super::entry_points::fault_view;
 use super::events_and_log::notices_after;
+use crate::http::error::ApiResult;
 use crate::http::large_responses;
 use crate::requests::backend::NodeSnapshot;
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{Empty, QueryParams};
 use crate::rest::forward::{Hop, PeerRequest};
 use crate::rest::{Api, OBJECT_BYTES, bytes_response, to_json_bytes};

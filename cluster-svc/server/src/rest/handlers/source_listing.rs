@@ -16,8 +16,8 @@ use wolfden_view::lookup;
 use wolfden_view::trace::{SourceRequest, SourceView};
 
 use super::trace::resource_uri;
+use crate::http::error::ApiResult;
 use crate::rest::Api;
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{Empty, JsonBody, PathParams, QueryParams};
 use crate::rest::forward::{Hop, PeerRequest};
 use crate::rest::route::{Consistency, Method, Route, route};

@@ -31,8 +31,8 @@ use wolfden_view::{Cursor, level_name, lookup, subject_parts};
 
 use super::event_stream::encode_event;
 use super::events_and_log::notices_after;
+use crate::http::error::ApiResult;
 use crate::rest::Api;
-use crate::rest::error::ApiResult;
 use crate::rest::extract::{PathParams, QueryParams};
 use crate::rest::forward::Hop;
 use crate::rest::route::{BodySchema, Consistency, Method, Route, route};
