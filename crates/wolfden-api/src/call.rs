@@ -5,6 +5,7 @@
 //! processes.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -41,6 +42,19 @@ pub enum EntryPoint {
     /// Ask whether the resource vetoes a drain. Ends in DrainAnswered. Its generation is the drain
     /// round.
     CheckDrain,
+}
+
+/// A fault injected into an entry point, overriding the type's code.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Fault {
+    /// Skips the call and returns this error. `LooksAlive` and `IsAlive` return false.
+    Fail(u32),
+    /// It does not return.
+    Hang,
+    /// Delays its return.
+    Delay(Duration),
+    /// Skips the call and reports success. `Open` is still called, since it creates the resource.
+    Lie,
 }
 
 /// What Online and Offline of interface version 2 and later are told beside the resource (reference

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use wolfden_api::Millis;
+use wolfden_api::call;
 use wolfden_api::link::LinkQuality;
 use wolfden_view::admin_command::verbs::StartNode;
 
@@ -87,7 +88,7 @@ pub enum Fault {
         resource: String,
         /// One of [`ENTRY_POINTS`].
         entry: &'static str,
-        fault: EntryPointFault,
+        fault: call::Fault,
         /// Only its next call on each node.
         once: bool,
         /// On these nodes; empty: on every node.
@@ -214,19 +215,6 @@ pub const ENTRY_POINTS: [&str; 10] = [
     "Arbitrate",
     "Release",
 ];
-
-/// What an entry point does in spite of its library's code.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum EntryPointFault {
-    /// It is skipped and returns this Win32 code, or false.
-    Fail(u32),
-    /// It never returns.
-    Hang,
-    /// It is skipped and reports success.
-    Lie,
-    /// It returns this long after it was called.
-    Delay(Millis),
-}
 
 /// What happens to a node or to its Cluster service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -408,10 +396,10 @@ impl fmt::Display for Fault {
             }
             Fault::EntryPoint { resource, entry, fault, once, nodes } => {
                 let fault = match fault {
-                    EntryPointFault::Fail(code) => format!("fail {code}"),
-                    EntryPointFault::Hang => "hang".to_owned(),
-                    EntryPointFault::Lie => "lie".to_owned(),
-                    EntryPointFault::Delay(span) => format!("delay {}ms", span.0),
+                    call::Fault::Fail(code) => format!("fail {code}"),
+                    call::Fault::Hang => "hang".to_owned(),
+                    call::Fault::Lie => "lie".to_owned(),
+                    call::Fault::Delay(span) => format!("delay {}ms", span.as_millis()),
                 };
                 write!(
                     f,

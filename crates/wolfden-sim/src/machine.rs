@@ -13,6 +13,7 @@ use wolfden_api::{Guid, NodeId, Time};
 use wolfden_engine::replica::{StoredState, VoterId, Write};
 use wolfden_engine::{Engine, Lineage};
 
+use crate::fault::Call;
 use crate::world::START;
 use crate::world::arbitration::{Arbitration, HeldReservation};
 use crate::world::health_checks::{CheckFault, CheckState, HealthCheck};
@@ -76,7 +77,7 @@ pub struct Instance {
     /// It has reported Online and does not run.
     pub is_falsely_online: bool,
     /// The generation and kind of the call in progress.
-    pub call: Option<(u64, CallKind)>,
+    pub call: Option<(u64, Call)>,
     /// The generation of the last call of Online: a failure that was found before it is not
     /// reported after it.
     pub online_generation: u64,
@@ -128,13 +129,6 @@ impl Instance {
         self.is_stopping = false;
         self.is_falsely_online = false;
     }
-}
-
-/// The kind of call in progress.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CallKind {
-    Online,
-    Offline,
 }
 
 /// One machine.
@@ -391,7 +385,7 @@ impl Machine {
                 let Some(instance) = self.instances.get_mut(&resource) else { return Vec::new() };
                 instance.stop();
                 instance.is_running = true;
-                instance.call = Some((generation, CallKind::Online));
+                instance.call = Some((generation, Call::Online));
                 instance.online_generation = generation;
                 if behaviour.hang_online {
                     let limit = instance.timing.pending_timeout.0;
@@ -419,7 +413,7 @@ impl Machine {
                 let Some(instance) = self.instances.get_mut(&resource) else {
                     return vec![(1, Status::Offline)];
                 };
-                instance.call = Some((generation, CallKind::Offline));
+                instance.call = Some((generation, Call::Offline));
                 if behaviour.hang_offline {
                     let limit = instance.timing.pending_timeout.0;
                     return vec![

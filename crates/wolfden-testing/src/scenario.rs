@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use resapi::Value;
 use wolfden_api::{Millis, NodeId, Refusal, RequestError};
-use wolfden_sim::fault::{self, Behaviour, EntryPointFault};
+use wolfden_sim::fault::{self, Behaviour};
 use wolfden_sim::scenario::log_entry::Entry;
 use wolfden_sim::scenario::script::{AdminCommand, AdminRequest, Condition, Moment, Setup};
 use wolfden_sim::scenario::{self, Runner, SimError, SimRunner};
@@ -234,17 +234,11 @@ impl Runner for LibraryRunner<'_> {
         if let fault::Fault::EntryPoint { resource, entry, fault, once, nodes } = fault
             && let Some(id) = self.0.hosted_id(resource)
         {
-            let fault = match *fault {
-                EntryPointFault::Fail(code) => Fault::Fail(code),
-                EntryPointFault::Hang => Fault::Hang,
-                EntryPointFault::Lie => Fault::Lie,
-                EntryPointFault::Delay(span) => Fault::Delay(Duration::from_millis(span.0)),
-            };
             self.0.host.borrow_mut().set_fault(
                 id,
                 &self.affected_nodes(nodes)?,
                 entry,
-                (fault, *once),
+                (*fault, *once),
             );
         } else if let fault::Fault::SetBehaviour { resource, behaviour, nodes } = fault
             && let Some(id) = self.0.hosted_id(resource)

@@ -1,8 +1,7 @@
 //! The records of a resource's trace, and the faults that can be injected into its entry points.
 
-use std::time::Duration;
-
 use serde::{Deserialize, Serialize};
+pub use wolfden_api::call::Fault;
 use wolfden_api::{Guid, Level};
 
 /// The entry points into which a fault can be injected.
@@ -87,19 +86,6 @@ impl TraceKind {
     pub const fn is_span(self) -> bool {
         matches!(self, TraceKind::EntryPoint | TraceKind::Worker | TraceKind::ApiCall)
     }
-}
-
-/// A fault injected into an entry point, overriding the type's code.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Fault {
-    /// Skips the call and returns this error. `LooksAlive` and `IsAlive` return false.
-    Fail(u32),
-    /// It does not return.
-    Hang,
-    /// Delays its return.
-    Delay(Duration),
-    /// Skips the call and reports success. `Open` is still called, since it creates the resource.
-    Lie,
 }
 
 /// A fault, and where it applies.

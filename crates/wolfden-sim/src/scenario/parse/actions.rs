@@ -1,6 +1,9 @@
 //! Parses action lines: operations submitted to the cluster, and injected faults.
 
+use std::time::Duration;
+
 use wolfden_api::Witness;
+use wolfden_api::call;
 use wolfden_api::rpc::Kind;
 use wolfden_engine::quorum::Model;
 use wolfden_engine::state::RULE_TYPES;
@@ -15,8 +18,7 @@ use super::super::syntax_error::SyntaxError;
 use super::super::tokens::{SymbolTable, Tokens};
 use super::{ParseResult, property_values, sites};
 use crate::fault::{
-    Behaviour, DeviceFault, ENTRY_POINTS, EntryPointFault, Fault, HealthCheck, NetworkPart,
-    ServiceFault, StoreFault,
+    Behaviour, DeviceFault, ENTRY_POINTS, Fault, HealthCheck, NetworkPart, ServiceFault, StoreFault,
 };
 
 /// The keyword and syntax of each resource behaviour.
@@ -274,10 +276,10 @@ pub(super) fn parse_entry_point_fault(
     let name = tokens.one_of("an entry point", &ENTRY_POINTS)?;
     let entry = ENTRY_POINTS.into_iter().find(|entry| *entry == name).expect("it is one of them");
     let fault = match tokens.one_of("a fault", &["fail", "hang", "lie", "delay"])?.as_str() {
-        "fail" => EntryPointFault::Fail(tokens.number("a Win32 code")?),
-        "hang" => EntryPointFault::Hang,
-        "lie" => EntryPointFault::Lie,
-        _ => EntryPointFault::Delay(tokens.duration()?),
+        "fail" => call::Fault::Fail(tokens.number("a Win32 code")?),
+        "hang" => call::Fault::Hang,
+        "lie" => call::Fault::Lie,
+        _ => call::Fault::Delay(Duration::from_millis(tokens.duration()?.0)),
     };
     let once = tokens.accept("once");
     Ok(fault_step(Fault::EntryPoint {
