@@ -167,7 +167,7 @@ pub fn single_faults(world: &World) -> Vec<Fault> {
     let Some(state) = world.newest_state() else { return Vec::new() };
     let members = state.nodes.values().filter(|node| node.state == NodeState::Up);
     let nodes: Vec<String> = members.map(|node| node.config.name.clone()).collect();
-    let sites = world.sites.sites();
+    let sites = world.sites().sites();
     let of_site = |site: &String, fault| Fault::Site { site: site.clone(), fault };
 
     let mut faults = Vec::new();
@@ -349,12 +349,12 @@ fn check_limits(state: &ClusterState) -> Result<(), SweepError> {
 }
 
 pub(crate) fn has_quorum(world: &World) -> bool {
-    world.machines.values().any(|machine| machine.is_quorate(world.now))
+    world.machines().values().any(|machine| machine.is_quorate(world.now()))
 }
 
 pub(crate) fn cluster_status(world: &World) -> ClusterStatus {
     let members: Vec<&wolfden_sim::machine::Machine> =
-        world.machines.values().filter(|m| m.is_quorate(world.now)).collect();
+        world.machines().values().filter(|m| m.is_quorate(world.now())).collect();
     let quorate_state =
         members.iter().filter_map(|m| world.state_of(m.id)).max_by_key(|s| s.applied);
     let mut groups = Vec::new();
@@ -369,7 +369,7 @@ pub(crate) fn cluster_status(world: &World) -> ClusterStatus {
             let runs = |m: &&wolfden_sim::machine::Machine| {
                 ids.iter().any(|id| m.instances.get(id).is_some_and(|i| i.is_running))
             };
-            let node = world.machines.values().find(runs).map(|m| m.name.clone());
+            let node = world.machines().values().find(runs).map(|m| m.name.clone());
             let state =
                 quorate_state.map_or("Offline", |s| s.group_state(group.id).as_str()).to_owned();
             groups.push(GroupStatus { name: group.config.name.clone(), node, state });
@@ -546,6 +546,6 @@ pub fn layout_of(world: &World, state: &ClusterState) -> Layout {
             .quorum
             .witness
             .as_ref()
-            .and_then(|witness| world.sites.site_of_device(&witness.resource)),
+            .and_then(|witness| world.sites().site_of_device(&witness.resource)),
     )
 }

@@ -198,7 +198,7 @@ impl Validation {
             faults.iter().filter_map(|fault| Some((failover_test(fault)?, fault.to_string())));
         let cluster = state.config.name.clone();
         let sweep = Sweep::new(world, options);
-        let is_loss_pending = world.sites.links().any(|(_, _, quality)| quality.loss_ppm > 0);
+        let is_loss_pending = world.sites().links().any(|(_, _, quality)| quality.loss_ppm > 0);
         let best = &advice.candidates[0];
         let advised = if best.is_current {
             None
@@ -550,9 +550,9 @@ fn heartbeats(world: &World, state: &ClusterState) -> Vec<Finding> {
             format!("A node is removed after at least {detection_ms} ms of silence."),
         ),
     }];
-    for (a, b, quality) in world.sites.links() {
+    for (a, b, quality) in world.sites().links() {
         if let Some((near, far)) =
-            world.sites.nodes_at(a).first().zip(world.sites.nodes_at(b).last())
+            world.sites().nodes_at(a).first().zip(world.sites().nodes_at(b).last())
         {
             findings.push(judge_link(
                 &format!("{a} and {b}"),
@@ -590,9 +590,9 @@ fn judge_link(sites: &str, quality: LinkQuality, heartbeats: HeartbeatSettings) 
 /// Leaves the cluster running, and counts its false removals as a study does.
 fn measure_packet_loss(mut world: World) -> Finding {
     world.measure_outages();
-    let end = world.now + LOSS_OBSERVATION;
-    let max_steps = world.steps + MAX_LOSS_STEPS;
-    while world.now < end && world.steps < max_steps {
+    let end = world.now() + LOSS_OBSERVATION;
+    let max_steps = world.output().steps + MAX_LOSS_STEPS;
+    while world.now() < end && world.output().steps < max_steps {
         world.run_for(60_000);
         world.take_observations();
     }

@@ -50,7 +50,7 @@ impl Cluster {
         let world = self.world();
         let state = world.newest_state().expect("a node runs").clone();
         let names = |is_meant: &dyn Fn(&wolfden_sim::machine::Machine) -> bool| -> Vec<String> {
-            world.machines.values().filter(|m| is_meant(m)).map(|m| m.name.clone()).collect()
+            world.machines().values().filter(|m| is_meant(m)).map(|m| m.name.clone()).collect()
         };
         let link = |&(a, b): &(_, _)| CutLink {
             from: state.node_name(a),
@@ -60,8 +60,8 @@ impl Cluster {
         let notices: Vec<_> = state.recent_notices.notices().collect();
         let conditions = Conditions {
             source: ConditionSource::Lab,
-            time: world.now.0,
-            lacks_quorum: names(&|m| m.is_quorate(world.now)).is_empty(),
+            time: world.now().0,
+            lacks_quorum: names(&|m| m.is_quorate(world.now())).is_empty(),
             running: names(&|m| m.is_responsive()),
             frozen: names(&|m| m.frozen),
             storage_cut: names(&|m| world.storage_cuts().contains(&m.id)),
@@ -249,7 +249,7 @@ fn other_side_of_a_forced_quorum_is_said_to_be_left_out() {
     cluster.play(&["partition n1 | n2 n3", "wait 5s", "kill n1", "force n1", "wait 5s"]);
     let forced = cluster
         .world()
-        .machines
+        .machines()
         .values()
         .find(|machine| machine.name == "n1")
         .expect("it is a node");

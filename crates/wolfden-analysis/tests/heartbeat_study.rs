@@ -48,7 +48,7 @@ fn dropout_of_one_delay_less_than_the_detection_time_is_survived_and_a_long_one_
             (0..250).step_by(25).map(|phase| (phase, 1_750)).chain([(0, 6_000)])
         {
             let mut copy = original.world(1).expect("a copy");
-            copy.run_until(copy.now + Millis(phase_ms), |_| {});
+            copy.run_until(copy.now() + Millis(phase_ms), |_| {});
             assert_eq!(
                 design.removes_a_node(&mut copy, Millis(length_ms)),
                 length_ms > 2_000,

@@ -27,12 +27,12 @@ fn main() {
     let (nodes, resources) = (numbers.next().unwrap_or(64), numbers.next().unwrap_or(5_000));
     let mut world = World::from_state(1, &build_cluster(nodes, resources));
     println!("{nodes} nodes, {resources} resources");
-    let started_at = world.now;
+    let started_at = world.now();
     run_until_all_online(&mut world, None);
     print_cost("all of them online", started_at, &world);
-    let (lost, killed_at) = (NodeId(nodes), world.now);
+    let (lost, killed_at) = (NodeId(nodes), world.now());
     let moving =
-        world.machines[&lost].instances.values().filter(|instance| instance.is_running).count();
+        world.machines()[&lost].instances.values().filter(|instance| instance.is_running).count();
     world.kill(lost);
     run_until_all_online(&mut world, Some(lost));
     print_cost(
@@ -54,13 +54,13 @@ fn print_cost(label: &str, since: Time, world: &World) {
         status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap_or("unknown").trim();
     println!(
         "{label} after {} ms of virtual time; so far {cpu:.1} s of CPU, {peak} of memory",
-        world.now.since(since).0
+        world.now().since(since).0
     );
 }
 
 /// Runs until every surviving node sees every resource online on a node other than `lost`.
 fn run_until_all_online(world: &mut World, lost: Option<NodeId>) {
-    let limit = world.now + TIMEOUT;
+    let limit = world.now() + TIMEOUT;
     let is_done = |state: &ClusterState| {
         let has_live_owner =
             |group: Guid| state.groups.get(&group).is_some_and(|group| Some(group.owner) != lost);
@@ -70,20 +70,20 @@ fn run_until_all_online(world: &mut World, lost: Option<NodeId>) {
             .all(|r| r.state == ResourceState::Online && has_live_owner(r.group))
     };
     let is_done_everywhere = |world: &World| {
-        let alive = world.machines.keys().filter(|id| Some(**id) != lost);
+        let alive = world.machines().keys().filter(|id| Some(**id) != lost);
         let mut states: Vec<_> = alive.map(|id| world.state_of(*id)).collect();
         states.dedup_by_key(|state| state.map(std::ptr::from_ref));
         states.into_iter().all(|state| state.is_some_and(is_done))
     };
     while !is_done_everywhere(world) {
-        assert!(world.now < limit, "resources are not online after {TIMEOUT:?}");
-        let next_poll = world.now + POLL_INTERVAL;
+        assert!(world.now() < limit, "resources are not online after {TIMEOUT:?}");
+        let next_poll = world.now() + POLL_INTERVAL;
         while world.next_at().is_some_and(|at| at <= next_poll) {
             world.advance();
             // Discard the notices, to bound memory.
             world.take_observations();
         }
-        world.now = next_poll;
+        world.jump_to(next_poll);
     }
 }
 

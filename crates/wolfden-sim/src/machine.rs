@@ -54,6 +54,14 @@ pub struct Behaviour {
 }
 
 impl Behaviour {
+    /// What a resource does unless a scenario or storm changes it.
+    #[must_use]
+    pub fn healthy() -> Behaviour {
+        Behaviour { online_ms: 5, offline_ms: 5, ..Behaviour::default() }
+    }
+}
+
+impl Behaviour {
     /// The fault of one of the two health checks.
     pub fn check_mut(&mut self, check: HealthCheck) -> &mut CheckFault {
         match check {

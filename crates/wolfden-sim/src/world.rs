@@ -1,7 +1,7 @@
 //! A world of machines and links in virtual time.
 //!
-//! It has one time-ordered event queue and one random number generator. Nothing here is concurrent,
-//! so the same seed gives the same world on every machine, to the byte.
+//! It has one time-ordered event queue and seeded random number generators. Nothing here is
+//! concurrent, so the same seed gives the same world on every machine, to the byte.
 
 pub mod arbitration;
 mod behaviours;
@@ -40,12 +40,14 @@ use wolfden_engine::state::{
 };
 use wolfden_engine::{ApplyMode, Engine, Event, NetworkLayout, Notice, SharedApplyCache};
 
+use self::behaviours::Behaviours;
 use self::event_queue::EventQueue;
 use self::events::SimEvent;
-use self::external_host::{ExternalHost, HostedCall};
+use self::external_host::ExternalResources;
 use self::invariant_facts::Fact;
 use self::outages::OutageMeter;
-use crate::machine::{Behaviour, Machine, StatusReport};
+use self::sites::Sites;
+use crate::machine::{Machine, StatusReport};
 use crate::quorum_device::{ArbitrationTiming, DISK_TYPE, Device, SHARE_TYPE};
 use crate::rng::Rng;
 use crate::sabotage::Sabotage;
@@ -111,89 +113,138 @@ pub enum Observation {
 
 /// A simulated cluster: its machines, network, quorum devices and event queue.
 pub struct World {
-    /// World time.
-    pub now: Time,
-    /// Machines by node id.
-    pub machines: VecMap<NodeId, Machine>,
+    now: Time,
+    queue: EventQueue,
+    /// When each machine's engine is next due for a tick.
+    wakeups: VecMap<NodeId, Time>,
+    random: RandomSources,
+    counters: Counters,
+
+    machines: VecMap<NodeId, Machine>,
+    /// The networks that machines report when they start.
+    networks: NetworkLayout,
+    sites: Sites,
+    devices: VecMap<Guid, Device>,
+    custom_witness: Option<Box<custom_witness::CustomWitness>>,
+    behaviours: Behaviours,
+    external: ExternalResources,
+    /// See [`World::remember_resources`].
+    resource_ids: BTreeMap<String, Guid>,
+
+    faults: ActiveFaults,
+    storm: StormConditions,
+    sabotage: Sabotage,
+    apply_mode: ApplyMode,
+    /// This world continues a running cluster, and so do its copies.
+    is_resumed: bool,
+
+    output: Output,
+    recorders: Recorders,
+}
+
+/// The connections that are cut now.
+#[derive(Clone, Debug, Default, PartialEq)]
+struct ActiveFaults {
+    /// Links, one direction each.
     cuts: VecSet<(NodeId, NodeId)>,
+    /// Links on a single network, one direction each.
     network_cuts: VecSet<(NodeId, NodeId, Guid)>,
     /// The cables that are pulled, by machine and network.
     unplugged: VecSet<(NodeId, Guid)>,
-    /// The networks that machines report when they start.
-    networks: NetworkLayout,
-    /// Where machines and devices stand, and the distance between them.
-    pub sites: sites::Sites,
-    devices: VecMap<Guid, Device>,
+    /// The machines that cannot reach any quorum device.
     storage_cuts: VecSet<NodeId>,
-    /// The faults of links and disks.
-    pub fault_rates: FaultRates,
-    /// What resources do when called.
-    behaviours: VecMap<Guid, Behaviour>,
-    /// What a resource does on one node, where that differs.
-    node_behaviours: VecMap<(Guid, NodeId), Behaviour>,
-    /// The behaviour of resources not listed above.
-    pub default_behaviour: Behaviour,
-    /// Externally hosted resources.
-    pub hosted: VecSet<Guid>,
+}
+
+/// What a storm does to the whole world, and what invariants may therefore assume.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct StormConditions {
+    pub(crate) fault_rates: FaultRates,
+    /// Whenever a service starts, the clock of its machine may be years off.
+    pub(crate) wrong_clocks: bool,
+    /// The disks are slow, and no other fault is injected.
+    pub(crate) is_slowness_the_only_fault: bool,
+    /// The cluster is built; sabotage that would break setup now applies.
+    pub(crate) is_setup_done: bool,
+    /// The only fault is machines dying one by one.
+    pub(crate) rolling_crashes: bool,
+}
+
+impl StormConditions {
+    const NONE: StormConditions = StormConditions {
+        fault_rates: FaultRates::NONE,
+        wrong_clocks: false,
+        is_slowness_the_only_fault: false,
+        is_setup_done: false,
+        rolling_crashes: false,
+    };
+}
+
+/// What has happened in a world, for logs and invariants.
+#[derive(Default)]
+pub struct Output {
     /// Observations since the last [`World::take_observations`].
     pub observations: Vec<Observation>,
     /// How many observations were taken before.
     pub observations_taken: usize,
-    /// The number of engine steps so far.
-    pub steps: u64,
-    /// The node whose engine made the last step.
-    pub last_stepped: NodeId,
     /// Facts for the invariants that are no longer visible when a step is over; cleared when the
     /// observations are taken.
     pub facts: Vec<Fact>,
-    /// How many of them were taken before.
+    /// How many facts were cleared before.
     pub facts_taken: usize,
+    /// The number of engine steps so far.
+    pub steps: u64,
+    /// The node whose engine made the last step.
+    pub last_stepped: Option<NodeId>,
     /// Incremented whenever something starts or stops on any machine.
     pub running_version: u64,
     /// How many times quorum was forced on any node.
     pub force_count: u64,
-    /// Whenever a service starts, the clock of its machine may be years off.
-    pub wrong_clocks: bool,
-    /// The disks are slow, and no other fault is injected.
-    pub(crate) is_slowness_the_only_fault: bool,
-    /// The cluster is built; sabotage that would break setup now applies.
-    pub is_setup_done: bool,
-    /// The only fault is machines dying one by one.
-    pub rolling_crashes: bool,
-    /// Rules disabled to test the simulator.
-    pub sabotage: Sabotage,
-    /// It continues a running cluster, and so do its copies.
-    is_resumed: bool,
-    /// See [`World::remember_resources`].
-    resource_ids: BTreeMap<String, Guid>,
+}
+
+/// Everything that watches the world without affecting it.
+#[derive(Default)]
+struct Recorders {
     last_activity: settle::LastActivity,
     outage_meter: Option<OutageMeter>,
     /// `None` until [`World::record_history`]. Reading the history folds its records.
     history: Option<Box<RefCell<history::HistoryRecorder>>>,
-    observer: Option<Observer>,
-    apply_mode: ApplyMode,
-    seed: u64,
-    rng: Rng,
-    /// Separate, so that quorum devices do not change the random numbers of links and disks.
-    device_rng: Rng,
-    /// Likewise for the distance between sites.
-    distance_rng: Rng,
-    arbitration_count: u64,
-    hosted_witness_count: u64,
-    rejoin_count: u64,
-    queue: EventQueue,
-    next_ticket: u64,
-    next_guid: u128,
-    /// Scatters the ids of new objects, as random ones are in a real cluster.
-    pub(crate) guid_source: Option<Rng>,
-    next_incarnation: u64,
-    wakeups: VecMap<NodeId, Time>,
-    host: Option<Box<dyn ExternalHost>>,
-    hosted_calls: Vec<HostedCall>,
-    host_deadline: Option<Time>,
-    custom_witness: Option<Box<custom_witness::CustomWitness>>,
     /// `None` until [`World::record_device_events`].
     device_events: Option<device_events::DeviceEvents>,
+    observer: Option<Observer>,
+}
+
+/// Separate generators, so that adding a quorum device or a site does not change the random numbers
+/// of links and disks.
+struct RandomSources {
+    seed: u64,
+    main: Rng,
+    devices: Rng,
+    distances: Rng,
+    /// See [`World::randomize_guids`].
+    guids: Option<Rng>,
+}
+
+impl RandomSources {
+    fn new(seed: u64) -> RandomSources {
+        RandomSources {
+            seed,
+            main: Rng::new(seed),
+            devices: Rng::new(seed ^ 0xD15C),
+            distances: Rng::new(seed ^ 0x517E),
+            guids: None,
+        }
+    }
+}
+
+/// The sources of unique numbers.
+#[derive(Default)]
+struct Counters {
+    arbitrations: u64,
+    hosted_witnesses: u64,
+    rejoins: u64,
+    next_ticket: u64,
+    next_guid: u128,
+    next_incarnation: u64,
 }
 
 /// See [`World::set_observer`].
@@ -236,57 +287,30 @@ impl World {
     fn empty(seed: u64, sabotage: Sabotage, apply_mode: ApplyMode) -> World {
         World {
             now: START,
-            machines: VecMap::new(),
-            cuts: VecSet::new(),
-            network_cuts: VecSet::new(),
-            unplugged: VecSet::new(),
-            networks: NetworkLayout::default(),
-            sites: sites::Sites::default(),
-            devices: VecMap::new(),
-            storage_cuts: VecSet::new(),
-            fault_rates: FaultRates::NONE,
-            behaviours: VecMap::new(),
-            node_behaviours: VecMap::new(),
-            default_behaviour: Behaviour { online_ms: 5, offline_ms: 5, ..Behaviour::default() },
-            hosted: VecSet::new(),
-            observations: Vec::new(),
-            observations_taken: 0,
-            steps: 0,
-            last_stepped: NodeId(0),
-            facts: Vec::new(),
-            facts_taken: 0,
-            running_version: 0,
-            force_count: 0,
-            wrong_clocks: false,
-            is_slowness_the_only_fault: false,
-            is_setup_done: false,
-            rolling_crashes: false,
-            sabotage,
-            is_resumed: false,
-            resource_ids: BTreeMap::new(),
-            last_activity: settle::LastActivity::default(),
-            outage_meter: None,
-            history: None,
-            observer: None,
-            apply_mode,
-            seed,
-            rng: Rng::new(seed),
-            device_rng: Rng::new(seed ^ 0xD15C),
-            distance_rng: Rng::new(seed ^ 0x517E),
-            arbitration_count: 0,
-            hosted_witness_count: 0,
-            rejoin_count: 0,
             queue: EventQueue::default(),
-            next_ticket: 1,
-            next_guid: 1,
-            guid_source: None,
-            next_incarnation: 1,
             wakeups: VecMap::new(),
-            host: None,
-            hosted_calls: Vec::new(),
-            host_deadline: None,
+            random: RandomSources::new(seed),
+            counters: Counters {
+                next_ticket: 1,
+                next_guid: 1,
+                next_incarnation: 1,
+                ..Counters::default()
+            },
+            machines: VecMap::new(),
+            networks: NetworkLayout::default(),
+            sites: Sites::default(),
+            devices: VecMap::new(),
             custom_witness: None,
-            device_events: None,
+            behaviours: Behaviours::default(),
+            external: ExternalResources::default(),
+            resource_ids: BTreeMap::new(),
+            faults: ActiveFaults::default(),
+            storm: StormConditions::NONE,
+            sabotage,
+            apply_mode,
+            is_resumed: false,
+            output: Output::default(),
+            recorders: Recorders::default(),
         }
     }
 
@@ -345,12 +369,12 @@ impl World {
 
     /// A new id for a group or resource; counts up, so that logs are readable.
     pub fn next_guid(&mut self) -> Guid {
-        if let Some(source) = &mut self.guid_source {
+        if let Some(source) = &mut self.random.guids {
             return Guid(u128::from(source.next_u64()) << 64);
         }
         loop {
-            let id = numbered_guid(self.next_guid);
-            self.next_guid += 1;
+            let id = numbered_guid(self.counters.next_guid);
+            self.counters.next_guid += 1;
             // A world that began as a copy of a simulated one has such ids already.
             if self.newest_state().is_none_or(|state| {
                 !state.groups.contains_key(&id) && !state.resources.contains_key(&id)
@@ -360,24 +384,89 @@ impl World {
         }
     }
 
+    /// Scatters the ids of new objects, as random ones are in a real cluster.
+    pub(crate) fn randomize_guids(&mut self, seed: u64) {
+        self.random.guids = Some(Rng::new(seed));
+    }
+
+    /// The machines, by node id.
+    #[must_use]
+    pub fn machines(&self) -> &VecMap<NodeId, Machine> {
+        &self.machines
+    }
+
+    /// Changes a machine directly, for example its clock. Invariants check the result.
+    ///
+    /// # Panics
+    /// If the machine does not exist.
+    pub fn change_machine(&mut self, id: NodeId, change: impl FnOnce(&mut Machine)) {
+        change(self.machines.get_mut(&id).expect("the machine exists"));
+        self.output.running_version += 1;
+    }
+
+    /// Removes the machines of nodes that are no longer in the newest state.
+    pub(crate) fn remove_evicted_machines(&mut self) {
+        let members = self.newest_state().map(|state| state.nodes.clone()).unwrap_or_default();
+        self.machines.retain(|id, _| members.contains_key(id));
+    }
+
+    /// Where machines and devices are, and the distances between them.
+    #[must_use]
+    pub fn sites(&self) -> &Sites {
+        &self.sites
+    }
+
+    pub fn sites_mut(&mut self) -> &mut Sites {
+        &mut self.sites
+    }
+
+    #[must_use]
+    pub fn output(&self) -> &Output {
+        &self.output
+    }
+
+    /// Adds the description of a fault or request to the observations.
+    pub(crate) fn record_action(&mut self, text: String) {
+        self.output.observations.push(Observation::Action(text));
+    }
+
     // ---- faults and administration ----
+
+    pub(crate) fn storm(&self) -> StormConditions {
+        self.storm
+    }
+
+    pub(crate) fn set_storm(&mut self, conditions: StormConditions) {
+        self.storm = conditions;
+    }
+
+    /// The rules that are disabled to test the simulator.
+    #[must_use]
+    pub fn sabotage(&self) -> &Sabotage {
+        &self.sabotage
+    }
+
+    /// An engine's rules change only when its service next starts.
+    pub fn sabotage_mut(&mut self) -> &mut Sabotage {
+        &mut self.sabotage
+    }
 
     /// The links that are cut, one way each.
     #[must_use]
     pub fn cuts(&self) -> &VecSet<(NodeId, NodeId)> {
-        &self.cuts
+        &self.faults.cuts
     }
 
     /// The links that are cut on one network, one way each.
     #[must_use]
     pub fn network_cuts(&self) -> &VecSet<(NodeId, NodeId, Guid)> {
-        &self.network_cuts
+        &self.faults.network_cuts
     }
 
     /// The machines that cannot reach any quorum device.
     #[must_use]
     pub fn storage_cuts(&self) -> &VecSet<NodeId> {
-        &self.storage_cuts
+        &self.faults.storage_cuts
     }
 
     /// The quorum devices, by their resources.
@@ -412,9 +501,9 @@ impl World {
     /// Cuts or repairs a machine's storage path. While cut, all its quorum device accesses fail.
     pub fn cut_storage(&mut self, node: NodeId, cut: bool) {
         if cut {
-            self.storage_cuts.insert(node);
+            self.faults.storage_cuts.insert(node);
         } else {
-            self.storage_cuts.remove(&node);
+            self.faults.storage_cuts.remove(&node);
         }
     }
 
@@ -473,12 +562,12 @@ impl World {
     }
 
     fn client_request(&mut self, id: NodeId, event: impl FnOnce(u64) -> Event) -> u64 {
-        let ticket = self.next_ticket;
-        self.next_ticket += 1;
+        let ticket = self.counters.next_ticket;
+        self.counters.next_ticket += 1;
         if let Some(incarnation) =
             self.machines.get(&id).filter(|m| m.is_responsive()).map(|m| m.incarnation)
         {
-            self.facts.push(Fact::Requested { node: id, incarnation, ticket });
+            self.output.facts.push(Fact::Requested { node: id, incarnation, ticket });
             self.step(id, event(ticket));
         }
         ticket
@@ -495,7 +584,7 @@ impl World {
         let limit = self.now + Millis(30_000);
         let mut index = 0;
         loop {
-            while let Some(observation) = self.observations.get(index) {
+            while let Some(observation) = self.output.observations.get(index) {
                 index += 1;
                 if let Observation::Reply { ticket: t, result, .. } = observation
                     && *t == ticket
@@ -533,23 +622,34 @@ impl World {
 
     fn emit_notice(&mut self, node: NodeId, notice: Arc<Notice>) {
         let lineage = self.machines.get(&node).map(|machine| machine.lineage).unwrap_or_default();
-        self.last_activity.record_notice(self.now, lineage, &notice);
-        self.observations.push(Observation::Notice { node, notice });
+        self.recorders.last_activity.record_notice(self.now, lineage, &notice);
+        self.output.observations.push(Observation::Notice { node, notice });
     }
 
     /// Takes the observations since the last call, and clears the facts.
     pub fn take_observations(&mut self) -> Vec<Observation> {
-        self.observations_taken += self.observations.len();
-        self.facts_taken += self.facts.len();
-        self.facts.clear();
-        std::mem::take(&mut self.observations)
+        self.output.observations_taken += self.output.observations.len();
+        self.output.facts_taken += self.output.facts.len();
+        self.output.facts.clear();
+        std::mem::take(&mut self.output.observations)
     }
 
     // ---- time ----
 
+    /// The world's time. The clock of each machine may differ from it.
+    #[must_use]
+    pub fn now(&self) -> Time {
+        self.now
+    }
+
+    /// Sets the clock without processing events. Those that were due earlier are processed late.
+    pub fn jump_to(&mut self, time: Time) {
+        self.now = time;
+    }
+
     /// Has `observer` look at the world at every [`ObservationPoint`].
     pub fn set_observer(&mut self, observer: Observer) {
-        self.observer = Some(observer);
+        self.recorders.observer = Some(observer);
     }
 
     fn finish_instant(&mut self) {
@@ -559,9 +659,9 @@ impl World {
     }
 
     fn notify_observer(&mut self, point: ObservationPoint) {
-        if let Some(mut observer) = self.observer.take() {
+        if let Some(mut observer) = self.recorders.observer.take() {
             observer(self, point);
-            self.observer = Some(observer);
+            self.recorders.observer = Some(observer);
         }
     }
 

@@ -14,22 +14,24 @@ const TEN_YEARS_MS: i64 = 10 * 365 * 86_400_000;
 /// How far cluster time is ahead of the world's, ms.
 fn cluster_time_offset_ms(world: &World) -> i64 {
     let at = world.newest_state().expect("a state").at;
-    i64::try_from(at.0).expect("fits i64") - i64::try_from(world.now.0).expect("small")
+    i64::try_from(at.0).expect("fits i64") - i64::try_from(world.now().0).expect("small")
 }
 
 /// Kills every service and restarts it with this clock skew.
 fn restart_all(world: &mut World, skew: i64) {
-    let nodes: Vec<NodeId> = world.machines.keys().copied().collect();
+    let nodes: Vec<NodeId> = world.machines().keys().copied().collect();
     nodes.iter().for_each(|node| world.kill_service(*node));
     world.run_for(1_000);
-    world.machines.values_mut().for_each(|machine| machine.skew = skew);
+    for node in &nodes {
+        world.change_machine(*node, |machine| machine.skew = skew);
+    }
     nodes.iter().for_each(|node| world.start(*node));
 }
 
 fn run_until_settled(world: &mut World) {
-    let limit = world.now + Millis(60_000);
+    let limit = world.now() + Millis(60_000);
     while !liveness::unsettled(world).is_empty() {
-        assert!(world.now < limit && world.advance(), "{}", liveness::unsettled(world));
+        assert!(world.now() < limit && world.advance(), "{}", liveness::unsettled(world));
     }
 }
 
@@ -75,8 +77,10 @@ fn event_times_recover_when_the_clock_is_corrected() {
     let state = |world: &World| world.newest_state().expect("a state").resources[&resource].clone();
     assert_eq!(state(&world).state, ResourceState::DelayRestartingResource);
 
-    world.machines.values_mut().for_each(|machine| machine.skew = 0);
-    let nodes: Vec<NodeId> = world.machines.keys().copied().collect();
+    let nodes: Vec<NodeId> = world.machines().keys().copied().collect();
+    for node in &nodes {
+        world.change_machine(*node, |machine| machine.skew = 0);
+    }
     // Only the service dies; the pending restart is part of the replicated state.
     nodes.iter().for_each(|node| world.kill_service(*node));
     nodes.iter().for_each(|node| world.start(*node));
@@ -87,7 +91,7 @@ fn event_times_recover_when_the_clock_is_corrected() {
         "{} ms ahead",
         cluster_time_offset_ms(&world)
     );
-    let now = world.now;
+    let now = world.now();
     let late = world.take_observations().into_iter().filter_map(|observation| match observation {
         Observation::Notice { notice, .. } => {
             Some(notice).filter(|n| n.at.since(now) > MAX_CLOCK_SKEW)
@@ -116,7 +120,7 @@ fn one_wrong_clock_of_three_does_not_affect_cluster_time() {
                 for skew in [skew, 0] {
                     world.kill_service(node);
                     world.run_for(500);
-                    world.machines.get_mut(&node).expect("the machine exists").skew = skew;
+                    world.change_machine(node, |machine| machine.skew = skew);
                     world.start(node);
                     run_until_settled(&mut world);
                     if skew != 0 {
@@ -147,7 +151,7 @@ fn cluster_time_follows_a_clock_change_at_runtime() {
     };
     let before = generation_sum(&world);
     for offset_ms in [TEN_YEARS_MS, 8 * 3_600_000, 0, -TEN_YEARS_MS] {
-        let at = Time(world.now.0.saturating_add_signed(offset_ms));
+        let at = Time(world.now().0.saturating_add_signed(offset_ms));
         world.set_clock(NodeId(1), at);
         world.run_for(5_000);
         world
@@ -180,7 +184,7 @@ fn check_isolation(leader_dies_after_ms: u64) {
     let (leader, owner, others) = (NodeId(1), NodeId(5), [2, 3, 4].map(NodeId));
     for node in others {
         world.kill_service(node);
-        world.machines.get_mut(&node).expect("the machine exists").skew = 30_000;
+        world.change_machine(node, |machine| machine.skew = 30_000);
         world.start(node);
         run_until_settled(&mut world);
     }
@@ -203,13 +207,13 @@ fn check_isolation(leader_dies_after_ms: u64) {
 
     let hosts = |world: &World| -> Vec<NodeId> {
         world
-            .machines
+            .machines()
             .values()
             .filter(|m| m.instances.get(&resource).is_some_and(|i| i.is_running))
             .map(|m| m.id)
             .collect()
     };
-    let isolation_end = world.now + Millis(120_000 + 2 * detection.0);
+    let isolation_end = world.now() + Millis(120_000 + 2 * detection.0);
     others.into_iter().chain([leader]).for_each(|node| world.cut(node, owner, true));
     world.run_for(leader_dies_after_ms);
     assert_eq!(hosts(&world), [owner]);

@@ -69,6 +69,6 @@ fn cluster_stops_although_its_nodes_have_just_lost_their_resources() {
         world.run_for(ms);
         (1..=3).for_each(|id| world.stop_with_cluster(wolfden_api::NodeId(id)));
         world.run_for(10_000);
-        assert!(world.machines.values().all(|machine| machine.engine.is_none()), "after {ms} ms");
+        assert!(world.machines().values().all(|machine| machine.engine.is_none()), "after {ms} ms");
     }
 }

@@ -98,7 +98,7 @@ fn faults_follow_the_configured_sites() {
         let mut runner = SimRunner::default();
         let script = scenario::parse(&format!("nodes 3\n{steps}\n")).expect("it parses");
         assert_eq!(scenario::run_script(&script, &mut runner), [], "{steps}");
-        let machines = runner.world_ref().expect("a cluster").machines.values();
+        let machines = runner.world_ref().expect("a cluster").machines().values();
         let running: Vec<&str> = machines
             .filter(|machine| machine.engine.is_some())
             .map(|machine| machine.name.as_str())
@@ -200,9 +200,9 @@ fn split_brain_does_not_excuse_two_hosts_on_one_side() {
     after.steps = before.steps.split_off(before.steps.len() - 1);
     assert_eq!(scenario::run_script(&before, &mut runner), []);
     let world = runner.world_mut().expect("a cluster");
-    let beside_owner = world.machines.get_mut(&NodeId(2)).expect("n2");
-    beside_owner.instances.values_mut().for_each(|instance| instance.is_running = true);
-    world.running_version += 1;
+    world.change_machine(NodeId(2), |beside_owner| {
+        beside_owner.instances.values_mut().for_each(|instance| instance.is_running = true);
+    });
     let failures = scenario::run_script(&after, &mut runner);
     assert!(failures.iter().any(|failure| failure.text.contains("one_host")), "{failures:?}");
 }

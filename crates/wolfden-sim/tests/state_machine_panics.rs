@@ -29,6 +29,7 @@ fn corrupt_world(
 
 fn panic_count(world: &World, node: u32) -> usize {
     world
+        .output()
         .facts
         .iter()
         .filter(|fact| matches!(fact, Fact::Panicked { node: id, .. } if id.0 == node))

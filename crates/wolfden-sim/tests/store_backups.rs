@@ -31,7 +31,7 @@ fn create_group(world: &mut World, name: &str) {
 #[test]
 fn rolled_back_store_is_detected_and_the_node_rejoins() {
     let mut world = three_node_world();
-    let (node, voter) = (NodeId(2), world.machines[&NodeId(2)].voter);
+    let (node, voter) = (NodeId(2), world.machines()[&NodeId(2)].voter);
     world.back_up(node);
     for number in 0..5 {
         create_group(&mut world, &format!("G{number}"));
@@ -39,10 +39,10 @@ fn rolled_back_store_is_detected_and_the_node_rejoins() {
         world.run_for(1_500);
     }
     world.restore_backup(node);
-    assert!(world.machines[&node].is_rolled_back, "the other nodes can detect the rollback");
+    assert!(world.machines()[&node].is_rolled_back, "the other nodes can detect the rollback");
     world.run_for(10_000);
     let has_notice = |part: &str| {
-        world.observations.iter().any(
+        world.output().observations.iter().any(
             |observation| matches!(observation, Observation::Notice { notice, .. } if notice.text().contains(part)),
         )
     };
@@ -51,8 +51,11 @@ fn rolled_back_store_is_detected_and_the_node_rejoins() {
             && has_notice("has seen it at a later log position")
     );
     let is_halt_event = |observation: &Observation| matches!(observation, Observation::Notice { notice, .. } if notice.event == Some(NODE_HALTED));
-    assert!(world.observations.iter().any(is_halt_event), "the node logs event 1073 when it halts");
-    assert_ne!(world.machines[&node].voter, voter, "a rolled-back store gets a new voter id");
+    assert!(
+        world.output().observations.iter().any(is_halt_event),
+        "the node logs event 1073 when it halts"
+    );
+    assert_ne!(world.machines()[&node].voter, voter, "a rolled-back store gets a new voter id");
     assert_eq!(liveness::unsettled(&world), "");
     assert!(world.state_of(node).is_some_and(|state| state.find_group("G4").is_some()));
 }
@@ -62,7 +65,7 @@ fn copied_store_forms_a_new_cluster_that_other_nodes_join() {
     let mut world = three_node_world();
     create_group(&mut world, "Kept");
     world.run_for(1_000);
-    let machine = &world.machines[&NodeId(2)];
+    let machine = &world.machines()[&NodeId(2)];
     let (id, lineage) = (Guid(77), Lineage { number: 1, tie_breaker: 5 });
     let cluster_copy = ClusterCopy {
         id: Some(id),

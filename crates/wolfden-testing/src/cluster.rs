@@ -161,7 +161,7 @@ impl Cluster {
         let is_provider =
             self.ensure_provider_type(type_name).unwrap_or_else(|error| self.fail(error));
         if is_provider || self.host.borrow().library(type_name).is_some() {
-            self.world().hosted.insert(id);
+            self.world().set_hosted(id, true);
         }
         self.submit_or_fail(Operation::CreateResource {
             id,
@@ -485,7 +485,7 @@ impl Cluster {
     #[track_caller]
     fn is_running(&self, resource: &str) -> bool {
         let (id, owner) = (self.resource_id(resource), self.owner_id(resource));
-        let machine = self.runner.world_ref().and_then(|world| world.machines.get(&owner));
+        let machine = self.runner.world_ref().and_then(|world| world.machines().get(&owner));
         machine
             .and_then(|machine| machine.instances.get(&id))
             .is_some_and(|instance| instance.is_online)
@@ -523,12 +523,12 @@ impl Cluster {
         message: &str,
         mut check: impl FnMut(&mut Cluster) -> Option<T>,
     ) -> Result<T, StepError> {
-        let started_at = self.world().now;
+        let started_at = self.world().now();
         loop {
             if let Some(value) = check(self) {
                 return Ok(value);
             }
-            let elapsed = self.world().now.since(started_at);
+            let elapsed = self.world().now().since(started_at);
             if Duration::from_millis(elapsed.0) >= WITHIN {
                 return Err(StepError::Timeout { unmet: message.to_owned() });
             }
@@ -639,11 +639,11 @@ impl Cluster {
     pub(crate) fn hosted_id(&self, resource: &str) -> Option<Guid> {
         let world = self.runner.world_ref()?;
         Some(world.newest_state()?.find_resource(resource)?.id)
-            .filter(|id| world.hosted.contains(id))
+            .filter(|id| world.hosted().contains(id))
     }
 
     pub(crate) fn all_nodes(&self) -> Vec<NodeId> {
-        self.runner.world_ref().iter().flat_map(|world| world.machines.keys().copied()).collect()
+        self.runner.world_ref().iter().flat_map(|world| world.machines().keys().copied()).collect()
     }
 
     /// Terminates and closes all resources. That, too, may crash or make a forbidden call. Also
@@ -684,7 +684,7 @@ impl Cluster {
     }
 
     pub(crate) fn log_action(&mut self, text: impl Display) {
-        let at = self.world().now;
+        let at = self.world().now();
         self.runner.record_action(at, &text.to_string());
     }
 

@@ -109,7 +109,7 @@ impl Disks {
     pub(crate) fn update(&mut self, world: &World, is_mounting: bool) {
         let is_online = |id: Guid, node: NodeId| {
             world
-                .machines
+                .machines()
                 .get(&node)
                 .and_then(|machine| machine.instances.get(&id))
                 .is_some_and(|disk| disk.is_online)
@@ -117,7 +117,7 @@ impl Disks {
         let mut changed = Vec::new();
         for (id, nodes) in &self.mounts {
             let candidates =
-                world.machines.keys().filter(|node| nodes.contains(node) != is_mounting);
+                world.machines().keys().filter(|node| nodes.contains(node) != is_mounting);
             changed.extend(
                 candidates
                     .filter(|node| is_online(*id, **node) == is_mounting)

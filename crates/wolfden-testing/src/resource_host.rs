@@ -258,7 +258,7 @@ impl ResourceHost {
             }
             self.reap_dead_monitors(world);
             let due =
-                self.hosted.iter().filter(|(_, hosted)| hosted.process.needs_turn(world.now.0));
+                self.hosted.iter().filter(|(_, hosted)| hosted.process.needs_turn(world.now().0));
             for key in due.map(|(key, _)| *key).collect::<Vec<_>>() {
                 self.run_until_idle(world, key);
             }
@@ -269,7 +269,7 @@ impl ResourceHost {
         }
         self.disks.update(world, false);
         self.limit_closed_monitors();
-        let soon = world.now.0 + 1;
+        let soon = world.now().0 + 1;
         let deadline = |process: &MonitorProcess| {
             process.needs_turn(soon).then_some(soon).or(process.next_deadline)
         };
@@ -294,14 +294,14 @@ impl ResourceHost {
         };
         let Some(library) = self.library(&spec.resource_type.name).cloned() else {
             // A disk or an address: the simulator plays it from here on.
-            world.hosted.remove(&resource);
+            world.set_hosted(resource, false);
             if names::same(&spec.resource_type.name, providers::DISK_TYPE) {
                 self.disks.add(world, node, resource);
             }
             return world.report_hosted_status(node, resource, generation, Status::Opened);
         };
         self.end((node, resource));
-        let incarnation = world.machines.get(&node).map_or(0, |machine| machine.incarnation);
+        let incarnation = world.machines().get(&node).map_or(0, |machine| machine.incarnation);
         if self.boots.insert(node, incarnation) != Some(incarnation) {
             let paths = NodePaths::new(&self.subdir("shared"), &node_name(world, node));
             paths.reset_temp_dir().expect("a test needs a writable temporary directory");
@@ -344,7 +344,7 @@ impl ResourceHost {
 
     /// Runs one resource until it can do nothing more at the current virtual time.
     fn run_until_idle(&mut self, world: &mut World, key: Key) {
-        let now = world.now.0;
+        let now = world.now().0;
         while let Some(hosted) =
             self.hosted.get_mut(&key).filter(|hosted| hosted.process.needs_turn(now))
         {
@@ -382,7 +382,7 @@ impl ResourceHost {
     pub(crate) fn reap_dead_monitors(&mut self, world: &mut World) {
         let (mut killed, mut stopped) = (Vec::new(), Vec::new());
         for (key, hosted) in &mut self.hosted {
-            let machine = world.machines.get(&key.0);
+            let machine = world.machines().get(&key.0);
             let Some(machine) = machine.filter(|machine| machine.engine.is_some()) else {
                 let is_orderly =
                     machine.is_none_or(|machine| machine.stopped || machine.rejoining.is_some());
@@ -454,7 +454,10 @@ impl ResourceHost {
 }
 
 fn node_name(world: &World, node: NodeId) -> String {
-    world.machines.get(&node).map_or_else(|| format!("node {node}"), |machine| machine.name.clone())
+    world
+        .machines()
+        .get(&node)
+        .map_or_else(|| format!("node {node}"), |machine| machine.name.clone())
 }
 
 /// Adapts the shared host to the simulation's [`ExternalHost`].

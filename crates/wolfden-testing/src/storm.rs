@@ -314,7 +314,7 @@ impl Storm<'_> {
 
     fn nodes(&self, is_wanted: impl Fn(&wolfden_sim::machine::Machine) -> bool) -> Vec<String> {
         let machines =
-            self.cluster.runner.world_ref().into_iter().flat_map(|world| world.machines.values());
+            self.cluster.runner.world_ref().into_iter().flat_map(|world| world.machines().values());
         machines.filter(|machine| is_wanted(machine)).map(|machine| machine.name.clone()).collect()
     }
 

@@ -54,7 +54,7 @@ struct Vote {
 
 /// All nodes, in the order of their ids.
 pub(crate) fn all_nodes(world: &World) -> Vec<NodeVotes> {
-    world.machines.values().map(|machine| node_votes(world, machine)).collect()
+    world.machines().values().map(|machine| node_votes(world, machine)).collect()
 }
 
 fn node_votes(world: &World, machine: &Machine) -> NodeVotes {
@@ -65,9 +65,9 @@ fn node_votes(world: &World, machine: &Machine) -> NodeVotes {
     let status = match &machine.engine {
         None => Status::Stopped,
         Some(_) if machine.frozen => Status::Frozen,
-        Some(_) if machine.is_quorate(world.now) && reaches_majority => Status::HasQuorum,
-        Some(_) if machine.is_quorate(world.now) => Status::NotNoticed,
-        Some(engine) if engine.is_in_grace(machine.clock(world.now)) => Status::InGrace,
+        Some(_) if machine.is_quorate(world.now()) && reaches_majority => Status::HasQuorum,
+        Some(_) if machine.is_quorate(world.now()) => Status::NotNoticed,
+        Some(engine) if engine.is_in_grace(machine.clock(world.now())) => Status::InGrace,
         Some(_) => Status::NoQuorum,
     };
     let is_cut =
@@ -78,7 +78,12 @@ fn node_votes(world: &World, machine: &Machine) -> NodeVotes {
         votes,
         needed,
         groups: state.map_or_else(Vec::new, |state| running_groups(machine, state)),
-        cut_from: world.machines.values().filter(is_cut).map(|other| other.name.clone()).collect(),
+        cut_from: world
+            .machines()
+            .values()
+            .filter(is_cut)
+            .map(|other| other.name.clone())
+            .collect(),
         is_storage_cut: world.storage_cuts().contains(&machine.id),
         holds_witness: holds_witness(machine),
         is_arbitrating: machine.is_responsive() && !machine.arbitrations.is_empty(),
@@ -90,10 +95,10 @@ fn reachable_votes(world: &World, from: NodeId, state: &ClusterState) -> Vec<Vot
     let reaches = |other: &Machine| {
         other.is_responsive() && (other.id == from || world.is_connected(from, other.id))
     };
-    let nodes = (world.machines.values().filter(|machine| in_force.has_vote(machine.id)))
+    let nodes = (world.machines().values().filter(|machine| in_force.has_vote(machine.id)))
         .map(|machine| Vote { node: Some(machine.name.clone()), is_reachable: reaches(machine) });
     let is_reachable =
-        world.machines.values().any(|machine| holds_witness(machine) && reaches(machine));
+        world.machines().values().any(|machine| holds_witness(machine) && reaches(machine));
     nodes.chain(in_force.witness_has_vote().then_some(Vote { node: None, is_reachable })).collect()
 }
 

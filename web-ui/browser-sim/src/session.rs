@@ -153,7 +153,7 @@ impl Session {
     }
 
     fn world_now(&self) -> Time {
-        self.runner.world_ref().map_or(Time(0), |world| world.now)
+        self.runner.world_ref().map_or(Time(0), |world| world.now())
     }
 
     /// Ms after `begin`.

@@ -28,11 +28,11 @@ impl Session {
     /// runs.
     fn with_view<T>(&self, f: impl FnOnce(ViewContext<'_>) -> T) -> Option<T> {
         let world = self.runner.world_ref()?;
-        let machine = &world.machines[&world.responsive_node()?];
+        let machine = &world.machines()[&world.responsive_node()?];
         let engine = machine.engine.as_ref()?;
         let (state, status) = (
             engine.state(),
-            LocalStatus::from_engine(engine, machine.clock(world.now), Vec::new()),
+            LocalStatus::from_engine(engine, machine.clock(world.now()), Vec::new()),
         );
         let node_info = NodeInfo {
             node: machine.id,
@@ -67,7 +67,7 @@ impl Session {
             (Some(_), false) => "running",
         };
         let node = |machine: &Machine| json!({ "Name": machine.name, "Process": process(machine), "StorageCut": world.storage_cuts().contains(&machine.id) });
-        let machines = || world.machines.values();
+        let machines = || world.machines().values();
         let pairs =
             machines().flat_map(|a| machines().filter(move |b| b.id != a.id).map(move |b| (a, b)));
         let links =

@@ -112,7 +112,7 @@ pub(crate) fn play(
     // What is there before the question must not seem to follow from it.
     world.run_for(LEAD_MS);
     world.measure_outages();
-    let asked_at = world.now;
+    let asked_at = world.now();
     let had_quorum = sweep::has_quorum(world);
     let before = world.outages_with_core_groups().groups;
     let state_before = world.newest_state().cloned();
@@ -261,7 +261,7 @@ impl ForecastRunner<'_> {
     fn wait(&mut self, span: Millis) {
         let world = self.world();
         let mut was_interrupted = false;
-        world.run_until(world.now + span, |world| was_interrupted |= !may_run_resources(world));
+        world.run_until(world.now() + span, |world| was_interrupted |= !may_run_resources(world));
         world.take_observations();
         self.was_interrupted |= was_interrupted;
     }
@@ -280,7 +280,7 @@ impl ForecastRunner<'_> {
             wait_until = state.cold_start.wait_until;
             waiting = state.cold_start.waiting.iter().copied().collect();
         });
-        self.last_change = *result.as_ref().unwrap_or(&world.now);
+        self.last_change = *result.as_ref().unwrap_or(&world.now());
         result.err()
     }
 }
@@ -288,9 +288,9 @@ impl ForecastRunner<'_> {
 /// The names of the nodes whose service runs with a lease, or without one.
 fn responsive_nodes(world: &World, has_lease: bool) -> Vec<String> {
     let machines = world
-        .machines
+        .machines()
         .values()
-        .filter(|m| m.is_responsive() && m.holds_lease(world.now) == has_lease);
+        .filter(|m| m.is_responsive() && m.holds_lease(world.now()) == has_lease);
     machines.map(|machine| machine.name.clone()).collect()
 }
 
@@ -316,11 +316,11 @@ fn only_cause(incidents: &[Incident], since: Time) -> Option<Cause> {
 
 /// Whether some node has a lease or grace.
 fn may_run_resources(world: &World) -> bool {
-    world.machines.values().filter(|machine| machine.is_responsive()).any(|machine| {
+    world.machines().values().filter(|machine| machine.is_responsive()).any(|machine| {
         let is_in_grace = |engine: &Engine| {
-            engine.runs_until().is_some_and(|until| until > machine.clock(world.now))
+            engine.runs_until().is_some_and(|until| until > machine.clock(world.now()))
         };
-        machine.holds_lease(world.now) || machine.engine.as_ref().is_some_and(is_in_grace)
+        machine.holds_lease(world.now()) || machine.engine.as_ref().is_some_and(is_in_grace)
     })
 }
 

@@ -83,7 +83,7 @@ impl Checker {
     /// Starts the world's history, and becomes its observer.
     pub fn attach(world: &mut World) -> Checker {
         world.record_history();
-        let mut progress = Progress { checked_until: world.now.0, ..Progress::default() };
+        let mut progress = Progress { checked_until: world.now().0, ..Progress::default() };
         progress.truth.observe(world);
 
         let progress = Rc::new(RefCell::new(progress));
@@ -127,7 +127,7 @@ impl Progress {
         {
             self.error = Some(format!("{error} (the history began at {})", history.from));
         }
-        self.checked_until = world.now.0;
+        self.checked_until = world.now().0;
         self.checked_moments = self.truth.moments.len();
         history
     }

@@ -115,9 +115,9 @@ impl GroundTruth {
             machine.instances.get(id).is_some_and(|i| i.is_online && !i.is_running)
         };
         self.exposed.retain(|(node, id)| {
-            world.machines.get(node).is_some_and(|machine| pretends(machine, id))
+            world.machines().get(node).is_some_and(|machine| pretends(machine, id))
         });
-        for machine in world.machines.values().filter(|machine| !machine.is_responsive()) {
+        for machine in world.machines().values().filter(|machine| !machine.is_responsive()) {
             self.exposed.extend(
                 machine
                     .instances
@@ -129,9 +129,9 @@ impl GroundTruth {
         let last = self.moments.last();
         let before = |group: &Group| last?.role_by_id(&group.id.to_string());
         let moment = Moment {
-            at: last.map_or(world.now.0, |last| last.at),
+            at: last.map_or(world.now().0, |last| last.at),
             nodes: world
-                .machines
+                .machines()
                 .values()
                 .map(|machine| node(world, machine, &state, self.lineage))
                 .collect(),
@@ -142,15 +142,15 @@ impl GroundTruth {
                 .collect(),
             cuts: cuts(world),
             vote_count: state.quorum.voters.voters.len(),
-            force_count: world.force_count,
+            force_count: world.output().force_count,
         };
         if last != Some(&moment) {
-            self.moments.push(Moment { at: world.now.0, ..moment });
+            self.moments.push(Moment { at: world.now().0, ..moment });
         }
     }
 
     fn newest_state(&mut self, world: &World) -> Option<Arc<ClusterState>> {
-        for machine in world.machines.values() {
+        for machine in world.machines().values() {
             let Some(engine) = machine.engine.as_ref().filter(|engine| engine.has_state()) else {
                 continue;
             };
@@ -162,7 +162,7 @@ impl GroundTruth {
                 self.states.insert(machine.lineage, engine.snapshot());
             }
         }
-        let quorate = world.machines.values().filter(|machine| has_lease(world, machine));
+        let quorate = world.machines().values().filter(|machine| has_lease(world, machine));
         let newest = quorate
             .map(|machine| machine.lineage)
             .filter(|lineage| self.states.contains_key(lineage))
@@ -291,7 +291,8 @@ fn fingerprint(world: &World) -> Vec<u64> {
         let flags = flags.into_iter().fold(0, |bits, flag| 2 * bits + u64::from(flag));
         [flags, machine.incarnation, engine.map_or(0, |engine| engine.state().applied)]
     };
-    let down_sites = world.sites.sites().iter().filter(|site| world.sites.is_down(site)).count();
+    let down_sites =
+        world.sites().sites().iter().filter(|site| world.sites().is_down(site)).count();
     let cuts = [
         world.cuts().len(),
         world.network_cuts().len(),
@@ -300,8 +301,9 @@ fn fingerprint(world: &World) -> Vec<u64> {
         down_sites,
         world.devices().values().filter(|device| device.is_broken).count(),
     ];
-    let general = cuts.into_iter().map(|count| count as u64).chain([world.running_version]);
-    general.chain(world.machines.values().flat_map(of_machine)).collect()
+    let general =
+        cuts.into_iter().map(|count| count as u64).chain([world.output().running_version]);
+    general.chain(world.machines().values().flat_map(of_machine)).collect()
 }
 
 fn cuts(world: &World) -> BTreeSet<String> {
@@ -315,10 +317,10 @@ fn cuts(world: &World) -> BTreeSet<String> {
     let cables = world.pulled_cables().iter().map(|cable| format!("cable {cable:?}"));
     let storage = world.storage_cuts().iter().map(|node| format!("storage {node}"));
     let sites = world
-        .sites
+        .sites()
         .sites()
         .iter()
-        .filter(|site| world.sites.is_down(site))
+        .filter(|site| world.sites().is_down(site))
         .map(|site| format!("site {site}"));
     let devices = world
         .devices()
@@ -332,13 +334,15 @@ fn cuts(world: &World) -> BTreeSet<String> {
 /// Only its engine knows that.
 fn has_lease(world: &World, machine: &Machine) -> bool {
     let phase = machine.engine.as_ref().map(Engine::membership_phase);
-    machine.is_quorate(world.now)
+    machine.is_quorate(world.now())
         && !matches!(phase, Some(MembershipPhase::NoQuorum | MembershipPhase::Starting))
 }
 
 fn has_lease_or_grace(world: &World, machine: &Machine) -> bool {
-    let is_in_grace =
-        machine.engine.as_ref().is_some_and(|engine| engine.is_in_grace(machine.clock(world.now)));
+    let is_in_grace = machine
+        .engine
+        .as_ref()
+        .is_some_and(|engine| engine.is_in_grace(machine.clock(world.now())));
     has_lease(world, machine) || machine.is_responsive() && is_in_grace
 }
 
@@ -407,7 +411,7 @@ fn role(
                 || machine.isolated_until.contains_key(&id)
         };
         let machines = world
-            .machines
+            .machines()
             .values()
             .filter(is_alive)
             .filter(|machine| !exposed.contains(&(machine.id, id)));
@@ -443,7 +447,7 @@ fn role(
     };
     let mut up_on = Vec::new();
     let mut serves_on = Vec::new();
-    for Machine { id, name, .. } in world.machines.values() {
+    for Machine { id, name, .. } in world.machines().values() {
         if is_complete(&|r| r.online_on.contains(name) || r.stopping_on.contains(name)) {
             up_on.push(name.clone());
         }

@@ -113,7 +113,7 @@ fn point(plan: Plan, source: Source, settings: Vec<Setting>) -> Result<Point, St
     if groups.is_empty() {
         return Err(StudyError::NoGroupOnline);
     }
-    if plan.site.mtbf_s > 0 && run.world.sites.sites().is_empty() {
+    if plan.site.mtbf_s > 0 && run.world.sites().sites().is_empty() {
         return Err(StudyError::NoSites);
     }
     if plan.suits_markov_chain() {
@@ -162,7 +162,7 @@ impl RandomFailures {
     pub(super) fn trial(&self, seed: u64) -> f64 {
         let Ok(mut run) = self.start(seed) else { return 1.0 };
         let end_ms = self.warm_up_ms().saturating_add(self.plan.duration.0);
-        while run.elapsed_ms < end_ms && run.world.steps < TRIAL_STEPS {
+        while run.elapsed_ms < end_ms && run.world.output().steps < TRIAL_STEPS {
             // Each call simulates some quiet time anew, so the spans grow.
             run.run_until(end_ms.min(run.elapsed_ms.saturating_mul(2).max(1_000)));
         }
@@ -195,7 +195,7 @@ impl RandomFailures {
             state.nodes.values().filter(|n| n.state == NodeState::Up).map(|n| n.id).collect();
         let votes = state.votes();
         Ok(Run {
-            components: components(&self.plan, state, &nodes, world.sites.sites(), seed),
+            components: components(&self.plan, state, &nodes, world.sites().sites(), seed),
             detection_time: state.config.detection_time(),
             skips_quiet_time: self.plan.skips_quiet_time,
             instant: State::running(&votes, nodes.into_iter().collect(), true),
@@ -247,12 +247,12 @@ impl Run {
             self.instant_outage_ms += span_ms;
         }
         let poll_interval = Millis((self.detection_time.0 / POLLS_PER_DETECTION).max(1));
-        let end = self.world.now + Millis(span_ms);
-        while self.world.now < end {
-            self.world.run_until(end.min(self.world.now + poll_interval), |_| {});
+        let end = self.world.now() + Millis(span_ms);
+        while self.world.now() < end {
+            self.world.run_until(end.min(self.world.now() + poll_interval), |_| {});
             self.world.take_observations();
             if self.can_skip() {
-                return self.world.extrapolate_outages(end.since(self.world.now));
+                return self.world.extrapolate_outages(end.since(self.world.now()));
             }
         }
     }

@@ -175,7 +175,8 @@ impl Design {
             return Err(StudyError::SingleNode);
         }
         let load = |index: &usize| {
-            let machines = subjects[*index].ids.iter().filter_map(|node| world.machines.get(node));
+            let machines =
+                subjects[*index].ids.iter().filter_map(|node| world.machines().get(node));
             let online = machines
                 .flat_map(|machine| machine.instances.iter().filter(|(_, one)| one.is_running));
             online.filter(|(id, _)| !state.is_quorum_resource(**id)).count()
@@ -252,7 +253,7 @@ impl Design {
     /// From each node of the subject to each other one.
     fn links(&self, world: &World) -> Vec<(NodeId, NodeId)> {
         let own = self.subject_ids();
-        let others = || world.machines.keys().filter(|other| !own.contains(other));
+        let others = || world.machines().keys().filter(|other| !own.contains(other));
         own.iter().flat_map(|node| others().map(move |other| (*node, *other))).collect()
     }
 
@@ -306,7 +307,7 @@ impl LossAndDropout {
         let witness =
             world.newest_state().and_then(|state| Some(state.quorum.witness.as_ref()?.resource));
         if let Some(witness) = witness.filter(|_| self.moves_witness) {
-            world.sites.place_device(SEPARATE_SITE, witness);
+            world.sites_mut().place_device(SEPARATE_SITE, witness);
         }
         if self.value != design.current {
             let values = vec![(design.property.clone(), Some(Value::dword(self.value)))];
@@ -345,8 +346,12 @@ fn subjects(world: &World) -> (bool, Vec<Subject>) {
         Subject { name: name.to_owned(), nodes, ids }
     };
     let up = || state.nodes.values().filter(|node| node.state == NodeState::Up);
-    let mut sites: Vec<Subject> =
-        world.sites.sites().iter().map(|site| subject(site, world.sites.nodes_at(site))).collect();
+    let mut sites: Vec<Subject> = world
+        .sites()
+        .sites()
+        .iter()
+        .map(|site| subject(site, world.sites().nodes_at(site)))
+        .collect();
     sites.retain(|site| up().any(|node| site.ids.contains(&node.id)));
     match sites.len() > 1 {
         true => (true, sites),
@@ -392,7 +397,7 @@ fn placements(layout: &Layout) -> Result<Vec<Placement>, VotesError> {
 }
 
 fn pass(world: &mut World, span: Millis) {
-    world.run_until(world.now + span, |_| {});
+    world.run_until(world.now() + span, |_| {});
     world.take_observations();
 }
 

@@ -338,8 +338,11 @@ fn node_that_catches_up_does_not_repeat_an_old_move() {
     let Run { world, history, .. } =
         play("move Web to n3\nuntil Web is Online on n3\npause n2\nafter 10s");
     // It applies the whole log in one step.
-    let engine =
-        world.machines.values().find_map(|machine| machine.engine.as_ref()).expect("the nodes run");
+    let engine = world
+        .machines()
+        .values()
+        .find_map(|machine| machine.engine.as_ref())
+        .expect("the nodes run");
     let effects: Vec<Effect> = engine
         .state()
         .recent_notices
@@ -347,7 +350,7 @@ fn node_that_catches_up_does_not_repeat_an_old_move() {
         .map(|notice| Effect::Notice(notice.into()))
         .collect();
     let mut records = world.history_records();
-    StateObserver::default().observe(world.now, engine, &effects, &mut records);
+    StateObserver::default().observe(world.now(), engine, &effects, &mut records);
     let mut builder = HistoryBuilder::default();
     records.into_iter().for_each(|record| builder.add(record));
     assert_eq!(titles(&builder.history(history.to)), ["Web moved to n3", "n2 was paused"]);
@@ -605,7 +608,7 @@ fn records_grow_with_what_changes_and_not_with_the_size_of_the_cluster() {
     world.run_for(3_000);
     assert_eq!(world.history_records().len(), at_rest, "a cluster at rest records nothing");
 
-    world.kill_service(*world.machines.keys().last().expect("there are nodes"));
+    world.kill_service(*world.machines().keys().last().expect("there are nodes"));
     world.run_for(5_000);
     let records = world.history_records();
     let history = world.history().expect("it is recorded");

@@ -57,11 +57,12 @@ impl AcknowledgedWrites {
     }
 
     pub(super) fn check_replies(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
-        if self.force_count != cx.world.force_count {
+        if self.force_count != cx.world.output().force_count {
             // A new lineage: what the previous one acknowledged may be lost, so it is no longer
             // checked.
-            self.force_count = cx.world.force_count;
-            self.lineage = cx.world.machines.values().map(|m| m.lineage).max().unwrap_or_default();
+            self.force_count = cx.world.output().force_count;
+            self.lineage =
+                cx.world.machines().values().map(|m| m.lineage).max().unwrap_or_default();
             self.acknowledged.clear();
             self.pending_reads.clear();
         }
@@ -72,7 +73,7 @@ impl AcknowledgedWrites {
                 Observation::Notice { .. } | Observation::Action(_) => continue,
             };
             let is_current_lineage =
-                cx.world.machines.get(node).is_some_and(|m| m.lineage == self.lineage);
+                cx.world.machines().get(node).is_some_and(|m| m.lineage == self.lineage);
             let name = self.pending.remove(ticket);
             let writes_before_read = self.pending_reads.remove(ticket);
             if !is_success || !is_current_lineage {
@@ -96,7 +97,7 @@ impl AcknowledgedWrites {
 
     pub(super) fn check(&self, world: &World) -> Result<(), Violation> {
         let mut states: Vec<_> =
-            world.machines.keys().filter_map(|id| Some((id, world.state_of(*id)?))).collect();
+            world.machines().keys().filter_map(|id| Some((id, world.state_of(*id)?))).collect();
         states.dedup_by_key(|(_, state)| std::ptr::from_ref(*state));
         for (id, state) in states {
             if let Some(lost) = self.acknowledged.iter().find(|name| !has_value(state, name)) {

@@ -14,7 +14,7 @@ pub(super) fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
     {
         for node in state.nodes.values().filter(|node| node.state == NodeState::Down && node.fenced)
         {
-            let Some(machine) = world.machines.get(&node.id) else { continue };
+            let Some(machine) = world.machines().get(&node.id) else { continue };
             let is_fenced_incarnation =
                 machine.incarnation == node.incarnation && machine.lineage == observer.lineage;
             // A node whose state is newer than the observer's may have rejoined.
@@ -30,7 +30,7 @@ pub(super) fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
                 .nodes
                 .get(&node.id)
                 .is_some_and(|own| own.state == NodeState::Up && !own.leaving);
-            if is_member && engine.is_in_grace(machine.clock(world.now)) {
+            if is_member && engine.is_in_grace(machine.clock(world.now())) {
                 return Err(Violation::new(
                     "fenced_has_stopped",
                     format!("node {} is fenced and still in grace", node.id),

@@ -25,32 +25,32 @@ pub struct ForcedSides {
 
 impl ForcedSides {
     pub(super) fn observe(&mut self, world: &World) {
-        if world.force_count == 0 {
+        if world.output().force_count == 0 {
             return;
         }
         let newest =
-            world.machines.values().map(|machine| machine.lineage).max().unwrap_or_default();
+            world.machines().values().map(|machine| machine.lineage).max().unwrap_or_default();
         let forced = || {
             world
-                .machines
+                .machines()
                 .values()
                 .filter(|machine| machine.lineage == newest && machine.engine.is_some())
         };
         let misses_device = forced().any(|machine| {
             world.devices().keys().any(|device| !world.can_reach_device(machine.id, *device))
         });
-        for machine in world.machines.values().filter(|machine| machine.lineage < newest) {
-            if misses_device || machine.holds_lease(world.now) {
+        for machine in world.machines().values().filter(|machine| machine.lineage < newest) {
+            if misses_device || machine.holds_lease(world.now()) {
                 self.independent.insert(machine.lineage);
             }
         }
-        if self.independent.is_empty() || self.checked_version == world.running_version {
+        if self.independent.is_empty() || self.checked_version == world.output().running_version {
             return;
         }
-        self.checked_version = world.running_version;
+        self.checked_version = world.output().running_version;
         let groups = split_groups(world);
         if groups != self.groups {
-            self.changes.push((world.now, groups.clone()));
+            self.changes.push((world.now(), groups.clone()));
             self.groups = groups;
         }
     }
@@ -64,7 +64,7 @@ impl ForcedSides {
 /// The groups that run on several machines.
 fn split_groups(world: &World) -> SplitGroups {
     let mut hosts: SplitGroups = VecMap::new();
-    for machine in world.machines.values() {
+    for machine in world.machines().values() {
         let Some(state) = world.state_of(machine.id).or_else(|| world.newest_state()) else {
             continue;
         };

@@ -52,7 +52,8 @@ pub fn unsettled_under_any_policy(world: &World) -> String {
 fn describe_unsettled_nodes(world: &World) -> String {
     let mut problems = String::new();
     let Some(newest) = world.newest_state() else { return "no node has a state".to_owned() };
-    for machine in world.machines.values().filter(|machine| newest.nodes.contains_key(&machine.id))
+    for machine in
+        world.machines().values().filter(|machine| newest.nodes.contains_key(&machine.id))
     {
         let Some(state) = world.state_of(machine.id) else {
             let _ = write!(problems, "node {} has no state; ", machine.id);
@@ -65,12 +66,12 @@ fn describe_unsettled_nodes(world: &World) -> String {
                 machine.id, state.applied, newest.applied
             );
         }
-        let is_quorate = machine.holds_lease(world.now);
+        let is_quorate = machine.holds_lease(world.now());
         if !is_quorate {
             let _ = write!(problems, "node {} holds no lease; ", machine.id);
         }
     }
-    let mut clocks: Vec<Time> = world.machines.values().map(|m| m.clock(world.now)).collect();
+    let mut clocks: Vec<Time> = world.machines().values().map(|m| m.clock(world.now())).collect();
     clocks.sort_unstable();
     // Of two median clocks, the leader may use the later one.
     if let Some(median) =
@@ -100,7 +101,7 @@ fn check_group_settled(world: &World, newest: &ClusterState, group: &Group, prob
             let _ = write!(problems, "{name} is {}; ", resource.state.name());
         }
         let host = world
-            .machines
+            .machines()
             .values()
             .find(|m| m.instances.get(&resource.id).is_some_and(|i| i.is_running));
         let host = host.map(|m| m.id);

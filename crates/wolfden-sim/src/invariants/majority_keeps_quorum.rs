@@ -54,17 +54,17 @@ impl MajorityKeepsQuorum {
         let is_member = |record: &Node| {
             record.state == NodeState::Up
                 && !record.leaving
-                && record.incarnation == world.machines[&node].incarnation
+                && record.incarnation == world.machines()[&node].incarnation
         };
         if !world.state_of(node).and_then(|state| state.nodes.get(&node)).is_some_and(is_member) {
             return Ok(());
         }
         let detection =
             world.state_of(node).map_or(Millis(0), |state| state.config.detection_time());
-        let is_recent = |at: &Time| world.now.since(*at).0 < detection.0 * RECENT_DETECTION_TIMES;
+        let is_recent = |at: &Time| world.now().since(*at).0 < detection.0 * RECENT_DETECTION_TIMES;
         let recent: Vec<&(Time, NodeId)> =
             self.deaths.iter().filter(|(at, _)| is_recent(at)).collect();
-        if world.is_slowness_the_only_fault {
+        if world.storm().is_slowness_the_only_fault {
             return Err(Violation::new(
                 "majority_keeps",
                 format!("node {node} lost its lease because of slow disks"),
@@ -77,7 +77,7 @@ impl MajorityKeepsQuorum {
             return Ok(());
         }
         let reason = match recent.first() {
-            Some((at, dead)) => format!("{} ms after node {dead} died", world.now.since(*at).0),
+            Some((at, dead)) => format!("{} ms after node {dead} died", world.now().since(*at).0),
             None => "although nobody had died".to_owned(),
         };
         Err(Violation::new(
@@ -88,7 +88,7 @@ impl MajorityKeepsQuorum {
 
     /// Records the faults present at this moment.
     fn record_faults(&mut self, world: &World) {
-        let rates = &world.fault_rates;
+        let rates = &world.storm().fault_rates;
         let is_slow = |m: &crate::machine::Machine| {
             m.disk_fails || rates.max_disk_ms + m.extra_disk_latency_ms > MAX_DISK_LATENCY_MS
         };
@@ -96,21 +96,22 @@ impl MajorityKeepsQuorum {
             && rates.max_delay_ms <= MAX_LINK_DELAY_MS
             && world.is_fully_connected()
             && world.storage_cuts().is_empty()
-            && !world.machines.values().any(|m| m.frozen || m.rejoining.is_some() || is_slow(m));
+            && !world.machines().values().any(|m| m.frozen || m.rejoining.is_some() || is_slow(m));
         // What happened before the first check is not known.
         if !is_healthy || self.responsive.is_empty() {
-            self.last_other_fault = Some(world.now);
+            self.last_other_fault = Some(world.now());
         }
-        let incarnations =
-            || world.machines.values().filter(|m| m.is_responsive()).map(|m| (m.id, m.incarnation));
+        let incarnations = || {
+            world.machines().values().filter(|m| m.is_responsive()).map(|m| (m.id, m.incarnation))
+        };
         if self.responsive.iter().copied().eq(incarnations()) {
             return;
         }
         let before = std::mem::replace(&mut self.responsive, incarnations().collect());
         for (id, _) in before.iter().filter(|incarnation| !self.responsive.contains(incarnation)) {
-            self.deaths.push_back((world.now, *id));
+            self.deaths.push_back((world.now(), *id));
             if !self.is_majority(world) {
-                self.last_other_fault = Some(world.now);
+                self.last_other_fault = Some(world.now());
             }
         }
         while self.deaths.len() > 2 {

@@ -56,7 +56,7 @@ impl<'a> CheckContext<'a> {
     fn changed_machines(self) -> impl Iterator<Item = &'a Machine> {
         self.stepped
             .into_iter()
-            .chain(self.world.machines.values().take_while(move |_| self.stepped.is_none()))
+            .chain(self.world.machines().values().take_while(move |_| self.stepped.is_none()))
     }
 }
 
@@ -106,20 +106,24 @@ impl Invariants {
     }
 
     fn check_step(&mut self, world: &World) -> Result<(), Violation> {
-        let observations = &world.observations[self
+        let observations = &world.output().observations[self
             .observations_checked
-            .saturating_sub(world.observations_taken)
-            .min(world.observations.len())..];
-        let facts = &world.facts
-            [self.facts_checked.saturating_sub(world.facts_taken).min(world.facts.len())..];
-        let is_unchanged = self.steps == world.steps && observations.is_empty() && facts.is_empty();
-        let is_one_step = self.steps + 1 == world.steps
+            .saturating_sub(world.output().observations_taken)
+            .min(world.output().observations.len())..];
+        let facts = &world.output().facts[self
+            .facts_checked
+            .saturating_sub(world.output().facts_taken)
+            .min(world.output().facts.len())..];
+        let is_unchanged =
+            self.steps == world.output().steps && observations.is_empty() && facts.is_empty();
+        let is_one_step = self.steps + 1 == world.output().steps
             && !observations
                 .iter()
                 .any(|observation| matches!(observation, Observation::Action(_)));
-        self.observations_checked = world.observations_taken + world.observations.len();
-        self.facts_checked = world.facts_taken + world.facts.len();
-        self.steps = world.steps;
+        self.observations_checked =
+            world.output().observations_taken + world.output().observations.len();
+        self.facts_checked = world.output().facts_taken + world.output().facts.len();
+        self.steps = world.output().steps;
         if let Some(sides) = &mut self.forced_sides {
             sides.observe(world);
         }
@@ -130,7 +134,10 @@ impl Invariants {
             world,
             facts,
             observations,
-            stepped: world.machines.get(&world.last_stepped).filter(|_| is_one_step),
+            stepped: match world.output().last_stepped {
+                Some(node) if is_one_step => world.machines().get(&node),
+                _ => None,
+            },
         };
         no_panic::check(cx)?;
         shared_volumes::check(cx)?;
@@ -151,7 +158,7 @@ impl Invariants {
         self.refusals.check_replies(cx);
         self.pending_bounded.check(cx)?;
         self.thresholds.check(cx)?;
-        if world.rolling_crashes || world.is_slowness_the_only_fault {
+        if world.storm().rolling_crashes || world.storm().is_slowness_the_only_fault {
             self.majority_keeps_quorum.check(cx)?;
         }
         self.monotonicity.check(cx)

@@ -28,15 +28,15 @@ pub struct PendingBounded {
 impl PendingBounded {
     pub(super) fn check(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
         let world = cx.world;
-        if world.now < self.next_check {
+        if world.now() < self.next_check {
             return Ok(());
         }
-        self.next_check = world.now + CHECK_INTERVAL;
+        self.next_check = world.now() + CHECK_INTERVAL;
         let before = std::mem::take(&mut self.since);
-        for machine in world.machines.values() {
+        for machine in world.machines().values() {
             let engine =
                 machine.engine.as_ref().filter(|e| machine.is_responsive() && e.has_state());
-            let engine = engine.filter(|e| e.is_quorate(machine.clock(world.now)));
+            let engine = engine.filter(|e| e.is_quorate(machine.clock(world.now())));
             let state = engine.map(wolfden_engine::Engine::state);
             let is_up = |n: &wolfden_engine::state::Node| {
                 n.state == NodeState::Up && n.incarnation == machine.incarnation
@@ -48,14 +48,16 @@ impl PendingBounded {
             for resource in owned.flat_map(|group| state.resources_of(group.id)) {
                 let is_blocked =
                     || machine.instances.get(&resource.id).is_some_and(Instance::is_hung);
-                if !resource.state.has_call() || world.hosted.contains(&resource.id) || is_blocked()
+                if !resource.state.has_call()
+                    || world.hosted().contains(&resource.id)
+                    || is_blocked()
                 {
                     continue;
                 }
                 let key = (machine.id, resource.id);
                 let previous =
                     before.get(&key).filter(|(generation, _)| *generation == resource.generation);
-                let since = previous.map_or(world.now, |(_, since)| *since);
+                let since = previous.map_or(world.now(), |(_, since)| *since);
                 self.since.insert(key, (resource.generation, since));
                 let resource_type =
                     || state.types.get(&wolfden_api::names::fold(&resource.config.type_name));
@@ -69,7 +71,7 @@ impl PendingBounded {
                         + SLACK.0
                         + state.longest_grace_timeout().0,
                 );
-                let waited = world.now.since(since);
+                let waited = world.now().since(since);
                 if waited > limit {
                     let message = format!(
                         "'{}' is {} on node {} for {} ms, more than {} ms",

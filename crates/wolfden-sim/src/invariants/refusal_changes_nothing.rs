@@ -33,7 +33,7 @@ impl RefusalChangesNothing {
     }
 
     pub(super) fn check(&self, world: &World) -> Result<(), Violation> {
-        for id in world.machines.keys() {
+        for id in world.machines().keys() {
             let Some(state) = world.state_of(*id) else { continue };
             if let Some(applied) = self.refused.iter().find(|name| has_value(state, name)) {
                 let message = format!("the write of '{applied}' was refused and is on node {id}");

@@ -43,7 +43,7 @@ impl RestartThresholds {
                 continue;
             };
             let Some((lineage, replay_end)) =
-                cx.world.machines.get(node).map(|m| (m.lineage, m.replay_end))
+                cx.world.machines().get(node).map(|m| (m.lineage, m.replay_end))
             else {
                 continue;
             };
@@ -55,9 +55,9 @@ impl RestartThresholds {
             self.last_position.insert(lineage, position);
             // A forced cluster continues from the time of its old log, and later jumps to the
             // present. Failures age by that jump.
-            let before = self.times.insert(lineage, (notice.at, cx.world.now));
+            let before = self.times.insert(lineage, (notice.at, cx.world.now()));
             let has_jumped = |(at, now): (Time, Time)| {
-                notice.at.since(at).0 > cx.world.now.since(now).0 + MAX_CLOCK_SKEW.0
+                notice.at.since(at).0 > cx.world.now().since(now).0 + MAX_CLOCK_SKEW.0
             };
             if lineage != Lineage::default() && before.is_some_and(has_jumped) {
                 self.restarts.retain(|(key_lineage, _), _| *key_lineage != lineage);
@@ -66,10 +66,10 @@ impl RestartThresholds {
             // Without quorum, an entry is committed long after the failure that it records. And
             // cluster time, by which failures age, stays behind while a node is isolated and then
             // catches up (`consensus::clock`, rule 4).
-            let failed_at = if cx.world.sabotage.failures_dated_by_commit {
-                cx.world.now
+            let failed_at = if cx.world.sabotage().failures_dated_by_commit {
+                cx.world.now()
             } else {
-                cx.world.now.min(notice.at)
+                cx.world.now().min(notice.at)
             };
             match subject {
                 Subject::Resource(name) if notice.change == Some(Change::RestartScheduled) => {
@@ -161,7 +161,8 @@ impl RestartThresholds {
                     previous.iter().all(|at| !resource.failures.contains(at))
                 });
                 let recent = Millis(resource.config.restart_period.0 / RECENT_PERIOD_DIVISOR);
-                let is_recent = times.back().is_some_and(|last| cx.world.now.since(*last) < recent);
+                let is_recent =
+                    times.back().is_some_and(|last| cx.world.now().since(*last) < recent);
                 if resource.failures.is_empty() || (is_reset && is_recent) {
                     times.clear();
                 }

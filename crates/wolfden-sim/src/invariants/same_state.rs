@@ -42,7 +42,7 @@ impl SameState {
         for observation in cx.observations {
             let Observation::Notice { node, notice } = observation else { continue };
             let Some(position) = notice.position else { continue };
-            let lineage = cx.world.machines.get(node).map(|m| m.lineage).unwrap_or_default();
+            let lineage = cx.world.machines().get(node).map(|m| m.lineage).unwrap_or_default();
             let first =
                 self.notices.entry((lineage, position)).or_insert_with(|| Arc::clone(notice));
             if first != notice {
@@ -107,8 +107,11 @@ impl SameState {
     }
 
     pub(super) fn check_settled(&self, world: &World) -> Result<(), Violation> {
-        let states: Vec<_> =
-            world.machines.keys().filter_map(|id| world.state_of(*id).map(|s| (*id, s))).collect();
+        let states: Vec<_> = world
+            .machines()
+            .keys()
+            .filter_map(|id| world.state_of(*id).map(|s| (*id, s)))
+            .collect();
         for pair in states.windows(2) {
             if !std::ptr::eq(pair[0].1, pair[1].1) && pair[0].1 != pair[1].1 {
                 let message = format!(

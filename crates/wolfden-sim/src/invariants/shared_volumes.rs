@@ -18,7 +18,7 @@ pub fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
         };
         // The two sides of a forced quorum know nothing of each other.
         let peers =
-            || world.machines.values().filter(|machine| machine.lineage == observer.lineage);
+            || world.machines().values().filter(|machine| machine.lineage == observer.lineage);
         for volume in state.shared_volumes() {
             let coordinates = |machine: &&Machine| {
                 machine.instances.get(&volume.disk.id).is_some_and(|disk| disk.is_running)
@@ -45,7 +45,7 @@ pub fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
             let is_fenced = member.state == NodeState::Down && member.fenced;
             if is_current
                 && is_fenced
-                && engine.accessible_volumes(machine.clock(world.now)).next().is_some()
+                && engine.accessible_volumes(machine.clock(world.now())).next().is_some()
             {
                 return Err(Violation::new(
                     "no_fenced_access",

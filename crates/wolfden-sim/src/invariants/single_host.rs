@@ -43,8 +43,8 @@ impl SingleHost {
         }
         let is_call = |fact: &Fact| matches!(fact, Fact::Called(_));
         let can_wait =
-            self.is_large && world.now < self.next_full_check && !cx.facts.iter().any(is_call);
-        if self.checked_version == world.running_version || can_wait {
+            self.is_large && world.now() < self.next_full_check && !cx.facts.iter().any(is_call);
+        if self.checked_version == world.output().running_version || can_wait {
             return Ok(());
         }
         let mut hosts: VecMap<(Guid, Option<Lineage>), NodeId> = VecMap::new();
@@ -52,7 +52,7 @@ impl SingleHost {
             && newest_state
                 .is_some_and(|state| state.resources.len() > MAX_RESOURCES_FOR_FULL_CHECK);
         let called = newest_state
-            .filter(|_| self.is_large && world.now < self.next_full_check)
+            .filter(|_| self.is_large && world.now() < self.next_full_check)
             .map(|state| {
                 let group = |fact: &Fact| {
                     if let Fact::Called(called) = fact {
@@ -69,9 +69,9 @@ impl SingleHost {
             });
         if called.is_none() {
             (self.checked_version, self.next_full_check) =
-                (world.running_version, world.now + FULL_CHECK_INTERVAL);
+                (world.output().running_version, world.now() + FULL_CHECK_INTERVAL);
         }
-        for machine in world.machines.values() {
+        for machine in world.machines().values() {
             let side = independent.contains(&machine.lineage).then_some(machine.lineage);
             let selected =
                 called.iter().flatten().filter_map(|id| Some((*id, machine.instances.get(*id)?)));
@@ -84,7 +84,8 @@ impl SingleHost {
                 {
                     let message = format!(
                         "group {group} runs on node {other} and node {} at {}",
-                        machine.id, world.now.0
+                        machine.id,
+                        world.now().0
                     );
                     return Err(Violation::new("one_host", message));
                 }

@@ -24,7 +24,7 @@ impl SingleReply {
     pub(super) fn check(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
         for fact in cx.facts {
             if let Fact::Requested { node, incarnation, ticket } = *fact {
-                self.waiting.insert(ticket, (node, incarnation, cx.world.now));
+                self.waiting.insert(ticket, (node, incarnation, cx.world.now()));
             }
         }
         for observation in cx.observations {
@@ -41,10 +41,10 @@ impl SingleReply {
                 ));
             }
         }
-        if cx.world.now < self.next_check {
+        if cx.world.now() < self.next_check {
             return Ok(());
         }
-        self.next_check = cx.world.now + Millis(500);
+        self.next_check = cx.world.now() + Millis(500);
         self.check_settled(cx.world)
     }
 
@@ -52,17 +52,17 @@ impl SingleReply {
         // A service that has ended owes no replies.
         self.waiting.retain(|_, (node, incarnation, _)| {
             world
-                .machines
+                .machines()
                 .get(node)
                 .is_some_and(|m| m.incarnation == *incarnation && m.engine.is_some())
         });
         for (ticket, (node, _, submitted_at)) in &self.waiting {
-            let Some(machine) = world.machines.get(node).filter(|m| m.is_responsive()) else {
+            let Some(machine) = world.machines().get(node).filter(|m| m.is_responsive()) else {
                 continue;
             };
             let since = (*submitted_at).max(machine.thawed_at);
-            if world.now.since(since) > Millis(CLIENT_TIMEOUT.0 + SLACK.0) {
-                let waited = world.now.since(since).0;
+            if world.now().since(since) > Millis(CLIENT_TIMEOUT.0 + SLACK.0) {
+                let waited = world.now().since(since).0;
                 let message =
                     format!("request {ticket} to node {node} has no answer after {waited} ms");
                 return Err(Violation::new("one_reply", message));

@@ -108,9 +108,9 @@ impl Runner for SimRunner {
         self.shift_phase()?;
         self.world()?.measure_outages();
         for (site, other, quality) in std::mem::take(&mut self.initial_links) {
-            self.world()?.sites.set_quality(&site, &other, quality);
+            self.world()?.sites_mut().set_quality(&site, &other, quality);
         }
-        let now = self.world()?.now;
+        let now = self.world()?.now();
         self.transcript.begin(now);
         self.world()?.record_activity();
         if self.records_history {
@@ -120,7 +120,7 @@ impl Runner for SimRunner {
     }
 
     fn advance(&mut self, to: Moment) -> Result<(), SimError> {
-        let now = self.world()?.now;
+        let now = self.world()?.now();
         let start = self.transcript.started_at().unwrap_or(now);
         let until = match to {
             Moment::At(duration) => start + duration,
@@ -138,7 +138,7 @@ impl Runner for SimRunner {
         operation: &AdminRequest,
         text: &str,
     ) -> Result<Result<(), RequestError>, SimError> {
-        let now = self.world()?.now;
+        let now = self.world()?.now();
         self.record_action(now, text);
         let mut response = Ok(());
         for command in &operation.commands {
@@ -147,7 +147,7 @@ impl Runner for SimRunner {
             }
         }
         if let Err(error) = &response {
-            let now = self.world()?.now;
+            let now = self.world()?.now();
             self.transcript.record_error(now, error);
             self.world()?.record_activity();
         }
@@ -155,7 +155,7 @@ impl Runner for SimRunner {
     }
 
     fn inject_fault(&mut self, fault: &Fault, text: &str) -> Result<(), SimError> {
-        let now = self.world()?.now;
+        let now = self.world()?.now();
         self.record_action(now, text);
         let mut fault = fault.clone();
         if let Fault::Service { kind: ServiceFault::ForceQuorum, .. } = fault {
@@ -178,17 +178,17 @@ impl Runner for SimRunner {
     }
 
     fn wait(&mut self, condition: &Condition, timeout: Millis) -> Result<(), SimError> {
-        let limit = self.world()?.now + timeout;
+        let limit = self.world()?.now() + timeout;
         loop {
             let Err(actual) = self.evaluate(condition) else {
                 return self.check_settled_invariants(condition);
             };
-            if self.world()?.now >= limit {
+            if self.world()?.now() >= limit {
                 return Err(SimError::Timeout { timeout, actual });
             }
             if !self.world()?.advance() {
                 // The event queue is empty.
-                self.world()?.now = limit;
+                self.world()?.jump_to(limit);
             }
             self.observe()?;
         }
@@ -217,7 +217,7 @@ impl Runner for SimRunner {
         let batch = Batch::at("")
             .create_key(acknowledged_writes::KEY)
             .set_value(name.as_str(), Value::dword(self.writes));
-        let now = self.world()?.now;
+        let now = self.world()?.now();
         self.record_action(now, text);
         let outcome = match self.submit_tracked(
             Operation::Registry { batch }.into(),
@@ -228,7 +228,7 @@ impl Runner for SimRunner {
             Err(RequestError::Refused(refusal)) => WriteOutcome::Refused(Some(refusal.code)),
             Err(RequestError::Unknown(_)) => WriteOutcome::Unanswered,
         };
-        let now = self.world()?.now;
+        let now = self.world()?.now();
         self.transcript.record_response(now, &outcome.to_string());
         self.world()?.record_activity();
         self.last_write = Some(outcome);
@@ -277,7 +277,7 @@ impl SimRunner {
         world.record_activity();
         let mut runner = SimRunner::default();
         runner.invariants.is_disabled = true;
-        runner.transcript.begin(world.now);
+        runner.transcript.begin(world.now());
         runner.world = Some(world);
         runner
     }
@@ -329,7 +329,7 @@ impl SimRunner {
     #[must_use]
     pub fn names(&self) -> Names {
         let Some(world) = &self.world else { return Names::default() };
-        let nodes = world.machines.values().map(|machine| machine.name.clone()).collect();
+        let nodes = world.machines().values().map(|machine| machine.name.clone()).collect();
         let sites = sites::named_sites(world);
         let Some(state) = world.newest_state() else {
             return Names { nodes, sites, ..Names::default() };
@@ -413,9 +413,11 @@ impl SimRunner {
             self.replicas,
             profile,
         );
-        world.guid_source = self.guid_seed.map(Rng::new);
+        if let Some(seed) = self.guid_seed {
+            world.randomize_guids(seed);
+        }
         if let Some(minutes) = clock {
-            world.now = next_time_of_day(START, minutes);
+            world.jump_to(next_time_of_day(START, minutes));
         }
         self.world = Some(world);
         self.phases = (seed != DEFAULT_SEED).then(|| Rng::new(seed).fork());
@@ -438,7 +440,7 @@ impl SimRunner {
         let (Some(phases), Some(state)) = (&mut self.phases, world.newest_state()) else {
             return Ok(());
         };
-        let until = world.now + Millis(phases.between(1, state.config.detection_time().0));
+        let until = world.now() + Millis(phases.between(1, state.config.detection_time().0));
         self.run_until(until)
     }
 
@@ -493,7 +495,7 @@ impl SimRunner {
             if !self.world()?.has_host() {
                 return Err(SimError::NoLibraryHost);
             }
-            self.world()?.hosted.insert(id);
+            self.world()?.set_hosted(id, true);
         }
         let (name, type_name) = (name.to_owned(), type_name.unwrap_or("Simulated").to_owned());
         let (group, type_name) = (group.into(), type_name.into());
@@ -510,7 +512,7 @@ impl SimRunner {
         if !possible.is_empty() {
             let possible_ids: Vec<NodeId> =
                 possible.iter().map(|n| self.find_node(n)).collect::<Result<_, _>>()?;
-            let all: Vec<NodeId> = self.world()?.machines.keys().copied().collect();
+            let all: Vec<NodeId> = self.world()?.machines().keys().copied().collect();
             for node in all.into_iter().filter(|n| !possible_ids.contains(n)) {
                 self.submit_setup(
                     Operation::RemovePossibleOwner { resource: id.into(), node: node.into() },
@@ -615,7 +617,7 @@ impl SimRunner {
                 "No node is running to handle the request.".to_owned(),
             )));
         };
-        if !self.world()?.machines.get(&node).is_some_and(Machine::is_responsive) {
+        if !self.world()?.machines().get(&node).is_some_and(Machine::is_responsive) {
             let node_label = from.unwrap_or("The node");
             return Ok(Err(RequestError::unknown(format!(
                 "{node_label} is not running, so it cannot respond."
@@ -625,13 +627,13 @@ impl SimRunner {
         if let Some(name) = value_name {
             self.invariants.on_write(ticket, name);
         }
-        let limit = self.world()?.now + RESPONSE_TIMEOUT;
+        let limit = self.world()?.now() + RESPONSE_TIMEOUT;
         loop {
             self.observe()?;
             if let Some(index) = self.replies.iter().position(|(t, _)| *t == ticket) {
                 return Ok(self.replies.swap_remove(index).1);
             }
-            if self.world()?.now > limit || !self.world()?.advance() {
+            if self.world()?.now() > limit || !self.world()?.advance() {
                 return Ok(Err(RequestError::unknown("The request timed out.")));
             }
         }
@@ -647,7 +649,7 @@ impl SimRunner {
             if violation.is_none() {
                 *violation = invariants.check(world).err();
             }
-            timestamps.resize(world.observations.len(), world.now);
+            timestamps.resize(world.output().observations.len(), world.now());
         });
         self.drain_observations(&timestamps);
         self.observe()
@@ -665,7 +667,7 @@ impl SimRunner {
             return Err(SimError::Violated(violation.clone()));
         }
         world.custom_witness_result().map_err(Clone::clone)?;
-        if world.steps > MAX_STEPS {
+        if world.output().steps > MAX_STEPS {
             return Err(SimError::TooManySteps);
         }
         Ok(())
@@ -682,8 +684,8 @@ impl SimRunner {
         for (index, observation) in world.take_observations().into_iter().enumerate() {
             match observation {
                 Observation::Notice { node, notice } => {
-                    let name = world.machines.get(&node).map_or("", |m| m.name.as_str());
-                    let at = timestamps.get(index).copied().unwrap_or(world.now);
+                    let name = world.machines().get(&node).map_or("", |m| m.name.as_str());
+                    let at = timestamps.get(index).copied().unwrap_or(world.now());
                     self.transcript.record_notice(at, name, &notice);
                     if let Some(captured) = &mut self.captured_notices {
                         captured.push(CapturedNotice { at, node: name.to_owned(), notice });
@@ -706,8 +708,8 @@ impl SimRunner {
     /// cluster.
     fn check_settled_invariants(&mut self, condition: &Condition) -> Result<(), SimError> {
         let Some(world) = &self.world else { return Ok(()) };
-        let is_healthy =
-            world.is_fully_connected() && world.machines.values().all(|m| m.is_quorate(world.now));
+        let is_healthy = world.is_fully_connected()
+            && world.machines().values().all(|m| m.is_quorate(world.now()));
         if *condition == Condition::Settled && is_healthy {
             self.invariants.check_settled(world).map_err(SimError::Violated)?;
         }

@@ -106,7 +106,7 @@ impl ActionGenerator {
         world: &World,
         targets: &Targets,
     ) -> Option<Action> {
-        let nodes: Vec<NodeId> = world.machines.keys().copied().collect();
+        let nodes: Vec<NodeId> = world.machines().keys().copied().collect();
         let node = self.rng.pick(&nodes).copied()?;
         let other = self.rng.pick(&nodes).copied()?;
         let group = self.rng.pick(&targets.groups).copied()?;
@@ -120,7 +120,7 @@ impl ActionGenerator {
         if settings.rolling_crashes {
             let is_stopping = |node: &Node| node.state == NodeState::Up && node.leaving;
             if world.newest_state()?.nodes.values().any(is_stopping)
-                && world.machines.values().all(|m| m.is_responsive())
+                && world.machines().values().all(|m| m.is_responsive())
             {
                 return None;
             }
@@ -168,7 +168,7 @@ impl ActionGenerator {
             };
             return Some(Fault::Store { node: name(world, node), fault }.into());
         }
-        let is_running = world.machines.get(&node).is_some_and(|m| m.engine.is_some());
+        let is_running = world.machines().get(&node).is_some_and(|m| m.engine.is_some());
         // After forced quorum, the other nodes start with prevent quorum, and no links are cut.
         let may_cut = settings.cuts && !self.has_forced && node != other;
         match self.rng.between(0, 119) {
@@ -253,20 +253,20 @@ impl ActionGenerator {
         group: Guid,
     ) -> Option<Action> {
         let (node, other) = pair;
-        let host = world.machines.values().find(|m| m.hosted_witness.is_some()).map(|m| m.id);
+        let host = world.machines().values().find(|m| m.hosted_witness.is_some()).map(|m| m.id);
         if self.faults_left == 0 {
             let up = world.newest_state()?.up_nodes();
             self.is_burst = false;
             return Some(
                 match (
-                    world.machines.values().find(|m| !m.is_responsive()),
+                    world.machines().values().find(|m| !m.is_responsive()),
                     world.storage_cuts().first(),
                 ) {
                     _ if !world.cuts().is_empty() => Fault::RepairLinks.into(),
                     (Some(machine), _) if machine.frozen => node_fault(world, Thaw, machine.id),
                     (Some(machine), _) => node_fault(world, Start, machine.id),
                     (None, Some(cut)) => cut_storage(world, *cut, false),
-                    (None, None) if host.is_none() || up.len() < world.machines.len() => {
+                    (None, None) if host.is_none() || up.len() < world.machines().len() => {
                         Action::Write(node, 1)
                     }
                     (None, None) => {
@@ -291,9 +291,9 @@ impl ActionGenerator {
             world.cuts().is_empty() || self.rng.chance_permille(400),
         );
         if world.cuts().is_empty() && was_burst {
-            let side = self.rng.between(1, (1 << world.machines.len()) - 2);
+            let side = self.rng.between(1, (1 << world.machines().len()) - 2);
             let members =
-                |bit| world.machines.values().filter(move |m| (side >> (m.id.0 - 1)) & 1 == bit);
+                |bit| world.machines().values().filter(move |m| (side >> (m.id.0 - 1)) & 1 == bit);
             let sides = [1, 0]
                 .map(|bit| members(bit).map(|machine| machine.name.clone()).collect())
                 .to_vec();
@@ -304,7 +304,7 @@ impl ActionGenerator {
             2..=4 => node_fault(
                 world,
                 Thaw,
-                world.machines.values().find(|m| m.frozen).map_or(node, |m| m.id),
+                world.machines().values().find(|m| m.frozen).map_or(node, |m| m.id),
             ),
             5 | 6 => cut_storage(world, host, true),
             7 | 8 => {
@@ -318,7 +318,7 @@ impl ActionGenerator {
             10 => node_fault(
                 world,
                 Start,
-                world.machines.values().find(|m| m.engine.is_none()).map_or(node, |m| m.id),
+                world.machines().values().find(|m| m.engine.is_none()).map_or(node, |m| m.id),
             ),
             11 | 12 => restore_link(world, node, other)?,
             13 if targets.device.is_none() => return None,
@@ -361,11 +361,11 @@ impl ActionGenerator {
     /// Starts a stopped node if there is one; otherwise kills or stops one, usually the leader.
     fn restart_or_kill(&mut self, settings: &Settings, world: &World, fallback: NodeId) -> Action {
         let prefers_leader = self.rng.chance_permille(700);
-        if let Some(machine) = world.machines.values().find(|m| m.engine.is_none()) {
+        if let Some(machine) = world.machines().values().find(|m| m.engine.is_none()) {
             return node_fault(world, Start, machine.id);
         }
         let victim = world
-            .machines
+            .machines()
             .values()
             .find(|m| prefers_leader && m.is_leader())
             .map_or(fallback, |m| m.id);
@@ -390,7 +390,7 @@ impl ActionGenerator {
         targets: &Targets,
     ) -> Option<Action> {
         let owner = world.newest_state().and_then(|s| s.quorum_owner());
-        let leader = world.machines.values().find(|m| m.is_leader()).map(|m| m.id);
+        let leader = world.machines().values().find(|m| m.is_leader()).map(|m| m.id);
         let victim =
             if self.rng.chance_permille(700) { owner.or(leader) } else { leader.or(owner) }?;
         Some(match self.rng.between(0, 4) {
@@ -415,7 +415,7 @@ impl ActionGenerator {
     }
 
     fn random_disk_fault(&mut self, world: &World, node: NodeId) -> Action {
-        let fails = world.machines.get(&node).is_some_and(|m| m.disk_fails);
+        let fails = world.machines().get(&node).is_some_and(|m| m.disk_fails);
         let fault = match self.rng.between(0, 3) {
             _ if fails => StoreFault::Broken(false),
             0 => StoreFault::Broken(true),
@@ -530,16 +530,16 @@ impl ActionGenerator {
 /// may be running in isolation either: a forced node with an old log cannot know of it.
 fn may_force_quorum(world: &World) -> bool {
     let is_active = |m: &crate::machine::Machine| {
-        m.engine
-            .as_ref()
-            .is_some_and(|e| e.is_quorate(m.clock(world.now)) || e.is_in_grace(m.clock(world.now)))
+        m.engine.as_ref().is_some_and(|e| {
+            e.is_quorate(m.clock(world.now())) || e.is_in_grace(m.clock(world.now()))
+        })
     };
-    !world.machines.values().any(|m| is_active(m) || m.frozen || !m.isolated_until.is_empty())
+    !world.machines().values().any(|m| is_active(m) || m.frozen || !m.isolated_until.is_empty())
 }
 
 /// Empty for a node that no longer has a machine.
 fn name(world: &World, node: NodeId) -> String {
-    world.machines.get(&node).map(|machine| machine.name.clone()).unwrap_or_default()
+    world.machines().get(&node).map(|machine| machine.name.clone()).unwrap_or_default()
 }
 
 fn node_fault(world: &World, kind: ServiceFault, node: NodeId) -> Action {

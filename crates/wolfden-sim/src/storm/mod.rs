@@ -24,14 +24,13 @@ use wolfden_engine::state::properties::{Profile, common};
 
 use self::generator::{ActionGenerator, Targets};
 use crate::fault::{DeviceFault, Fault};
-use crate::invariants::acknowledged_writes;
-use crate::invariants::{Invariants, Violation, liveness};
-use crate::machine::{MAX_DRIFT, Machine};
+use crate::invariants::{Invariants, Violation, acknowledged_writes, liveness};
+use crate::machine::{Behaviour, MAX_DRIFT, Machine};
 use crate::quorum_device::{DISK_TYPE, SHARE_TYPE};
 use crate::raft_log;
 use crate::rng::Rng;
 use crate::sabotage::Sabotage;
-use crate::world::{FaultRates, Observation, Replicas, World};
+use crate::world::{FaultRates, Replicas, StormConditions, World};
 
 pub use self::action::{Action, TimedAction};
 pub use self::kind::{Kind, UnknownKindError};
@@ -165,7 +164,7 @@ pub fn run_with_actions(
 fn play(mut storm: Storm, settings: Settings, actions: Option<&[TimedAction]>) -> (Run, World) {
     let mut settled_after_ms = 0;
     let mut performed = Vec::new();
-    storm.started_at = storm.world.now;
+    storm.started_at = storm.world.now();
     if storm.violation.is_none() {
         match actions {
             None => storm.run_safety_phase(&settings, &mut performed),
@@ -176,14 +175,14 @@ fn play(mut storm: Storm, settings: Settings, actions: Option<&[TimedAction]>) -
         }
     }
     let violated_at_ms =
-        if storm.violation.is_some() { storm.world.now.since(storm.started_at).0 } else { 0 };
+        if storm.violation.is_some() { storm.world.now().since(storm.started_at).0 } else { 0 };
     if storm.violation.is_none() {
         settled_after_ms = storm.run_liveness_phase(&settings);
     }
     let outcome = Outcome {
         settings,
         acknowledged: storm.invariants.acknowledged.count(),
-        steps: storm.world.steps,
+        steps: storm.world.output().steps,
         digest: storm.digest,
         violation: storm.violation,
         settled_after_ms,
@@ -263,11 +262,13 @@ impl Storm {
             self.restart_all(settings, &mut rng);
         }
         self.run_for(2_000 * settings.time_scale());
-        self.world.fault_rates = settings.fault_rates;
-        self.world.is_setup_done = true;
-        self.world.rolling_crashes = settings.rolling_crashes;
-        self.world.is_slowness_the_only_fault = settings.kind == Kind::SlowDisks && !settings.kills;
-        self.world.wrong_clocks = settings.kind == Kind::WrongClocks;
+        self.world.set_storm(StormConditions {
+            fault_rates: settings.fault_rates,
+            is_setup_done: true,
+            rolling_crashes: settings.rolling_crashes,
+            is_slowness_the_only_fault: settings.kind == Kind::SlowDisks && !settings.kills,
+            wrong_clocks: settings.kind == Kind::WrongClocks,
+        });
         self.world.remember_resources();
         if let Some(mut timing) = self.world.devices().get(&device).map(|device| device.timing) {
             let fault = DeviceFault::Slow(Millis(settings.witness_latency_ms));
@@ -289,15 +290,17 @@ impl Storm {
 
     /// Kills all services and restarts them in the same millisecond.
     fn restart_all(&mut self, settings: &Settings, rng: &mut Rng) {
-        let ids: Vec<NodeId> = self.world.machines.keys().copied().collect();
+        let ids: Vec<NodeId> = self.world.machines().keys().copied().collect();
         ids.iter().for_each(|id| self.world.kill_service(*id));
         // The monotonic clock of a running service never jumps.
         if settings.skew {
-            for machine in self.world.machines.values_mut() {
-                machine.skew = i64::try_from(rng.between(0, 5_000)).unwrap_or(0);
-                machine.drift = i64::try_from(rng.between(0, 2 * MAX_DRIFT.unsigned_abs()))
-                    .unwrap_or(0)
-                    - MAX_DRIFT;
+            for id in &ids {
+                self.world.change_machine(*id, |machine| {
+                    machine.skew = i64::try_from(rng.between(0, 5_000)).unwrap_or(0);
+                    machine.drift = i64::try_from(rng.between(0, 2 * MAX_DRIFT.unsigned_abs()))
+                        .unwrap_or(0)
+                        - MAX_DRIFT;
+                });
             }
         }
         ids.iter().for_each(|id| self.world.start(*id));
@@ -411,7 +414,7 @@ impl Storm {
             resource: id.into(),
             options: Default::default(),
         });
-        let limit = self.world.now + Millis(QUORUM_SETUP_TIMEOUT_MS);
+        let limit = self.world.now() + Millis(QUORUM_SETUP_TIMEOUT_MS);
         let is_online = |world: &World| {
             world.newest_state().is_some_and(|s| {
                 s.resources.get(&id).is_some_and(|r| r.state == ResourceState::Online)
@@ -419,7 +422,7 @@ impl Storm {
         };
         while self.violation.is_none() && !is_online(&self.world) {
             self.run_for(50);
-            if self.world.now > limit {
+            if self.world.now() > limit {
                 return self.fail(
                     "heals",
                     "the quorum resource does not come online before any fault was injected"
@@ -463,10 +466,11 @@ impl Storm {
 
     /// Advances time, checking the invariants after every step.
     fn run_for(&mut self, duration_ms: u64) {
-        let until = self.world.now + Millis(duration_ms);
-        while self.violation.is_none() && self.world.now < until {
-            let step_until =
-                (self.world.now + Millis(1)).max(self.world.next_at().unwrap_or(until)).min(until);
+        let until = self.world.now() + Millis(duration_ms);
+        while self.violation.is_none() && self.world.now() < until {
+            let step_until = (self.world.now() + Millis(1))
+                .max(self.world.next_at().unwrap_or(until))
+                .min(until);
             self.world.run_until(step_until, |_| {});
             self.observe();
         }
@@ -477,7 +481,7 @@ impl Storm {
             self.violation.get_or_insert(violation);
         }
         for observation in self.world.take_observations() {
-            let line = format!("{} {observation:?}", self.world.now.0);
+            let line = format!("{} {observation:?}", self.world.now().0);
             for byte in line.bytes() {
                 self.digest = (self.digest ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3);
             }
@@ -491,14 +495,14 @@ impl Storm {
 
     fn run_safety_phase(&mut self, settings: &Settings, performed: &mut Vec<TimedAction>) {
         let mut generator = ActionGenerator::new(Rng::new(settings.seed ^ 0x5707));
-        let end = self.world.now + Millis(settings.duration_ms);
-        while self.violation.is_none() && self.world.now < end {
+        let end = self.world.now() + Millis(settings.duration_ms);
+        while self.violation.is_none() && self.world.now() < end {
             let delay_ms = generator.next_delay_ms(settings);
             self.run_for(delay_ms);
             if let Some(action) = generator.next_action(settings, &self.world, &self.targets) {
                 self.apply(&action);
                 performed
-                    .push(TimedAction { at_ms: self.world.now.since(self.started_at).0, action });
+                    .push(TimedAction { at_ms: self.world.now().since(self.started_at).0, action });
             }
         }
     }
@@ -507,14 +511,14 @@ impl Storm {
     fn replay(&mut self, settings: &Settings, actions: &[TimedAction]) {
         for TimedAction { at_ms: at, action } in actions {
             let at = self.started_at + Millis(*at);
-            self.run_for(at.since(self.world.now).0);
+            self.run_for(at.since(self.world.now()).0);
             if self.violation.is_some() {
                 return;
             }
             self.apply(action);
         }
         let end = self.started_at + Millis(settings.duration_ms);
-        self.run_for(end.since(self.world.now).0);
+        self.run_for(end.since(self.world.now()).0);
     }
 
     fn apply(&mut self, action: &Action) {
@@ -524,11 +528,11 @@ impl Storm {
                     // It may no longer apply: its resource is not running, or shrinking has removed
                     // its node.
                     let _ = self.world.inject(fault);
-                    self.world.observations.push(Observation::Action(fault.to_string()));
+                    self.world.record_action(fault.to_string());
                 }
             }
             Action::Client(node, command) => {
-                self.world.observations.push(Observation::Action(action.to_string()));
+                self.world.record_action(action.to_string());
                 self.world.submit(*node, command.clone());
             }
             Action::Write(node, count) => (0..*count).for_each(|_| self.write(*node)),
@@ -556,29 +560,30 @@ impl Storm {
     /// Turns faults off and waits until everything has settled. Returns how long that took, ms.
     fn run_liveness_phase(&mut self, settings: &Settings) -> u64 {
         if settings.kind != Kind::SlowDisks {
-            self.world.fault_rates = FaultRates::NONE;
+            self.world
+                .set_storm(StormConditions { fault_rates: FaultRates::NONE, ..self.world.storm() });
         }
         self.world.repair_hardware();
-        let ids: Vec<NodeId> = self.world.machines.keys().copied().collect();
+        let ids: Vec<NodeId> = self.world.machines().keys().copied().collect();
         for id in &ids {
             self.world.thaw(*id);
             // A node started with prevent quorum waits for ever if no cluster forms: restart it
             // normally.
-            let engine = self.world.machines.get(id).and_then(|m| m.engine.as_ref());
+            let engine = self.world.machines().get(id).and_then(|m| m.engine.as_ref());
             if engine.is_some_and(|e| e.config().prevent_quorum) {
                 self.world.kill_service(*id);
             }
             self.world.start(*id);
         }
-        let default = self.world.default_behaviour;
+        let default = Behaviour::healthy();
         for (resource, _) in &self.targets.resources {
             self.world.change_behaviour(*resource, &[], |behaviour| *behaviour = default);
         }
-        let start = self.world.now;
+        let start = self.world.now();
         let mut clear_at = start;
         // What a majority has lost to restored backups is gone for good.
         let has_restored_backup =
-            self.world.machines.values().any(|machine| machine.restore_count > 0);
+            self.world.machines().values().any(|machine| machine.restore_count > 0);
         let mut may_force = has_restored_backup
             || self.world.devices().values().any(|device| device.wipe_count > 0);
         let unsettled = if settings.kind == Kind::Administering {
@@ -587,7 +592,8 @@ impl Storm {
             liveness::unsettled
         };
         // Settling takes a number of detection times and a number of flushes.
-        let mut scale = settings.time_scale().max(self.world.fault_rates.max_disk_ms / 1_000);
+        let mut scale =
+            settings.time_scale().max(self.world.storm().fault_rates.max_disk_ms / 1_000);
         while self.violation.is_none() {
             scale = scale.max(
                 self.world
@@ -600,11 +606,11 @@ impl Storm {
             for id in &ids {
                 self.world.start(*id);
             }
-            if self.world.now >= clear_at {
-                clear_at = self.world.now + CLEAR_QUARANTINE_INTERVAL;
+            if self.world.now() >= clear_at {
+                clear_at = self.world.now() + CLEAR_QUARANTINE_INTERVAL;
                 self.clear_quarantine();
             }
-            if may_force && self.world.now.since(start).0 > FORCE_AFTER.0 * scale {
+            if may_force && self.world.now().since(start).0 > FORCE_AFTER.0 * scale {
                 may_force = false;
                 self.force_quorum_on_newest();
             }
@@ -613,17 +619,12 @@ impl Storm {
                 // Vote changes may still have been in progress; then it has not settled yet.
                 if self.violation.is_none() && unsettled(&self.world).is_empty() {
                     // An evicted node no longer follows the log.
-                    let members = self
-                        .world
-                        .newest_state()
-                        .map(|state| state.nodes.clone())
-                        .unwrap_or_default();
-                    self.world.machines.retain(|id, _| members.contains_key(id));
+                    self.world.remove_evicted_machines();
                     self.violation = self.invariants.check_settled(&self.world).err();
                     break;
                 }
             }
-            if self.world.now.since(start).0 > SETTLE_LIMIT.0 * scale {
+            if self.world.now().since(start).0 > SETTLE_LIMIT.0 * scale {
                 let unsettled = unsettled(&self.world);
                 let message = format!(
                     "not settled {} ms after the faults ended: {unsettled}",
@@ -632,23 +633,23 @@ impl Storm {
                 self.fail("heals", message);
             }
         }
-        self.world.now.since(start).0
+        self.world.now().since(start).0
     }
 
     /// If no node has quorum, forces it on the node with the newest log; the others join that node.
     fn force_quorum_on_newest(&mut self) {
-        let is_quorate = |m: &Machine| m.holds_lease(self.world.now);
+        let is_quorate = |m: &Machine| m.holds_lease(self.world.now());
         let newest = self
             .world
-            .machines
+            .machines()
             .values()
             .max_by_key(|m| (m.lineage, raft_log::last_position(&m.stored)));
         let Some(newest) =
-            newest.filter(|_| !self.world.machines.values().any(is_quorate)).map(|m| m.id)
+            newest.filter(|_| !self.world.machines().values().any(is_quorate)).map(|m| m.id)
         else {
             return;
         };
-        let ids: Vec<NodeId> = self.world.machines.keys().copied().collect();
+        let ids: Vec<NodeId> = self.world.machines().keys().copied().collect();
         ids.iter().for_each(|id| self.world.kill_service(*id));
         self.world.start_with_force_quorum(newest);
         ids.iter().for_each(|id| self.world.start_with_prevent_quorum(*id));

@@ -82,7 +82,7 @@ impl World {
         let is_usable = |device: &Device| {
             !device.is_broken && (device.kind == Witness::Disk || !self.is_unplugged(node))
         };
-        !self.storage_cuts.contains(&node)
+        !self.faults.storage_cuts.contains(&node)
             && self.sites.path_to_device(&node, &resource).is_some()
             && self.devices.get(&resource).is_some_and(is_usable)
     }
@@ -91,7 +91,7 @@ impl World {
     pub(super) fn access_time(&mut self, node: NodeId, resource: Guid) -> Millis {
         let device_ms = match self.devices.get(&resource).map_or(0, |d| d.max_latency_ms) {
             0 => 1,
-            slow => self.device_rng.between(1, slow),
+            slow => self.random.devices.between(1, slow),
         };
         Millis(device_ms + self.draw_device_delay(node, resource).0)
     }
@@ -186,8 +186,8 @@ impl World {
         monitor: MonitorKey,
         requester: Requester,
     ) {
-        self.arbitration_count += 1;
-        let attempt = self.arbitration_count;
+        self.counters.arbitrations += 1;
+        let attempt = self.counters.arbitrations;
         let now = self.now;
         let Some(timing) = self.devices.get(&resource).map(|d| d.timing) else { return };
         let Some(machine) = self.machines.get_mut(&node) else { return };

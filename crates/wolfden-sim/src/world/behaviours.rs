@@ -3,10 +3,19 @@
 //! A resource has one behaviour for all nodes, whose failures are counted across them. A node that
 //! is singled out gets a copy of it, and counts by itself until the two are equal again.
 
+use clusreg::VecMap;
 use wolfden_api::{Guid, NodeId};
 
 use super::World;
 use crate::machine::Behaviour;
+
+/// The behaviours that differ from [`Behaviour::healthy`].
+#[derive(Clone, Debug, Default)]
+pub(super) struct Behaviours {
+    pub(super) by_resource: VecMap<Guid, Behaviour>,
+    /// What a resource does on one node, where that differs.
+    pub(super) by_node: VecMap<(Guid, NodeId), Behaviour>,
+}
 
 impl World {
     /// Changes the behaviour of a resource on these nodes; with none, on every node.
@@ -16,10 +25,10 @@ impl World {
         nodes: &[NodeId],
         change: impl Fn(&mut Behaviour),
     ) {
-        let common = self.behaviours.entry(resource).or_insert(self.default_behaviour);
+        let common = self.behaviours.by_resource.entry(resource).or_insert(Behaviour::healthy());
         if nodes.is_empty() {
             change(common);
-            self.node_behaviours.retain(|(id, _), behaviour| {
+            self.behaviours.by_node.retain(|(id, _), behaviour| {
                 if *id == resource {
                     change(behaviour);
                 }
@@ -27,7 +36,7 @@ impl World {
             });
         }
         for node in nodes {
-            change(self.node_behaviours.entry((resource, *node)).or_insert(*common));
+            change(self.behaviours.by_node.entry((resource, *node)).or_insert(*common));
         }
         for node in self.machines.keys().copied().collect::<Vec<_>>() {
             self.schedule_health_check(node, resource);
@@ -35,17 +44,17 @@ impl World {
     }
 
     pub(super) fn behaviour_on(&self, node: NodeId, resource: Guid) -> Behaviour {
-        let on_node = self.node_behaviours.get(&(resource, node));
+        let on_node = self.behaviours.by_node.get(&(resource, node));
         on_node
-            .or_else(|| self.behaviours.get(&resource))
+            .or_else(|| self.behaviours.by_resource.get(&resource))
             .copied()
-            .unwrap_or(self.default_behaviour)
+            .unwrap_or(Behaviour::healthy())
     }
 
     /// Stores what [`World::behaviour_on`] returned, after a call has counted a failure in it.
     pub(super) fn store_behaviour(&mut self, node: NodeId, resource: Guid, behaviour: Behaviour) {
-        let on_node = self.node_behaviours.get_mut(&(resource, node));
-        if let Some(stored) = on_node.or_else(|| self.behaviours.get_mut(&resource)) {
+        let on_node = self.behaviours.by_node.get_mut(&(resource, node));
+        if let Some(stored) = on_node.or_else(|| self.behaviours.by_resource.get_mut(&resource)) {
             *stored = behaviour;
         }
     }

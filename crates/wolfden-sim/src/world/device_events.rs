@@ -35,7 +35,7 @@ impl DeviceEvents {
 impl World {
     /// Starts the record, with the node that has the reservation now.
     pub fn record_device_events(&mut self) {
-        self.device_events = Some(DeviceEvents::default());
+        self.recorders.device_events = Some(DeviceEvents::default());
         let held = self
             .machines
             .values()
@@ -54,12 +54,12 @@ impl World {
     /// The record, in world time. Heartbeats stand just before the challenge that follows them; the
     /// rest is in order.
     pub fn device_events(&self) -> impl Iterator<Item = &Event> {
-        self.device_events.iter().flat_map(|record| &record.events)
+        self.recorders.device_events.iter().flat_map(|record| &record.events)
     }
 
     /// Called when a message arrives.
     pub(super) fn record_heartbeat(&mut self, from: NodeId, to: NodeId, message: &PeerMessage) {
-        let Some(record) = &mut self.device_events else { return };
+        let Some(record) = &mut self.recorders.device_events else { return };
         if self.machines.get(&from).is_some_and(|machine| !machine.reservations.is_empty())
             && message.bodies.iter().any(|body| matches!(body, PeerBody::Heartbeat(_)))
         {
@@ -77,7 +77,7 @@ impl World {
     /// Called when a node begins to arbitrate.
     pub(super) fn record_missed_heartbeats(&mut self, node: NodeId, resource: Guid) {
         let events = self.take_heartbeats(node, resource).unwrap_or_default();
-        if let Some(record) = &mut self.device_events {
+        if let Some(record) = &mut self.recorders.device_events {
             events.into_iter().for_each(|event| record.push(event));
         }
     }
@@ -86,7 +86,7 @@ impl World {
     /// threshold. `None` if none was.
     fn take_heartbeats(&mut self, node: NodeId, resource: Guid) -> Option<Vec<Event>> {
         let holder = self.devices.get(&resource)?.record.holder.as_ref()?.node;
-        let arrived = self.device_events.as_mut()?.heartbeats.remove(&(holder, node))?;
+        let arrived = self.recorders.device_events.as_mut()?.heartbeats.remove(&(holder, node))?;
         let settings = self.state_of(node)?.heartbeats_between(node, holder);
         let (name, sender) = (&self.machines.get(&node)?.name, &self.machines.get(&holder)?.name);
         let last = *arrived.last()?;
@@ -99,7 +99,7 @@ impl World {
     }
 
     pub(super) fn record_read(&mut self, node: NodeId, resource: Guid) {
-        if self.device_events.is_some() {
+        if self.recorders.device_events.is_some() {
             let content = self.reservation_text(resource);
             let text =
                 format!("reads: {}", if content.is_empty() { "free" } else { content.as_str() });
@@ -109,7 +109,7 @@ impl World {
 
     /// Called after the write.
     pub(super) fn record_write(&mut self, node: NodeId, resource: Guid, text: &str) {
-        if self.device_events.is_some() {
+        if self.recorders.device_events.is_some() {
             self.record_device_event(
                 node,
                 resource,
@@ -129,12 +129,13 @@ impl World {
         text: &str,
         content: Option<String>,
     ) {
-        if self.device_events.is_none()
+        if self.recorders.device_events.is_none()
             || !self.newest_state().is_some_and(|state| state.is_quorum_resource(resource))
         {
             return;
         }
-        let (Some(record), Some(machine)) = (&mut self.device_events, self.machines.get(&node))
+        let (Some(record), Some(machine)) =
+            (&mut self.recorders.device_events, self.machines.get(&node))
         else {
             return;
         };

@@ -33,7 +33,8 @@ impl World {
         let Some(machine) = self.machines.get_mut(&id) else { return };
         let now = machine.clock(self.now);
         let Some(engine) = &mut machine.engine else { return };
-        (self.steps, self.last_stepped) = (self.steps + 1, id);
+        self.output.steps += 1;
+        self.output.last_stepped = Some(id);
         // A real node checks its storage path periodically, and so notices a cut about as late.
         let event = if engine.state().shared_volumes().next().is_none() {
             event
@@ -41,7 +42,7 @@ impl World {
             let is_out_of_reach = |volume: SharedVolume<'_>| {
                 self.sites.path_to_device(&id, &volume.disk.id).is_none()
             };
-            let is_cut = self.storage_cuts.contains(&id)
+            let is_cut = self.faults.storage_cuts.contains(&id)
                 || engine.state().shared_volumes().any(is_out_of_reach);
             Event::Batch(vec![Event::StoragePath { is_cut }, event])
         };
@@ -128,19 +129,19 @@ impl World {
             }
             Effect::Reply { ticket, result } => {
                 self.on_rejoin_reply(ticket, id, &result);
-                if !(self.sabotage.replies_lost && self.is_setup_done) {
-                    self.observations.push(Observation::Reply {
+                if !(self.sabotage.replies_lost && self.storm.is_setup_done) {
+                    self.output.observations.push(Observation::Reply {
                         node: id,
                         ticket,
                         result: result.clone(),
                     });
                 }
                 if self.sabotage.replies_twice {
-                    self.observations.push(Observation::Reply { node: id, ticket, result });
+                    self.output.observations.push(Observation::Reply { node: id, ticket, result });
                 }
             }
             Effect::Read { ticket, is_current } => {
-                self.observations.push(Observation::Read { node: id, ticket, is_current })
+                self.output.observations.push(Observation::Read { node: id, ticket, is_current })
             }
             Effect::Snapshot { index, state } => {
                 let Some(incarnation) = self.machines.get(&id).map(|m| m.incarnation) else {
@@ -174,14 +175,14 @@ impl World {
                 if self.sabotage.deltas_lost {
                     deltas.pop();
                 }
-                self.facts.push(Fact::Updated { node: id, update, deltas });
+                self.output.facts.push(Fact::Updated { node: id, update, deltas });
             }
             Effect::Panicked { index, message } => {
-                self.facts.push(Fact::Panicked { node: id, index, message })
+                self.output.facts.push(Fact::Panicked { node: id, index, message })
             }
             Effect::Applied(state) => {
                 let lineage = self.machines[&id].lineage;
-                self.facts.push(Fact::Applied { node: id, lineage, state });
+                self.output.facts.push(Fact::Applied { node: id, lineage, state });
             }
             // There is no service manager here: only the script restarts services.
             Effect::Fatal(_) => {}
@@ -190,7 +191,7 @@ impl World {
                     self.schedule(self.now + Millis(1), SimEvent::Start { node: id });
                 }
                 self.notify_observer(ObservationPoint::Step);
-                self.running_version += 1;
+                self.output.running_version += 1;
                 if let Some(machine) = self.machines.get_mut(&id) {
                     machine.end_service();
                     machine.stopped = true;
@@ -258,7 +259,7 @@ impl World {
     /// Ends a monitor process with all its resources, and schedules `loss`, the notification of the
     /// service.
     fn end_monitor(&mut self, id: NodeId, monitor: MonitorKey, loss: Event) {
-        self.running_version += 1;
+        self.output.running_version += 1;
         self.on_monitor_exit(id, monitor);
         let Some(incarnation) = self.machines.get(&id).map(|m| m.incarnation) else { return };
         let loss = Box::new(loss);
@@ -269,17 +270,20 @@ impl World {
     }
 
     fn persist(&mut self, id: NodeId, n: u64, mut writes: Vec<Write>) {
-        let mut delay =
-            Millis(self.rng.between(self.fault_rates.min_disk_ms, self.fault_rates.max_disk_ms));
+        let mut delay = Millis(
+            self.random
+                .main
+                .between(self.storm.fault_rates.min_disk_ms, self.storm.fault_rates.max_disk_ms),
+        );
         let Some(machine) = self.machines.get_mut(&id) else { return };
         if machine.disk_fails {
-            self.observations.push(Observation::Action(format!(
+            self.output.observations.push(Observation::Action(format!(
                 "the disk of node {id} fails; its service ends"
             )));
             return self.end_abruptly(id, Process::Crashed);
         }
         if machine.extra_disk_latency_ms > 0 {
-            delay = Millis(delay.0 + self.device_rng.between(0, machine.extra_disk_latency_ms));
+            delay = Millis(delay.0 + self.random.devices.between(0, machine.extra_disk_latency_ms));
         }
         if self.sabotage.entries_altered && id == TAMPERED_NODE {
             writes.iter_mut().for_each(alter_entries);
@@ -297,15 +301,21 @@ impl World {
 
     /// Sends a message. It may be lost, delayed or duplicated.
     pub(super) fn send(&mut self, from: NodeId, to: NodeId, mut message: PeerMessage) {
-        let copies = if self.rng.chance_permille(self.fault_rates.duplication) { 2 } else { 1 };
+        let copies = if self.random.main.chance_permille(self.storm.fault_rates.duplication) {
+            2
+        } else {
+            1
+        };
         if self.sabotage.snapshot_altered && to == TAMPERED_NODE {
             alter_snapshot(&mut message);
         }
         for message in std::iter::repeat_n(message, copies) {
-            let delay = Millis(
-                self.rng.between(self.fault_rates.min_delay_ms, self.fault_rates.max_delay_ms),
-            );
-            if !self.rng.chance_permille(self.fault_rates.loss)
+            let delay =
+                Millis(self.random.main.between(
+                    self.storm.fault_rates.min_delay_ms,
+                    self.storm.fault_rates.max_delay_ms,
+                ));
+            if !self.random.main.chance_permille(self.storm.fault_rates.loss)
                 && let Some(distance) = self.draw_link_delay(from, to)
             {
                 self.schedule(self.now + delay + distance, SimEvent::Message { from, to, message });
@@ -324,7 +334,7 @@ impl World {
     ) {
         let id = self.executing_node(caller, resource, entry);
         self.record_call(caller, id, resource, entry);
-        self.running_version += 1;
+        self.output.running_version += 1;
         let mut behaviour = self.behaviour_on(id, resource);
         let is_non_device_open = matches!(entry, EntryPoint::Open(spec) if Device::kind_of(&spec.resource_type.name).is_none());
         let is_device = if is_non_device_open {
@@ -346,11 +356,11 @@ impl World {
             };
             return self.schedule(at, SimEvent::Report { node: id, incarnation, report });
         }
-        if self.hosted.contains(&resource) {
+        if self.external.resources.contains(&resource) {
             // Only for bookkeeping: the real reports come from the external host.
             let _ = machine.call(resource, monitor, generation, entry, &mut Behaviour::default());
             let entry = entry.clone();
-            self.hosted_calls.push(HostedCall {
+            self.external.calls.push(HostedCall {
                 node: id,
                 resource,
                 monitor,

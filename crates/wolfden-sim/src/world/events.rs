@@ -169,7 +169,7 @@ impl World {
                     );
                     return;
                 }
-                self.running_version += 1;
+                self.output.running_version += 1;
                 // The sabotage's premature report leaves the resource as it is.
                 if report.is_stray && self.sabotage.online_too_soon || machine.apply_report(&report)
                 {
@@ -207,7 +207,7 @@ impl World {
             }
             SimEvent::Wake { node, incarnation } => {
                 let is_due = self.wakeups.get(&node).is_some_and(|at| *at <= self.now);
-                if self.sabotage.timers_lost && self.is_setup_done {
+                if self.sabotage.timers_lost && self.storm.is_setup_done {
                     return;
                 }
                 if is_due
@@ -336,7 +336,7 @@ impl World {
     /// Ends the resources of a machine whose service is gone, or frozen beyond its lease.
     fn check_orphans(&mut self, node: NodeId, incarnation: u64) {
         let now = self.now;
-        self.running_version += 1;
+        self.output.running_version += 1;
         let Some(machine) = self.machines.get_mut(&node).filter(|m| m.incarnation == incarnation)
         else {
             return;

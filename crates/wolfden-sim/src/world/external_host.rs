@@ -3,6 +3,7 @@
 //!
 //! The world tracks where they run like any other resource, so every invariant covers them too.
 
+use clusreg::VecSet;
 use wolfden_api::call::{Arguments, EntryPoint, MonitorKey, Status};
 use wolfden_api::{Guid, NodeId, Time};
 use wolfden_engine::Event;
@@ -30,20 +31,46 @@ pub struct HostedCall {
     pub arguments: Arguments,
 }
 
+/// The externally hosted resources, and their host.
+#[derive(Default)]
+pub(super) struct ExternalResources {
+    pub(super) resources: VecSet<Guid>,
+    /// The calls that the host has not taken yet.
+    pub(super) calls: Vec<HostedCall>,
+    host: Option<Box<dyn ExternalHost>>,
+    /// When the host's next poll is scheduled.
+    deadline: Option<Time>,
+}
+
 impl World {
+    /// The resources whose calls go to the external host.
+    #[must_use]
+    pub fn hosted(&self) -> &VecSet<Guid> {
+        &self.external.resources
+    }
+
+    /// Hands a resource to the external host, or back to the simulator.
+    pub fn set_hosted(&mut self, resource: Guid, is_hosted: bool) {
+        if is_hosted {
+            self.external.resources.insert(resource);
+        } else {
+            self.external.resources.remove(&resource);
+        }
+    }
+
     /// Sets the external host of [`World::hosted`].
     pub fn set_host(&mut self, host: Box<dyn ExternalHost>) {
-        self.host = Some(host);
+        self.external.host = Some(host);
     }
 
     #[must_use]
     pub fn has_host(&self) -> bool {
-        self.host.is_some()
+        self.external.host.is_some()
     }
 
     /// Takes the calls that were made since the last time.
     pub fn take_hosted_calls(&mut self) -> Vec<HostedCall> {
-        std::mem::take(&mut self.hosted_calls)
+        std::mem::take(&mut self.external.calls)
     }
 
     /// Reports a hosted resource's call result or spontaneous state change.
@@ -68,12 +95,12 @@ impl World {
 
     /// Polls the external host and schedules its next deadline.
     pub(super) fn poll_host(&mut self) {
-        let Some(mut host) = self.host.take() else { return };
+        let Some(mut host) = self.external.host.take() else { return };
         let deadline = host.poll(self);
-        self.host = Some(host);
+        self.external.host = Some(host);
         let Some(at) = deadline.map(|at| at.max(self.now)) else { return };
-        if self.host_deadline.is_none_or(|scheduled| at < scheduled || scheduled <= self.now) {
-            self.host_deadline = Some(at);
+        if self.external.deadline.is_none_or(|scheduled| at < scheduled || scheduled <= self.now) {
+            self.external.deadline = Some(at);
             self.schedule(at, SimEvent::PollHost);
         }
     }

@@ -2,16 +2,17 @@
 //! the same store.
 
 use bytes::Bytes;
-use clusreg::{VecMap, VecSet};
+use clusreg::VecMap;
 use wolfden_api::{Guid, Millis, NodeId, Time, Witness};
 use wolfden_engine::replica::{HardState, RaftSnapshot, StoredState, Voters};
 use wolfden_engine::state::{ClusterState, NodeState};
 use wolfden_engine::{ApplyMode, NetworkLayout, SharedApplyCache};
 
+use super::ActiveFaults;
+use super::behaviours::Behaviours;
 use super::events::SimEvent;
 use super::sites::{Sites, follow_configuration};
 use super::{START, World};
-use crate::machine::Behaviour;
 use crate::quorum_device::{ArbitrationTiming, Device};
 use crate::sabotage::Sabotage;
 
@@ -32,7 +33,7 @@ impl World {
         running_state.cold_start.last_start = u64::MAX;
         let mut world = World::with_stores(seed, &running_state);
         for node in state.nodes.values().filter(|n| n.state == NodeState::Up) {
-            let at = world.now + Millis(world.rng.between(1, MAX_START_JITTER_MS));
+            let at = world.now + Millis(world.random.main.between(1, MAX_START_JITTER_MS));
             world.schedule(at, SimEvent::Start { node: node.id });
         }
         world
@@ -68,7 +69,8 @@ impl World {
             }
             world.devices.insert(witness.resource, device);
         }
-        world.next_incarnation = 1 + state.nodes.values().map(|n| n.incarnation).max().unwrap_or(0);
+        world.counters.next_incarnation =
+            1 + state.nodes.values().map(|n| n.incarnation).max().unwrap_or(0);
         // Request ids must not collide with those that the copy remembers.
         for node in state.nodes.values() {
             let mut machine = world.new_machine(
@@ -88,7 +90,7 @@ impl World {
     #[must_use]
     pub fn snapshot(&self) -> Option<Snapshot> {
         let state =
-            self.newest_state().filter(|_| self.host.is_none() && self.custom_witness.is_none())?;
+            self.newest_state().filter(|_| !self.has_host() && self.custom_witness.is_none())?;
         let devices = self
             .devices
             .iter()
@@ -98,12 +100,8 @@ impl World {
             state: state.clone(),
             networks: self.networks.clone(),
             sites: self.sites.clone(),
-            cuts: self.cuts.clone(),
-            network_cuts: self.network_cuts.clone(),
-            unplugged: self.unplugged.clone(),
-            storage_cuts: self.storage_cuts.clone(),
+            faults: self.faults.clone(),
             behaviours: self.behaviours.clone(),
-            node_behaviours: self.node_behaviours.clone(),
             devices: devices.collect(),
             resumed: self
                 .is_resumed
@@ -119,12 +117,8 @@ pub struct Snapshot {
     pub state: ClusterState,
     networks: NetworkLayout,
     sites: Sites,
-    cuts: VecSet<(NodeId, NodeId)>,
-    network_cuts: VecSet<(NodeId, NodeId, Guid)>,
-    unplugged: VecSet<(NodeId, Guid)>,
-    storage_cuts: VecSet<NodeId>,
-    behaviours: VecMap<Guid, Behaviour>,
-    node_behaviours: VecMap<(Guid, NodeId), Behaviour>,
+    faults: ActiveFaults,
+    behaviours: Behaviours,
     /// Each with whether it is broken.
     devices: Vec<(Guid, Witness, ArbitrationTiming, bool)>,
     /// If the world continues a running cluster: the nodes whose services run, each with whether it
@@ -145,10 +139,8 @@ impl Snapshot {
         };
         copy.networks = self.networks.clone();
         copy.sites = self.sites.clone();
-        (copy.cuts, copy.network_cuts) = (self.cuts.clone(), self.network_cuts.clone());
-        (copy.unplugged, copy.storage_cuts) = (self.unplugged.clone(), self.storage_cuts.clone());
-        (copy.behaviours, copy.node_behaviours) =
-            (self.behaviours.clone(), self.node_behaviours.clone());
+        copy.faults = self.faults.clone();
+        copy.behaviours = self.behaviours.clone();
         for (resource, kind, timing, is_broken) in self.devices.iter().copied() {
             let device = copy.devices.entry(resource).or_insert_with(|| Device::new(kind, timing));
             (device.timing, device.is_broken) = (timing, is_resumed && is_broken);

@@ -8,13 +8,13 @@ use std::cell::RefCell;
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use clusreg::VecSet;
 use wolfden_api::{Guid, NodeId, Time};
 use wolfden_engine::{Activity, Effect, Lineage};
 use wolfden_view::history::{
     Cuts, Fact, History, HistoryBuilder, NodeObserver, Process, Record, ResourceLane, StateObserver,
 };
 
+use super::ActiveFaults;
 use super::World;
 use crate::machine::Machine;
 
@@ -41,10 +41,7 @@ struct Service {
 /// What is cut, in the form that is cheap to compare.
 #[derive(Default)]
 struct RawCuts {
-    links: VecSet<(NodeId, NodeId)>,
-    network_links: VecSet<(NodeId, NodeId, Guid)>,
-    cables: VecSet<(NodeId, Guid)>,
-    storage: VecSet<NodeId>,
+    connections: ActiveFaults,
     sites: Vec<String>,
     /// Each with the name that its resource had when it was cut off.
     devices: Vec<(Guid, String)>,
@@ -77,14 +74,14 @@ impl World {
         // This completes the starting point: what follows in the same millisecond has happened to
         // it.
         recorder.add_cuts(self);
-        self.history = Some(Box::new(RefCell::new(recorder)));
+        self.recorders.history = Some(Box::new(RefCell::new(recorder)));
     }
 
     /// The history up to now, in world time; `None` before [`World::record_history`].
     #[must_use]
     pub fn history(&self) -> Option<History> {
         self.record_faults();
-        Some(self.history.as_ref()?.borrow_mut().builder.history(self.now.0))
+        Some(self.recorders.history.as_ref()?.borrow_mut().builder.history(self.now.0))
     }
 
     /// The lanes of a role's resources; empty if there is no such role, or no history.
@@ -92,6 +89,7 @@ impl World {
     pub fn resource_lanes(&self, role: &str) -> Vec<ResourceLane> {
         self.record_faults();
         let lanes = self
+            .recorders
             .history
             .as_ref()
             .map(|recorder| recorder.borrow_mut().builder.resource_lanes(role, self.now.0));
@@ -102,7 +100,8 @@ impl World {
     #[must_use]
     pub fn history_records(&self) -> Vec<Record> {
         self.record_faults();
-        self.history
+        self.recorders
+            .history
             .as_ref()
             .map(|recorder| recorder.borrow().builder.records().cloned().collect())
             .unwrap_or_default()
@@ -111,14 +110,15 @@ impl World {
     /// Records what has been cut or restored, and the resources that have stopped without their
     /// service. Called before the clock moves.
     pub(super) fn record_faults(&self) {
-        if let Some(recorder) = &self.history {
+        if let Some(recorder) = &self.recorders.history {
             recorder.borrow_mut().observe_faults(self);
         }
     }
 
     /// Records a step of an engine, before its effects are executed.
     pub(super) fn record_step(&self, id: NodeId, effects: &[Effect]) {
-        let (Some(recorder), Some(machine)) = (&self.history, self.machines.get(&id)) else {
+        let (Some(recorder), Some(machine)) = (&self.recorders.history, self.machines.get(&id))
+        else {
             return;
         };
         let mut recorder = recorder.borrow_mut();
@@ -129,7 +129,8 @@ impl World {
 
     /// Records that a service is about to start, or has been frozen, thawed or ended.
     pub(super) fn record_process(&self, id: NodeId, process: Process) {
-        let (Some(recorder), Some(machine)) = (&self.history, self.machines.get(&id)) else {
+        let (Some(recorder), Some(machine)) = (&self.recorders.history, self.machines.get(&id))
+        else {
             return;
         };
         let mut recorder = recorder.borrow_mut();
@@ -225,9 +226,8 @@ impl HistoryRecorder {
         let down_sites = || world.sites.sites().iter().filter(|site| world.sites.is_down(site));
         let broken_devices =
             || world.devices.iter().filter(|(_, device)| device.is_broken).map(|(id, _)| id);
-        let RawCuts { links, network_links, cables, storage, sites, devices } = &self.cuts;
-        if (links, network_links, cables, storage)
-            == (&world.cuts, &world.network_cuts, &world.unplugged, &world.storage_cuts)
+        let RawCuts { connections, sites, devices } = &self.cuts;
+        if *connections == world.faults
             && sites.iter().eq(down_sites())
             && devices.iter().map(|(id, _)| id).eq(broken_devices())
         {
@@ -238,10 +238,7 @@ impl HistoryRecorder {
             known.unwrap_or_else(|| (*id, world.resource_name(*id)))
         };
         self.cuts = RawCuts {
-            links: world.cuts.clone(),
-            network_links: world.network_cuts.clone(),
-            cables: world.unplugged.clone(),
-            storage: world.storage_cuts.clone(),
+            connections: world.faults.clone(),
             sites: down_sites().cloned().collect(),
             devices: broken_devices().map(with_name).collect(),
         };
@@ -252,15 +249,16 @@ impl HistoryRecorder {
         let name = |id: &NodeId| world.machines.get(id).map(|machine| machine.name.clone());
         let ends = |(from, to): (NodeId, NodeId)| name(&from).zip(name(&to)).filter(|_| from != to);
         let partial = world
+            .faults
             .network_cuts
             .iter()
             .map(|(from, to, _)| (*from, *to))
-            .filter(|link| !world.cuts.contains(link));
+            .filter(|link| !world.faults.cuts.contains(link));
         let cuts = Cuts {
-            links: world.cuts.iter().copied().filter_map(ends).collect(),
+            links: world.faults.cuts.iter().copied().filter_map(ends).collect(),
             partial_links: partial.filter_map(ends).collect(),
-            cables: world.unplugged.iter().filter_map(|(node, _)| name(node)).collect(),
-            storage: world.storage_cuts.iter().filter_map(name).collect(),
+            cables: world.faults.unplugged.iter().filter_map(|(node, _)| name(node)).collect(),
+            storage: world.faults.storage_cuts.iter().filter_map(name).collect(),
             sites: self.cuts.sites.iter().cloned().collect(),
             devices: self.cuts.devices.iter().map(|(_, name)| name.clone()).collect(),
             limitations: BTreeSet::new(),

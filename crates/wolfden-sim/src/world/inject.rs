@@ -73,7 +73,7 @@ impl World {
                     .map(|machine| (machine.id, side_of(&machine.name)))
                     .collect();
                 self.sites.repair_links();
-                self.network_cuts.clear();
+                self.faults.network_cuts.clear();
                 for (a, side_a) in &sides {
                     for (b, side_b) in sides.iter().filter(|(b, _)| a < b) {
                         self.cut(*a, *b, side_a != side_b);
@@ -136,7 +136,7 @@ impl World {
             }
             Fault::FailPermanently(name) => {
                 let resource = self.find_resource(name)?;
-                if self.hosted.contains(&resource) {
+                if self.external.resources.contains(&resource) {
                     return Err(SimError::HasLibrary { resource: name.clone() });
                 }
                 self.change_behaviour(resource, &[], |behaviour| behaviour.fail_online = u32::MAX);
@@ -165,7 +165,7 @@ impl World {
                 let resource = self.find_resource(resource)?;
                 let nodes: Vec<NodeId> =
                     nodes.iter().map(|name| self.find_node(name)).collect::<Result<_, _>>()?;
-                let default = self.default_behaviour;
+                let default = machine::Behaviour::healthy();
                 self.change_behaviour(resource, &nodes, |current| {
                     apply_behaviour(current, *behaviour, default)
                 });
@@ -239,7 +239,7 @@ impl World {
     /// Repairs all links, storage paths, quorum devices and stores.
     pub(crate) fn repair_hardware(&mut self) {
         self.repair_links();
-        self.storage_cuts.clear();
+        self.faults.storage_cuts.clear();
         for device in self.devices.values_mut() {
             device.max_latency_ms = 0;
             device.is_broken = false;

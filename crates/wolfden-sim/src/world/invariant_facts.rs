@@ -119,7 +119,7 @@ impl World {
             applied: state.applied,
             lineage: caller.lineage,
         };
-        self.facts.push(Fact::Called(call));
+        self.output.facts.push(Fact::Called(call));
     }
 
     /// Records the entries that a machine's store has newly committed.
@@ -129,7 +129,7 @@ impl World {
         for index in machine.recorded_commit + 1..=commit {
             if let Some(entry) = raft_log::entry(&machine.stored, index) {
                 let (term, digest) = (entry.term, Some(raft_log::digest(entry)));
-                self.facts.push(Fact::Committed { node, lineage, index, term, digest });
+                self.output.facts.push(Fact::Committed { node, lineage, index, term, digest });
             }
         }
         machine.recorded_commit = machine.recorded_commit.max(commit);
@@ -142,7 +142,7 @@ impl World {
         if engine.is_leader() && engine.term() != machine.recorded_leader_term {
             let (voter, lineage, term) = (machine.voter, machine.lineage, engine.term());
             machine.recorded_leader_term = term;
-            self.facts.push(Fact::BecameLeader { voter, lineage, term });
+            self.output.facts.push(Fact::BecameLeader { voter, lineage, term });
         }
     }
 }

@@ -58,7 +58,7 @@ impl World {
     /// lineage. If the store never belonged to a cluster, it cannot be forced and the service does
     /// not start.
     pub fn start_with_force_quorum(&mut self, id: NodeId) {
-        let draw = self.device_rng.next_u64();
+        let draw = self.random.devices.next_u64();
         let Some(machine) = self.machines.get_mut(&id).filter(|m| m.engine.is_none()) else {
             return;
         };
@@ -72,10 +72,10 @@ impl World {
                 machine.rejoining = None;
                 machine.stored = stored;
                 machine.reset_recorded_progress();
-                self.force_count += 1;
+                self.output.force_count += 1;
                 self.start_with(id, StartMode::ForceQuorum);
             }
-            Err(error) => self.observations.push(Observation::Action(format!(
+            Err(error) => self.output.observations.push(Observation::Action(format!(
                 "quorum cannot be forced on node {id}: {error}"
             ))),
         }
@@ -83,7 +83,7 @@ impl World {
 
     fn start_with(&mut self, id: NodeId, mode: StartMode) {
         let (incarnation, seed, sabotage) =
-            (self.next_incarnation, self.seed, self.sabotage.engine);
+            (self.counters.next_incarnation, self.random.seed, self.sabotage.engine);
         let networks = self.networks.networks_of(id.0).filter(|_| self.networks.has_several());
         let interfaces = networks.map(|network| format!("10.{network}.0.{id}/16")).collect();
         if self
@@ -95,12 +95,12 @@ impl World {
         }
         self.record_process(id, Process::Running);
         let Some(machine) = self.machines.get_mut(&id) else { return };
-        self.next_incarnation += 1;
-        self.running_version += 1;
+        self.counters.next_incarnation += 1;
+        self.output.running_version += 1;
         machine.end_resources();
         machine.end_service();
         machine.incarnation = incarnation;
-        if self.wrong_clocks {
+        if self.storm.wrong_clocks {
             machine.skew = *Rng::new(seed ^ incarnation)
                 .pick(&[0, 1_000, TEN_YEARS_MS, -TEN_YEARS_MS])
                 .unwrap_or(&0);
@@ -155,7 +155,7 @@ impl World {
         if let Some(machine) = self.machines.get_mut(&id) {
             machine.end_resources();
         }
-        self.running_version += 1;
+        self.output.running_version += 1;
     }
 
     /// SIGKILL of the service. Its monitors notice within a moment, but at the end of the lease at
@@ -167,7 +167,7 @@ impl World {
     /// Like [`World::kill_service`]; `end` is what the history says of it.
     pub(super) fn end_abruptly(&mut self, id: NodeId, end: Process) {
         self.notify_observer(ObservationPoint::Step);
-        let linger = self.rng.between(0, 50);
+        let linger = self.random.main.between(0, 50);
         let now = self.now;
         let rolls_back = self.sabotage.store_rolls_back;
         let Some(machine) = self.machines.get_mut(&id) else { return };
@@ -194,7 +194,7 @@ impl World {
             return;
         };
         machine.is_suspended = true;
-        self.running_version += 1;
+        self.output.running_version += 1;
         if machine.frozen {
             self.record_process(id, Process::Frozen);
         } else {
@@ -225,7 +225,7 @@ impl World {
         let Some(machine) = self.machines.get_mut(&id).filter(|m| m.frozen) else { return };
         machine.frozen = false;
         machine.is_suspended = false;
-        self.running_version += 1;
+        self.output.running_version += 1;
         machine.thawed_at = now;
         self.record_faults();
         self.record_process(id, Process::Running);
@@ -319,8 +319,8 @@ impl World {
     /// service ends, the store is discarded, and the node joins with an empty one.
     pub(super) fn rejoin(&mut self, id: NodeId, lineage: Lineage, via: NodeId) {
         self.notify_observer(ObservationPoint::Step);
-        self.rejoin_count += 1;
-        let attempt = self.rejoin_count;
+        self.counters.rejoins += 1;
+        let attempt = self.counters.rejoins;
         let Some(machine) = self.machines.get_mut(&id) else { return };
         machine.end_service();
         machine.end_resources();
@@ -329,7 +329,7 @@ impl World {
         machine.reset_recorded_progress();
         machine.rejoining = Some(Rejoining { attempt, lineage, via, pending_request: None });
         self.wakeups.remove(&id);
-        self.running_version += 1;
+        self.output.running_version += 1;
         self.record_process(id, Process::Stopped);
         self.schedule(self.now + Millis(1), SimEvent::Rejoin { node: id, attempt });
     }
@@ -363,7 +363,7 @@ impl World {
         if let Some((contact, incarnation)) =
             contact.filter(|_| may_ask).map(|m| (m.id, m.incarnation))
         {
-            let ticket = self.next_ticket;
+            let ticket = self.counters.next_ticket;
             let pending_request = Some((ticket, contact, incarnation, self.now));
             if !is_waiting
                 && let Some(rejoining) =

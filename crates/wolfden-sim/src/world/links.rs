@@ -22,10 +22,10 @@ impl World {
     /// Cuts one direction of a link, or repairs it on all networks.
     pub(super) fn cut_one_way(&mut self, link: (NodeId, NodeId), cut: bool) {
         if cut {
-            self.cuts.insert(link);
+            self.faults.cuts.insert(link);
         } else {
-            self.cuts.remove(&link);
-            self.network_cuts.retain(|(from, to, _)| (*from, *to) != link);
+            self.faults.cuts.remove(&link);
+            self.faults.network_cuts.retain(|(from, to, _)| (*from, *to) != link);
         }
     }
 
@@ -34,9 +34,9 @@ impl World {
     pub fn cut_network_link(&mut self, a: NodeId, b: NodeId, network: Guid, cut: bool) {
         for link in [(a, b, network), (b, a, network)] {
             if cut {
-                self.network_cuts.insert(link);
+                self.faults.network_cuts.insert(link);
             } else {
-                self.network_cuts.remove(&link);
+                self.faults.network_cuts.remove(&link);
             }
         }
     }
@@ -45,16 +45,16 @@ impl World {
     /// lacks are ignored.
     pub fn cut_cables(&mut self, node: NodeId, network: Option<Guid>, cut: bool) {
         let is_meant = |id: &Guid| network.is_none_or(|network| network == *id);
-        let count = self.unplugged.len();
+        let count = self.faults.unplugged.len();
         if cut {
             let cables: Vec<_> =
                 self.networks_of(node).filter(is_meant).map(|network| (node, network)).collect();
-            self.unplugged.extend(cables);
+            self.faults.unplugged.extend(cables);
         } else {
-            self.unplugged.retain(|(other, network)| *other != node || !is_meant(network));
+            self.faults.unplugged.retain(|(other, network)| *other != node || !is_meant(network));
         }
-        self.running_version += 1;
-        if self.unplugged.len() != count
+        self.output.running_version += 1;
+        if self.faults.unplugged.len() != count
             && self.machines.get(&node).is_some_and(Machine::is_responsive)
         {
             self.step(node, self.media_sense(node));
@@ -64,30 +64,30 @@ impl World {
     /// The cables that are pulled, by machine and network.
     #[must_use]
     pub fn pulled_cables(&self) -> &VecSet<(NodeId, Guid)> {
-        &self.unplugged
+        &self.faults.unplugged
     }
 
     /// Repairs all links, and plugs in all cables.
     pub fn repair_links(&mut self) {
-        self.cuts.clear();
-        self.network_cuts.clear();
+        self.faults.cuts.clear();
+        self.faults.network_cuts.clear();
         self.sites.repair_links();
-        while let Some(&(node, _)) = self.unplugged.first() {
+        while let Some(&(node, _)) = self.faults.unplugged.first() {
             self.cut_cables(node, None, false);
         }
     }
 
     /// What a machine's adapters say about their cables.
     pub(super) fn media_sense(&self, node: NodeId) -> Event {
-        let own = self.unplugged.iter().filter(|(other, _)| *other == node);
+        let own = self.faults.unplugged.iter().filter(|(other, _)| *other == node);
         Event::MediaSense { disconnected: own.map(|(_, network)| *network).collect() }
     }
 
     /// Whether a machine's cables are pulled on all networks that clients use.
     #[must_use]
     pub fn is_cut_off_from_clients(&self, node: NodeId) -> bool {
-        let is_pulled = |network| self.unplugged.contains(&(node, network));
-        !self.unplugged.is_empty()
+        let is_pulled = |network| self.faults.unplugged.contains(&(node, network));
+        !self.faults.unplugged.is_empty()
             && self
                 .newest_state()
                 .is_some_and(|state| state.is_cut_off_from_clients(node, is_pulled))
@@ -95,17 +95,19 @@ impl World {
 
     /// Whether all cables of a machine are pulled.
     pub(super) fn is_unplugged(&self, node: NodeId) -> bool {
-        self.unplugged.iter().any(|(other, _)| *other == node)
-            && self.networks_of(node).all(|network| self.unplugged.contains(&(node, network)))
+        self.faults.unplugged.iter().any(|(other, _)| *other == node)
+            && self
+                .networks_of(node)
+                .all(|network| self.faults.unplugged.contains(&(node, network)))
     }
 
     /// Whether a message gets through to the receiver's interface on this network; `None` means the
     /// first route.
     pub(super) fn can_deliver(&self, from: NodeId, to: NodeId, network: Option<Guid>) -> bool {
-        if self.cuts.contains(&(from, to)) {
+        if self.faults.cuts.contains(&(from, to)) {
             return false;
         }
-        if from == to || self.network_cuts.is_empty() && self.unplugged.is_empty() {
+        if from == to || self.faults.network_cuts.is_empty() && self.faults.unplugged.is_empty() {
             return true;
         }
         let route = self
@@ -119,8 +121,8 @@ impl World {
             ],
         };
         let is_broken = |end, network| {
-            self.unplugged.contains(&(end, network))
-                || self.network_cuts.contains(&(from, to, network))
+            self.faults.unplugged.contains(&(end, network))
+                || self.faults.network_cuts.contains(&(from, to, network))
         };
         !ends
             .into_iter()
@@ -144,10 +146,11 @@ impl World {
     /// Whether all machines can exchange messages.
     #[must_use]
     pub fn is_fully_connected(&self) -> bool {
-        let unplugged: VecSet<NodeId> = self.unplugged.iter().map(|(node, _)| *node).collect();
+        let unplugged: VecSet<NodeId> =
+            self.faults.unplugged.iter().map(|(node, _)| *node).collect();
         let with_cable = unplugged.iter().flat_map(|a| self.machines.keys().map(move |b| (*a, *b)));
-        let mut pairs = self.network_cuts.iter().map(|(a, b, _)| (*a, *b)).chain(with_cable);
-        self.cuts.is_empty() && pairs.all(|(a, b)| self.is_connected(a, b))
+        let mut pairs = self.faults.network_cuts.iter().map(|(a, b, _)| (*a, *b)).chain(with_cable);
+        self.faults.cuts.is_empty() && pairs.all(|(a, b)| self.is_connected(a, b))
     }
 
     fn routes(&self, from: NodeId, to: NodeId) -> impl Iterator<Item = Route<'_>> {

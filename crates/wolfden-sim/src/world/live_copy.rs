@@ -65,7 +65,7 @@ impl World {
     /// their intervals.
     pub fn shift_phase(&mut self) {
         let detection_ms = self.newest_state().map_or(1, |state| state.config.detection_time().0);
-        let pause_ms = self.rng.between(1, detection_ms);
+        let pause_ms = self.random.main.between(1, detection_ms);
         self.run_for(pause_ms);
         self.take_observations();
     }
@@ -109,6 +109,7 @@ impl World {
                 };
                 device.is_broken = false;
                 world
+                    .faults
                     .storage_cuts
                     .retain(|node| state.groups.get(&held.group).is_none_or(|g| g.owner != *node));
             }
@@ -144,14 +145,14 @@ impl World {
         // The holder of the witness is first to ask for it.
         members.sort_by_key(|node| Some(node.id) != state.quorum_owner());
         let (next_incarnation, max_gap_ms) =
-            (self.next_incarnation, MAX_START_GAP_MS / members.len().max(1) as u64);
+            (self.counters.next_incarnation, MAX_START_GAP_MS / members.len().max(1) as u64);
         for node in &members {
-            self.next_incarnation = node.incarnation;
+            self.counters.next_incarnation = node.incarnation;
             self.start(node.id);
-            let gap_ms = self.rng.between(1, max_gap_ms);
+            let gap_ms = self.random.main.between(1, max_gap_ms);
             self.run_for(gap_ms);
         }
-        self.next_incarnation = next_incarnation;
+        self.counters.next_incarnation = next_incarnation;
         let deadline = self.now + LEASE_TIMEOUT;
         while !members.is_empty() && self.now < deadline {
             self.run_for(POLL_INTERVAL_MS);
@@ -177,7 +178,7 @@ impl World {
         for (id, monitor) in devices {
             self.call_quorum_device(node, id, monitor, 0, &EntryPoint::Online, Some(1));
         }
-        self.running_version += 1;
+        self.output.running_version += 1;
         self.step(node, Event::Tick);
         true
     }
@@ -221,43 +222,44 @@ impl World {
             let Some((from, to)) = id_of(&link.from).zip(id_of(&link.to)) else { continue };
             match link.network {
                 Some(number) => self
+                    .faults
                     .network_cuts
                     .extend(lab_network(state, number).map(|network| (from, to, network))),
-                None => self.cuts.extend([(from, to)]),
+                None => self.faults.cuts.extend([(from, to)]),
             }
         }
         let cables = conditions.unplugged.iter();
-        self.unplugged.extend(
+        self.faults.unplugged.extend(
             cables.filter_map(|(node, number)| id_of(node).zip(lab_network(state, *number))),
         );
         if conditions.source == ConditionSource::Nodes {
             let both_ways =
                 |&(a, b, network): &(NodeId, NodeId, Guid)| [(a, b, network), (b, a, network)];
-            self.network_cuts.extend(state.lost_links.iter().flat_map(both_ways));
-            self.unplugged.extend(state.disconnected.iter().copied());
+            self.faults.network_cuts.extend(state.lost_links.iter().flat_map(both_ways));
+            self.faults.unplugged.extend(state.disconnected.iter().copied());
         }
         for resource in conditions.cut_devices.iter().filter_map(|name| state.find_resource(name)) {
             if let Some(device) = self.devices.get_mut(&resource.id) {
                 device.is_broken = true;
             }
         }
-        self.storage_cuts.extend(node_ids(state, &conditions.storage_cut));
+        self.faults.storage_cuts.extend(node_ids(state, &conditions.storage_cut));
         conditions.sites.iter().for_each(|site| self.sites.set_down(&site.name, site.down));
     }
 
     /// Gives a resource one of its measured times, unless it has a behaviour already.
     pub fn set_call_times(&mut self, resource: &Resource, conditions: &Conditions) {
         let Some(measured) = conditions.resources.get(&resource.config.name) else { return };
-        let index = usize::try_from(self.seed.wrapping_sub(1)).unwrap_or(0);
+        let index = usize::try_from(self.random.seed.wrapping_sub(1)).unwrap_or(0);
         let pick = |samples: &[u64]| samples.get(index.checked_rem(samples.len())?).copied();
         // The wait for a dead holder's reservation is simulated, and must not count twice.
         let device = self.devices.get(&resource.id).filter(|_| !measured.is_estimate);
         let wait_ms = device.map_or(0, |device| device.timing.challenge_wait_ms());
-        let default = self.default_behaviour;
+        let default = Behaviour::healthy();
         let online_ms = pick(&measured.online_ms)
             .map_or(default.online_ms, |ms| ms.checked_sub(wait_ms).unwrap_or(ms));
         let offline_ms = pick(&measured.offline_ms).unwrap_or(default.offline_ms);
-        self.behaviours.entry(resource.id).or_insert(Behaviour {
+        self.behaviours.by_resource.entry(resource.id).or_insert(Behaviour {
             online_ms,
             offline_ms,
             ..default

@@ -60,7 +60,7 @@ pub(super) struct OutageMeter {
     started_at: Time,
     /// The sums cover the time up to here. Since then the groups have been as they were last found.
     counted_until: Time,
-    /// [`World::running_version`] when they were.
+    /// [`super::Output::running_version`] when they were.
     seen_version: u64,
     duration_ms: u64,
     /// Every node reports a removal, and reports it again when it replays its log.
@@ -91,10 +91,10 @@ impl World {
                 .collect()
         });
         groups.sort_by(|a, b| a.outage.name.cmp(&b.outage.name));
-        self.outage_meter = Some(OutageMeter {
+        self.recorders.outage_meter = Some(OutageMeter {
             started_at: self.now,
             counted_until: self.now,
-            seen_version: self.running_version,
+            seen_version: self.output.running_version,
             duration_ms: 0,
             removals: VecSet::new(),
             false_removals: 0,
@@ -112,7 +112,9 @@ impl World {
     }
 
     pub fn outages_with_core_groups(&self) -> Outages {
-        let Some(mut meter) = self.outage_meter.clone() else { return Outages::default() };
+        let Some(mut meter) = self.recorders.outage_meter.clone() else {
+            return Outages::default();
+        };
         meter.update(self);
         let groups = meter.groups.into_iter().map(|group| group.outage).collect();
         Outages {
@@ -125,7 +127,7 @@ impl World {
 
     /// Starts again from zero with the same groups, which no node may know at present.
     pub fn reset_outages(&mut self) {
-        let Some(mut meter) = self.outage_meter.take() else { return };
+        let Some(mut meter) = self.recorders.outage_meter.take() else { return };
         meter.update(self);
         meter.duration_ms = 0;
         meter.false_removals = 0;
@@ -134,23 +136,25 @@ impl World {
             (*current_ms, outage.total_ms, outage.longest_ms, outage.count, outage.two_owners_ms) =
                 (0, 0, 0, 0, 0);
         }
-        self.outage_meter = Some(meter);
+        self.recorders.outage_meter = Some(meter);
     }
 
     /// Counts `span` as if it had passed without any change. The world's clock does not move.
     pub fn extrapolate_outages(&mut self, span: Millis) {
-        let Some(mut meter) = self.outage_meter.take() else { return };
+        let Some(mut meter) = self.recorders.outage_meter.take() else { return };
         meter.update(self);
         meter.count(span);
-        self.outage_meter = Some(meter);
+        self.recorders.outage_meter = Some(meter);
     }
 
     /// Looks at the groups again if anything has started or stopped. Called before the clock moves.
     pub(super) fn update_outages(&mut self) {
-        let version = self.running_version;
-        if let Some(mut meter) = self.outage_meter.take_if(|meter| meter.seen_version != version) {
+        let version = self.output.running_version;
+        if let Some(mut meter) =
+            self.recorders.outage_meter.take_if(|meter| meter.seen_version != version)
+        {
             meter.update(self);
-            self.outage_meter = Some(meter);
+            self.recorders.outage_meter = Some(meter);
         }
     }
 
@@ -169,7 +173,7 @@ impl World {
                 .is_some_and(|m| m.is_responsive() && m.incarnation == node.incarnation)
         });
         let is_connected = self.is_fully_connected();
-        if let Some(meter) = &mut self.outage_meter
+        if let Some(meter) = &mut self.recorders.outage_meter
             && notice.at >= meter.started_at
             && meter.removals.insert(position)
         {
@@ -182,7 +186,7 @@ impl World {
 impl OutageMeter {
     fn update(&mut self, world: &World) {
         self.count(world.now.since(self.counted_until));
-        (self.counted_until, self.seen_version) = (world.now, world.running_version);
+        (self.counted_until, self.seen_version) = (world.now, world.output.running_version);
         self.groups.iter_mut().for_each(|group| group.observe(world));
     }
 

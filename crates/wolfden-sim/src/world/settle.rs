@@ -125,11 +125,11 @@ impl World {
             observe(self);
             let is_overdue = self.now >= deadline + self.quiet_time();
             // `pending` looks at every object, so it is called only when its answer matters.
-            if self.now.since(self.last_activity.at) < self.quiet_time() && !is_overdue {
+            if self.now.since(self.recorders.last_activity.at) < self.quiet_time() && !is_overdue {
                 continue;
             }
             match self.pending() {
-                None => return Ok(self.last_activity.at),
+                None => return Ok(self.recorders.last_activity.at),
                 Some(pending) if is_overdue => return Err(pending),
                 Some(_) => {}
             }
@@ -138,13 +138,13 @@ impl World {
 
     /// Notes that a fault or a command has been applied, whose effects may take a while to show.
     pub fn record_activity(&mut self) {
-        self.last_activity.record(self.now, None);
+        self.recorders.last_activity.record(self.now, None);
     }
 
     /// Something that will still change by itself; `None` if the world has settled.
     #[must_use]
     pub fn pending(&self) -> Option<Pending> {
-        let quiet = self.now.since(self.last_activity.at);
+        let quiet = self.now.since(self.recorders.last_activity.at);
         let state = self.quorate_state();
         for machine in self.machines.values() {
             let activity = pending_monitor_activity(self, machine, state.is_some())
@@ -217,7 +217,7 @@ fn pending_monitor_activity(
     let state = world.state_of(machine.id).filter(|_| machine.is_responsive())?;
     if !has_quorum
         && !machine.arbitrations.is_empty()
-        && world.last_activity.lost_arbitrations < MAX_COUNTED_LOSSES
+        && world.recorders.last_activity.lost_arbitrations < MAX_COUNTED_LOSSES
     {
         return Some("is still arbitrating");
     }

@@ -59,7 +59,7 @@ impl World {
     pub(super) fn draw_link_delay(&mut self, from: NodeId, to: NodeId) -> Option<Millis> {
         self.sites
             .quality_between(&from, &to)
-            .draw_delay_ms(&mut || self.distance_rng.next_u64())
+            .draw_delay_ms(&mut || self.random.distances.next_u64())
             .map(Millis)
     }
 
@@ -71,6 +71,6 @@ impl World {
     /// What distance adds to one access to a device: a round trip.
     pub fn draw_device_delay(&mut self, node: NodeId, resource: Guid) -> Millis {
         let path = self.sites.path_to_device(&node, &resource).unwrap_or_default();
-        Millis(path.draw_round_trip_ms(&mut || self.distance_rng.next_u64()))
+        Millis(path.draw_round_trip_ms(&mut || self.random.distances.next_u64()))
     }
 }

@@ -109,9 +109,9 @@ impl World {
         may_create: bool,
     ) {
         self.ensure_device(node, device);
-        self.hosted_witness_count += 1;
+        self.counters.hosted_witnesses += 1;
         let witness = HostedWitness {
-            number: self.hosted_witness_count,
+            number: self.counters.hosted_witnesses,
             device,
             voter,
             epoch: None,
@@ -275,10 +275,10 @@ impl World {
                 );
             }
             if is_flush {
-                wait = wait.max(Millis(
-                    self.device_rng
-                        .between(self.fault_rates.min_disk_ms, self.fault_rates.max_disk_ms),
-                ));
+                wait = wait.max(Millis(self.random.devices.between(
+                    self.storm.fault_rates.min_disk_ms,
+                    self.storm.fault_rates.max_disk_ms,
+                )));
             }
             if let Some(witness) = self.hosted_witness_mut(node) {
                 witness.is_busy = true;
@@ -431,7 +431,7 @@ impl World {
         let entries: Vec<_> =
             entries.map(|e| (e.index, e.term, has_data.then(|| raft_log::digest(e)))).collect();
         for (index, term, digest) in entries {
-            self.facts.push(Fact::Committed { node, lineage, index, term, digest });
+            self.output.facts.push(Fact::Committed { node, lineage, index, term, digest });
         }
         if let Some(witness) = self.hosted_witness_mut(node) {
             witness.recorded_commit = recorded_commit.max(commit);

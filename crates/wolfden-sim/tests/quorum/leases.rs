@@ -17,7 +17,7 @@ fn three_node_world() -> World {
         world.join(name).expect("joined");
         world.run_for(1_000);
     }
-    assert!(world.machines[&NODES[0]].engine.as_ref().is_some_and(Engine::is_leader));
+    assert!(world.machines()[&NODES[0]].engine.as_ref().is_some_and(Engine::is_leader));
     world
 }
 
@@ -28,7 +28,7 @@ fn loses_lease(node: NodeId, after_ms: u64, cut_ms: u64) -> bool {
     world.run_for(cut_ms);
     world.repair_links();
     world.run_for(2_000);
-    world.observations.iter().any(
+    world.output().observations.iter().any(
         |observation| matches!(observation, Observation::Notice { notice, .. } if notice.event == Some(QUORUM_LOST)),
     )
 }
@@ -46,11 +46,11 @@ fn lease_survives_a_cut_shorter_than_70_percent_of_the_detection_time() {
 #[test]
 fn follower_leases_are_fresh_and_never_outlast_the_leader_lease() {
     let mut world = three_node_world();
-    world.run_until(world.now + Millis(3_000), |world| {
+    world.run_until(world.now() + Millis(3_000), |world| {
         let [leader, followers @ ..] = NODES.map(|node| {
-            let machine = &world.machines[&node];
+            let machine = &world.machines()[&node];
             let lease = machine.engine.as_ref().and_then(Engine::lease).expect("a member has one");
-            machine.to_world_time(lease).since(world.now).0
+            machine.to_world_time(lease).since(world.now()).0
         });
         assert!(
             followers.iter().all(|remaining_ms| (795..=leader).contains(remaining_ms)),

@@ -11,9 +11,9 @@ use wolfden_sim::world::{FaultRates, Observation, World};
 
 /// Advances the world until `condition` holds; panics after two minutes.
 fn run_until(world: &mut World, label: &str, condition: impl Fn(&World) -> bool) {
-    let limit = world.now + Millis(120_000);
+    let limit = world.now() + Millis(120_000);
     while !condition(world) {
-        assert!(world.now < limit && world.advance(), "{label}: {}", liveness::unsettled(world));
+        assert!(world.now() < limit && world.advance(), "{label}: {}", liveness::unsettled(world));
         world.take_observations();
     }
 }
@@ -44,8 +44,8 @@ fn thawed_host_confirms_stale_read(sabotage: EngineSabotage) -> bool {
     world
         .execute(Operation::SetProperties { object: Object::Cluster, values })
         .expect("a value in range");
-    world.sabotage = Sabotage::from(sabotage);
-    let nodes: Vec<NodeId> = world.machines.keys().copied().collect();
+    *world.sabotage_mut() = Sabotage::from(sabotage);
+    let nodes: Vec<NodeId> = world.machines().keys().copied().collect();
     nodes.iter().for_each(|node| world.kill_service(*node));
     nodes.iter().for_each(|node| world.start(*node));
     run_until(&mut world, "recovery", |w| {
@@ -66,7 +66,7 @@ fn thawed_host_confirms_stale_read(sabotage: EngineSabotage) -> bool {
     let ticket = world.read(old);
     let mut confirmed = None;
     while confirmed.is_none() {
-        confirmed = world.observations.iter().find_map(|observation| match observation {
+        confirmed = world.output().observations.iter().find_map(|observation| match observation {
             Observation::Read { ticket: t, is_current, .. } if *t == ticket => Some(*is_current),
             _ => None,
         });
@@ -104,8 +104,8 @@ fn request_to_an_isolated_node_times_out_within_20_seconds() {
         let change = Operation::SetProperties { object: Object::Cluster, values };
         world.execute(change.clone()).expect("a value in range");
         [2, 3].into_iter().for_each(|other| world.cut(NodeId(1), NodeId(other), true));
-        let submitted_at = world.now;
+        let submitted_at = world.now();
         assert!(matches!(world.execute(change), Err(wolfden_api::RequestError::Unknown(_))));
-        assert_eq!(world.now.since(submitted_at).0 / 1_000, expected);
+        assert_eq!(world.now().since(submitted_at).0 / 1_000, expected);
     }
 }

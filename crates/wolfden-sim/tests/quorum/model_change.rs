@@ -29,9 +29,9 @@ fn quorum_model(state: &ClusterState) -> Model {
 
 /// Advances the world until `condition` holds; panics after a minute.
 fn run_until(world: &mut World, label: &str, condition: impl Fn(&World) -> bool) {
-    let limit = world.now + Millis(60_000);
+    let limit = world.now() + Millis(60_000);
     while !condition(world) {
-        assert!(world.now < limit && world.advance(), "{label}: {}", liveness::unsettled(world));
+        assert!(world.now() < limit && world.advance(), "{label}: {}", liveness::unsettled(world));
         world.take_observations();
     }
 }
@@ -41,7 +41,7 @@ fn change_quorum_and_crash_all(world: &mut World, command: Operation, target: Mo
     let node_id = world.responsive_node().expect("a node is responsive");
     world.submit(node_id, command);
     run_until(world, "the change", |w| w.newest_state().is_some_and(|s| quorum_model(s) == target));
-    let nodes: Vec<NodeId> = world.machines.keys().copied().collect();
+    let nodes: Vec<NodeId> = world.machines().keys().copied().collect();
     nodes.iter().for_each(|node| world.kill_service(*node));
     nodes.iter().for_each(|node| world.start(*node));
     run_until(world, "recovery", |w| {

@@ -186,7 +186,7 @@ fn published_survival_table_holds_in_all_21_cells() {
                 []
             );
             runner.world_ref().is_some_and(|world| {
-                world.machines.values().any(|machine| machine.is_quorate(world.now))
+                world.machines().values().any(|machine| machine.is_quorate(world.now()))
             })
         };
         let by_engine =

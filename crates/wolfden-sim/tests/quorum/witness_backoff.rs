@@ -42,10 +42,10 @@ fn cluster_with_a_full_disk() -> World {
 #[test]
 fn backoff_grows_up_to_witness_restart_interval() {
     let mut world = cluster_with_a_full_disk();
-    let end = world.now + Millis(1_500_000);
+    let end = world.now() + Millis(1_500_000);
     let mut attempts: Vec<Time> = Vec::new();
-    while world.now < end && world.advance() {
-        let now = world.now;
+    while world.now() < end && world.advance() {
+        let now = world.now();
         attempts.extend(world.take_observations().into_iter().filter(is_challenge).map(|_| now));
     }
     let pauses: Vec<Millis> = attempts.windows(2).map(|pair| pair[1].since(pair[0])).collect();
@@ -56,22 +56,25 @@ fn backoff_grows_up_to_witness_restart_interval() {
 #[test]
 fn backoff_ends_when_the_witness_is_needed() {
     let mut world = cluster_with_a_full_disk();
-    world.run_until(world.now + Millis(1_000_000), |_| {});
+    world.run_until(world.now() + Millis(1_000_000), |_| {});
     world.take_observations();
     // The next attempt fails at its first write, and the longest pause begins.
-    let limit = world.now + FIVE_MINUTES + FIVE_MINUTES;
+    let limit = world.now() + FIVE_MINUTES + FIVE_MINUTES;
     while !world.take_observations().iter().any(is_challenge) {
-        assert!(world.now < limit && world.advance(), "no arbitration");
+        assert!(world.now() < limit && world.advance(), "no arbitration");
     }
-    world.run_until(world.now + Millis(30_000), |_| {});
+    world.run_until(world.now() + Millis(30_000), |_| {});
     world
         .inject(&Fault::Device { device: "Witness".to_owned(), fault: DeviceFault::Full(false) })
         .expect("the disk");
     world.kill_service(NodeId(2));
-    world.run_until(world.now + Millis(60_000), |_| {});
-    let survivor = &world.machines[&NodeId(1)];
+    world.run_until(world.now() + Millis(60_000), |_| {});
+    let survivor = &world.machines()[&NodeId(1)];
     assert!(
-        survivor.engine.as_ref().is_some_and(|engine| engine.is_quorate(survivor.clock(world.now)))
+        survivor
+            .engine
+            .as_ref()
+            .is_some_and(|engine| engine.is_quorate(survivor.clock(world.now())))
     );
 }
 

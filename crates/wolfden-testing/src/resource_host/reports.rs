@@ -146,7 +146,7 @@ impl ResourceHost {
     ) {
         if level >= Level::Information {
             self.log_lines.push(LogLine {
-                at: world.now,
+                at: world.now(),
                 node: node_name(world, node),
                 component,
                 text,
@@ -212,7 +212,7 @@ impl ResourceHost {
 
     /// Responds to the pending writes that the cluster has completed.
     pub(super) fn complete_writes(&mut self, world: &World) {
-        for observation in &world.observations {
+        for observation in &world.output().observations {
             let Observation::Reply { ticket, result, .. } = observation else { continue };
             if let Some(index) =
                 self.pending_writes.iter().position(|write| write.ticket == *ticket)

@@ -46,14 +46,14 @@ impl SimRunner {
         }
 
         let wait = Millis(u64::from(line.wait.unwrap_or(0)) * 1000);
-        let deadline = self.world()?.now + wait.min(MAX_WAIT);
+        let deadline = self.world()?.now() + wait.min(MAX_WAIT);
         if let Err(error) = self.submit_command(command, from, deadline)? {
             return Ok(Err(error));
         }
 
         if let Some((kind, name)) = command.new_name() {
             // The newest state may be that of another node than the one that answered.
-            let limit = self.world()?.now + NAME_TIMEOUT;
+            let limit = self.world()?.now() + NAME_TIMEOUT;
             self.run_while(limit, |state| state.find_object(kind, name).is_err())?;
         }
         self.apply_to_machines(command)?;
@@ -79,7 +79,7 @@ impl SimRunner {
                 Ok(translated) => self.submit(translated, from)?,
                 Err(error) => Err(error),
             };
-            let now = self.world()?.now;
+            let now = self.world()?.now();
             match response {
                 Err(RequestError::Refused(refusal)) if is_busy(&refusal) && now < deadline => {
                     self.run_until(now + RETRY_INTERVAL)?
@@ -112,7 +112,7 @@ impl SimRunner {
         limit: Time,
         condition: impl Fn(&ClusterState) -> bool,
     ) -> Result<(), SimError> {
-        while self.world()?.now < limit
+        while self.world()?.now() < limit
             && self.newest_state().is_ok_and(&condition)
             && self.world()?.advance()
         {

@@ -65,11 +65,11 @@ impl SimRunner {
             }
             Condition::Quorum { node, has_quorum: expected } => {
                 let machine = world
-                    .machines
+                    .machines()
                     .values()
                     .find(|m| m.name == *node)
                     .ok_or(Mismatch::NoSuchMachine)?;
-                match (machine.is_quorate(world.now), expected) {
+                match (machine.is_quorate(world.now()), expected) {
                     (true, false) => Err(Mismatch::NodeHasQuorum { node: node.clone() }),
                     (false, true) => Err(Mismatch::NodeLacksQuorum { node: node.clone() }),
                     (true, true) | (false, false) => Ok(()),
@@ -88,7 +88,7 @@ impl SimRunner {
                     .ok_or(Mismatch::Outage { total_ms })
             }
             Condition::SplitBrain { group, length } => {
-                Ok(self.transcript.split_brain().check(world.now, group.as_deref(), *length)?)
+                Ok(self.transcript.split_brain().check(world.now(), group.as_deref(), *length)?)
             }
             Condition::Write(expected) => match self.last_write {
                 Some(outcome) if outcome.matches(*expected) => Ok(()),
@@ -179,7 +179,7 @@ fn check_state(
 /// Checks that `resource` actually runs in the node's monitors; with `None`, that nothing does.
 fn check_running(world: &World, node: &str, resource: Option<&str>) -> Result<(), Mismatch> {
     let machine =
-        world.machines.values().find(|m| m.name == node).ok_or(Mismatch::NoSuchMachine)?;
+        world.machines().values().find(|m| m.name == node).ok_or(Mismatch::NoSuchMachine)?;
     let name =
         |id: &Guid| world.newest_state().map_or_else(|| id.to_string(), |s| s.resource_name(*id));
     let running: Vec<String> =

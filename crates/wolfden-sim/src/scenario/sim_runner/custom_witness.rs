@@ -69,7 +69,7 @@ impl SimRunner {
         self.world()?.add_custom_witness(&witness.name, id, algorithm, witness.time_max);
 
         if witness.mode == WitnessMode::Trusted {
-            self.world()?.sabotage.witness_ignores_failed_check = true;
+            self.world()?.sabotage_mut().witness_ignores_failed_check = true;
             self.invariants.tolerated = Some(Vec::new());
         }
         self.world()?.add_device(id, kind, ArbitrationTiming::DISK);

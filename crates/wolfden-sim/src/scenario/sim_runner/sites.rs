@@ -15,8 +15,8 @@ impl SimRunner {
     pub(super) fn create_site(&mut self, site: &str, names: &[String]) -> Result<(), SimError> {
         let mut nodes: Vec<NodeId> =
             names.iter().map(|name| self.find_node(name)).collect::<Result<_, _>>()?;
-        self.world()?.sites.add_site(site);
-        let present = self.world()?.sites.nodes_at(site);
+        self.world()?.sites_mut().add_site(site);
+        let present = self.world()?.sites().nodes_at(site);
         nodes.retain(|node| !present.contains(node));
         let values = [(FAULT_DOMAIN_ID.to_owned(), site.to_owned())];
         nodes.into_iter().try_for_each(|node| self.set_properties(Object::Node(node), &values))
@@ -24,7 +24,7 @@ impl SimRunner {
 
     pub(super) fn place_device(&mut self, device: &str, site: &str) -> Result<(), SimError> {
         let resource = self.world()?.find_resource(device)?;
-        self.world()?.sites.place_device(site, resource);
+        self.world()?.sites_mut().place_device(site, resource);
         Ok(())
     }
 }
@@ -32,12 +32,12 @@ impl SimRunner {
 /// The sites of a world with the names of their nodes, for the parser.
 pub(super) fn named_sites(world: &World) -> Topology<String, String> {
     let mut named = Topology::default();
-    for site in world.sites.sites() {
+    for site in world.sites().sites() {
         let machines =
-            world.sites.nodes_at(site).into_iter().filter_map(|id| world.machines.get(&id));
+            world.sites().nodes_at(site).into_iter().filter_map(|id| world.machines().get(&id));
         named.place_nodes(site, machines.map(|machine| machine.name.clone()));
     }
-    for (a, b, quality) in world.sites.links() {
+    for (a, b, quality) in world.sites().links() {
         named.set_quality(a, b, quality);
     }
     named
