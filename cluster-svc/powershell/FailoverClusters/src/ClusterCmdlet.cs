@@ -1,18 +1,18 @@
-// What all cmdlets share: which cluster, which objects, asking first, waiting, and errors.
+// What all cmdlets share: finding the cluster and its objects, confirmation, waiting, and errors.
 
-/// On a cmdlet or a parameter that cannot be used.
+/// Marks a cmdlet or parameter that is not supported.
 public sealed class RefusedAttribute(string reason) : Attribute
 {
     public string Reason => reason;
 }
 
-/// On a parameter that asks for what is so anyway.
+/// Marks a parameter that is accepted but not needed.
 public sealed class RedundantAttribute(string reason) : Attribute
 {
     public string Reason => reason;
 }
 
-/// A cmdlet of Windows that the module does not have.
+/// A Windows cmdlet that the module does not implement.
 public abstract class UnsupportedCmdlet : PSCmdlet
 {
     [Parameter(ValueFromRemainingArguments = true, ValueFromPipeline = true, DontShow = true)]
@@ -45,12 +45,12 @@ public abstract class ClusterCmdlet : PSCmdlet
     /// The object that came down the pipeline, or null.
     protected object Input { get; private set; }
 
-    /// What it takes from the pipeline. Anything else would only stand for its cluster, and be
-    /// ignored otherwise.
+    /// The classes that the cmdlet accepts from the pipeline. Other objects are rejected, because
+    /// they would only select their cluster and otherwise be ignored.
     protected abstract Type[] InputClasses { get; }
 
-    /// Is called for each input object, or once. Returns an object, several, or null; a response of
-    /// the API is not written.
+    /// Called for each input object, or once if there is none. Returns an object, a sequence or
+    /// null. A raw API response is not written to the pipeline.
     protected abstract object Run();
 
     protected override void BeginProcessing()
@@ -62,6 +62,7 @@ public abstract class ClusterCmdlet : PSCmdlet
                 || value is SwitchParameter { IsPresent: false } or false
             )
                 continue;
+
             if (parameter.GetCustomAttribute<RefusedAttribute>() is { } refused)
                 ThrowTerminatingError(UnsupportedCmdlet.NotSupported("-" + name, refused));
             if (parameter.GetCustomAttribute<RedundantAttribute>() is { } redundant)
@@ -71,12 +72,11 @@ public abstract class ClusterCmdlet : PSCmdlet
 
     protected override void ProcessRecord()
     {
-        foreach (
-            var input in MyInvocation.BoundParameters.GetValueOrDefault("InputObject") as PSObject[]
-                ?? [null]
-        )
+        var inputs = MyInvocation.BoundParameters.GetValueOrDefault("InputObject") as PSObject[];
+        foreach (var input in inputs ?? [null])
         {
-            (Input, target) = (input?.BaseObject, null);
+            Input = input?.BaseObject;
+            target = null;
             Attempt(() =>
                 Input == null || InputClasses.Any(type => type.IsInstanceOfType(Input))
                     ? Run()
@@ -85,8 +85,8 @@ public abstract class ClusterCmdlet : PSCmdlet
         }
     }
 
-    /// Writes the result, or the refusal as an error that does not terminate: scripts ask with
-    /// -ErrorAction whether something exists.
+    /// Writes the result of `work`, or its failure as a non-terminating error: scripts use
+    /// -ErrorAction to test whether something exists.
     protected void Attempt(Func<object> work)
     {
         var outer = Connection.Cancellation;
@@ -133,9 +133,10 @@ public abstract class ClusterCmdlet : PSCmdlet
     {
         var connection = Connection.Find(name);
         var isLocal = name is null or ".";
+        var computer = isLocal ? Connection.Variable("COMPUTERNAME") : Connection.HostName(name);
+
         if (
-            (isLocal ? Connection.Variable("COMPUTERNAME") : Connection.HostName(name))
-                is { } computer
+            computer != null
             && connection.Lab is { } lab
             && lab["Nodes"]
                 .AsArray()
@@ -150,6 +151,7 @@ public abstract class ClusterCmdlet : PSCmdlet
                     EPT_S_NOT_REGISTERED,
                     $"The cluster service is not running on {computer}. Start it, or name the cluster with -Cluster."
                 );
+
             // The lab answers for the side that has quorum. This fails if the node is on the other
             // side.
             var mayBeCutOff =
@@ -157,6 +159,7 @@ public abstract class ClusterCmdlet : PSCmdlet
             if (mayBeCutOff && (string)node["Process"] == "running")
                 Connection.Find((string)node["ApiAddress"]).Get("/cluster");
         }
+
         return ClusterObject.ClusterAt(connection);
     }
 
@@ -190,8 +193,8 @@ public abstract class ClusterCmdlet : PSCmdlet
             $"{MyInvocation.MyCommand.Name} does not accept {Input.GetType().Name} from the pipeline. It accepts {string.Join(", ", InputClasses.Select(it => it.Name))}."
         );
 
-    /// The objects with these names or patterns, or all; of them, those that have to do with the
-    /// input object.
+    /// The objects that match these names or patterns (all objects if there are no names) and are
+    /// related to the input object, if any.
     protected List<T> Find<T>(params string[] names)
         where T : ClusterObject, new()
     {
@@ -206,6 +209,7 @@ public abstract class ClusterCmdlet : PSCmdlet
         var all = new Lazy<List<T>>(Target.All<T>);
         if (Input is T itself)
             return names.Length == 0 || MatchesAny(names, itself) ? [itself] : [];
+
         var found = names.Length == 0 ? all.Value : [];
         foreach (var name in names)
         {
@@ -218,15 +222,21 @@ public abstract class ClusterCmdlet : PSCmdlet
                     return null;
                 });
         }
-        return Input is null or Cluster
-            ? found
-            : found.FindAll(it =>
-                Input is not ClusterMember input
-                    ? throw InvalidInput()
-                    : RefersTo(it, input)
-                        ?? (it is ClusterNode ? null : RefersTo(input, it))
-                        ?? throw InvalidInput()
-            );
+
+        if (Input is null or Cluster)
+            return found;
+        return found.FindAll(IsRelatedToInput);
+    }
+
+    bool IsRelatedToInput(ClusterObject candidate)
+    {
+        if (Input is not ClusterMember input)
+            throw InvalidInput();
+
+        var isRelated = RefersTo(candidate, input);
+        if (candidate is not ClusterNode)
+            isRelated ??= RefersTo(input, candidate);
+        return isRelated ?? throw InvalidInput();
     }
 
     /// Whether `to` is the owner, type, node or network of `from`; null if it has no such thing.
@@ -238,13 +248,14 @@ public abstract class ClusterCmdlet : PSCmdlet
             : null;
     }
 
-    /// Works on each object that is named or piped in, never on all for want of a name. A refusal
-    /// of one does not stop the others.
+    /// Runs `work` on each object that is named or piped in. A missing name never selects all
+    /// objects. A failure for one object does not stop the others.
     protected object Each<T>(string[] names, Func<T, object> work)
         where T : ClusterObject, new()
     {
         if ((Input is T) == (names?.FirstOrDefault() != null))
             throw Invalid($"Either name a {typeof(T).Name} or pipe one in.");
+
         foreach (var it in Find<T>(names))
             Attempt(() => work(it));
         return null;
@@ -260,7 +271,7 @@ public abstract class ClusterCmdlet : PSCmdlet
     protected static string ThisNode =>
         Connection.Variable("COMPUTERNAME") ?? Environment.MachineName;
 
-    /// -WhatIf and -Confirm, and the question that only -Force turns off.
+    /// Handles -WhatIf and -Confirm, and the prompt that only -Force suppresses.
     protected bool Confirmed(ClusterObject it, bool force = true) =>
         ShouldProcess(it.Name)
         && (
@@ -271,16 +282,15 @@ public abstract class ClusterCmdlet : PSCmdlet
             )
         );
 
-    /// Requests an operation and waits until the object has settled: without `seconds` for as long
-    /// as it takes, with 0 not at all.
+    /// Requests an operation and waits up to `seconds` for the object to settle. Null waits
+    /// indefinitely, and 0 does not wait.
     protected static T Apply<T>(T it, string operation, int? seconds, object body = null)
         where T : ClusterObject
     {
-        var (response, kind, clock) = (
-            it.Send("POST", "/" + operation, body),
-            it.Kind,
-            Stopwatch.StartNew()
-        );
+        var response = it.Send("POST", "/" + operation, body);
+        var kind = it.Kind;
+
+        var clock = Stopwatch.StartNew();
         int Remaining() =>
             Math.Min(
                 Connection.MaxWaitSeconds,
@@ -291,12 +301,14 @@ public abstract class ClusterCmdlet : PSCmdlet
                 "GET",
                 $"/settled?{kind.ToLowerInvariant()}={it.Id}&wait={Remaining()}"
             );
+
         if (
             (bool)response["Pending"]
             || operation is not ("online" or "move")
             || response[kind] is not { } view
         )
             return it;
+
         var state = (string)view["State"];
         var failed =
             state == "Failed" && it is ClusterGroup
@@ -309,36 +321,34 @@ public abstract class ClusterCmdlet : PSCmdlet
             failed != null
                 ? $"{failed}: {failed.LastView["LastError"]}"
                 : (string)(view["LastError"] ?? view["Waiting"].AsArray().FirstOrDefault());
-        return state == "Failed" || (operation == "online" && state != "Online" && reason != null)
-            ? throw new ClusterCmdletException(
+
+        if (state == "Failed" || (operation == "online" && state != "Online" && reason != null))
+            throw new ClusterCmdletException(
                 ERROR_RESMON_ONLINE_FAILED,
                 $"'{it}' is {state}. {reason}"
-            )
-            : it;
+            );
+        return it;
     }
 
     protected static string WaitQuery(int? seconds) =>
         seconds == 0 ? "" : $"?wait={Math.Min(seconds ?? int.MaxValue, Connection.MaxWaitSeconds)}";
 
-    /// Polls for so many seconds; without any, for the longest wait of the API, after which it
-    /// fails.
+    /// Polls `condition` for up to `seconds`. If `seconds` is null, polls for the API's maximum
+    /// wait and then fails.
     protected void WaitUntil(string what, int? seconds, Func<bool> condition)
     {
-        for (
-            var clock = Stopwatch.StartNew();
-            seconds != 0 && !ClusterCmdletException.OrDefault(condition);
-            Thread.Sleep(100)
-        )
+        var clock = Stopwatch.StartNew();
+        while (seconds != 0 && !ClusterCmdletException.OrDefault(condition))
         {
             PipelineStopToken.ThrowIfCancellationRequested();
             if (clock.Elapsed.TotalSeconds >= seconds)
                 return;
             if (seconds == null && clock.Elapsed.TotalSeconds >= Connection.MaxWaitSeconds)
                 throw new ClusterCmdletException(ERROR_TIMEOUT, $"Timed out waiting until {what}.");
+
+            Thread.Sleep(100);
         }
     }
-
-    protected static T Then<T>(JsonNode response, T result) => result;
 
     protected ClusterGroup AddGroup(string name, GroupType? type) =>
         Target.Open<ClusterGroup>(
@@ -374,25 +384,22 @@ public abstract class ClusterCmdlet : PSCmdlet
     {
         var parts = address.Split('/', 2);
         var isV6 = address.Contains(':');
-        if (
-            !IPAddress.TryParse(parts[0], out _)
-            || (
-                parts.Length == 2
-                && !(byte.TryParse(parts[1], out var length) && length <= (isV6 ? 128 : 32))
-            )
-        )
+        var isPrefixValid =
+            parts.Length == 1
+            || (byte.TryParse(parts[1], out var length) && length <= (isV6 ? 128 : 32));
+        if (!IPAddress.TryParse(parts[0], out _) || !isPrefixValid)
             throw Invalid($"'{address}' is not an address such as 127.0.9.1 or 10.0.0.9/24.");
+
         var parameters = new Dictionary<string, object> { ["Address"] = parts[0] };
         if (parts.Length == 2 && isV6)
             parameters["PrefixLength"] = byte.Parse(parts[1]);
         else if (parts.Length == 2)
-            parameters["SubnetMask"] = string.Join(
-                '.',
-                BitConverter
-                    .GetBytes((uint)(~0UL << 32 - byte.Parse(parts[1])))
-                    .AsEnumerable()
-                    .Reverse()
-            );
+        {
+            var mask = (uint)(~0UL << (32 - byte.Parse(parts[1])));
+            var octets = BitConverter.GetBytes(mask).AsEnumerable().Reverse();
+            parameters["SubnetMask"] = string.Join('.', octets);
+        }
+
         return (isV6 ? "IPv6 Address" : "IP Address", parameters);
     }
 
@@ -424,8 +431,8 @@ public abstract class ClusterCmdlet : PSCmdlet
 
     protected const int MaxNetBiosNameLength = 15;
 
-    /// A group with addresses and a name, disks, and perhaps one resource that depends on them. If
-    /// a step is refused, nothing is left of it.
+    /// Creates a group with addresses, a network name, disks, and optionally a main resource that
+    /// depends on them. If a setup step fails, the group is deleted.
     protected ClusterGroup AddRole(
         string name,
         GroupType groupType,
@@ -439,27 +446,30 @@ public abstract class ClusterCmdlet : PSCmdlet
         var hasAccessPoint = addresses != null || Api.IsLab;
         if (!hasAccessPoint && groupType == GroupType.FileServer)
             throw Invalid("A file server needs -StaticAddress, because only a lab emulates DHCP.");
+
         var storage = (disks ?? [])
             .Select(Target.Open<ClusterResource>)
             .Select(disk => (Disk: disk, Group: disk.OwnerGroup.Id))
             .ToList();
+
         var taken = Target.All<ClusterGroup>();
-        var group = AddGroup(
-            name
-                ?? Enumerable
-                    .Range(1, taken.Count)
-                    .Select(number => $"Role{number}")
-                    .First(free => !taken.Exists(it => it.Equals(free))),
-            groupType
-        );
+        name ??= Enumerable
+            .Range(1, taken.Count)
+            .Select(number => $"Role{number}")
+            .First(free => !taken.Exists(it => it.Equals(free)));
+        var group = AddGroup(name, groupType);
+
         try
         {
             // An online disk can only join a group on its own node.
             if (storage.Find(it => it.Disk.State == ClusterResourceState.Online).Disk is { } online)
                 Apply(group, "move", null, new { Node = online.OwnerNode.Name });
-            var (main, providers) = (addMain?.Invoke(group), storage.ConvertAll(it => it.Disk));
+
+            var main = addMain?.Invoke(group);
+            var providers = storage.ConvertAll(it => it.Disk);
             foreach (var key in checkpoints ?? [])
                 main.Send("POST", "/checkpoints", new { Key = key });
+
             if (hasAccessPoint)
             {
                 var dnsName = string.Concat(
@@ -473,6 +483,7 @@ public abstract class ClusterCmdlet : PSCmdlet
                     DnsName = dnsName,
                 };
                 providers.Add(AddResource(group, group.Name, "Network Name", names));
+
                 var addressResources =
                     addresses?.Select(address => AddAddress(group, address))
                     ??
@@ -486,7 +497,9 @@ public abstract class ClusterCmdlet : PSCmdlet
                     ];
                 DependOn(providers[^1], "or", addressResources);
             }
-            storage.ForEach(it => it.Disk.Send("POST", "/group", new { Group = group.Id }));
+
+            foreach (var (disk, _) in storage)
+                disk.Send("POST", "/group", new { Group = group.Id });
             if (main != null)
                 DependOn(main, "and", providers);
         }
@@ -497,6 +510,7 @@ public abstract class ClusterCmdlet : PSCmdlet
             group.Send("DELETE", "?force=true");
             throw;
         }
+
         if (!hasAccessPoint)
             WriteWarning(
                 $"'{group}' has no address and no network name, because only a lab emulates DHCP. Use -StaticAddress to add both."
@@ -521,6 +535,7 @@ public abstract class ClusterCmdlet : PSCmdlet
             BringStorageTo(cluster.All<ClusterGroup>().Find(it => it.IsCoreGroup), witness);
             Apply(witness, "online", null);
         }
+
         cluster.Connection.Send(
             "PUT",
             "/quorum" + WaitQuery(null),
@@ -528,7 +543,8 @@ public abstract class ClusterCmdlet : PSCmdlet
         );
     }
 
-    /// The name of a role's main resource: as on Windows, or with that of the role if it is taken.
+    /// The name of a role's main resource. If the name that Windows uses is taken, the role's name
+    /// is appended.
     protected static string MainName(ClusterGroup group, string name) =>
         group.Equals(name) || group.All<ClusterResource>().Exists(it => it.Equals(name))
             ? $"{name} ({group})"
@@ -558,16 +574,14 @@ public abstract class ClusterCmdlet : PSCmdlet
             )["Resource"]["Id"]
         );
 
-    protected ClusterQuorumSettings Quorum() =>
-        Api.Get("/quorum") is var quorum
-            ? new(
-                Target,
-                Target.Open<ClusterResource>(quorum["QuorumResource"]),
-                (string)quorum["QuorumType"] == "DiskOnly"
-                    ? ClusterQuorumType.DiskOnly
-                    : ClusterQuorumType.Majority
-            )
-            : null;
+    protected ClusterQuorumSettings Quorum()
+    {
+        var quorum = Api.Get("/quorum");
+        var resource = Target.Open<ClusterResource>(quorum["QuorumResource"]);
+        var isDiskOnly = (string)quorum["QuorumType"] == "DiskOnly";
+        var type = isDiskOnly ? ClusterQuorumType.DiskOnly : ClusterQuorumType.Majority;
+        return new(Target, resource, type);
+    }
 
     /// A folder in the user's state directory, beside the labs' own files.
     protected static string StateFolder(params string[] below) =>
@@ -607,7 +621,7 @@ public abstract class ClusterCmdlet : PSCmdlet
         return Connect((string)lab["Url"]);
     }
 
-    /// Lets ClusterHost, if it is loaded, follow a change of a lab's nodes. `joined` are the
+    /// Notifies ClusterHost, if it is loaded, that a lab's nodes have changed. `joined` lists the
     /// servers that have become nodes of `lab`.
     protected void UpdateSystemDrive(Connection lab = null, params string[] joined) =>
         InvokeCommand.InvokeScript(

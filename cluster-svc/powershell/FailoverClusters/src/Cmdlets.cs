@@ -7,7 +7,8 @@ partial class GetClusterCommand
     protected override object Run()
     {
         if (Domain == null)
-            return Named(Connect(Name));
+            return Loaded(Connect(Name));
+
         // A search of the domain may find nothing, which is no error.
         if (!Domain.Equals(Cluster.UserDomain, StringComparison.OrdinalIgnoreCase) && Domain != ".")
             return null;
@@ -17,13 +18,18 @@ partial class GetClusterCommand
             .Select(lab => (string)lab["Url"])
             .Append(null);
         return addresses
-            .Select(url => ClusterCmdletException.OrDefault(() => Named(Connect(url))))
+            .Select(url => ClusterCmdletException.OrDefault(() => Loaded(Connect(url))))
             .Where(it => it != null && Matches(Connection.HostName(Name ?? "*"), it.Name))
             .DistinctBy(it => it.Id)
             .ToList();
     }
 
-    static Cluster Named(Cluster cluster) => Then(cluster.View, cluster);
+    /// Reads the cluster's view, which fails if the cluster is unavailable.
+    static Cluster Loaded(Cluster cluster)
+    {
+        _ = cluster.View;
+        return cluster;
+    }
 }
 
 partial class NewClusterCommand
@@ -37,6 +43,7 @@ partial class NewClusterCommand
                 $"The cluster is named '{Name}', because a NetBIOS name has at most {MaxNetBiosNameLength} characters."
             );
         }
+
         var isDistributed = ManagementPointNetworkType == AdminAccessPointResType.Distributed;
         var hasAddress = AdministrativeAccessPoint != AdminAccessPoint.None && !isDistributed;
         if (!hasAddress && StaticAddress != null)
@@ -46,6 +53,7 @@ partial class NewClusterCommand
         var addresses = (StaticAddress ?? []).Select(ParseAddress).ToList();
         if (addresses is [{ Type: not "IP Address" }, ..])
             throw Invalid("The first address of a cluster must be an IPv4 address.");
+
         if (Directory.Exists(LabFolder(Name)))
             throw new ClusterCmdletException(
                 ERROR_ALREADY_EXISTS,
@@ -60,12 +68,14 @@ partial class NewClusterCommand
             )
         )
             return null;
+
         var nodes = Array.ConvertAll(Node ?? [ThisNode], Connection.HostName);
         var cluster = StartLab(
             Name,
             nodes.Select(node => "--node=" + node).Append("--timing=real")
         );
         UpdateSystemDrive(cluster.Connection, nodes);
+
         var group = cluster.All<ClusterGroup>().Find(it => it.IsCoreGroup);
         var disks = NoStorage ? [] : AvailableDisks(cluster).ConvertAll(AddDisk);
         if (AdministrativeAccessPoint is { } accessPoint)
@@ -75,6 +85,7 @@ partial class NewClusterCommand
                 group,
                 isDistributed && AdministrativeAccessPoint != AdminAccessPoint.None
             );
+
         try
         {
             if (hasAddress && addresses.Count > 0)
@@ -99,7 +110,8 @@ partial class NewClusterCommand
                 $"The cluster is running, but some of its addresses are unavailable. {error.Message}"
             );
         }
-        // Windows takes the smallest disk. Those of a lab are all alike.
+
+        // Windows chooses the smallest disk. A lab's disks all have the same size.
         if (Node?.Length > 1 && disks.Count > 0)
             UseWitness(cluster, disks[^1], "NodeAndDiskMajority");
         return cluster;
@@ -114,6 +126,7 @@ partial class NewClusterCommand
         group.Open<ClusterResource>("Cluster IP Address").Send("DELETE");
         if (!addsDistributedName)
             return;
+
         var name = AddResource(
             group,
             "Cluster Name",
@@ -133,18 +146,19 @@ partial class RemoveClusterCommand
                 ERROR_NOT_SUPPORTED,
                 "Only a lab can be removed. For a multi-machine cluster, stop the nodes and delete their folders."
             );
+
         var name = ClusterCmdletException.OrDefault(() => Target.Name) ?? Api.Url;
+        if (!ShouldProcess(name))
+            return null;
         if (
-            !ShouldProcess(name)
-            || !(
-                Force
-                || ShouldContinue(
-                    $"Are you sure that you want to stop '{name}' and delete {Api.Lab["Directory"]}?",
-                    "Remove-Cluster"
-                )
+            !Force
+            && !ShouldContinue(
+                $"Are you sure that you want to stop '{name}' and delete {Api.Lab["Directory"]}?",
+                "Remove-Cluster"
             )
         )
             return null;
+
         // Given the name, `down` refuses to delete a lab that merely has a role of that name.
         ClusterProgram.Run(["--cluster=" + (ClusterName ?? Api.Url), "down", "--delete"]);
         Interlocked.Increment(ref Connection.Changes);
@@ -168,6 +182,7 @@ partial class StartClusterCommand
             && !Matches(Name, (string)lab["Name"])
         )
             running = null;
+
         if (running == null && Name != null)
         {
             if (!Directory.Exists(LabFolder(Name)))
@@ -180,6 +195,7 @@ partial class StartClusterCommand
             UpdateSystemDrive();
             return cluster;
         }
+
         ClusterProgram.Run(["start", .. LabOption(running)]);
         WaitUntil(
             "all nodes are up",
@@ -198,8 +214,14 @@ partial class StopClusterCommand
 
 partial class UpdateClusterFunctionalLevelCommand
 {
-    protected override object Run() =>
-        Confirmed(Target, Force) ? Then(Target.Send("POST", "/functional-level"), Target) : null;
+    protected override object Run()
+    {
+        if (!Confirmed(Target, Force))
+            return null;
+
+        Target.Send("POST", "/functional-level");
+        return Target;
+    }
 }
 
 /// `cluster validate`. Nodes that are in no cluster yet are validated as the cluster that
@@ -214,11 +236,15 @@ partial class TestClusterCommand
             );
         if (!List && !ShouldProcess(ClusterName ?? "cluster"))
             return null;
+
         var nodes = Node?.Select(Connection.HostName).ToArray();
-        var live =
-            List ? null
-            : nodes == null || Input != null || ClusterName != null ? Target
-            : ClusterCmdletException.OrDefault(() => Connect(nodes[0]));
+        Cluster live = null;
+        if (!List)
+        {
+            var usesTarget = nodes == null || Input != null || ClusterName != null;
+            live = usesTarget ? Target : ClusterCmdletException.OrDefault(() => Connect(nodes[0]));
+        }
+
         var members = live?.All<ClusterNode>().ConvertAll(node => node.Name) ?? [];
         var planned = members
             .Union(nodes ?? (List ? ["n1"] : []), StringComparer.OrdinalIgnoreCase)
@@ -229,6 +255,7 @@ partial class TestClusterCommand
             );
         if (live != null && planned.Count == members.Count)
             return Validate("--cluster=" + live.Connection.Url);
+
         var file = Path.Combine(ReportFolder, $"{Guid.NewGuid()}.json");
         File.WriteAllText(
             file,
@@ -238,6 +265,7 @@ partial class TestClusterCommand
             WriteVerbose(
                 $"{string.Join(", ", planned)} are not a cluster yet, so a new cluster of these nodes is validated."
             );
+
         try
         {
             return Validate(file);
@@ -259,6 +287,7 @@ partial class TestClusterCommand
                 : GetUnresolvedProviderPathFromPSPath(
                     Regex.Replace(ReportName, @"\.html?$", "") + ".htm"
                 );
+
         string[] selection =
         [
             .. (Include ?? []).Select(it => "--include=" + it),
@@ -270,24 +299,29 @@ partial class TestClusterCommand
             .. selection,
             .. List ? [] : new[] { "--html=" + page },
         ]);
-        var tests =
-            output.Length > 0 ? JsonNode.Parse(output)["Tests"].AsArray() : throw Invalid(errors);
+        if (output.Length == 0)
+            throw Invalid(errors);
+
+        var tests = JsonNode.Parse(output)["Tests"].AsArray();
         if (List)
             return tests.Select(test => new ClusterTestInfo(
                 (string)test["Category"],
                 (string)test["Name"]
             ));
+
         foreach (var line in errors.Split('\n', StringSplitOptions.RemoveEmptyEntries))
             WriteWarning(line);
         foreach (var test in tests)
-        foreach (
-            var finding in test["Findings"]
-                .AsArray()
-                .Where(it => (string)it["Outcome"] is "Warning" or "Failed")
-        )
-            WriteWarning(
-                $"{test["Category"]} - {test["Name"]}: {finding["Outcome"]}: {finding["Text"]}"
-            );
+        {
+            foreach (var finding in test["Findings"].AsArray())
+            {
+                if ((string)finding["Outcome"] is "Warning" or "Failed")
+                    WriteWarning(
+                        $"{test["Category"]} - {test["Name"]}: {finding["Outcome"]}: {finding["Text"]}"
+                    );
+            }
+        }
+
         return Item(page);
     }
 }
@@ -311,6 +345,7 @@ partial class GetClusterLogCommand
                         "--destination=" + folder,
                         .. TimeSpan == null ? [] : new[] { $"--span={TimeSpan}" },
                     ])[0]["File"];
+
                 var text = File.ReadAllText(file);
                 if (UseLocalTime)
                     text = Regex.Replace(
@@ -328,16 +363,14 @@ partial class GetClusterLogCommand
     string Header(ClusterNode node)
     {
         var offset = TimeZoneInfo.Local.GetUtcOffset(DateTime.Now).Negate();
+        var timeZone = UseLocalTime ? "local time" : "Coordinated Universal Time (UTC)";
+        var now = UseLocalTime ? DateTime.Now : DateTime.UtcNow;
+
         return $"""
             [=== Cluster ===]
             UTC = localtime + time zone offset; with daylight savings, the time zone offset of this machine is {offset.TotalMinutes} minutes, or {offset.Hours} hours
-            The logs were generated using {(
-                UseLocalTime ? "local time" : "Coordinated Universal Time (UTC)"
-            )}
-            The current time is {(UseLocalTime ? DateTime.Now : DateTime.UtcNow).ToString(
-                TimeFormat,
-                Invariant
-            )}
+            The logs were generated using {timeZone}
+            The current time is {now.ToString(TimeFormat, Invariant)}
             Current node: name ({node}) id ({node.Id})
 
             [=== Cluster Logs ===]
@@ -356,24 +389,18 @@ partial class GetClusterLogCommand
 
 partial class SetClusterLogCommand
 {
-    protected override object Run() =>
-        Then(
-            Target.Send(
-                "PATCH",
-                "",
-                new
-                {
-                    Properties = new Dictionary<string, int?>
-                    {
-                        ["ClusterLogSize"] = Size,
-                        ["ClusterLogLevel"] = Level,
-                    }
-                        .Where(it => it.Value != null)
-                        .ToDictionary(),
-                }
-            ),
-            Target
-        );
+    protected override object Run()
+    {
+        var values = new Dictionary<string, int?>
+        {
+            ["ClusterLogSize"] = Size,
+            ["ClusterLogLevel"] = Level,
+        };
+        var properties = values.Where(it => it.Value != null).ToDictionary();
+
+        Target.Send("PATCH", "", new { Properties = properties });
+        return Target;
+    }
 }
 
 // Access: the owner's token, and the read-only tokens by their names
@@ -394,6 +421,7 @@ partial class GrantClusterAccessCommand
     {
         if (Full == ReadOnly)
             throw Invalid("Specify either -Full or -ReadOnly.");
+
         if (ReadOnly)
             return User.Select(name => new ClusterAccessRule(
                 name,
@@ -401,6 +429,7 @@ partial class GrantClusterAccessCommand
                 "Read",
                 (string)Api.Run("token", "create", "--read-only", "--", name)["Token"]
             ));
+
         WriteWarning(
             $"Nothing was granted: '{Target}' has no user accounts. Every session of its owner has full access."
         );
@@ -410,11 +439,15 @@ partial class GrantClusterAccessCommand
 
 partial class RemoveClusterAccessCommand
 {
-    protected override object Run() =>
-        (User ?? throw Invalid("Name the token with -User."))
-            .Select(name => Api.Run("token", "revoke", "--", name))
-            .ToList()
-            .LastOrDefault();
+    protected override object Run()
+    {
+        if (User == null)
+            throw Invalid("Name the token with -User.");
+
+        foreach (var name in User)
+            Api.Run("token", "revoke", "--", name);
+        return null;
+    }
 }
 
 // Quorum
@@ -424,52 +457,39 @@ partial class GetClusterQuorumCommand
     protected override object Run() => Quorum();
 }
 
-/// The API takes a resource that is online. The cmdlet also makes the resource for a share or an
-/// account, and deletes the one before.
+/// The API takes a resource that is online. The cmdlet also creates the resource for a file share
+/// or cloud witness, and deletes the previous one.
 partial class SetClusterQuorumCommand
 {
     protected override object Run()
     {
-        if (
-            new bool[]
-            {
-                NoWitness,
-                CloudWitness,
-                DiskOnly != null,
-                DiskWitness != null,
-                FileShareWitness != null,
-            }.Count(isGiven => isGiven) != 1
-        )
+        bool[] choices =
+        [
+            NoWitness,
+            CloudWitness,
+            DiskOnly != null,
+            DiskWitness != null,
+            FileShareWitness != null,
+        ];
+        if (choices.Count(isGiven => isGiven) != 1)
             throw Invalid(
                 "Specify one of -NoWitness, -DiskWitness, -FileShareWitness, -CloudWitness or -DiskOnly."
             );
         if (!CloudWitness && (AccountName ?? AccessKey ?? Endpoint) != null)
             throw Invalid("-AccountName, -AccessKey and -Endpoint require -CloudWitness.");
+
         var before = Quorum().QuorumResource;
         if (FileShareWitness != null)
             UseShare();
         else if (CloudWitness)
-            Use(
-                Target.Open<ClusterResource>(
-                    Api.Send(
-                        "PUT",
-                        "/quorum/cloud-witness" + WaitQuery(null),
-                        new
-                        {
-                            AccountName,
-                            AccessKey,
-                            Endpoint,
-                        }
-                    )["Resource"]["Id"]
-                )
-            );
+            UseCloudWitness();
+        else if (DiskOnly != null)
+            Use(Target.Open<ClusterResource>(DiskOnly), "DiskOnly");
+        else if (DiskWitness != null)
+            Use(Target.Open<ClusterResource>(DiskWitness), "NodeAndDiskMajority");
         else
-            Use(
-                Target.Open<ClusterResource>(DiskOnly ?? DiskWitness),
-                DiskOnly != null ? "DiskOnly"
-                    : NoWitness ? "NodeMajority"
-                    : "NodeAndDiskMajority"
-            );
+            Use(null, "NodeMajority");
+
         var after = Quorum();
         if (
             before?.ResourceType.Name is "File Share Witness" or "Cloud Witness"
@@ -481,8 +501,20 @@ partial class SetClusterQuorumCommand
 
     void Use(ClusterResource witness, string type = null) => UseWitness(Target, witness, type);
 
-    /// A cluster has at most one File Share Witness. If the new path does not work, all is as
-    /// before.
+    void UseCloudWitness()
+    {
+        var account = new
+        {
+            AccountName,
+            AccessKey,
+            Endpoint,
+        };
+        var response = Api.Send("PUT", "/quorum/cloud-witness" + WaitQuery(null), account);
+        Use(Target.Open<ClusterResource>(response["Resource"]["Id"]));
+    }
+
+    /// A cluster has at most one File Share Witness. If the new path does not work, the previous
+    /// configuration is restored.
     void UseShare()
     {
         const string type = "File Share Witness";
@@ -505,17 +537,18 @@ partial class SetClusterQuorumCommand
             }
             return;
         }
-        var (oldPath, isWitness) = (
-            (string)share.GetPrivateProperties().Find(it => it.Name == "SharePath").Value,
-            share.Equals(Quorum().QuorumResource)
-        );
+
+        var oldPath = (string)share.GetPrivateProperties().Find(it => it.Name == "SharePath").Value;
+        var isWitness = share.Equals(Quorum().QuorumResource);
         void SetPath(string path) =>
             Apply(share, "offline", null).Send("PATCH", "/parameters", new { SharePath = path });
+
         if (oldPath == FileShareWitness)
         {
             Use(share);
             return;
         }
+
         if (isWitness)
             Use(null, "NodeMajority");
         try
@@ -584,6 +617,7 @@ partial class ClearClusterNodeCommand
                     ERROR_NOT_SUPPORTED,
                     $"'{name}' is still a member. Evict it with Remove-ClusterNode."
                 );
+
             WriteVerbose($"'{name}' is not in a cluster, so there is nothing to clear.");
         }
         return null;
@@ -599,6 +633,7 @@ partial class AddClusterNodeCommand
                 ERROR_NOT_SUPPORTED,
                 "To add a machine, run `cluster node token` here, then `cluster node join` on that machine."
             );
+
         foreach (var name in (Name ?? [ThisNode]).Select(Connection.HostName))
             Attempt(() =>
             {
@@ -606,8 +641,12 @@ partial class AddClusterNodeCommand
                 UpdateSystemDrive(Api, name);
                 return Target.Open<ClusterNode>(name);
             });
+
         if (!NoStorage)
-            AvailableDisks(Target).ForEach(disk => AddDisk(disk));
+        {
+            foreach (var disk in AvailableDisks(Target))
+                AddDisk(disk);
+        }
         return null;
     }
 }
@@ -616,18 +655,21 @@ partial class SuspendClusterNodeCommand
 {
     protected override object Run()
     {
-        if (!Drain && !ForceDrain && TargetNode != null)
+        var drains = Drain || ForceDrain;
+        if (!drains && TargetNode != null)
             throw Invalid("-TargetNode requires -Drain.");
-        if (!Drain && !ForceDrain && Wait)
+        if (!drains && Wait)
             WriteVerbose("-Wait is not needed: without -Drain a node is paused at once.");
+
         return Each<ClusterNode>(
             OrThisNode(Name),
             it =>
             {
                 if (!Confirmed(it))
                     return null;
+
                 var hosted =
-                    Wait && (Drain || ForceDrain)
+                    Wait && drains
                         ? it.All<ClusterGroup>().FindAll(group => RefersTo(group, it) == true)
                         : [];
                 Apply(
@@ -636,24 +678,25 @@ partial class SuspendClusterNodeCommand
                     Wait ? null : 0,
                     new
                     {
-                        Drain = Drain || ForceDrain,
+                        Drain = drains,
                         ForceDrain = (bool)ForceDrain,
                         Target = TargetNode?.Split('.')[0],
                     }
                 );
-                // A drain is completed when the groups have left. Scripts go on as if they had arrived.
+
+                // A drain completes when the groups have left the node, but scripts assume that
+                // they have also arrived.
                 WaitUntil(
                     $"the roles have moved off '{it}'",
                     null,
                     () => !hosted.Exists(group => group.State == ClusterGroupState.Pending)
                 );
-                return
-                    Wait && (Drain || ForceDrain) && it.DrainStatus == ClusterNodeDrainStatus.Failed
-                    ? throw new ClusterCmdletException(
+                if (Wait && drains && it.DrainStatus == ClusterNodeDrainStatus.Failed)
+                    throw new ClusterCmdletException(
                         ERROR_HOST_NODE_NOT_AVAILABLE,
                         $"'{it}' is paused, but not all roles could be moved off it. Run `cluster events` for details."
-                    )
-                    : it;
+                    );
+                return it;
             }
         );
     }
@@ -672,20 +715,21 @@ partial class StopClusterNodeCommand
         {
             // Without quorum a node cannot be looked up, but its service can be stopped, as before
             // forcing quorum.
-            foreach (
-                var name in (OrThisNode(Name) ?? [$"{Input}"])
-                    .Select(Connection.HostName)
-                    .Where(name => ShouldProcess(name))
-            )
-                Api.Send("POST", $"/lab/nodes/{Connection.Escape(name)}/stop");
+            foreach (var name in (OrThisNode(Name) ?? [$"{Input}"]).Select(Connection.HostName))
+            {
+                if (ShouldProcess(name))
+                    Api.Send("POST", $"/lab/nodes/{Connection.Escape(name)}/stop");
+            }
             return null;
         }
+
         return Each<ClusterNode>(
             OrThisNode(Name),
             it =>
             {
                 if (!Confirmed(it))
                     return null;
+
                 it.Send("POST", "/stop" + WaitQuery(Wait));
                 WaitUntil(
                     $"'{it}' is down",
@@ -698,8 +742,8 @@ partial class StopClusterNodeCommand
     }
 }
 
-/// Goes by names, because no node may be there to answer. All nodes are started before any is
-/// waited for.
+/// Uses names instead of node objects, because no node may be running to answer a lookup. Starts
+/// all nodes before waiting for any of them.
 partial class StartClusterNodeCommand
 {
     protected override object Run()
@@ -717,19 +761,17 @@ partial class StartClusterNodeCommand
             (PreventQuorum, "--prevent-quorum"),
             (ClearQuarantine, "--clear-quarantine"),
         ];
+
         foreach (var name in names)
             Attempt(() =>
             {
-                if (
-                    cluster
-                        ?.Lab?["EvictedNodes"]?.AsArray()
-                        .Any(it => name.Equals((string)it, StringComparison.OrdinalIgnoreCase))
-                    == true
-                )
+                var evicted = cluster?.Lab?["EvictedNodes"]?.AsArray() ?? [];
+                if (evicted.Any(it => name.Equals((string)it, StringComparison.OrdinalIgnoreCase)))
                     throw new ClusterCmdletException(
                         ERROR_INVALID_STATE,
                         $"{name} was evicted. Run Add-ClusterNode {name} to add it again."
                     );
+
                 ClusterProgram.Run([
                     "node",
                     "start",
@@ -746,16 +788,17 @@ partial class StartClusterNodeCommand
 
     readonly List<(string Url, string Name)> started = [];
 
-    protected override void EndProcessing() =>
-        started.ForEach(node =>
+    protected override void EndProcessing()
+    {
+        foreach (var node in started)
             Attempt(() =>
             {
                 ClusterNode Open() => Connect(node.Url).Open<ClusterNode>(node.Name);
                 Interlocked.Increment(ref Connection.Changes);
                 WaitUntil($"'{node.Name}' is up", Wait, () => IsUp(Open()));
                 return ClusterCmdletException.OrDefault(Open);
-            })
-        );
+            });
+    }
 }
 
 // Groups
@@ -967,6 +1010,7 @@ partial class MoveClusterResourceCommand
                     if (group.GroupType == GroupType.AvailableStorage)
                         Apply(group, "move", null, new { Node = it.OwnerNode.Name });
                 }
+
                 return Apply(it, "group", 0, new { Group = group.Id });
             }
         );
@@ -999,19 +1043,17 @@ partial class RemoveClusterResourceCommand
             {
                 if (!Confirmed(it, Force))
                     return null;
-                // This is refused, and must not be taken apart first.
+                // The API refuses to delete a core resource, so leave its state and dependents
+                // alone.
                 if (it.IsCoreResource)
                     return it.Send("DELETE");
+
                 Apply(it, "offline", null, new { Temporary = true });
-                foreach (
-                    var dependent in it.All<ClusterResource>()
-                        .Where(other =>
-                            other
-                                .LastView["DependsOn"]
-                                .AsArray()
-                                .Any(name => it.Equals((string)name))
-                        )
-                )
+                var dependents = it.All<ClusterResource>()
+                    .Where(other =>
+                        other.LastView["DependsOn"].AsArray().Any(name => it.Equals((string)name))
+                    );
+                foreach (var dependent in dependents)
                     dependent.Send("DELETE", "/dependencies/" + it.Id);
                 return it.Send("DELETE");
             }
@@ -1023,18 +1065,19 @@ partial class GetClusterResourceDependencyCommand
     protected override object Run() =>
         Each<ClusterResource>(
             Resource,
-            it => new ClusterResourceDependency(
-                it,
-                !Guid
-                    ? (string)it.View["DependencyExpression"]
-                    : it.View["DependsOn"]
-                        .AsArray()
-                        .Aggregate(
-                            (string)it.View["DependencyExpression"],
-                            (text, name) =>
-                                text.Replace($"[{name}]", $"[{it.Open<ClusterResource>(name).Id}]")
-                        )
-            )
+            it =>
+            {
+                var expression = (string)it.View["DependencyExpression"];
+                if (Guid)
+                {
+                    foreach (var name in it.View["DependsOn"].AsArray())
+                    {
+                        var id = it.Open<ClusterResource>(name).Id;
+                        expression = expression.Replace($"[{name}]", $"[{id}]");
+                    }
+                }
+                return new ClusterResourceDependency(it, expression);
+            }
         );
 }
 
@@ -1043,7 +1086,11 @@ partial class SetClusterResourceDependencyCommand
     protected override object Run() =>
         Each<ClusterResource>(
             Resource,
-            it => Then(it.Send("PUT", "/dependencies", new { Expression = Dependency ?? "" }), it)
+            it =>
+            {
+                it.Send("PUT", "/dependencies", new { Expression = Dependency ?? "" });
+                return it;
+            }
         );
 }
 
@@ -1052,7 +1099,11 @@ partial class AddClusterResourceDependencyCommand
     protected override object Run() =>
         Each<ClusterResource>(
             Resource,
-            it => Then(it.Send("POST", "/dependencies/" + Connection.Escape(Provider)), it)
+            it =>
+            {
+                it.Send("POST", "/dependencies/" + Connection.Escape(Provider));
+                return it;
+            }
         );
 }
 
@@ -1062,9 +1113,13 @@ partial class RemoveClusterResourceDependencyCommand
         Each<ClusterResource>(
             Resource,
             it =>
-                Confirmed(it)
-                    ? Then(it.Send("DELETE", "/dependencies/" + Connection.Escape(Provider)), it)
-                    : null
+            {
+                if (!Confirmed(it))
+                    return null;
+
+                it.Send("DELETE", "/dependencies/" + Connection.Escape(Provider));
+                return it;
+            }
         );
 }
 
@@ -1086,18 +1141,13 @@ partial class AddClusterCheckpointCommand
         Each<ClusterResource>(
             ResourceName,
             it =>
-                Then(
-                    it.Send(
-                        "POST",
-                        "/checkpoints",
-                        new
-                        {
-                            Key = RegistryCheckpoint
-                                ?? throw Invalid("Name the key with -RegistryCheckpoint."),
-                        }
-                    ),
-                    new ClusterRegistryCheckpoint(it, RegistryCheckpoint)
-                )
+            {
+                if (RegistryCheckpoint == null)
+                    throw Invalid("Name the key with -RegistryCheckpoint.");
+
+                it.Send("POST", "/checkpoints", new { Key = RegistryCheckpoint });
+                return new ClusterRegistryCheckpoint(it, RegistryCheckpoint);
+            }
         );
 }
 
@@ -1123,17 +1173,20 @@ partial class RemoveClusterCheckpointCommand
 
 partial class GetClusterOwnerNodeCommand
 {
-    protected override object Run() =>
-        new[] { Resource, Group, ResourceType }.Count(name => name != null) > 1
-            ? throw Invalid("Specify one of -Resource, -Group or -ResourceType.")
-        : Group != null || Input is ClusterGroup && Resource == null
-            ? Each<ClusterGroup>(Group, it => Owners(it, "PreferredOwners"))
-        : ResourceType != null || Input is ClusterResourceType && Resource == null
-            ? Each<ClusterResourceType>(
+    protected override object Run()
+    {
+        if (new[] { Resource, Group, ResourceType }.Count(name => name != null) > 1)
+            throw Invalid("Specify one of -Resource, -Group or -ResourceType.");
+
+        if (Group != null || (Input is ClusterGroup && Resource == null))
+            return Each<ClusterGroup>(Group, it => Owners(it, "PreferredOwners"));
+        if (ResourceType != null || (Input is ClusterResourceType && Resource == null))
+            return Each<ClusterResourceType>(
                 ResourceType,
                 it => new ClusterOwnerNodeList(it, it.All<ClusterNode>())
-            )
-        : Each<ClusterResource>(Resource, it => Owners(it, "PossibleOwners"));
+            );
+        return Each<ClusterResource>(Resource, it => Owners(it, "PossibleOwners"));
+    }
 
     static ClusterOwnerNodeList Owners(ClusterObject it, string member) =>
         new(it, [.. it.View[member].AsArray().Select(it.Open<ClusterNode>)]);
@@ -1145,27 +1198,29 @@ partial class SetClusterOwnerNodeCommand
     {
         if (Resource != null && Group != null)
             throw Invalid("Specify either -Resource or -Group.");
+
         var owners = Owners
             .Where(name => name != "")
             .Select(name => Target.Open<ClusterNode>(Connection.HostName(name)).Name)
             .ToList();
-        return Group != null || Input is ClusterGroup && Resource == null
-            ? Each<ClusterGroup>(Group, it => it.Send("PUT", "/owners", owners))
-            : Each<ClusterResource>(
-                Resource,
-                it =>
-                {
-                    var present = it.View["PossibleOwners"]
-                        .AsArray()
-                        .Select(name => (string)name)
-                        .ToList();
-                    foreach (var name in owners.Except(present))
-                        it.Send("PUT", "/owners/" + Connection.Escape(name));
-                    foreach (var name in present.Except(owners))
-                        it.Send("DELETE", "/owners/" + Connection.Escape(name));
-                    return null;
-                }
-            );
+        if (Group != null || (Input is ClusterGroup && Resource == null))
+            return Each<ClusterGroup>(Group, it => it.Send("PUT", "/owners", owners));
+
+        return Each<ClusterResource>(
+            Resource,
+            it =>
+            {
+                var present = it.View["PossibleOwners"]
+                    .AsArray()
+                    .Select(name => (string)name)
+                    .ToList();
+                foreach (var name in owners.Except(present))
+                    it.Send("PUT", "/owners/" + Connection.Escape(name));
+                foreach (var name in present.Except(owners))
+                    it.Send("DELETE", "/owners/" + Connection.Escape(name));
+                return null;
+            }
+        );
     }
 }
 
@@ -1174,18 +1229,21 @@ partial class GetClusterParameterCommand
     protected override object Run()
     {
         var cluster = Target;
-        var of = Input as ClusterObject ?? cluster;
-        var all = of.GetPrivateProperties();
+        var owner = Input as ClusterObject ?? cluster;
+        var all = owner.GetPrivateProperties();
+
         // Scripts written for Windows parse the signature as hexadecimal text.
         if (all.Find(it => it.Name == "DiskSignature") is { Value: uint number } signature)
             signature.Value = $"0x{number:X}";
+
         foreach (var name in Name ?? [])
             Attempt(() =>
-                all.FindAll(it => Matches(name, it.Name)) is var found
-                && (found.Count > 0 || name.Contains('*'))
-                    ? found
-                    : throw NotFound($"'{of}' has no parameter '{name}'.")
-            );
+            {
+                var found = all.FindAll(it => Matches(name, it.Name));
+                if (found.Count == 0 && !name.Contains('*'))
+                    throw NotFound($"'{owner}' has no parameter '{name}'.");
+                return found;
+            });
         return Name == null ? all : null;
     }
 }
@@ -1198,23 +1256,18 @@ partial class SetClusterParameterCommand
 
     protected override object Run()
     {
-        if (
-            Delete
-            && (
-                Create
-                || Value != null
-                || Multiple?.Values.Cast<object>().Any(it => it != null) == true
-            )
-        )
+        var hasValue =
+            Value != null || Multiple?.Values.Cast<object>().Any(it => it != null) == true;
+        if (Delete && (Create || hasValue))
             throw Invalid("-Delete cannot be combined with -Create or a value.");
         if (Name != null && !Delete && !MyInvocation.BoundParameters.ContainsKey("Value"))
             throw Invalid("Give -Value or -Delete.");
-        var (cluster, values) = (
-            Target,
-            Multiple ?? (Name == null ? [] : new Hashtable { [Name] = Value })
-        );
+
+        var cluster = Target;
+        var values = Multiple ?? (Name == null ? [] : new Hashtable { [Name] = Value });
         if ((Input is ClusterParameter) == (values.Count > 0))
             throw Invalid("Specify -Name or -Multiple, or pipe parameters in.");
+
         if (Input is ClusterParameter piped)
             changes.Add(piped);
         changes.AddRange(
@@ -1229,39 +1282,42 @@ partial class SetClusterParameterCommand
         return null;
     }
 
-    protected override void EndProcessing() =>
-        changes
-            .GroupBy(it => it.ClusterObject)
-            .ToList()
-            .ForEach(of =>
-                Attempt(() =>
-                {
-                    var known = of
-                        .Key.GetPrivateProperties()
-                        .Select(it => it.Name)
-                        .ToHashSet(StringComparer.OrdinalIgnoreCase);
-                    var body = new Dictionary<string, object>();
-                    foreach (var it in of)
-                    {
-                        body[it.Name] = Delete ? null : ClusterParameter.ToJson(it.Value);
-                        if (known.Contains(it.Name))
-                            continue;
-                        if (!Create)
-                            throw NotFound(
-                                $"'{of.Key}' has no parameter '{it.Name}'.{(Delete ? "" : " -Create adds it.")}"
-                            );
-                        if (body[it.Name] == null)
-                            throw Invalid($"'{it.Name}' cannot be created without a value.");
-                        if (body[it.Name] is byte[])
-                            throw Invalid(
-                                $"To create a binary parameter, run `cluster resource params NAME {it.Name}:BINARY=...`."
-                            );
-                    }
-                    if (of.Key.Send("PATCH", "/parameters", body)["Note"] is { } note)
-                        WriteWarning((string)note);
-                    return null;
-                })
-            );
+    protected override void EndProcessing()
+    {
+        foreach (var batch in changes.GroupBy(it => it.ClusterObject))
+            Attempt(() => SetParameters(batch.Key, batch));
+    }
+
+    object SetParameters(ClusterObject owner, IEnumerable<ClusterParameter> parameters)
+    {
+        var known = owner
+            .GetPrivateProperties()
+            .Select(it => it.Name)
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+
+        var body = new Dictionary<string, object>();
+        foreach (var it in parameters)
+        {
+            body[it.Name] = Delete ? null : ClusterParameter.ToJson(it.Value);
+            if (known.Contains(it.Name))
+                continue;
+
+            if (!Create)
+                throw NotFound(
+                    $"'{owner}' has no parameter '{it.Name}'.{(Delete ? "" : " -Create adds it.")}"
+                );
+            if (body[it.Name] == null)
+                throw Invalid($"'{it.Name}' cannot be created without a value.");
+            if (body[it.Name] is byte[])
+                throw Invalid(
+                    $"To create a binary parameter, run `cluster resource params NAME {it.Name}:BINARY=...`."
+                );
+        }
+
+        if (owner.Send("PATCH", "/parameters", body)["Note"] is { } note)
+            WriteWarning((string)note);
+        return null;
+    }
 }
 
 // Types, networks and storage
@@ -1318,5 +1374,10 @@ partial class GetClusterAvailableDiskCommand
 
 partial class AddClusterDiskCommand
 {
-    protected override object Run() => AddDisk((ClusterDiskInfo)Then(Target.LastView, Input));
+    protected override object Run()
+    {
+        // Fails if the disk's cluster is unavailable, or is not the one that -Cluster names.
+        _ = Target.LastView;
+        return AddDisk((ClusterDiskInfo)Input);
+    }
 }

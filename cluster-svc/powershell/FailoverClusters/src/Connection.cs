@@ -1,7 +1,7 @@
 // How the module reaches a cluster. The program `cluster` finds its address and token; the requests
 // are those of docs/reference/rest-api.md.
 
-/// The codes that the module itself gives or looks at.
+/// The error codes that the module itself reports or checks.
 static class Win32Error
 {
     public const int ERROR_ACCESS_DENIED = 5,
@@ -41,33 +41,33 @@ public sealed class ClusterCmdletException(int code, string message, bool isNotF
     }
 }
 
-/// The program `cluster`, for what no request does: discovery, validation, and starting processes.
+/// The `cluster` program, for what the REST API does not offer: discovery, validation, and starting
+/// processes.
 public static class ClusterProgram
 {
     public static string FileName { get; set; }
 
-    /// Runs it with --json. Unless it succeeds, throws its message, with `failureCode` if that
-    /// names no code.
+    /// Runs the program with --json. If it fails, throws its error message, with `failureCode`
+    /// unless the program reported a specific code.
     internal static JsonNode Run(
         IEnumerable<string> arguments,
         int failureCode = ERROR_INVALID_STATE
     )
     {
         var (exitCode, output, errors) = Output(arguments);
-        if (exitCode != 0 && Connection.ParseRefusal(errors.Split('\n')[^1]) is { } refusal)
+        if (exitCode == 0)
+            return JsonNode.Parse(output.Length == 0 ? "null" : output);
+        if (Connection.ParseRefusal(errors.Split('\n')[^1]) is { } refusal)
             throw refusal;
-        return exitCode == 0
-            ? JsonNode.Parse(output.Length == 0 ? "null" : output)
-            : throw new ClusterCmdletException(
-                exitCode switch
-                {
-                    1 => failureCode,
-                    2 => ERROR_INVALID_PARAMETER,
-                    124 => ERROR_TIMEOUT,
-                    _ => exitCode,
-                },
-                errors
-            );
+
+        var code = exitCode switch
+        {
+            1 => failureCode,
+            2 => ERROR_INVALID_PARAMETER,
+            124 => ERROR_TIMEOUT,
+            _ => exitCode,
+        };
+        throw new ClusterCmdletException(code, errors);
     }
 
     internal static (int ExitCode, string Output, string Errors) Output(
@@ -79,6 +79,7 @@ public static class ClusterProgram
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
+
         Process process;
         try
         {
@@ -91,12 +92,11 @@ public static class ClusterProgram
                 "The `cluster` program was not found. Install Wolfden, or add its folder to the PATH."
             );
         }
+
         using (process)
         {
-            var (output, errors) = (
-                process.StandardOutput.ReadToEndAsync(),
-                process.StandardError.ReadToEndAsync()
-            );
+            var output = process.StandardOutput.ReadToEndAsync();
+            var errors = process.StandardError.ReadToEndAsync();
             process.WaitForExitAsync(Connection.Cancellation).GetAwaiter().GetResult();
             return (
                 process.ExitCode,
@@ -112,7 +112,7 @@ public static class NativeLibraries
 {
     static string folder;
 
-    /// `programFolder` is that of `cluster`, which has the libraries beside it.
+    /// `programFolder` contains the `cluster` program and the libraries.
     public static void Provide(string programFolder)
     {
         if (Interlocked.Exchange(ref folder, programFolder) != null)
@@ -142,7 +142,7 @@ public sealed class Connection
     /// The longest `?wait=` of the API.
     internal const int MaxWaitSeconds = 600;
 
-    /// For so long a name means the same cluster, without another discovery.
+    /// How long the result of a discovery is reused.
     const int DiscoveryLifetimeMs = 3000;
     static readonly ConcurrentDictionary<
         string,
@@ -152,8 +152,8 @@ public sealed class Connection
     readonly ConcurrentDictionary<string, CachedResponse> lists = new();
     HttpClient http;
 
-    /// Counts the changes that this process has asked for: what was read before the last one is out
-    /// of date.
+    /// Counts the changes that this process has requested. Responses read before the last change
+    /// are out of date.
     internal static int Changes;
 
     /// Ctrl-C in the cmdlet that runs on this thread.
@@ -180,6 +180,7 @@ public sealed class Connection
             || found.Node.Equals(HostName(name), StringComparison.OrdinalIgnoreCase)
         )
             return HostName(name);
+
         // A role may have moved since its name was last resolved.
         found = Discover(name, maxAgeMs: 0);
         // Callers go on with the node's name alone, which must not lead them to another lab.
@@ -196,6 +197,7 @@ public sealed class Connection
             && Environment.TickCount64 - known.Time < maxAgeMs
         )
             return (known.Connection, known.Node);
+
         JsonNode found;
         try
         {
@@ -209,6 +211,7 @@ public sealed class Connection
             // An unknown name has the same code as in OpenCluster.
             throw new ClusterCmdletException(RPC_S_SERVER_UNAVAILABLE, error.Message);
         }
+
         var connection = ByAddress.GetOrAdd(
             $"{found["Url"]}\n{Variable("CLUSTER_TOKEN")}",
             _ => new((string)found["Url"], (string)found["Token"])
@@ -221,7 +224,7 @@ public sealed class Connection
     public static Connection Of(object objectOrName) =>
         (objectOrName as ClusterObject)?.Connection ?? Find(objectOrName?.ToString());
 
-    /// To be called when a lab has been started or ended.
+    /// Call this after starting or stopping a lab.
     internal static void ForgetDiscoveries() => Discovered.Clear();
 
     internal static string HostName(string name) => name.Split('.')[0];
@@ -229,7 +232,8 @@ public sealed class Connection
     internal static string Variable(string name) =>
         Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 
-    /// A name as a segment of a path. The three that a URL cannot hold would address the parent.
+    /// Escapes a name as a URL path segment. Rejects "", "." and "..", which would address a
+    /// parent.
     internal static string Escape(object name) =>
         $"{name}" is not ("" or "." or "..")
             ? Uri.EscapeDataString($"{name}")
@@ -297,22 +301,18 @@ public sealed class Connection
         );
 
     /// The objects of a collection, by name.
-    internal JsonNode List(string path) =>
-        lists
-            .GetOrAdd(
-                path,
-                _ =>
-                    new(() =>
-                        new JsonObject(
-                            Get(path)
-                                .AsArray()
-                                .Select(it =>
-                                    KeyValuePair.Create((string)it["Name"], it.DeepClone())
-                                )
-                        )
-                    )
-            )
-            .Current;
+    internal JsonNode List(string path)
+    {
+        JsonNode Fetch()
+        {
+            var entries = Get(path)
+                .AsArray()
+                .Select(it => KeyValuePair.Create((string)it["Name"], it.DeepClone()));
+            return new JsonObject(entries);
+        }
+
+        return lists.GetOrAdd(path, _ => new CachedResponse(Fetch)).Current;
+    }
 
     internal string Request(string method, string path, object body)
     {
@@ -326,24 +326,26 @@ public sealed class Connection
                 Encoding.UTF8,
                 "application/json"
             );
+
         using var response = Transmit(request);
-        // A node without quorum answers with what it knew last, where all is well. A monitor must
-        // get an error instead. Only the event log can be read without quorum.
-        if (
+        // A node without quorum answers with its last known state, which looks healthy. A monitor
+        // must get an error instead. Only the event log can be read without quorum.
+        var isStale =
             response.Headers.TryGetValues("x-wolfden-state", out var state)
-            && state.Contains("stale")
-            && method == "GET"
-            && !path.StartsWith("/events")
-        )
+            && state.Contains("stale");
+        if (isStale && method == "GET" && !path.StartsWith("/events"))
             return Request(
                 method,
                 $"{path}{(path.Contains('?') ? '&' : '?')}consistent=true",
                 null
             );
+
         var text = response.Content.ReadAsStringAsync().Result;
         if (response.IsSuccessStatusCode)
             return text;
-        // Windows fails to open such a cluster, with codes of its own.
+
+        // For a cluster that is stopped or has no quorum, use the codes with which Windows fails to
+        // open it.
         throw ParseRefusal(text, response.StatusCode == HttpStatusCode.NotFound) switch
         {
             null => new ClusterCmdletException(
@@ -414,6 +416,7 @@ public sealed class Connection
     {
         if (http?.DefaultRequestHeaders.Authorization.Parameter == token)
             return;
+
         var fingerprint = token.Split('-').ElementAtOrDefault(1);
         var handler = new SocketsHttpHandler
         {
@@ -429,6 +432,7 @@ public sealed class Connection
                 sent?.ChainPolicy.ExtraStore ?? [],
                 fingerprint
             );
+
         http = new(handler)
         {
             Timeout = TimeSpan.FromSeconds(MaxWaitSeconds + 75),
@@ -436,8 +440,8 @@ public sealed class Connection
         };
     }
 
-    /// The check of wolfden-client's `tls`: among the certificates that the server sent is the
-    /// authority, and that has signed its own.
+    /// The same check as in wolfden-client's `tls`: the server must send the authority's
+    /// certificate, and that authority must have signed the server's certificate.
     public static bool IsSignedByAuthority(
         X509Certificate2 server,
         X509Certificate2Collection sent,
@@ -471,8 +475,8 @@ public sealed class Connection
     }
 }
 
-/// A response that is requested again when it is older than a moment, or than the last change. One
-/// that is slow to get is kept longer.
+/// A response that is requested again after it expires or this process changes the cluster. Slow
+/// responses are cached longer.
 sealed class CachedResponse(Func<JsonNode> request, JsonNode first = null)
 {
     const int MinLifetimeMs = 200,
@@ -489,7 +493,11 @@ sealed class CachedResponse(Func<JsonNode> request, JsonNode first = null)
             var start = Environment.TickCount64;
             if (Last != null && changes == Connection.Changes && start < expiry)
                 return Last;
-            (changes, Last) = (Connection.Changes, request());
+
+            // Read the counter first, so that a change during the request invalidates the response.
+            var changesBeforeRequest = Connection.Changes;
+            Last = request();
+            changes = changesBeforeRequest;
             expiry =
                 Environment.TickCount64
                 + Math.Clamp(5 * (Environment.TickCount64 - start), MinLifetimeMs, MaxLifetimeMs);

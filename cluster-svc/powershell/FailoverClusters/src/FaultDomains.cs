@@ -31,7 +31,7 @@ sealed class Topology
 {
     const string ValueName = "FaultDomainTopology";
 
-    /// A path begins with a site. This one stands for none.
+    /// A path must begin with a site. This placeholder is used when there is none.
     const string DefaultSite = "Default Site";
     static readonly string[] Levels = ["Site", "Rack", "Chassis", "Node"];
 
@@ -40,14 +40,17 @@ sealed class Topology
 
     public XElement Root { get; set; }
 
-    /// Reads the stored domains, and puts each node where its FaultDomainId says: that may have
-    /// been set by other means.
+    /// Reads the stored domains, and places each node according to its FaultDomainId, which may
+    /// have been set by other means.
     public Topology(Cluster cluster)
     {
-        (this.cluster, nodes) = (cluster, cluster.All<ClusterNode>());
+        this.cluster = cluster;
+        nodes = cluster.All<ClusterNode>();
+
         Root = Parse((string)cluster.Connection.GetValue("", ValueName) ?? "<Topology/>");
         var stored = Root.Descendants("Node").ToList();
         stored.Remove();
+
         foreach (var node in nodes)
         {
             var parent = Root;
@@ -58,18 +61,18 @@ sealed class Topology
                     ERROR_NOT_SUPPORTED,
                     "Fault domains need Windows Server 2016 or later."
                 );
-            foreach (
-                var level in levels
-                    .Cast<string>()
-                    .Select(text => text.Split(':', 2))
-                    .Where(level => level[1] is not ("" or DefaultSite))
-            )
-                parent =
-                    parent.Elements().FirstOrDefault(it => HasName(it, level[1])) ?? Add(
-                        parent,
-                        level[0],
-                        level[1]
-                    );
+
+            foreach (var level in levels)
+            {
+                var parts = level.Split(':', 2);
+                var name = parts[1];
+                if (name is "" or DefaultSite)
+                    continue;
+
+                var existing = parent.Elements().FirstOrDefault(it => HasName(it, name));
+                parent = existing ?? Add(parent, type: parts[0], name);
+            }
+
             if (stored.Find(it => HasName(it, node.Name)) is { } known)
                 parent.Add(known);
             else
@@ -110,17 +113,17 @@ sealed class Topology
                     WildcardOptions.IgnoreCase
                 )
                 .IsMatch(NameOf(it));
-        if (
-            names?.FirstOrDefault(name =>
-                !name.Contains('*') && !Root.Descendants().Any(it => Matches(it, name))
-            ) is
-            { } missing
-        )
+
+        var missing = names?.FirstOrDefault(name =>
+            !name.Contains('*') && !Root.Descendants().Any(it => Matches(it, name))
+        );
+        if (missing != null)
             throw new ClusterCmdletException(
                 ERROR_NOT_FOUND,
                 $"There is no fault domain '{missing}'.",
                 isNotFound: true
             );
+
         return
         [
             .. Root.Descendants()
@@ -131,11 +134,15 @@ sealed class Topology
         ];
     }
 
-    /// The domains that a cmdlet is to change: never all for want of a name.
-    public List<XElement> Select(object input, string[] names, string[] ids) =>
-        input is ClusterFaultDomain piped ? Find([piped.Name], null)
-        : (names ?? ids) != null ? Find(names, ids)
-        : throw Invalid("Name a fault domain or pipe one in.");
+    /// The domains that a cmdlet should change. A missing name never selects all domains.
+    public List<XElement> Select(object input, string[] names, string[] ids)
+    {
+        if (input is ClusterFaultDomain piped)
+            return Find([piped.Name], null);
+        if (names == null && ids == null)
+            throw Invalid("Name a fault domain or pipe one in.");
+        return Find(names, ids);
+    }
 
     public ClusterFaultDomain Copy(XElement it) =>
         new(
@@ -154,6 +161,7 @@ sealed class Topology
     {
         if (Root.Name != "Topology")
             throw Invalid("The outermost element must be Topology.");
+
         foreach (var it in Root.Descendants())
         {
             var name = NameOf(it);
@@ -171,6 +179,7 @@ sealed class Topology
             if (it.Name == "Node" && !nodes.Exists(node => node.Equals(name)))
                 throw Invalid($"There is no node '{name}'.");
         }
+
         cluster.Connection.SetValue("", ValueName, Root.ToString(SaveOptions.DisableFormatting));
         foreach (var node in nodes)
         {
@@ -183,6 +192,7 @@ sealed class Topology
             var names = domains.ConvertAll(NameOf);
             if (domains.Count > 0 && domains[0].Name != "Site")
                 names.Insert(0, DefaultSite);
+
             var path = string.Join('/', names);
             if (path != node.FaultDomainId)
                 node.FaultDomainId = path;
@@ -241,12 +251,14 @@ partial class SetClusterFaultDomainCommand
                 domain.SetAttributeValue("Location", Location);
             if (FaultDomain == null)
                 continue;
+
             var parent = topology.Parent(FaultDomain);
             if (parent.AncestorsAndSelf().Contains(domain))
                 throw Invalid("A fault domain cannot be inside itself.");
             domain.Remove();
             parent.Add(domain);
         }
+
         topology.Save();
         return PassThru ? domains.Select(topology.Copy) : null;
     }
@@ -261,11 +273,13 @@ partial class RemoveClusterFaultDomainCommand
             .Select(Input, Name, Id)
             .FindAll(it => ShouldProcess(topology.Copy(it).Name));
         var copies = domains.ConvertAll(topology.Copy);
-        if (
-            copies.Find(it => it.Type == FaultDomainType.Node || it.ChildrenNames.Length > 0) is
-            { } used
-        )
+
+        var used = copies.Find(it =>
+            it.Type == FaultDomainType.Node || it.ChildrenNames.Length > 0
+        );
+        if (used != null)
             throw Invalid($"'{used}' cannot be removed: only an empty site, rack or chassis can.");
+
         domains.Remove();
         if (domains.Count > 0)
             topology.Save();

@@ -51,6 +51,7 @@ partial class GetClusterGroupSetDependencyCommand
     {
         static bool Has(IEnumerable<string> names, string wanted) =>
             wanted == null || names.Contains(wanted, StringComparer.OrdinalIgnoreCase);
+
         var awaited = Target
             .All<ClusterGroupSet>()
             .Where(it => Has(it.GroupNames, DependentGroup))
@@ -81,6 +82,7 @@ partial class NewClusterGroupSetCommand
             set.Send("DELETE");
             throw;
         }
+
         return set;
     }
 }
@@ -99,19 +101,11 @@ partial class SetClusterGroupSetCommand
                     ["StartupDelay"] = StartupDelay,
                     ["IsGlobal"] = IsGlobal,
                 };
-                it.Send(
-                    "PATCH",
-                    "",
-                    new
-                    {
-                        Properties = values
-                            .Where(pair => pair.Value != null)
-                            .ToDictionary(
-                                pair => pair.Key,
-                                pair => ClusterParameter.ToJson(pair.Value)
-                            ),
-                    }
-                );
+                var properties = values
+                    .Where(pair => pair.Value != null)
+                    .ToDictionary(pair => pair.Key, pair => ClusterParameter.ToJson(pair.Value));
+
+                it.Send("PATCH", "", new { Properties = properties });
                 return PassThru ? it : null;
             }
         );

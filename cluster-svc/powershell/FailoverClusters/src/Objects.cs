@@ -164,10 +164,10 @@ public abstract class ClusterObject : IComparable
 {
     internal Connection Connection;
 
-    /// Its path in the API.
+    /// The object's path in the REST API.
     internal string Path;
 
-    /// It came in a list, which one request refreshes for all of its objects.
+    /// Whether the object came from a list, in which case one request refreshes all listed objects.
     internal bool IsListed;
     CachedResponse view,
         properties;
@@ -192,14 +192,19 @@ public abstract class ClusterObject : IComparable
                 .OrderBy(it => it.Name, StringComparer.OrdinalIgnoreCase),
         ];
 
-    /// The object whose name stands in a member of this one's view.
+    /// The object that a member of this object's view names.
     internal T Referenced<T>(string member)
-        where T : ClusterObject, new() =>
-        (string)View[member] is not string name ? null
-        : Connection.List(Collection(typeof(T)))[name] is { } listed ? From<T>(listed, true)
-        : Open<T>(name);
+        where T : ClusterObject, new()
+    {
+        if ((string)View[member] is not string name)
+            return null;
 
-    /// By id where there is one, so that a handle outlives a change of name.
+        var listed = Connection.List(Collection(typeof(T)))[name];
+        return listed != null ? From<T>(listed, true) : Open<T>(name);
+    }
+
+    /// Creates a handle. Its path uses the ID if there is one, so that the handle survives a
+    /// rename.
     T From<T>(JsonNode view, bool isListed)
         where T : ClusterObject, new() =>
         IsViewOf<T>(view)
@@ -219,7 +224,7 @@ public abstract class ClusterObject : IComparable
     static bool IsViewOf<T>(JsonNode view) =>
         typeof(T) != typeof(ClusterSharedVolume) || view["SharedVolume"] != null;
 
-    /// What the API calls it, such as "Group".
+    /// The API's name for this kind of object, such as "Group".
     internal string Kind =>
         this is ClusterResource ? "Resource" : GetType().Name["Cluster".Length..];
 
@@ -256,16 +261,15 @@ public abstract class ClusterObject : IComparable
             : null;
 
     /// "Properties" or "Parameters". Only the list of resources can include them.
-    JsonNode Detail(string name) =>
-        (
-            this is ClusterResource
-            && InList("?with=" + name.ToLowerInvariant()) is { } listed
-            && listed["ParametersNote"] == null
-                ? listed[name]
-                : null
-        ) ?? Connection.Get($"{Path}/{name.ToLowerInvariant()}");
+    JsonNode Detail(string name)
+    {
+        var listed = this is ClusterResource ? InList("?with=" + name.ToLowerInvariant()) : null;
+        if (listed != null && listed["ParametersNote"] == null && listed[name] is { } detail)
+            return detail;
+        return Connection.Get($"{Path}/{name.ToLowerInvariant()}");
+    }
 
-    /// What GET answers for it now, and what it answered last.
+    /// The object's GET response. `View` refreshes an outdated response, and `LastView` does not.
     internal JsonNode View => view.Current;
     internal JsonNode LastView => view.Last ?? view.Current;
 
@@ -289,7 +293,7 @@ public abstract class ClusterObject : IComparable
         }
     }
 
-    /// Members are written at once, so this only makes them read again.
+    /// Setting a member takes effect immediately, so this only refreshes the cached values.
     public void Update()
     {
         Interlocked.Increment(ref Connection.Changes);
@@ -331,17 +335,14 @@ public abstract class ClusterObject : IComparable
     /// Null if the cluster's version of Windows has no such property.
     internal T Get<T>(string name)
     {
-        var (value, type) = (
-            properties.Current[name] is { } property
-                ? ClusterParameter.FromJson(this, name, property).Value
-                : null,
-            Nullable.GetUnderlyingType(typeof(T))
-        );
-        return (T)(
-            value == null || type == null ? value
-            : type.IsEnum ? Enum.ToObject(type, value)
-            : Convert.ChangeType(value, type)
-        );
+        var value = properties.Current[name] is { } property
+            ? ClusterParameter.FromJson(this, name, property).Value
+            : null;
+
+        var type = Nullable.GetUnderlyingType(typeof(T));
+        if (value == null || type == null)
+            return (T)value;
+        return (T)(type.IsEnum ? Enum.ToObject(type, value) : Convert.ChangeType(value, type));
     }
 }
 
@@ -363,7 +364,7 @@ public partial class ClusterNode : ClusterMember
     public ClusterNodeState State => StateAs<ClusterNodeState>();
     public NodeType Type => NodeType.Node;
 
-    /// Windows makes it of the node's number.
+    /// Windows derives this ID from the node's number.
     public string NodeInstanceID => $"00000000-0000-0000-0000-{int.Parse(Id):x12}";
 }
 
@@ -384,7 +385,7 @@ public partial class ClusterResource : ClusterMember
     public ClusterGroup OwnerGroup => Referenced<ClusterGroup>("OwnerGroup");
     public ClusterResourceType ResourceType => Referenced<ClusterResourceType>("ResourceType");
 
-    /// A resource without one of its own follows its group.
+    /// A resource without its own persistent state uses its group's.
     public uint? PersistentState
     {
         get => (uint?)View["PersistentState"] ?? OwnerGroup.PersistentState;
@@ -400,13 +401,17 @@ public partial class ClusterResource : ClusterMember
         GetPrivateProperties()
             .Exists(it => it.Name == "MaintenanceMode" && it.Value is uint and not 0u);
 
-    /// The number with which the answer to a control code begins; null if the library refuses it.
-    uint? Control(uint code) =>
-        JsonNode.Parse(Connection.Request("POST", Path + "/control", new { Code = code }))
-            is var answer
-        && (uint)answer["Code"] == 0
-            ? BitConverter.ToUInt32(Convert.FromBase64String((string)answer["Output"]))
-            : null;
+    /// Sends a control code and returns the first DWORD of the output, or null if the library
+    /// refuses the code.
+    uint? Control(uint code)
+    {
+        var answer = JsonNode.Parse(
+            Connection.Request("POST", Path + "/control", new { Code = code })
+        );
+        if ((uint)answer["Code"] != 0)
+            return null;
+        return BitConverter.ToUInt32(Convert.FromBase64String((string)answer["Output"]));
+    }
 }
 
 public partial class ClusterResourceType : ClusterMember;
@@ -422,7 +427,7 @@ public partial class ClusterNetworkInterface : ClusterMember
     public ClusterNetwork Network => Referenced<ClusterNetwork>("Network");
 }
 
-/// `Token` is there only in what Grant-ClusterAccess returns.
+/// Only Grant-ClusterAccess sets `Token`.
 public sealed record ClusterAccessRule(
     string IdentityReference,
     string AccessControlType,
@@ -474,18 +479,11 @@ public sealed class ClusterParameter(ClusterObject clusterObject, string name, o
     internal static ClusterParameter FromJson(ClusterObject of, string name, JsonNode property)
     {
         var json = property["Value"];
+        var canBeNumber = json is not JsonValue || json.GetValueKind() == JsonValueKind.Number;
         (ClusterParameterType Type, object Value) typed = (string)property["Type"] switch
         {
-            "REG_DWORD"
-                when json is not JsonValue text || text.GetValueKind() == JsonValueKind.Number => (
-                ClusterParameterType.UInt32,
-                (uint?)json
-            ),
-            "REG_QWORD"
-                when json is not JsonValue text || text.GetValueKind() == JsonValueKind.Number => (
-                ClusterParameterType.UInt64,
-                (ulong?)json
-            ),
+            "REG_DWORD" when canBeNumber => (ClusterParameterType.UInt32, (uint?)json),
+            "REG_QWORD" when canBeNumber => (ClusterParameterType.UInt64, (ulong?)json),
             "REG_SZ" => (ClusterParameterType.String, (string)json ?? ""),
             "REG_EXPAND_SZ" => (ClusterParameterType.ExpandString, (string)json ?? ""),
             "REG_MULTI_SZ" when json is not JsonValue => (
@@ -494,6 +492,7 @@ public sealed class ClusterParameter(ClusterObject clusterObject, string name, o
             ),
             _ => (ClusterParameterType.ByteArray, Convert.FromBase64String((string)json ?? "")),
         };
+
         return new(of, name, typed.Value)
         {
             IsReadOnly = (bool)property["ReadOnly"],
@@ -504,7 +503,7 @@ public sealed class ClusterParameter(ClusterObject clusterObject, string name, o
     static StringCollection Strings(JsonNode list) =>
         [.. list?.AsArray().Select(it => (string)it) ?? []];
 
-    /// A value of PowerShell as the API takes it.
+    /// Converts a PowerShell value to the form that the API accepts.
     internal static object ToJson(object value) =>
         (value is PSObject wrapped ? wrapped.BaseObject : value) switch
         {

@@ -1,5 +1,5 @@
-// Cluster Shared Volumes. In the API, one is a disk resource whose group has the name of the
-// volume.
+// Cluster Shared Volumes. In the API, a shared volume is a disk resource whose group has the name
+// of the volume.
 
 public enum ClusterSharedVolumeState
 {
@@ -49,7 +49,8 @@ public sealed class ClusterSharedVolume : ClusterResource
     {
         get
         {
-            var (volume, disk) = (Volume, Disk);
+            var volume = Volume;
+            var disk = Disk;
             var partition =
                 disk == null
                     ? null
@@ -58,6 +59,7 @@ public sealed class ClusterSharedVolume : ClusterResource
                         (ulong)disk["Size"],
                         (ulong)disk["FreeSpace"]
                     );
+
             return
             [
                 new(
@@ -96,11 +98,9 @@ public sealed class ClusterSharedVolume : ClusterResource
     /// null outside a lab.
     public static string LinkRoot(Connection connection)
     {
-        var (computer, windows, lab) = (
-            Connection.Variable("COMPUTERNAME"),
-            Connection.Variable("SystemRoot"),
-            connection.Lab
-        );
+        var computer = Connection.Variable("COMPUTERNAME");
+        var windows = Connection.Variable("SystemRoot");
+        var lab = connection.Lab;
         var node = lab
             ?["Nodes"].AsArray()
             .FirstOrDefault(it =>
@@ -108,10 +108,12 @@ public sealed class ClusterSharedVolume : ClusterResource
             );
         if (node == null || windows == null)
             return null;
+
         var link = new FileInfo($"{windows}/../ClusterStorage");
         var target = $"{lab["Directory"]}/shared/mounts/{node["Name"]}/ClusterStorage";
         if (link.LinkTarget == target)
             return link.FullName;
+
         try
         {
             if (link.LinkTarget != null)
@@ -178,6 +180,7 @@ partial class AddClusterSharedVolumeCommand
             it =>
             {
                 var volume = Apply(it, "share", null).Open<ClusterSharedVolume>(it.Id);
+
                 // Scripts use the folder next.
                 WaitUntil(
                     $"'{it}' has a coordinator",
@@ -204,6 +207,7 @@ partial class RemoveClusterSharedVolumeCommand
             {
                 if (!Confirmed(it))
                     return null;
+
                 var disk = Apply(it.Open<ClusterResource>(it.Id), "unshare", null);
                 WaitUntil(
                     $"'{it}' is in Available Storage",
@@ -235,12 +239,15 @@ partial class GetClusterSharedVolumeStateCommand
         var nodes = Input is ClusterNode piped
             ? [piped.Name]
             : Node?.Select(Connection.HostName).ToArray();
+        // Opening a node fails if it does not exist.
         foreach (var name in (nodes ?? []).Where(name => !name.Contains('*')))
             Target.Open<ClusterNode>(name);
+
         var disks =
             Input is ClusterNode
                 ? Target.All<ClusterSharedVolume>().FindAll(it => MatchesAny(Name, it))
                 : Find<ClusterSharedVolume>(Name);
+
         return from disk in disks
             let volume = disk.Volume
             let volumeName = (string)disk.Disk?["VolumeName"]
@@ -273,14 +280,14 @@ partial class SuspendClusterResourceCommand
                     RedirectedAccess || VolumeName != null
                         ? it.Open<ClusterSharedVolume>(it.Id).Named(VolumeName)
                         : null;
-                return Confirmed(it)
-                    ? Then(
-                        RedirectedAccess
-                            ? volume.Redirect(true)
-                            : it.Connection.Run("resource", "maintenance", it.Id, "on"),
-                        it
-                    )
-                    : null;
+                if (!Confirmed(it))
+                    return null;
+
+                if (RedirectedAccess)
+                    volume.Redirect(true);
+                else
+                    it.Connection.Run("resource", "maintenance", it.Id, "on");
+                return it;
             }
         );
 }
@@ -296,6 +303,7 @@ partial class ResumeClusterResourceCommand
                     it.IsSharedVolume || VolumeName != null
                         ? it.Open<ClusterSharedVolume>(it.Id).Named(VolumeName)
                         : null;
+
                 it.Connection.Run("resource", "maintenance", it.Id, "off");
                 if ((bool?)volume?.Volume["RedirectedAccess"] == true)
                     volume.Redirect(false);
