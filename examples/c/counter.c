@@ -3,13 +3,15 @@
  *
  *   cc -shared -fPIC -pthread -I resapi-sys-mock/include examples/c/counter.c -o libcounter.so
  *
- * It shows the version 1 interface without any help: a Startup that hands out a static table, an
- * instance with private state, an Online that answers ERROR_IO_PENDING and reports from a worker
- * thread, and a Terminate that may come at any time. The environment of the monitor sets its pace:
+ * This example uses the version 1 interface without helper libraries. Startup returns a static
+ * function table, each resource has its own state, Online returns ERROR_IO_PENDING and reports from
+ * a worker thread, and Terminate may be called at any time.
  *
- *   COUNTER_STEPS     checkpoints on the way online (3)
- *   COUNTER_STEP_MS   time between two of them (200)
- *   COUNTER_LIFE      health checks that succeed before one fails; 0 is no limit (0)
+ * Configure it with these variables in the Resource Monitor's environment:
+ *
+ *   COUNTER_STEPS     checkpoints to report while coming online (default 3)
+ *   COUNTER_STEP_MS   time between checkpoints (default 200)
+ *   COUNTER_LIFE      health checks that succeed before one fails (default 0: no limit)
  */
 #include <errno.h>
 #include <pthread.h>
@@ -30,27 +32,28 @@ typedef struct Counter {
     pthread_cond_t changed;
     pthread_t worker;
     BOOL has_worker; /* a worker was started and not joined yet */
-    BOOL is_joining; /* somebody waits for its end */
-    BOOL stop;       /* the worker should end, nobody waits for its result */
+    BOOL is_joining; /* a thread is waiting for the worker to exit */
+    BOOL stop;       /* asks the worker to exit without reporting a result */
     BOOL online;
     DWORD checks; /* health checks since online */
 } Counter;
 
-/* The callbacks of the monitor, the same for every instance. */
+/* The monitor's callbacks, shared by all resources. */
 static PSET_RESOURCE_STATUS_ROUTINE set_status;
 static PLOG_EVENT_ROUTINE log_event;
 
-static DWORD setting(const char *name, DWORD standard) {
+static DWORD setting(const char *name, DWORD default_value) {
     const char *text = getenv(name);
     if (text == NULL || *text == 0) {
-        return standard;
+        return default_value;
     }
+
     char *end = NULL;
     unsigned long number = strtoul(text, &end, 10);
-    return *end == 0 && number <= 0xFFFFFFFFul ? (DWORD)number : standard;
+    return *end == 0 && number <= 0xFFFFFFFFul ? (DWORD)number : default_value;
 }
 
-/* Sleeps under the lock, wakes at once for a stop. */
+/* Sleeps for `ms`, or until the worker is asked to stop. The caller must hold the lock. */
 static void pause_ms(Counter *counter, DWORD ms) {
     struct timespec until;
     clock_gettime(CLOCK_REALTIME, &until);
@@ -60,14 +63,15 @@ static void pause_ms(Counter *counter, DWORD ms) {
         until.tv_sec += 1;
         until.tv_nsec -= 1000000000L;
     }
+
     int result = 0;
     while (!counter->stop && result != ETIMEDOUT) {
         result = pthread_cond_timedwait(&counter->changed, &counter->lock, &until);
     }
 }
 
-/* Reports without the lock: the monitor may call Terminate before this returns. FALSE: stop at
- * once. */
+/* Returns FALSE if the worker must stop. Do not hold the lock during this call, because the monitor
+ * may call Terminate before the call returns. */
 static BOOL report(Counter *counter, CLUSTER_RESOURCE_STATE state, DWORD checkpoint) {
     RESOURCE_STATUS status;
     memset(&status, 0, sizeof status);
@@ -76,23 +80,25 @@ static BOOL report(Counter *counter, CLUSTER_RESOURCE_STATE state, DWORD checkpo
     return set_status(counter->handle, &status) != (DWORD)ResourceExitStateTerminate;
 }
 
-/* The way online: step by step, each a new checkpoint, so that the pending time-out starts again.
- */
+/* The worker thread. Each step reports a new checkpoint, which restarts the pending timeout. */
 static void *come_online(void *argument) {
     Counter *counter = argument;
     DWORD steps = setting("COUNTER_STEPS", 3);
     DWORD step_ms = setting("COUNTER_STEP_MS", 200);
     DWORD checkpoint = 0;
+
     for (DWORD step = 1; step <= steps; ++step) {
         pthread_mutex_lock(&counter->lock);
         pause_ms(counter, step_ms);
         BOOL stop = counter->stop;
         pthread_mutex_unlock(&counter->lock);
+
         if (stop || !report(counter, ClusterResourceOnlinePending, ++checkpoint)) {
             return NULL;
         }
         log_event(counter->handle, LOG_INFORMATION, CLUS_TEXT("step %1!u! of %2!u!"), step, steps);
     }
+
     pthread_mutex_lock(&counter->lock);
     BOOL stop = counter->stop;
     if (!stop) {
@@ -100,19 +106,21 @@ static void *come_online(void *argument) {
         counter->checks = 0;
     }
     pthread_mutex_unlock(&counter->lock);
+
     if (!stop) {
         report(counter, ClusterResourceOnline, ++checkpoint);
     }
     return NULL;
 }
 
-/* Asks the worker to stop and waits for it. Terminate may come while Offline does the same: one of
- * them joins, and both return only when the worker has said its last word. */
+/* Asks the worker to stop and waits for it. Terminate and Offline may call this at the same time:
+ * only one caller joins the thread, but both wait until the worker has exited. */
 static void stop_worker(Counter *counter) {
     pthread_mutex_lock(&counter->lock);
     counter->stop = TRUE;
     counter->online = FALSE;
     pthread_cond_broadcast(&counter->changed);
+
     while (counter->is_joining) {
         pthread_cond_wait(&counter->changed, &counter->lock);
     }
@@ -135,12 +143,14 @@ static RESID WINAPI CounterOpen(LPCWSTR name, HKEY key, RESOURCE_HANDLE handle) 
         SetLastError(name == NULL ? ERROR_INVALID_PARAMETER : ERROR_NOT_ENOUGH_MEMORY);
         return NULL;
     }
+
     for (size_t i = 0; i + 1 < NAME_UNITS && name[i] != 0; ++i) {
         counter->name[i] = name[i];
     }
     counter->handle = handle;
     pthread_mutex_init(&counter->lock, NULL);
     pthread_cond_init(&counter->changed, NULL);
+
     log_event(handle, LOG_INFORMATION, CLUS_TEXT("opened %1"), counter->name);
     return counter;
 }
@@ -150,6 +160,7 @@ static VOID WINAPI CounterClose(RESID id) {
     if (counter == NULL) {
         return;
     }
+
     stop_worker(counter);
     pthread_cond_destroy(&counter->changed);
     pthread_mutex_destroy(&counter->lock);
@@ -162,9 +173,11 @@ static DWORD WINAPI CounterOnline(RESID id, LPHANDLE event) {
         return ERROR_INVALID_HANDLE;
     }
     if (event != NULL) {
-        *event = NULL; /* poll me */
+        *event = NULL; /* no failure event, so the monitor polls */
     }
+
     stop_worker(counter);
+
     pthread_mutex_lock(&counter->lock);
     counter->stop = FALSE;
     int error = pthread_create(&counter->worker, NULL, come_online, counter);
@@ -178,9 +191,11 @@ static DWORD WINAPI CounterOffline(RESID id) {
     if (counter == NULL) {
         return ERROR_INVALID_HANDLE;
     }
+
     pthread_mutex_lock(&counter->lock);
     DWORD checks = counter->checks;
     pthread_mutex_unlock(&counter->lock);
+
     stop_worker(counter);
     log_event(counter->handle, LOG_INFORMATION, CLUS_TEXT("%1 counted %2!u! checks"), counter->name,
               checks);
@@ -197,6 +212,7 @@ static BOOL is_up(Counter *counter) {
     if (counter == NULL) {
         return FALSE;
     }
+
     DWORD life = setting("COUNTER_LIFE", 0);
     pthread_mutex_lock(&counter->lock);
     counter->checks += 1;
@@ -224,13 +240,15 @@ static DWORD WINAPI CounterResourceControl(RESID id, DWORD code, PVOID in, DWORD
     (void)in_size;
     (void)out;
     (void)out_size;
+
     if (id == NULL) {
         return ERROR_INVALID_HANDLE;
     }
     if (returned != NULL) {
         *returned = 0;
     }
-    /* No private properties: everything else is the monitor's default processing. */
+
+    /* ERROR_INVALID_FUNCTION asks the monitor for its default processing. */
     return code == CLUSCTL_RESOURCE_UNKNOWN ? ERROR_SUCCESS : ERROR_INVALID_FUNCTION;
 }
 
@@ -241,6 +259,7 @@ static DWORD WINAPI CounterResourceTypeControl(LPCWSTR type, DWORD code, PVOID i
     (void)in_size;
     (void)out;
     (void)out_size;
+
     if (returned != NULL) {
         *returned = 0;
     }
@@ -271,6 +290,7 @@ DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_RO
     if (min > CLRES_VERSION_V1_00 || max < CLRES_VERSION_V1_00) {
         return ERROR_REVISION_MISMATCH;
     }
+
     set_status = status;
     log_event = log;
     *table = &counter_table;

@@ -1,9 +1,9 @@
 /* A quorum-capable resource type in plain C: "C File Lock". It builds as a native library and as a
  * Windows DLL.
  *
- *   cc -g -shared -fPIC -pthread -I resapi-sys-mock/include examples/c/file_lock.c -o
- * libfile_lock.so cluster arbitration test --real libfile_lock.so --type "C File Lock" --set
- * 'Path={dir}/lock'
+ *   cc -g -shared -fPIC -pthread -I resapi-sys-mock/include examples/c/file_lock.c \
+ *       -o libfile_lock.so
+ *   cluster arbitration test --real libfile_lock.so --type "C File Lock" --set 'Path={dir}/lock'
  *
  * The device is the file that the private property Path names, and its owner holds an exclusive
  * lock on it. The file system grants the lock atomically and drops it when the owner dies, so no
@@ -32,12 +32,14 @@ typedef struct FileLock {
 /* Reads the private property Path, which must be ASCII. */
 static DWORD read_path(HKEY key, char *path) {
     HKEY parameters = NULL;
-    WCHAR text[PATH_LENGTH] = {0};
-    DWORD type = 0, size = sizeof text - sizeof *text;
     LONG error = ClusterRegOpenKey(key, CLUS_TEXT("Parameters"), KEY_READ, &parameters);
     if (error != ERROR_SUCCESS) {
         return (DWORD)error;
     }
+
+    WCHAR text[PATH_LENGTH] = {0};
+    DWORD type = 0;
+    DWORD size = sizeof text - sizeof *text; /* leave room for the terminator */
     error = ClusterRegQueryValue(parameters, CLUS_TEXT("Path"), &type, (LPBYTE)text, &size);
     ClusterRegCloseKey(parameters);
     if (error != ERROR_SUCCESS) {
@@ -46,6 +48,7 @@ static DWORD read_path(HKEY key, char *path) {
     if (type != REG_SZ) {
         return ERROR_INVALID_DATA;
     }
+
     for (size_t i = 0; i < PATH_LENGTH; ++i) {
         if (text[i] > 127) {
             return ERROR_INVALID_DATA;
@@ -77,6 +80,7 @@ static DWORD acquire(FileLock *self) {
     if (error != ERROR_SUCCESS) {
         return error;
     }
+
     pthread_mutex_lock(&self->mutex);
     if (self->file == NULL) {
         self->file = open_exclusively(path);
@@ -91,7 +95,7 @@ static DWORD WINAPI LockArbitrate(RESID id, PQUORUM_RESOURCE_LOST lost) {
     return acquire(id);
 }
 
-/* The file stays. If it were removed, two nodes could lock two different files of the same name. */
+/* Keeps the file. If it were removed, two nodes could lock two different files of the same name. */
 static DWORD WINAPI LockRelease(RESID id) {
     FileLock *self = id;
     pthread_mutex_lock(&self->mutex);
@@ -110,6 +114,7 @@ static RESID WINAPI LockOpen(LPCWSTR name, HKEY key, RESOURCE_HANDLE handle) {
         SetLastError(ERROR_NOT_ENOUGH_MEMORY);
         return NULL;
     }
+
     self->key = key;
     pthread_mutex_init(&self->mutex, NULL);
     return self;
@@ -170,6 +175,7 @@ DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_RO
                      PLOG_EVENT_ROUTINE log, PCLRES_FUNCTION_TABLE *table) {
     static const WCHAR name[] = CLUS_TEXT("C File Lock");
     (void)status, (void)log;
+
     size_t i = 0;
     while (name[i] != 0 && type[i] == name[i]) {
         ++i;
@@ -180,6 +186,7 @@ DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_RO
     if (min > CLRES_VERSION_V1_00 || max < CLRES_VERSION_V1_00) {
         return ERROR_REVISION_MISMATCH;
     }
+
     *table = &functions;
     return ERROR_SUCCESS;
 }

@@ -1,12 +1,12 @@
 /* A FLAWED quorum-capable resource type in plain C: "C Lease Lock", a write-wait-read lock.
- * file_lock.c is a sound lock.
+ * For a correct lock, see file_lock.c.
  *
  * A plain file has no compare-and-swap, so a node that is paused between its read and its write
  * overwrites the real owner's claim. No wait is long enough to prevent that. To see it happen:
  *
- *   cc -g -shared -fPIC -pthread -I resapi-sys-mock/include examples/c/lease_lock.c -o
- * liblease_lock.so cluster arbitration test --real liblease_lock.so --type "C Lease Lock" --set
- * 'Path={dir}/lock'
+ *   cc -g -shared -fPIC -pthread -I resapi-sys-mock/include examples/c/lease_lock.c \
+ *       -o liblease_lock.so
+ *   cluster arbitration test --real liblease_lock.so --type "C Lease Lock" --set 'Path={dir}/lock'
  *
  * The device is a shared file, named by the private property Path. The owner writes a serial number
  * and its own name to the file, and defends its claim by incrementing the number. A challenger
@@ -35,22 +35,22 @@
 #define rename(from, to) (MoveFileExA(from, to, MOVEFILE_REPLACE_EXISTING) ? 0 : -1)
 #endif
 
-enum { TEXT_BYTES = 512, RENEWALS = 3, LOOKS = 10 };
+enum { TEXT_BYTES = 512, RENEWALS_PER_LEASE = 3, POLLS_PER_LEASE = 10 };
 
 /* One resource. `lock` guards everything below it. */
 typedef struct LeaseLock {
     RESOURCE_HANDLE handle;
     HKEY key;
-    char name[TEXT_BYTES]; /* under which it owns the file */
+    char name[TEXT_BYTES]; /* the owner name that this resource writes to the file */
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    char path[TEXT_BYTES]; /* since the last Arbitrate or Online */
-    pthread_t thread;      /* comes online, or defends */
+    char path[TEXT_BYTES]; /* as read by the last Arbitrate or Online */
+    pthread_t thread;      /* runs come_online or defend */
     BOOL has_thread;
-    BOOL is_joining;    /* somebody waits for its end */
+    BOOL is_joining;    /* a caller is waiting for the thread to exit */
     BOOL is_arbitrated; /* the thread defends the quorum */
     BOOL stop;
-    BOOL is_lost;               /* nobody defends the file any more */
+    BOOL is_lost;               /* a renewal has failed */
     PQUORUM_RESOURCE_LOST lost; /* called once, when the quorum is lost */
 } LeaseLock;
 
@@ -72,27 +72,29 @@ static BOOL pause_ms(LeaseLock *device, long ms) {
     until.tv_nsec += (ms % 1000) * 1000000L;
     until.tv_sec += ms / 1000 + until.tv_nsec / 1000000000L;
     until.tv_nsec %= 1000000000L;
+
     pthread_mutex_lock(&device->lock);
     int result = 0;
     while (!device->stop && result != ETIMEDOUT) {
         result = pthread_cond_timedwait(&device->changed, &device->lock, &until);
     }
-    BOOL goes_on = !device->stop;
+    BOOL should_continue = !device->stop;
     pthread_mutex_unlock(&device->lock);
-    return goes_on;
+    return should_continue;
 }
 
-/* The private property Path. The key of the resource is the monitor's; only the subkey is opened
- * and closed here. */
+/* Reads the private property Path. The monitor owns the resource's key, so only the subkey is
+ * opened and closed here. */
 static DWORD read_path(LeaseLock *device) {
     HKEY parameters = NULL;
-    WCHAR text[TEXT_BYTES];
-    char path[TEXT_BYTES];
-    DWORD kind = 0, size = sizeof text - sizeof *text;
     LONG error = ClusterRegOpenKey(device->key, CLUS_TEXT("Parameters"), KEY_READ, &parameters);
     if (error != ERROR_SUCCESS) {
         return (DWORD)error;
     }
+
+    WCHAR text[TEXT_BYTES];
+    DWORD kind = 0;
+    DWORD size = sizeof text - sizeof *text; /* leave room for the terminator */
     error = ClusterRegQueryValue(parameters, CLUS_TEXT("Path"), &kind, (LPBYTE)text, &size);
     ClusterRegCloseKey(parameters);
     if (error != ERROR_SUCCESS) {
@@ -101,23 +103,26 @@ static DWORD read_path(LeaseLock *device) {
     if (kind != REG_SZ) {
         return ERROR_INVALID_DATA;
     }
+
+    char path[TEXT_BYTES];
     text[size / sizeof *text] = 0;
     narrow(path, text);
+
     pthread_mutex_lock(&device->lock);
     memcpy(device->path, path, sizeof path);
     pthread_mutex_unlock(&device->lock);
     return path[0] == 0 ? ERROR_FILE_NOT_FOUND : ERROR_SUCCESS;
 }
 
-/* A copy: Terminate may come while Online reads the property anew. */
+/* Copies the path, because Terminate may be called while Online is updating it. */
 static void path_of(LeaseLock *device, char *path) {
     pthread_mutex_lock(&device->lock);
     memcpy(path, device->path, TEXT_BYTES);
     pthread_mutex_unlock(&device->lock);
 }
 
-/* Who owns the file: TRUE with its serial and name. A file that nobody can have written belongs to
- * nobody. */
+/* Reads the owner's serial number and name. Returns FALSE if the file is missing or malformed,
+ * which means that it has no owner. */
 static BOOL read_owner(LeaseLock *device, unsigned long *serial, char *name) {
     char path[TEXT_BYTES];
     path_of(device, path);
@@ -125,28 +130,33 @@ static BOOL read_owner(LeaseLock *device, unsigned long *serial, char *name) {
     if (file == NULL) {
         return FALSE;
     }
+
     BOOL is_owned = fscanf(file, "%lu\n", serial) == 1 && fgets(name, TEXT_BYTES, file) != NULL;
     fclose(file);
     if (!is_owned) {
         return FALSE;
     }
+
     name[strcspn(name, "\n")] = 0;
     return name[0] != 0;
 }
 
-/* Never in place: a new file is renamed over the old one. */
+/* Renames a new file over the old one, so that readers never see a partial write. */
 static DWORD write_owner(LeaseLock *device, unsigned long serial) {
-    char path[TEXT_BYTES], unfinished[TEXT_BYTES + 64];
+    char path[TEXT_BYTES];
     path_of(device, path);
-    /* A name of its own for each process and resource. */
-    snprintf(unfinished, sizeof unfinished, "%s.%ld-%p", path, (long)getpid(), (void *)device);
-    FILE *file = fopen(unfinished, "w");
+
+    /* The temporary name is unique to this process and resource. */
+    char temp_path[TEXT_BYTES + 64];
+    snprintf(temp_path, sizeof temp_path, "%s.%ld-%p", path, (long)getpid(), (void *)device);
+    FILE *file = fopen(temp_path, "w");
     if (file == NULL) {
         return ERROR_ACCESS_DENIED;
     }
+
     BOOL is_written = fprintf(file, "%lu\n%s\n", serial, device->name) > 0;
     is_written = fclose(file) == 0 && is_written;
-    return is_written && rename(unfinished, path) == 0 ? ERROR_SUCCESS : ERROR_ACCESS_DENIED;
+    return is_written && rename(temp_path, path) == 0 ? ERROR_SUCCESS : ERROR_ACCESS_DENIED;
 }
 
 static BOOL is_ours(LeaseLock *device, unsigned long *serial) {
@@ -154,8 +164,8 @@ static BOOL is_ours(LeaseLock *device, unsigned long *serial) {
     return read_owner(device, serial, name) && strcmp(name, device->name) == 0;
 }
 
-/* Leaves the file free if it is ours. */
-static void give_up(LeaseLock *device) {
+/* Removes the file if this resource owns it. */
+static void release(LeaseLock *device) {
     unsigned long serial = 0;
     char path[TEXT_BYTES];
     path_of(device, path);
@@ -170,50 +180,59 @@ static long long now_ms(void) {
     return now.tv_sec * 1000LL + now.tv_nsec / 1000000;
 }
 
-/* Acquires the file. If the file has another owner, first waits for that owner's lease to expire.
- */
-static DWORD take(LeaseLock *device) {
-    unsigned long serial = 0, now = 0;
-    char owner[TEXT_BYTES], present[TEXT_BYTES];
-    long long looked_at = now_ms();
+/* Acquires the file. If it has another owner, first waits for that owner's lease to expire. */
+static DWORD acquire(LeaseLock *device) {
+    unsigned long serial = 0;
+    unsigned long current_serial = 0;
+    char owner[TEXT_BYTES];
+    char current_owner[TEXT_BYTES];
+
+    long long read_at = now_ms();
     if (read_owner(device, &serial, owner) && strcmp(owner, device->name) != 0) {
-        for (int waited = 0; waited < LEASE_MS + LEASE_MS / 2; waited += LEASE_MS / LOOKS) {
-            if (!pause_ms(device, LEASE_MS / LOOKS)) {
+        for (int waited = 0; waited < LEASE_MS + LEASE_MS / 2;
+             waited += LEASE_MS / POLLS_PER_LEASE) {
+            if (!pause_ms(device, LEASE_MS / POLLS_PER_LEASE)) {
                 return ERROR_OPERATION_ABORTED;
             }
-            looked_at = now_ms();
-            if (!read_owner(device, &now, present) || now != serial ||
-                strcmp(owner, present) != 0) {
+
+            read_at = now_ms();
+            if (!read_owner(device, &current_serial, current_owner) || current_serial != serial ||
+                strcmp(owner, current_owner) != 0) {
                 return ERROR_BUSY;
             }
         }
     }
+
     DWORD error = write_owner(device, serial + 1);
     if (error != ERROR_SUCCESS) {
         return error;
     }
-    /* Of two challengers the one that wrote last has it. If this one was held up after its look,
-     * another may have won meanwhile, and must be given the time to notice its loss. */
-    if (!pause_ms(device, now_ms() - looked_at < SETTLE_MS ? SETTLE_MS : LEASE_MS)) {
+
+    /* If two challengers write, the last write wins. If this node was delayed after its read,
+     * another node may have won in the meantime, and needs time to notice its loss. */
+    BOOL was_delayed = now_ms() - read_at >= SETTLE_MS;
+    if (!pause_ms(device, was_delayed ? LEASE_MS : SETTLE_MS)) {
         return ERROR_OPERATION_ABORTED;
     }
-    return is_ours(device, &now) ? ERROR_SUCCESS : ERROR_BUSY;
+    return is_ours(device, &current_serial) ? ERROR_SUCCESS : ERROR_BUSY;
 }
 
 /* The thread that defends the file. */
 static void *defend(void *argument) {
     LeaseLock *device = argument;
-    while (pause_ms(device, LEASE_MS / RENEWALS)) {
+    while (pause_ms(device, LEASE_MS / RENEWALS_PER_LEASE)) {
         unsigned long serial = 0;
         if (is_ours(device, &serial) && write_owner(device, serial + 1) == ERROR_SUCCESS) {
             continue;
         }
+
         log_event(device->handle, LOG_SEVERE, CLUS_TEXT("the lock is lost"));
         pthread_mutex_lock(&device->lock);
         PQUORUM_RESOURCE_LOST lost = device->lost;
         device->lost = NULL;
         device->is_lost = TRUE;
         pthread_mutex_unlock(&device->lock);
+
         if (lost != NULL) {
             lost(device->handle);
         }
@@ -222,15 +241,16 @@ static void *defend(void *argument) {
     return NULL;
 }
 
-/* The thread that comes online: a lock that somebody else left behind takes longer than an entry
- * point may. Then it defends. */
+/* Acquires the file and then defends it. This runs on a thread, because waiting for an abandoned
+ * lease to expire takes too long for an entry point. */
 static void *come_online(void *argument) {
     LeaseLock *device = argument;
-    RESOURCE_STATUS status;
-    DWORD error = take(device);
+    DWORD error = acquire(device);
     if (error == ERROR_OPERATION_ABORTED) {
         return NULL;
     }
+
+    RESOURCE_STATUS status;
     memset(&status, 0, sizeof status);
     status.ResourceState = error == ERROR_SUCCESS ? ClusterResourceOnline : ClusterResourceFailed;
     status.CheckPoint = 1;
@@ -238,25 +258,28 @@ static void *come_online(void *argument) {
         log_event(device->handle, LOG_ERROR, CLUS_TEXT("the lock cannot be taken: error %1!u!"),
                   error);
     }
+
     DWORD answer = set_status(device->handle, &status);
-    return error == ERROR_SUCCESS && answer != (DWORD)ResourceExitStateTerminate ? defend(device)
-                                                                                 : NULL;
+    if (error != ERROR_SUCCESS || answer == (DWORD)ResourceExitStateTerminate) {
+        return NULL;
+    }
+    return defend(device);
 }
 
-/* Starts the one thread of the resource. */
+/* Starts the resource's only thread. */
 static DWORD start(LeaseLock *device, void *(*body)(void *), PQUORUM_RESOURCE_LOST lost) {
     pthread_mutex_lock(&device->lock);
     device->stop = device->is_lost = FALSE;
     device->lost = lost;
-    int failed = pthread_create(&device->thread, NULL, body, device);
-    device->has_thread = failed == 0;
-    device->is_arbitrated = failed == 0 && lost != NULL;
+    int error = pthread_create(&device->thread, NULL, body, device);
+    device->has_thread = error == 0;
+    device->is_arbitrated = error == 0 && lost != NULL;
     pthread_mutex_unlock(&device->lock);
-    return failed == 0 ? ERROR_SUCCESS : ERROR_NOT_ENOUGH_MEMORY;
+    return error == 0 ? ERROR_SUCCESS : ERROR_NOT_ENOUGH_MEMORY;
 }
 
-/* Ends the thread and waits for it, also when another caller joins it. TRUE when it defended the
- * quorum. */
+/* Stops the thread and waits for it, even if another caller is already joining it. Returns TRUE if
+ * the thread was defending the quorum. */
 static BOOL stop_thread(LeaseLock *device) {
     pthread_mutex_lock(&device->lock);
     BOOL was_arbitrated = device->is_arbitrated;
@@ -264,6 +287,7 @@ static BOOL stop_thread(LeaseLock *device) {
     device->lost = NULL;
     device->stop = TRUE;
     pthread_cond_broadcast(&device->changed);
+
     while (device->is_joining) {
         pthread_cond_wait(&device->changed, &device->lock);
     }
@@ -281,15 +305,18 @@ static BOOL stop_thread(LeaseLock *device) {
 
 static RESID WINAPI LeaseOpen(LPCWSTR name, HKEY key, RESOURCE_HANDLE handle) {
     LeaseLock *device = calloc(1, sizeof *device);
-    char plain[TEXT_BYTES];
     if (name == NULL || device == NULL) {
         free(device);
         SetLastError(name == NULL ? ERROR_INVALID_PARAMETER : ERROR_NOT_ENOUGH_MEMORY);
         return NULL;
     }
-    narrow(plain, name);
-    plain[TEXT_BYTES / 2] = 0;
-    snprintf(device->name, sizeof device->name, "%.200s of process %ld", plain, (long)getpid());
+
+    char ascii_name[TEXT_BYTES];
+    narrow(ascii_name, name);
+    ascii_name[TEXT_BYTES / 2] = 0;
+    snprintf(device->name, sizeof device->name, "%.200s of process %ld", ascii_name,
+             (long)getpid());
+
     device->handle = handle;
     device->key = key;
     pthread_mutex_init(&device->lock, NULL);
@@ -300,30 +327,32 @@ static RESID WINAPI LeaseOpen(LPCWSTR name, HKEY key, RESOURCE_HANDLE handle) {
 static VOID WINAPI LeaseClose(RESID id) {
     LeaseLock *device = id;
     stop_thread(device);
-    give_up(device);
+    release(device);
     pthread_cond_destroy(&device->changed);
     pthread_mutex_destroy(&device->lock);
     free(device);
 }
 
-/* Takes as long as a lease and a half; QuorumArbitrationTimeMax has to be more. */
+/* Can take one and a half leases, so QuorumArbitrationTimeMax must be longer than that. */
 static DWORD WINAPI LeaseArbitrate(RESID id, PQUORUM_RESOURCE_LOST lost) {
     LeaseLock *device = id;
     DWORD error = read_path(device);
     if (error != ERROR_SUCCESS) {
         return error;
     }
+
     stop_thread(device);
     pthread_mutex_lock(&device->lock);
     device->stop = FALSE;
     pthread_mutex_unlock(&device->lock);
-    error = take(device);
+
+    error = acquire(device);
     return error == ERROR_SUCCESS ? start(device, defend, lost) : error;
 }
 
 static DWORD WINAPI LeaseRelease(RESID id) {
     if (stop_thread(id)) {
-        give_up(id);
+        release(id);
     }
     return ERROR_SUCCESS;
 }
@@ -334,17 +363,20 @@ static DWORD WINAPI LeaseOnline(RESID id, LPHANDLE event) {
     if (event != NULL) {
         *event = NULL;
     }
+
     DWORD error = read_path(device);
     if (error != ERROR_SUCCESS) {
         return error;
     }
-    /* As the quorum resource it was arbitrated for before. */
+
+    /* If this is the quorum resource, Arbitrate has already acquired the file. */
     pthread_mutex_lock(&device->lock);
     BOOL is_arbitrated = device->is_arbitrated;
     pthread_mutex_unlock(&device->lock);
     if (is_arbitrated && is_ours(device, &serial)) {
         return ERROR_SUCCESS;
     }
+
     stop_thread(device);
     error = start(device, come_online, NULL);
     return error == ERROR_SUCCESS ? ERROR_IO_PENDING : error;
@@ -352,13 +384,13 @@ static DWORD WINAPI LeaseOnline(RESID id, LPHANDLE event) {
 
 static DWORD WINAPI LeaseOffline(RESID id) {
     stop_thread(id);
-    give_up(id);
+    release(id);
     return ERROR_SUCCESS;
 }
 
 static VOID WINAPI LeaseTerminate(RESID id) {
     stop_thread(id);
-    give_up(id);
+    release(id);
 }
 
 static BOOL WINAPI LeaseAlive(RESID id) {
@@ -377,6 +409,7 @@ static DWORD WINAPI LeaseControl(RESID id, DWORD code, PVOID in, DWORD in_size, 
     (void)id;
     (void)in;
     (void)in_size;
+
     *returned = 0;
     switch (code) {
     case CLUSCTL_RESOURCE_UNKNOWN:
@@ -400,13 +433,15 @@ static DWORD WINAPI LeaseTypeControl(LPCWSTR type, DWORD code, PVOID in, DWORD i
     return code == CLUSCTL_RESOURCE_TYPE_UNKNOWN ? ERROR_SUCCESS : ERROR_INVALID_FUNCTION;
 }
 
-/* Arbitrate and Release are what makes the type quorum-capable. */
 static BOOL WINAPI LeaseLooksAlive(RESID id) {
     return LeaseAlive(id);
 }
+
 static BOOL WINAPI LeaseIsAlive(RESID id) {
     return LeaseAlive(id);
 }
+
+/* Arbitrate and Release are what makes the type quorum-capable. */
 static CLRES_V1_FUNCTION_TABLE(lease_table, CLRES_VERSION_V1_00, Lease, LeaseArbitrate,
                                LeaseRelease, LeaseControl, LeaseTypeControl);
 
@@ -417,6 +452,7 @@ DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_RO
     if (type == NULL || status == NULL || log == NULL || table == NULL) {
         return ERROR_INVALID_PARAMETER;
     }
+
     size_t i = 0;
     while (name[i] != 0 && type[i] == name[i]) {
         ++i;
@@ -427,6 +463,7 @@ DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_RO
     if (min > CLRES_VERSION_V1_00 || max < CLRES_VERSION_V1_00) {
         return ERROR_REVISION_MISMATCH;
     }
+
     set_status = status;
     log_event = log;
     *table = &lease_table;

@@ -1,12 +1,11 @@
-/* A complete resource type in plain C: "Mailbox". While it is online a file holds as many empty
- * slots as its property says.
+/* A complete resource type in plain C: "Mailbox". While the resource is online, it keeps a file
+ * that lists a configurable number of empty slots.
  *
  *   cc -shared -fPIC -pthread -I resapi-sys-mock/include examples/c/mailbox.c -o libmailbox.so
  *
- * What counter.c leaves out is here: private properties that the library checks and stores itself
- * (Path, Slots), a worker that brings the resource online step by step, and an event handle by
- * which it says at once that it has failed, so that nobody has to poll it. Property lists are read
- * with their lengths in mind: whoever sends one may have made it wrong. */
+ * This example adds two features to those of counter.c. The library validates and stores its own
+ * private properties (Path and Slots), and its worker signals an event handle to report a failure
+ * immediately, without being polled. Property lists may be malformed, so lengths are checked. */
 #include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -24,7 +23,7 @@ enum {
     STEP_MS = 10,
     WATCH_MS = 20,
     SLOTS_DEFAULT = 10,
-    SLOTS_MOST = 1000,
+    SLOTS_MAX = 1000,
     LIST_BYTES = 4096
 };
 
@@ -40,14 +39,14 @@ typedef struct Mailbox {
     HKEY key;
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    Properties used;  /* since the last Online */
+    Properties used;  /* as read by the last Online */
     HANDLE event;     /* signalled when the file is gone */
-    pthread_t worker; /* brings it online, then watches */
+    pthread_t worker; /* brings the resource online, then watches the file */
     BOOL has_worker;
-    BOOL is_joining; /* somebody waits for its end */
+    BOOL is_joining; /* a thread is waiting for the worker to exit */
     BOOL stop;
     BOOL online;
-    BOOL has_file; /* made on this node: Terminate also comes where the mailbox does not run */
+    BOOL has_file; /* this node created the file; Terminate is also called on other nodes */
 } Mailbox;
 
 static PSET_RESOURCE_STATUS_ROUTINE set_status;
@@ -64,7 +63,7 @@ static size_t length_of(const WCHAR *text) {
     return n;
 }
 
-static WCHAR folded(WCHAR c) {
+static WCHAR to_upper(WCHAR c) {
     return c >= 'a' && c <= 'z' ? (WCHAR)(c - 'a' + 'A') : c;
 }
 
@@ -73,16 +72,16 @@ static BOOL same_name(const WCHAR *a, size_t a_units, const WCHAR *b) {
         return FALSE;
     }
     for (size_t i = 0; i < a_units; ++i) {
-        if (folded(a[i]) != folded(b[i])) {
+        if (to_upper(a[i]) != to_upper(b[i])) {
             return FALSE;
         }
     }
     return TRUE;
 }
 
-static void narrow(char *to, size_t room, const WCHAR *from) {
+static void narrow(char *to, size_t capacity, const WCHAR *from) {
     size_t i = 0;
-    for (; i + 1 < room && from[i] != 0; ++i) {
+    for (; i + 1 < capacity && from[i] != 0; ++i) {
         to[i] = from[i] < 128 ? (char)from[i] : '?';
     }
     to[i] = 0;
@@ -99,23 +98,29 @@ static DWORD open_parameters(Mailbox *box, BOOL create, HKEY *parameters) {
 }
 
 static void read_properties(Mailbox *box, Properties *properties) {
-    HKEY parameters = NULL;
-    DWORD kind = 0, size = sizeof properties->path - sizeof(WCHAR), number = 0;
     memset(properties, 0, sizeof *properties);
     properties->slots = SLOTS_DEFAULT;
+
+    HKEY parameters = NULL;
     if (open_parameters(box, FALSE, &parameters) != ERROR_SUCCESS) {
         return;
     }
+
+    DWORD kind = 0;
+    DWORD size = sizeof properties->path - sizeof(WCHAR); /* leave room for the terminator */
     LONG error =
         ClusterRegQueryValue(parameters, path_name, &kind, (LPBYTE)properties->path, &size);
     if (error != ERROR_SUCCESS || kind != REG_SZ) {
         properties->path[0] = 0;
     }
+
+    DWORD number = 0;
     size = sizeof number;
     error = ClusterRegQueryValue(parameters, slots_name, &kind, (LPBYTE)&number, &size);
     if (error == ERROR_SUCCESS && kind == REG_DWORD && size == sizeof number) {
         properties->slots = number;
     }
+
     ClusterRegCloseKey(parameters);
 }
 
@@ -125,12 +130,14 @@ static DWORD write_properties(Mailbox *box, const Properties *properties) {
     if (error != ERROR_SUCCESS) {
         return error;
     }
+
     DWORD size = (DWORD)((length_of(properties->path) + 1) * sizeof(WCHAR));
     error = ClusterRegSetValue(parameters, path_name, REG_SZ, (const BYTE *)properties->path, size);
     if (error == ERROR_SUCCESS) {
         error = ClusterRegSetValue(parameters, slots_name, REG_DWORD,
                                    (const BYTE *)&properties->slots, sizeof(DWORD));
     }
+
     ClusterRegCloseKey(parameters);
     return error;
 }
@@ -165,27 +172,32 @@ static void put_text(List *list, DWORD syntax, const WCHAR *text) {
 }
 
 static void put_properties(List *list, const Properties *properties) {
-    put_number(list, 2);
+    put_number(list, 2); /* the number of properties */
+
     put_text(list, CLUSPROP_SYNTAX_NAME, path_name);
     put_text(list, CLUSPROP_SYNTAX_LIST_VALUE_SZ, properties->path);
     put_number(list, CLUSPROP_SYNTAX_ENDMARK);
+
     put_text(list, CLUSPROP_SYNTAX_NAME, slots_name);
     put_value(list, CLUSPROP_SYNTAX_LIST_VALUE_DWORD, &properties->slots, sizeof(DWORD));
     put_number(list, CLUSPROP_SYNTAX_ENDMARK);
 }
 
 static void put_formats(List *list) {
-    const WORD text = CLUSPROP_FORMAT_SZ, number = CLUSPROP_FORMAT_DWORD;
-    put_number(list, 2);
+    const WORD text = CLUSPROP_FORMAT_SZ;
+    const WORD number = CLUSPROP_FORMAT_DWORD;
+    put_number(list, 2); /* the number of properties */
+
     put_text(list, CLUSPROP_SYNTAX_NAME, path_name);
     put_value(list, CLUSPROP_SYNTAX_LIST_VALUE_WORD, &text, sizeof text);
     put_number(list, CLUSPROP_SYNTAX_ENDMARK);
+
     put_text(list, CLUSPROP_SYNTAX_NAME, slots_name);
     put_value(list, CLUSPROP_SYNTAX_LIST_VALUE_WORD, &number, sizeof number);
     put_number(list, CLUSPROP_SYNTAX_ENDMARK);
 }
 
-/* A list that somebody sent. Nothing in it is believed before it was compared with `left`. */
+/* Reads an untrusted list. Every size is checked against `left`, the number of unread bytes. */
 typedef struct Reader {
     const BYTE *at;
     DWORD left;
@@ -203,7 +215,7 @@ static BOOL get(Reader *reader, void *to, DWORD size) {
     return TRUE;
 }
 
-/* The next value: TRUE with its syntax, and its bytes unless it is the end mark. */
+/* Reads the next value, or an end mark, which has no data. Returns FALSE on a truncated list. */
 static BOOL get_value(Reader *reader, DWORD *syntax, const BYTE **data, DWORD *size) {
     *data = NULL;
     *size = 0;
@@ -213,6 +225,7 @@ static BOOL get_value(Reader *reader, DWORD *syntax, const BYTE **data, DWORD *s
     if (*syntax == CLUSPROP_SYNTAX_ENDMARK) {
         return TRUE;
     }
+
     if (!get(reader, size, sizeof *size) || *size > reader->left) {
         return FALSE;
     }
@@ -233,14 +246,16 @@ static DWORD accept_value(Properties *properties, const WCHAR *name, size_t unit
         if (size > sizeof properties->path - sizeof(WCHAR)) {
             return ERROR_INVALID_PARAMETER;
         }
+
         memset(properties->path, 0, sizeof properties->path);
         if (size > 0) {
             memcpy(properties->path, data, size);
         }
         return ERROR_SUCCESS;
     }
+
     if (same_name(name, units, slots_name)) {
-        /* No bytes at all: back to the default. */
+        /* An empty value restores the default. */
         DWORD number = SLOTS_DEFAULT;
         if (size != 0 && (syntax != CLUSPROP_SYNTAX_LIST_VALUE_DWORD || size != sizeof number)) {
             return ERROR_INVALID_DATA;
@@ -248,16 +263,18 @@ static DWORD accept_value(Properties *properties, const WCHAR *name, size_t unit
         if (size != 0) {
             memcpy(&number, data, sizeof number);
         }
-        if (number < 1 || number > SLOTS_MOST) {
+        if (number < 1 || number > SLOTS_MAX) {
             return ERROR_INVALID_PARAMETER;
         }
+
         properties->slots = number;
         return ERROR_SUCCESS;
     }
+
     return ERROR_INVALID_PARAMETER; /* a property that does not exist */
 }
 
-/* Reads a whole list into `properties`, or refuses all of it. */
+/* Applies a list to `properties`. If any entry is invalid, changes nothing. */
 static DWORD accept_list(Properties *properties, const void *in, DWORD in_size) {
     Reader reader = {in, in == NULL ? 0 : in_size};
     Properties wanted = *properties;
@@ -265,58 +282,69 @@ static DWORD accept_list(Properties *properties, const void *in, DWORD in_size) 
     if (!get(&reader, &count, sizeof count)) {
         return ERROR_INVALID_DATA;
     }
+
     for (DWORD i = 0; i < count; ++i) {
         WCHAR name[TEXT_UNITS];
-        DWORD syntax = 0, size = 0, value_syntax = 0, value_size = 0, end = 0, end_size = 0;
-        const BYTE *data = NULL, *value = NULL, *none = NULL;
+        DWORD syntax = 0;
+        DWORD size = 0;
+        const BYTE *data = NULL;
         if (!get_value(&reader, &syntax, &data, &size) || syntax != CLUSPROP_SYNTAX_NAME) {
             return ERROR_INVALID_DATA;
         }
         if (size < sizeof(WCHAR) || size % sizeof(WCHAR) != 0 || size > sizeof name) {
             return ERROR_INVALID_DATA;
         }
+
         memcpy(name, data, size);
         size_t units = size / sizeof(WCHAR) - 1;
         if (name[units] != 0) {
             return ERROR_INVALID_DATA;
         }
+
+        DWORD value_syntax = 0;
+        DWORD value_size = 0;
+        const BYTE *value = NULL;
         if (!get_value(&reader, &value_syntax, &value, &value_size) ||
             value_syntax == CLUSPROP_SYNTAX_ENDMARK) {
             return ERROR_INVALID_DATA;
         }
-        /* More values of the same property do not count; they have to be whole all the same. */
+
+        /* Further values of the same property are ignored, but must be well formed. */
         do {
-            if (!get_value(&reader, &end, &none, &end_size)) {
+            if (!get_value(&reader, &syntax, &data, &size)) {
                 return ERROR_INVALID_DATA;
             }
-        } while (end != CLUSPROP_SYNTAX_ENDMARK);
+        } while (syntax != CLUSPROP_SYNTAX_ENDMARK);
+
         DWORD error = accept_value(&wanted, name, units, value_syntax, value, value_size);
         if (error != ERROR_SUCCESS) {
             return error;
         }
     }
+
     *properties = wanted;
     return ERROR_SUCCESS;
 }
 
 /* ---- the mailbox ---- */
 
-static void path_of(Mailbox *box, char *path, size_t room) {
+static void path_of(Mailbox *box, char *path, size_t capacity) {
     pthread_mutex_lock(&box->lock);
-    narrow(path, room, box->used.path);
+    narrow(path, capacity, box->used.path);
     pthread_mutex_unlock(&box->lock);
 }
 
-static BOOL is_there(Mailbox *box) {
+static BOOL file_exists(Mailbox *box) {
     char path[TEXT_UNITS];
-    struct stat facts;
+    struct stat info;
     path_of(box, path, sizeof path);
-    return path[0] != 0 && stat(path, &facts) == 0;
+    return path[0] != 0 && stat(path, &info) == 0;
 }
 
 static void remove_file(Mailbox *box) {
     char path[TEXT_UNITS];
     path_of(box, path, sizeof path);
+
     pthread_mutex_lock(&box->lock);
     if (box->has_file) {
         unlink(path);
@@ -325,21 +353,22 @@ static void remove_file(Mailbox *box) {
     pthread_mutex_unlock(&box->lock);
 }
 
-/* Waits so long, or until somebody wants the worker to stop. */
+/* Sleeps. Returns FALSE if the worker has been asked to stop. */
 static BOOL pause_ms(Mailbox *box, long ms) {
     struct timespec until;
     clock_gettime(CLOCK_REALTIME, &until);
     until.tv_nsec += (ms % 1000) * 1000000L;
     until.tv_sec += ms / 1000 + until.tv_nsec / 1000000000L;
     until.tv_nsec %= 1000000000L;
+
     pthread_mutex_lock(&box->lock);
     int result = 0;
     while (!box->stop && result != ETIMEDOUT) {
         result = pthread_cond_timedwait(&box->changed, &box->lock, &until);
     }
-    BOOL goes_on = !box->stop;
+    BOOL should_continue = !box->stop;
     pthread_mutex_unlock(&box->lock);
-    return goes_on;
+    return should_continue;
 }
 
 static BOOL report(Mailbox *box, CLUSTER_RESOURCE_STATE state, DWORD checkpoint, HANDLE event) {
@@ -358,16 +387,18 @@ static BOOL write_file(Mailbox *box) {
     if (file == NULL) {
         return FALSE;
     }
+
     pthread_mutex_lock(&box->lock);
     box->has_file = TRUE;
     pthread_mutex_unlock(&box->lock);
+
     for (DWORD i = 0; i < box->used.slots; ++i) {
         fprintf(file, "slot %u: empty\n", i);
     }
     return fclose(file) == 0;
 }
 
-/* The worker: brings the mailbox online, and then watches over it. */
+/* The worker thread: brings the mailbox online, and then watches its file. */
 static void *work(void *argument) {
     Mailbox *box = argument;
     DWORD checkpoint = 0;
@@ -379,23 +410,27 @@ static void *work(void *argument) {
             return NULL;
         }
     }
+
     if (!write_file(box)) {
         log_event(box->handle, LOG_ERROR, CLUS_TEXT("the file %1 cannot be written; check Path"),
                   box->used.path);
         report(box, ClusterResourceFailed, ++checkpoint, NULL);
         return NULL;
     }
+
     pthread_mutex_lock(&box->lock);
-    BOOL goes_on = !box->stop;
-    box->online = goes_on;
+    BOOL should_continue = !box->stop;
+    box->online = should_continue;
     HANDLE event = box->event;
     pthread_mutex_unlock(&box->lock);
-    /* The event goes out with the last report: from then on nobody polls LooksAlive. */
-    if (!goes_on || !report(box, ClusterResourceOnline, ++checkpoint, event)) {
+
+    /* The final report passes the event to the monitor, which then does not poll LooksAlive. */
+    if (!should_continue || !report(box, ClusterResourceOnline, ++checkpoint, event)) {
         return NULL;
     }
+
     while (pause_ms(box, WATCH_MS)) {
-        if (is_there(box)) {
+        if (file_exists(box)) {
             continue;
         }
         log_event(box->handle, LOG_ERROR, CLUS_TEXT("the file %1 is gone"), box->used.path);
@@ -407,13 +442,14 @@ static void *work(void *argument) {
     return NULL;
 }
 
-/* Ends the worker and waits for it. Terminate may come while Offline does the same: one of them
- * joins, and both return only when the worker has said its last word. */
+/* Asks the worker to stop and waits for it. Terminate and Offline may call this at the same time:
+ * only one caller joins the thread, but both wait until the worker has exited. */
 static void stop_worker(Mailbox *box) {
     pthread_mutex_lock(&box->lock);
     box->stop = TRUE;
     box->online = FALSE;
     pthread_cond_broadcast(&box->changed);
+
     while (box->is_joining) {
         pthread_cond_wait(&box->changed, &box->lock);
     }
@@ -444,6 +480,7 @@ static RESID WINAPI MailboxOpen(LPCWSTR name, HKEY key, RESOURCE_HANDLE handle) 
         SetLastError(name == NULL ? ERROR_INVALID_PARAMETER : ERROR_NOT_ENOUGH_MEMORY);
         return NULL;
     }
+
     box->handle = handle;
     box->key = key;
     pthread_mutex_init(&box->lock, NULL);
@@ -457,6 +494,7 @@ static VOID WINAPI MailboxClose(RESID id) {
     stop_worker(box);
     remove_file(box);
     close_event(box);
+
     pthread_cond_destroy(&box->changed);
     pthread_mutex_destroy(&box->lock);
     free(box);
@@ -464,18 +502,20 @@ static VOID WINAPI MailboxClose(RESID id) {
 
 static DWORD WINAPI MailboxOnline(RESID id, LPHANDLE event) {
     Mailbox *box = id;
-    Properties now;
-    *event = NULL; /* it comes with the last report */
+    *event = NULL; /* the worker passes the event with its final report */
     stop_worker(box);
     close_event(box);
-    read_properties(box, &now);
-    if (now.path[0] == 0) {
+
+    Properties properties;
+    read_properties(box, &properties);
+    if (properties.path[0] == 0) {
         log_event(box->handle, LOG_ERROR, CLUS_TEXT("the property Path is not set"));
         return ERROR_INVALID_PARAMETER;
     }
+
     box->event = CreateEventW(NULL, TRUE, FALSE, NULL);
     pthread_mutex_lock(&box->lock);
-    box->used = now;
+    box->used = properties;
     box->stop = FALSE;
     int error = pthread_create(&box->worker, NULL, work, box);
     box->has_worker = error == 0;
@@ -495,13 +535,15 @@ static VOID WINAPI MailboxTerminate(RESID id) {
 }
 
 static BOOL WINAPI MailboxLooksAlive(RESID id) {
-    return is_there(id);
-}
-static BOOL WINAPI MailboxIsAlive(RESID id) {
-    return is_there(id);
+    return file_exists(id);
 }
 
-static DWORD give(const void *data, DWORD size, PVOID out, DWORD out_size, LPDWORD returned) {
+static BOOL WINAPI MailboxIsAlive(RESID id) {
+    return file_exists(id);
+}
+
+static DWORD write_output(const void *data, DWORD size, PVOID out, DWORD out_size,
+                          LPDWORD returned) {
     *returned = size;
     if (size > out_size) {
         return ERROR_MORE_DATA;
@@ -520,10 +562,12 @@ static DWORD set_properties(Mailbox *box, PVOID in, DWORD in_size) {
     if (error != ERROR_SUCCESS || memcmp(&wanted, &stored, sizeof stored) == 0) {
         return error;
     }
+
     error = write_properties(box, &wanted);
     if (error != ERROR_SUCCESS) {
         return error;
     }
+
     pthread_mutex_lock(&box->lock);
     BOOL online = box->online;
     pthread_mutex_unlock(&box->lock);
@@ -536,22 +580,23 @@ static DWORD WINAPI MailboxResourceControl(RESID id, DWORD code, PVOID in, DWORD
     Mailbox *box = id;
     Properties properties;
     List list = {{0}, 0};
+
     *returned = 0;
     switch (code) {
     case CLUSCTL_RESOURCE_UNKNOWN:
         return ERROR_SUCCESS;
     case CLUSCTL_RESOURCE_ENUM_PRIVATE_PROPERTIES:
-        return give(names, sizeof names, out, out_size, returned);
+        return write_output(names, sizeof names, out, out_size, returned);
     case CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES:
         read_properties(box, &properties);
         put_properties(&list, &properties);
-        return give(list.bytes, list.size, out, out_size, returned);
+        return write_output(list.bytes, list.size, out, out_size, returned);
     case CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES:
         put_number(&list, 0);
-        return give(list.bytes, list.size, out, out_size, returned);
+        return write_output(list.bytes, list.size, out, out_size, returned);
     case CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTY_FMTS:
         put_formats(&list);
-        return give(list.bytes, list.size, out, out_size, returned);
+        return write_output(list.bytes, list.size, out, out_size, returned);
     case CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES:
         read_properties(box, &properties);
         return accept_list(&properties, in, in_size);
@@ -568,6 +613,7 @@ static DWORD WINAPI MailboxResourceTypeControl(LPCWSTR type, DWORD code, PVOID i
     (void)type;
     (void)in;
     (void)in_size;
+
     *returned = 0;
     if (code == CLUSCTL_RESOURCE_TYPE_UNKNOWN) {
         return ERROR_SUCCESS;
@@ -575,8 +621,9 @@ static DWORD WINAPI MailboxResourceTypeControl(LPCWSTR type, DWORD code, PVOID i
     if (code != CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS) {
         return ERROR_INVALID_FUNCTION;
     }
+
     put_formats(&list);
-    return give(list.bytes, list.size, out, out_size, returned);
+    return write_output(list.bytes, list.size, out, out_size, returned);
 }
 
 static CLRES_V1_FUNCTION_TABLE(mailbox_table, CLRES_VERSION_V1_00, Mailbox, NULL, NULL,
@@ -595,6 +642,7 @@ DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_RO
     if (min > CLRES_VERSION_V1_00 || max < CLRES_VERSION_V1_00) {
         return ERROR_REVISION_MISMATCH;
     }
+
     set_status = status;
     log_event = log;
     *table = &mailbox_table;

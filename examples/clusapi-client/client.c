@@ -1,22 +1,22 @@
-/* A client of the cluster API: lists a cluster and drives it, with nothing but the functions of
- * clusapi.
+/* A Cluster API client that lists and manages a cluster, using only clusapi functions.
  *
- *     cc -std=c11 -I resapi-sys-mock/include examples/clusapi-client/client.c -L target/debug
- * -lclusapi -o client
+ *     cc -std=c11 -I resapi-sys-mock/include examples/clusapi-client/client.c \
+ *         -L target/debug -lclusapi -o client
  *
  * Run it with LD_LIBRARY_PATH=target/debug, while a lab runs (cluster demo), or with
  * CLUSTER_ENDPOINT set to an address:
  *
- *     client list                       nodes, groups with their resources, resource types
- *     client online GROUP               brings a group on line, and waits until it is there
- *     client offline GROUP              takes it off line
- *     client move GROUP NODE            moves it
- *     client properties RESOURCE        common and private properties
+ *     client list                       lists nodes, groups, resources and resource types
+ *     client online GROUP               brings a group online and waits for the result
+ *     client offline GROUP              takes a group offline
+ *     client move GROUP [NODE]          moves a group
+ *     client properties RESOURCE        prints common and private properties
  *     client set RESOURCE NAME TEXT     sets a private property
- *     client create GROUP               makes a group; delete GROUP removes it with its resources
- *     client watch SECONDS              tells what happens, by a notification port
+ *     client create GROUP               creates a group
+ *     client delete GROUP               deletes a group and its resources
+ *     client watch SECONDS              prints changes from a notification port
  *
- * The same source compiles against the headers of Windows; there, link clusapi.lib. */
+ * The same source compiles against the Windows headers. On Windows, link with clusapi.lib. */
 #include "clusapi.h"
 
 #include <stdio.h>
@@ -26,11 +26,13 @@
 #define MAX_NAME 512
 #define MAX_LIST 65536
 
-/* UTF-8 and UTF-16: names here are plain text of the basic plane. */
+/* Converts UTF-8 to UTF-16 (Basic Multilingual Plane only). The result is stored in one of four
+ * static buffers, which are reused in turn. */
 static LPCWSTR wide(const char *text) {
     static WCHAR rows[4][MAX_NAME];
     static int row;
     WCHAR *out = rows[row++ % 4];
+
     size_t at = 0;
     const unsigned char *in = (const unsigned char *)text;
     while (*in && at + 1 < MAX_NAME) {
@@ -46,10 +48,12 @@ static LPCWSTR wide(const char *text) {
             break;
         }
     }
+
     out[at] = 0;
     return out;
 }
 
+/* Prints UTF-16 text as UTF-8. */
 static void print(LPCWSTR text) {
     for (; *text; text++) {
         unsigned unit = *text;
@@ -71,7 +75,7 @@ static int failed(const char *what, DWORD code) {
     return 1;
 }
 
-static const char *group_word(CLUSTER_GROUP_STATE state) {
+static const char *group_state_name(CLUSTER_GROUP_STATE state) {
     switch (state) {
     case ClusterGroupOnline:
         return "Online";
@@ -89,7 +93,7 @@ static const char *group_word(CLUSTER_GROUP_STATE state) {
     return "Unknown";
 }
 
-static const char *resource_word(CLUSTER_RESOURCE_STATE state) {
+static const char *resource_state_name(CLUSTER_RESOURCE_STATE state) {
     switch ((int)state) {
     case ClusterResourceOnline:
         return "Online";
@@ -106,7 +110,7 @@ static const char *resource_word(CLUSTER_RESOURCE_STATE state) {
     }
 }
 
-static const char *node_word(CLUSTER_NODE_STATE state) {
+static const char *node_state_name(CLUSTER_NODE_STATE state) {
     switch (state) {
     case ClusterNodeUp:
         return "Up";
@@ -127,9 +131,11 @@ static void list_resources(HCLUSTER cluster, HGROUP group) {
     if (!listing) {
         return;
     }
+
     for (DWORD index = 0;; index++) {
         WCHAR name[MAX_NAME];
-        DWORD units = MAX_NAME, kind;
+        DWORD units = MAX_NAME;
+        DWORD kind;
         if (ClusterGroupEnum(listing, index, &kind, name, &units) != ERROR_SUCCESS) {
             break;
         }
@@ -137,9 +143,11 @@ static void list_resources(HCLUSTER cluster, HGROUP group) {
         if (!resource) {
             continue;
         }
+
         printf("    resource ");
         print(name);
-        printf(" %s\n", resource_word(GetClusterResourceState(resource, NULL, NULL, NULL, NULL)));
+        printf(" %s\n",
+               resource_state_name(GetClusterResourceState(resource, NULL, NULL, NULL, NULL)));
         CloseClusterResource(resource);
     }
     ClusterGroupCloseEnum(listing);
@@ -155,16 +163,19 @@ static int list(HCLUSTER cluster) {
     if (code != ERROR_SUCCESS) {
         return failed("GetClusterInformation", code);
     }
+
     printf("cluster ");
     print(name);
     printf(" (");
     print(version.szVendorId);
     printf(")\n");
+
     HCLUSENUM listing =
         ClusterOpenEnum(cluster, CLUSTER_ENUM_NODE | CLUSTER_ENUM_GROUP | CLUSTER_ENUM_RESTYPE);
     if (!listing) {
         return failed("ClusterOpenEnum", GetLastError());
     }
+
     for (DWORD index = 0;; index++) {
         DWORD kind;
         units = MAX_NAME;
@@ -172,14 +183,16 @@ static int list(HCLUSTER cluster) {
         if (code != ERROR_SUCCESS) {
             break;
         }
+
         if (kind == CLUSTER_ENUM_NODE) {
             HNODE node = OpenClusterNode(cluster, name);
             if (!node) {
                 continue;
             }
+
             printf("  node ");
             print(name);
-            printf(" %s\n", node_word(GetClusterNodeState(node)));
+            printf(" %s\n", node_state_name(GetClusterNodeState(node)));
             CloseClusterNode(node);
         } else if (kind == CLUSTER_ENUM_GROUP) {
             WCHAR owner[MAX_NAME];
@@ -188,10 +201,11 @@ static int list(HCLUSTER cluster) {
             if (!group) {
                 continue;
             }
+
             CLUSTER_GROUP_STATE state = GetClusterGroupState(group, owner, &owner_units);
             printf("  group ");
             print(name);
-            printf(" %s on ", group_word(state));
+            printf(" %s on ", group_state_name(state));
             print(owner);
             printf("\n");
             list_resources(cluster, group);
@@ -202,19 +216,20 @@ static int list(HCLUSTER cluster) {
             printf("\n");
         }
     }
+
     ClusterCloseEnum(listing);
     return code == ERROR_NO_MORE_ITEMS ? 0 : failed("ClusterEnum", code);
 }
 
-/* Waits by a notification port until the group is where it should be. */
-static int wait_for(HCLUSTER cluster, HGROUP group, HCHANGE port, CLUSTER_GROUP_STATE wanted) {
-    (void)cluster;
+/* Waits on a notification port until the group reaches the wanted state or fails. */
+static int wait_for(HGROUP group, HCHANGE port, CLUSTER_GROUP_STATE wanted) {
     for (int round = 0; round < 60; round++) {
         CLUSTER_GROUP_STATE state = GetClusterGroupState(group, NULL, NULL);
         if (state == wanted || state == ClusterGroupFailed) {
-            printf("%s\n", group_word(state));
+            printf("%s\n", group_state_name(state));
             return state == wanted ? 0 : 1;
         }
+
         DWORD_PTR key;
         DWORD filter;
         DWORD code = GetClusterNotify(port, &key, &filter, NULL, NULL, 1000);
@@ -225,7 +240,7 @@ static int wait_for(HCLUSTER cluster, HGROUP group, HCHANGE port, CLUSTER_GROUP_
     return failed("the group does not come to rest", WAIT_TIMEOUT);
 }
 
-static int drive(HCLUSTER cluster, int count, char **words) {
+static int change_group(HCLUSTER cluster, int count, char **words) {
     HGROUP group = OpenClusterGroup(cluster, wide(words[1]));
     if (!group) {
         return failed("OpenClusterGroup", GetLastError());
@@ -235,7 +250,9 @@ static int drive(HCLUSTER cluster, int count, char **words) {
     if (!port) {
         return failed("CreateClusterNotifyPort", GetLastError());
     }
-    CLUSTER_GROUP_STATE before = GetClusterGroupState(group, NULL, NULL), wanted = before;
+
+    /* A group that is moved should return to its current state. */
+    CLUSTER_GROUP_STATE wanted = GetClusterGroupState(group, NULL, NULL);
     DWORD code;
     if (strcmp(words[0], "online") == 0) {
         code = OnlineClusterGroup(group, NULL);
@@ -253,9 +270,9 @@ static int drive(HCLUSTER cluster, int count, char **words) {
             CloseClusterNode(node);
         }
     }
-    int result = code == ERROR_SUCCESS || code == ERROR_IO_PENDING
-                     ? wait_for(cluster, group, port, wanted)
-                     : failed(words[0], code);
+
+    BOOL is_accepted = code == ERROR_SUCCESS || code == ERROR_IO_PENDING;
+    int result = is_accepted ? wait_for(group, port, wanted) : failed(words[0], code);
     CloseClusterNotifyPort(port);
     CloseClusterGroup(group);
     return result;
@@ -263,7 +280,7 @@ static int drive(HCLUSTER cluster, int count, char **words) {
 
 /* Prints a property list. It may be malformed; nothing is read beyond its end. */
 static void print_list(const BYTE *list, DWORD size) {
-    DWORD at = 4;
+    DWORD at = 4; /* skip the number of properties */
     LPCWSTR name = NULL;
     while (at + 4 <= size) {
         DWORD syntax, length;
@@ -272,6 +289,7 @@ static void print_list(const BYTE *list, DWORD size) {
             at += 4;
             continue;
         }
+
         if (at + 8 > size) {
             return;
         }
@@ -279,6 +297,7 @@ static void print_list(const BYTE *list, DWORD size) {
         if (length > size - at - 8) {
             return;
         }
+
         const BYTE *data = list + at + 8;
         if (syntax == CLUSPROP_SYNTAX_NAME) {
             name = (LPCWSTR)(const void *)data;
@@ -286,26 +305,30 @@ static void print_list(const BYTE *list, DWORD size) {
             printf("  ");
             print(name);
             printf(" = ");
+
+            DWORD format = syntax & 0xFFFF;
             if (syntax == CLUSPROP_SYNTAX_LIST_VALUE_DWORD && length == 4) {
                 DWORD number;
                 memcpy(&number, data, 4);
                 printf("%u", (unsigned)number);
-            } else if ((syntax & 0xFFFF) == 3 || (syntax & 0xFFFF) == 4) {
+            } else if (format == CLUSPROP_FORMAT_SZ || format == CLUSPROP_FORMAT_EXPAND_SZ) {
                 print((LPCWSTR)(const void *)data);
             } else {
                 printf("(%u bytes)", (unsigned)length);
             }
             printf("\n");
         }
-        at += 8 + ((length + 3) & ~3u);
+
+        at += 8 + ALIGN_CLUSPROP(length);
     }
 }
 
-static int properties(HCLUSTER cluster, const char *which) {
-    HRESOURCE resource = OpenClusterResource(cluster, wide(which));
+static int properties(HCLUSTER cluster, const char *name) {
+    HRESOURCE resource = OpenClusterResource(cluster, wide(name));
     if (!resource) {
         return failed("OpenClusterResource", GetLastError());
     }
+
     const DWORD codes[] = {CLUSCTL_RESOURCE_GET_RO_COMMON_PROPERTIES,
                            CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES,
                            CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES};
@@ -321,31 +344,37 @@ static int properties(HCLUSTER cluster, const char *which) {
         }
         print_list(list, returned);
     }
+
     LocalFree(list);
     CloseClusterResource(resource);
     return result;
 }
 
-/* A property list with one text. */
-static DWORD text_list(BYTE *list, LPCWSTR name, LPCWSTR text) {
-    DWORD at = 0, word = 1;
-    memcpy(list, &word, 4);
-    at = 4;
-    for (int part = 0; part < 2; part++) {
-        LPCWSTR from = part == 0 ? name : text;
-        DWORD syntax = part == 0 ? CLUSPROP_SYNTAX_NAME : CLUSPROP_SYNTAX_LIST_VALUE_SZ, units = 0;
-        while (from[units]) {
-            units++;
-        }
-        DWORD length = (units + 1) * 2;
-        memcpy(list + at, &syntax, 4);
-        memcpy(list + at + 4, &length, 4);
-        memset(list + at + 8, 0, length + 2);
-        memcpy(list + at + 8, from, length);
-        at += 8 + ((length + 3) & ~3u);
+/* Writes a property list entry: syntax, length and padded string. Returns the size in bytes. */
+static DWORD put_string(BYTE *entry, DWORD syntax, LPCWSTR text) {
+    DWORD units = 0;
+    while (text[units]) {
+        units++;
     }
-    word = CLUSPROP_SYNTAX_ENDMARK;
-    memcpy(list + at, &word, 4);
+    DWORD length = (units + 1) * 2;
+
+    memcpy(entry, &syntax, 4);
+    memcpy(entry + 4, &length, 4);
+    memset(entry + 8, 0, length + 2);
+    memcpy(entry + 8, text, length);
+    return 8 + ALIGN_CLUSPROP(length);
+}
+
+/* Builds a property list with one string property. Returns the size in bytes. */
+static DWORD build_list(BYTE *list, LPCWSTR name, LPCWSTR text) {
+    const DWORD property_count = 1;
+    const DWORD end_mark = CLUSPROP_SYNTAX_ENDMARK;
+
+    memcpy(list, &property_count, 4);
+    DWORD at = 4;
+    at += put_string(list + at, CLUSPROP_SYNTAX_NAME, name);
+    at += put_string(list + at, CLUSPROP_SYNTAX_LIST_VALUE_SZ, text);
+    memcpy(list + at, &end_mark, 4);
     return at + 4;
 }
 
@@ -355,24 +384,28 @@ static int set(HCLUSTER cluster, char **words) {
     if (!resource) {
         return failed("OpenClusterResource", GetLastError());
     }
-    DWORD size = text_list(list, wide(words[2]), wide(words[3]));
+
+    DWORD size = build_list(list, wide(words[2]), wide(words[3]));
     DWORD code = ClusterResourceControl(resource, NULL, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES,
                                         list, size, NULL, 0, NULL);
     CloseClusterResource(resource);
+
     if (code == ERROR_RESOURCE_PROPERTIES_STORED) {
         printf("stored; used when it comes online the next time\n");
+        return 0;
     }
-    return code == ERROR_SUCCESS || code == ERROR_RESOURCE_PROPERTIES_STORED ? 0
-                                                                             : failed("set", code);
+    return code == ERROR_SUCCESS ? 0 : failed("set", code);
 }
 
 static int create_or_delete(HCLUSTER cluster, char **words) {
-    HGROUP group = strcmp(words[0], "create") == 0 ? CreateClusterGroup(cluster, wide(words[1]))
-                                                   : OpenClusterGroup(cluster, wide(words[1]));
+    BOOL is_create = strcmp(words[0], "create") == 0;
+    HGROUP group = is_create ? CreateClusterGroup(cluster, wide(words[1]))
+                             : OpenClusterGroup(cluster, wide(words[1]));
     if (!group) {
         return failed(words[0], GetLastError());
     }
-    DWORD code = strcmp(words[0], "create") == 0 ? ERROR_SUCCESS : DestroyClusterGroup(group);
+
+    DWORD code = is_create ? ERROR_SUCCESS : DestroyClusterGroup(group);
     CloseClusterGroup(group);
     return code == ERROR_SUCCESS || code == ERROR_IO_PENDING ? 0 : failed(words[0], code);
 }
@@ -386,12 +419,15 @@ static int watch(HCLUSTER cluster, int seconds) {
     if (!port) {
         return failed("CreateClusterNotifyPort", GetLastError());
     }
+
     printf("watching\n");
     fflush(stdout);
+
     for (int quiet = 0; quiet < seconds;) {
         WCHAR name[MAX_NAME];
         DWORD_PTR key;
-        DWORD what, units = MAX_NAME;
+        DWORD what;
+        DWORD units = MAX_NAME;
         DWORD code = GetClusterNotify(port, &key, &what, name, &units, 1000);
         if (code == WAIT_TIMEOUT) {
             quiet++;
@@ -400,11 +436,13 @@ static int watch(HCLUSTER cluster, int seconds) {
         if (code != ERROR_SUCCESS) {
             return failed("GetClusterNotify", code);
         }
+
         printf("change 0x%x ", (unsigned)what);
         print(name);
         printf("\n");
         fflush(stdout);
     }
+
     CloseClusterNotifyPort(port);
     return 0;
 }
@@ -413,16 +451,18 @@ int main(int count, char **arguments) {
     count--;
     char **words = arguments + 1;
     const char *verb = count > 0 ? words[0] : "list";
+
     HCLUSTER cluster = OpenCluster(NULL);
     if (!cluster) {
         return failed("OpenCluster", GetLastError());
     }
+
     int result = 2;
     if (strcmp(verb, "list") == 0) {
         result = list(cluster);
     } else if (count > 1 &&
                (!strcmp(verb, "online") || !strcmp(verb, "offline") || !strcmp(verb, "move"))) {
-        result = drive(cluster, count, words);
+        result = change_group(cluster, count, words);
     } else if (count > 1 && strcmp(verb, "properties") == 0) {
         result = properties(cluster, words[1]);
     } else if (count > 3 && strcmp(verb, "set") == 0) {
@@ -434,10 +474,11 @@ int main(int count, char **arguments) {
     } else {
         fprintf(
             stderr,
-            "usage: client list | online GROUP | offline GROUP | move GROUP [NODE] | properties "
-            "RESOURCE |\n"
+            "usage: client list | online GROUP | offline GROUP | move GROUP [NODE] | "
+            "properties RESOURCE |\n"
             "              set RESOURCE NAME TEXT | create GROUP | delete GROUP | watch SECONDS\n");
     }
+
     CloseCluster(cluster);
     return result;
 }

@@ -1,16 +1,16 @@
-// A resource type in C++: "Beacon" says its text a few times on the way online, and then lives
-// until it is told to fail.
-//
-//   c++ -shared -fPIC -I resapi-sys-mock/include examples/cpp/beacon.cpp -L target/debug -lresutils
-//   -lclusapi -o libbeacon.so x86_64-w64-mingw32-g++ -shared -static -I resapi-sys-mock/include
-//   examples/cpp/beacon.cpp
-//       target/debug/windows/resutils.dll target/debug/windows/clusapi.dll -o beacon.dll
-//
-// The same source is a library of Linux and a Windows DLL. It is linked with the cluster API: its
-// worker is one of ClusWorkerCreate, its private properties are a table for ResUtil functions:
-//
-//   Text   (REG_SZ, required)       what it says
-//   Times  (REG_DWORD, 1 to 10, 2)  how often
+/* A resource type in C++: "Beacon" logs a message a few times while it comes online.
+ *
+ *   c++ -shared -fPIC -I resapi-sys-mock/include examples/cpp/beacon.cpp \
+ *       -L target/debug -lresutils -lclusapi -o libbeacon.so
+ *   x86_64-w64-mingw32-g++ -shared -static -I resapi-sys-mock/include examples/cpp/beacon.cpp \
+ *       target/debug/windows/resutils.dll target/debug/windows/clusapi.dll -o beacon.dll
+ *
+ * The same source builds as a Linux library and as a Windows DLL. It starts its worker with
+ * ClusWorkerCreate, and describes its private properties in a table for the ResUtil functions:
+ *
+ *   Text   (REG_SZ, required)               the message
+ *   Times  (REG_DWORD, 1 to 10, default 2)  how many times to log the message
+ */
 #include <resapi.h>
 
 #include <atomic>
@@ -23,19 +23,22 @@ namespace {
 PSET_RESOURCE_STATUS_ROUTINE set_status;
 PLOG_EVENT_ROUTINE log_event;
 
-// What the property table fills.
+// The parameter block, which receives the values of the private properties.
 struct Settings {
     LPWSTR text;
     DWORD times;
 };
 
 RESUTIL_PROPERTY_ITEM *table() {
-    static WCHAR text_name[] = CLUS_TEXT("Text"), times_name[] = CLUS_TEXT("Times");
-    static RESUTIL_PROPERTY_ITEM items[3];
+    static WCHAR text_name[] = CLUS_TEXT("Text");
+    static WCHAR times_name[] = CLUS_TEXT("Times");
+    static RESUTIL_PROPERTY_ITEM items[3]; // the last item stays zeroed and ends the table
+
     items[0].Name = text_name;
     items[0].Format = CLUSPROP_FORMAT_SZ;
     items[0].Flags = RESUTIL_PROPITEM_REQUIRED;
     items[0].Offset = offsetof(Settings, text);
+
     items[1].Name = times_name;
     items[1].Format = CLUSPROP_FORMAT_DWORD;
     items[1].Default = 2;
@@ -63,7 +66,7 @@ public:
         return code == ERROR_SUCCESS ? ERROR_IO_PENDING : code;
     }
 
-    // Ends the worker, and waits for it. Harmless when there is none.
+    // Stops the worker, if there is one, and waits for it.
     void stop() {
         ClusWorkerTerminate(&worker);
         is_online = false;
@@ -78,16 +81,17 @@ public:
 
     DWORD control(DWORD code, PVOID in, DWORD in_size, PVOID out, DWORD out_size,
                   LPDWORD returned) {
-        DWORD required = 0, answer = ERROR_INVALID_FUNCTION;
+        DWORD required = 0;
+        DWORD result = ERROR_INVALID_FUNCTION;
         switch (code) {
         case CLUSCTL_RESOURCE_UNKNOWN:
             return ERROR_SUCCESS;
         case CLUSCTL_RESOURCE_ENUM_PRIVATE_PROPERTIES:
-            answer = ResUtilEnumProperties(table(), static_cast<LPWSTR>(out), out_size, returned,
+            result = ResUtilEnumProperties(table(), static_cast<LPWSTR>(out), out_size, returned,
                                            &required);
             break;
         case CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES:
-            answer =
+            result =
                 ResUtilGetAllProperties(parameters, table(), out, out_size, returned, &required);
             break;
         case CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES:
@@ -98,10 +102,11 @@ public:
         default:
             break;
         }
-        if (answer == ERROR_MORE_DATA) {
+
+        if (result == ERROR_MORE_DATA) {
             *returned = required;
         }
-        return answer;
+        return result;
     }
 
 private:
@@ -110,29 +115,33 @@ private:
         return 0;
     }
 
-    void come_online(PCLUS_WORKER me) {
+    void come_online(PCLUS_WORKER this_worker) {
         Settings settings = {nullptr, 0};
         LPWSTR missing = nullptr;
         DWORD code = ResUtilGetPropertiesToParameterBlock(
             parameters, table(), reinterpret_cast<LPBYTE>(&settings), TRUE, &missing);
-        DWORD said = 0;
         if (code != ERROR_SUCCESS) {
             log_event(handle, LOG_ERROR,
                       CLUS_TEXT("the property %1 is wrong or missing: error %2!u!"),
                       missing != nullptr ? missing : CLUS_TEXT("?"), code);
         }
-        while (code == ERROR_SUCCESS && said < settings.times && !ClusWorkerCheckTerminate(me)) {
-            report(ClusterResourceOnlinePending, ++said);
+
+        DWORD logged = 0;
+        while (code == ERROR_SUCCESS && logged < settings.times &&
+               !ClusWorkerCheckTerminate(this_worker)) {
+            report(ClusterResourceOnlinePending, ++logged);
             log_event(handle, LOG_INFORMATION, CLUS_TEXT("%1 (%2!u! of %3!u!)"), settings.text,
-                      said, settings.times);
+                      logged, settings.times);
         }
+
         LocalFree(missing);
         ResUtilFreeParameterBlock(reinterpret_cast<LPBYTE>(&settings), nullptr, table());
-        if (ClusWorkerCheckTerminate(me)) {
+
+        if (ClusWorkerCheckTerminate(this_worker)) {
             return;
         }
         is_online = code == ERROR_SUCCESS;
-        report(is_online ? ClusterResourceOnline : ClusterResourceFailed, said + 1);
+        report(is_online ? ClusterResourceOnline : ClusterResourceFailed, logged + 1);
     }
 
     void report(CLUSTER_RESOURCE_STATE state, DWORD checkpoint) const {
@@ -148,23 +157,23 @@ private:
     std::atomic<bool> is_online{false};
 };
 
-// The entry points. No exception may leave them, and nothing in here throws but `new`, which is
-// asked not to.
+// No exception may escape an entry point. Only `new` could throw here, so it uses std::nothrow.
 RESID WINAPI BeaconOpen(LPCWSTR name, HKEY key, RESOURCE_HANDLE handle) {
     HKEY parameters = nullptr;
     DWORD code = ClusterRegCreateKey(key, CLUS_TEXT("Parameters"), 0, KEY_ALL_ACCESS, nullptr,
                                      &parameters, nullptr);
-    std::unique_ptr<Beacon> beacon;
-    if (code == ERROR_SUCCESS) {
-        beacon.reset(new (std::nothrow) Beacon(handle, parameters));
-    }
-    if (!beacon) {
-        if (code == ERROR_SUCCESS) {
-            ClusterRegCloseKey(parameters);
-        }
-        SetLastError(code == ERROR_SUCCESS ? ERROR_NOT_ENOUGH_MEMORY : code);
+    if (code != ERROR_SUCCESS) {
+        SetLastError(code);
         return nullptr;
     }
+
+    std::unique_ptr<Beacon> beacon(new (std::nothrow) Beacon(handle, parameters));
+    if (!beacon) {
+        ClusterRegCloseKey(parameters);
+        SetLastError(ERROR_NOT_ENOUGH_MEMORY);
+        return nullptr;
+    }
+
     log_event(handle, LOG_INFORMATION, CLUS_TEXT("opened %1"), name);
     return beacon.release();
 }
@@ -212,7 +221,8 @@ CLRES_V1_FUNCTION_TABLE(beacon_table, CLRES_VERSION_V1_00, Beacon, nullptr, null
 bool is_beacon(LPCWSTR type) {
     LPCWSTR name = CLUS_TEXT("Beacon");
     while (*name != 0 && *type == *name) {
-        ++type, ++name;
+        ++type;
+        ++name;
     }
     return *type == *name;
 }
@@ -232,6 +242,7 @@ extern "C" RESAPI_EXPORT DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max
     if (min > CLRES_VERSION_V1_00 || max < CLRES_VERSION_V1_00) {
         return ERROR_REVISION_MISMATCH;
     }
+
     set_status = status;
     log_event = log;
     *functions = &beacon_table;

@@ -1,14 +1,14 @@
-/* A resource library that misbehaves on request, for testing whoever hosts libraries.
+/* A resource library that misbehaves on request, for testing programs that host libraries.
  *
- *   cc -shared -fPIC -pthread -I resapi-sys-mock/include examples/misbehave/misbehave.c -o
- * libmisbehave.so
+ *   cc -shared -fPIC -pthread -I resapi-sys-mock/include examples/misbehave/misbehave.c \
+ *       -o libmisbehave.so
  *
- * What a resource of the type "Misbehave" does wrong is its private property Misbehaviour; the list
- * is in names[] below. Without the property, or with "nothing", it behaves. Misbehaviours that
- * happen before there is a resource belong to types of their own: "Misbehave bad-table", "Misbehave
- * hang-in-startup" and so on.
+ * The private property Misbehaviour selects what a resource of the type "Misbehave" does wrong; see
+ * names[] below. Without the property, or with "nothing", the resource behaves correctly.
+ * Misbehaviours that happen before a resource exists have separate types: "Misbehave bad-table",
+ * "Misbehave hang-in-startup" and so on.
  *
- * Every one of them is made on purpose. Do not copy from this file. */
+ * All of these bugs are deliberate. Do not copy from this file. */
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +16,7 @@
 
 #include <resapi.h>
 
-/* Private property of "Misbehave": */
+/* Values of the private property Misbehaviour. */
 static const char *const names[] = {
     "nothing",
     /* Calls that do not return. */
@@ -28,7 +28,7 @@ static const char *const names[] = {
     "hang-in-looks-alive",
     "hang-in-is-alive",
     "hang-in-resource-control",
-    /* The end of the process. */
+    /* Crashes and exits. */
     "crash-in-open",
     "crash-in-online",
     "crash-in-is-alive",
@@ -68,7 +68,7 @@ static const char *const names[] = {
     "floods-the-log",
 };
 
-/* Types of their own: "Misbehave " and one of these. */
+/* Separate types, each named "Misbehave " followed by one of these suffixes. */
 static const char *const type_names[] = {
     "bad-table",
     "short-table",
@@ -119,8 +119,8 @@ static void crash(void) {
     *nowhere = 1;
 }
 
-/* Deeper with each call until the stack is used up; what it returns keeps the calls from being
- * turned into a loop. */
+/* Recurses until the stack overflows. Using the result keeps the compiler from turning the
+ * recursion into a loop. */
 static int overflow(volatile char *above, int depth) {
     volatile char room[4096];
     room[0] = above == NULL ? 0 : above[0];
@@ -170,11 +170,13 @@ static void read_property(Instance *instance) {
         ERROR_SUCCESS) {
         return;
     }
+
     WCHAR text[NAME_BYTES];
-    DWORD kind = 0, size = sizeof text - sizeof *text;
-    if (ClusterRegQueryValue(parameters, CLUS_TEXT("Misbehaviour"), &kind, (LPBYTE)text, &size) ==
-            ERROR_SUCCESS &&
-        kind == REG_SZ) {
+    DWORD kind = 0;
+    DWORD size = sizeof text - sizeof *text;
+    LONG error =
+        ClusterRegQueryValue(parameters, CLUS_TEXT("Misbehaviour"), &kind, (LPBYTE)text, &size);
+    if (error == ERROR_SUCCESS && kind == REG_SZ) {
         text[size / sizeof *text] = 0;
         for (size_t i = 0; i < sizeof names / sizeof *names; ++i) {
             if (equal(text, names[i])) {
@@ -235,11 +237,13 @@ static RESID WINAPI MisbehaveOpen(LPCWSTR name, HKEY key, RESOURCE_HANDLE handle
         SetLastError(ERROR_NOT_ENOUGH_MEMORY);
         return NULL;
     }
+
     instance->handle = handle;
     instance->key = key;
     pthread_mutex_init(&instance->lock, NULL);
     pthread_cond_init(&instance->changed, NULL);
     read_property(instance);
+
     if (has_misbehaviour(instance, "hang-in-open")) {
         hang();
     }
@@ -263,6 +267,7 @@ static VOID WINAPI MisbehaveClose(RESID id) {
     if (has_misbehaviour(instance, "forbidden-call-in-close")) {
         MoveClusterGroup(NULL, NULL);
     }
+
     increment(instance, &instance->closed);
     if (!instance->has_had_thread) {
         free(instance);
@@ -272,6 +277,7 @@ static VOID WINAPI MisbehaveClose(RESID id) {
 static DWORD WINAPI MisbehaveOnline(RESID id, LPHANDLE event) {
     Instance *instance = id;
     read_property(instance);
+
     if (has_misbehaviour(instance, "hang-in-online")) {
         hang();
     }
@@ -287,6 +293,7 @@ static DWORD WINAPI MisbehaveOnline(RESID id, LPHANDLE event) {
     if (has_misbehaviour(instance, "memory-scribble-in-online")) {
         memset((void *)(uintptr_t)0x10000, 0xAA, 1u << 20);
     }
+
     if (has_misbehaviour(instance, "strange-code-from-online")) {
         return 0xDEADBEEF;
     }
@@ -304,6 +311,7 @@ static DWORD WINAPI MisbehaveOnline(RESID id, LPHANDLE event) {
             log_event(instance->handle, LOG_INFORMATION, CLUS_TEXT("line %1!u!"), i);
         }
     }
+
     if (has_misbehaviour(instance, "leaks-keys")) {
         HKEY leaked = NULL;
         for (int i = 0; i < 3; ++i) {
@@ -318,8 +326,9 @@ static DWORD WINAPI MisbehaveOnline(RESID id, LPHANDLE event) {
         }
         CloseCluster(cluster);
     }
+
     if (has_misbehaviour(instance, "forbidden-call-in-online")) {
-        /* Unless the call guard refuses it, the call finds that NULL is no resource. */
+        /* Unless the call guard refuses it, this call fails with ERROR_INVALID_HANDLE. */
         DWORD answer = OnlineClusterResource(NULL);
         if (answer != ERROR_INVALID_HANDLE) {
             return answer;
@@ -338,6 +347,7 @@ static DWORD WINAPI MisbehaveOnline(RESID id, LPHANDLE event) {
             return answer;
         }
     }
+
     static const char *const with_worker[] = {
         "crash-in-worker",    "wrong-status",   "late-status",
         "status-after-close", "checkpoint-lie", "pending-for-ever",
@@ -348,6 +358,7 @@ static DWORD WINAPI MisbehaveOnline(RESID id, LPHANDLE event) {
         if (!has_misbehaviour(instance, with_worker[i])) {
             continue;
         }
+
         instance->has_had_thread = 1;
         if (pthread_create(&worker, NULL, work, instance) != 0) {
             return ERROR_NOT_ENOUGH_MEMORY;
@@ -364,8 +375,8 @@ static DWORD WINAPI MisbehaveOffline(RESID id) {
         hang();
     }
     if (has_misbehaviour(instance, "heap-damage-in-offline")) {
-        /* The header of the block before the memory that malloc gave out; volatile, or an optimizer
-         * leaves the writes out. */
+        /* Overwrites the allocator's header before the block. Without volatile, the optimizer would
+         * remove the writes. */
         char *volatile memory = malloc(64);
         volatile char *header = memory - 16;
         for (int i = 0; i < 16; ++i) {
@@ -407,7 +418,8 @@ static BOOL WINAPI MisbehaveIsAlive(RESID id) {
     if (has_misbehaviour(instance, "enumerates-groups-in-is-alive")) {
         ClusterGroupControl(NULL, NULL, CLUSCTL_GROUP_GET_NAME, NULL, 0, NULL, 0, NULL);
     }
-    /* Dead every other time. */
+
+    /* With "flaps", every other check fails. */
     return !has_misbehaviour(instance, "flaps") || instance->polls % 2 == 0;
 }
 
@@ -417,6 +429,7 @@ static DWORD WINAPI MisbehaveResourceControl(RESID id, DWORD code, PVOID in, DWO
     (void)in;
     (void)in_size;
     (void)out;
+
     if (has_misbehaviour(instance, "hang-in-resource-control")) {
         hang();
     }
@@ -425,6 +438,7 @@ static DWORD WINAPI MisbehaveResourceControl(RESID id, DWORD code, PVOID in, DWO
         *returned = out_size + 1000;
         return ERROR_SUCCESS;
     }
+
     *returned = 0;
     return code == CLUSCTL_RESOURCE_UNKNOWN ? ERROR_SUCCESS : ERROR_INVALID_FUNCTION;
 }
@@ -435,7 +449,8 @@ static DWORD WINAPI MisbehaveResourceTypeControl(LPCWSTR type, DWORD code, PVOID
     (void)in_size;
     (void)out;
     (void)out_size;
-    /* Not in the phases of the start, which come by themselves. */
+
+    /* Misbehave only on an explicit request, not for the automatic startup codes. */
     BOOL is_asked = code == CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO;
     if (is_asked && equal(type, "Misbehave hang-in-type-control")) {
         hang();
@@ -443,6 +458,7 @@ static DWORD WINAPI MisbehaveResourceTypeControl(LPCWSTR type, DWORD code, PVOID
     if (is_asked && equal(type, "Misbehave forbidden-call-in-type-control")) {
         OnlineClusterResource(NULL);
     }
+
     *returned = 0;
     return ERROR_INVALID_FUNCTION;
 }
@@ -457,18 +473,21 @@ DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_RO
     if (min > CLRES_VERSION_V1_00 || max < CLRES_VERSION_V1_00) {
         return ERROR_REVISION_MISMATCH;
     }
+
     set_status = status;
     log_event = log;
     if (equal(type, "Misbehave")) {
         *table = &good_table;
         return ERROR_SUCCESS;
     }
+
     for (size_t i = 0; i < sizeof type_names / sizeof *type_names; ++i) {
         char name[NAME_BYTES] = "Misbehave ";
         strcat(name, type_names[i]);
         if (!equal(type, name)) {
             continue;
         }
+
         if (strcmp(type_names[i], "hang-in-startup") == 0) {
             hang();
         }
@@ -478,10 +497,12 @@ DWORD WINAPI Startup(LPCWSTR type, DWORD min, DWORD max, PSET_RESOURCE_STATUS_RO
         if (strcmp(type_names[i], "forbidden-call-in-startup") == 0) {
             OnlineClusterResource(NULL);
         }
+
         bad_table = short_table = wrong_version = good_table;
         bad_table.V1Functions.Terminate = NULL;
         short_table.TableSize = 16;
         wrong_version.Version = 0x900;
+
         *table = &good_table;
         if (strcmp(type_names[i], "bad-table") == 0) {
             *table = &bad_table;

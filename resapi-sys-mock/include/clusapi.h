@@ -1,9 +1,9 @@
 /* The cluster API for C and C++: source compatible with <clusapi.h> of the Windows SDK.
  *
- * Written for Wolfden: names, numbers and layouts are those of the SDK, the words are ours. Most of
- * it is made from docs/reference/data/header-constants.csv by `cargo xtask codegen`; tests/headers
- * compares all of it with the published bindings of the SDK, by every compiler. What the SDK has
- * for one version of Windows and not for another is always there. */
+ * Written for Wolfden: names, numbers and layouts are those of the SDK, but the text is original.
+ * Most of it is generated from docs/reference/data/header-constants.csv by `cargo xtask codegen`;
+ * tests/headers compares all of it with the published bindings of the SDK, using every compiler.
+ * Declarations that the SDK limits to some Windows versions are always available here. */
 #ifndef _CLUSTER_API_
 #define _CLUSTER_API_
 
@@ -45,7 +45,7 @@
 #define CLUSCTL_GROUPSET_CODE(code) ((CLUS_OBJECT_GROUPSET << CLUSCTL_OBJECT_SHIFT) | (code))
 #define CLUSCTL_AFFINITYRULE_CODE(code) \
     ((CLUS_OBJECT_AFFINITYRULE << CLUSCTL_OBJECT_SHIFT) | (code))
-/* A code of one's own for an object: the number of the function, and CLUS_OBJECT_... */
+/* A user-defined control code, from a function number and CLUS_OBJECT_... */
 #define CLUSCTL_USER_CODE(function, object) \
     (((object) << CLUSCTL_OBJECT_SHIFT) | CLCTL_USER_BASE | ((function) << CLUSCTL_FUNCTION_SHIFT))
 #define CLUSCTL_GET_CONTROL_FUNCTION(code) \
@@ -54,7 +54,7 @@
 #define CLUSCTL_GET_CONTROL_OBJECT(code) (((code) >> CLUSCTL_OBJECT_SHIFT) & CLUSCTL_OBJECT_MASK)
 #define CLUSCTL_GET_USER(code) (((code) & CLCTL_USER_MASK) >> CLCTL_USER_SHIFT)
 
-/* Property lists: the syntax of a value from its halves, bytes with their padding, and entries of a
+/* Property lists: a value's syntax from its type and format, padded sizes, and entries of a
  * known length. */
 #define CLUSPROP_SYNTAX_VALUE(type, format) ((DWORD)(((type) << 16) | (format)))
 #define ALIGN_CLUSPROP(count) (((count) + 3) & ~3)

@@ -1,10 +1,11 @@
-/* The functions of the cluster API (libclusapi): opening, asking, ordering, enumerating, control
- * codes.
+/* The functions of the cluster API (libclusapi): handles, queries, commands, enumerations and
+ * control codes.
  *
  * Every function has the signature that the SDK documents; the library's
- * docs/reference/api-coverage.md says which of them only answer an error here. A function that
- * returns DWORD returns a Win32 code, 0 for success and 997 (ERROR_IO_PENDING) for "accepted, goes
- * on by itself". One that returns a handle, a BOOL or a state leaves the code to GetLastError. */
+ * docs/reference/api-coverage.md says which of them only return an error here. A function that
+ * returns DWORD returns a Win32 code, 0 for success and 997 (ERROR_IO_PENDING) for an operation
+ * that continues in the background. If a function returns a handle, a BOOL or a state, get the code
+ * from GetLastError. */
 #ifndef WOLFDEN_CLUSAPI_FUNCTIONS_H
 #define WOLFDEN_CLUSAPI_FUNCTIONS_H
 

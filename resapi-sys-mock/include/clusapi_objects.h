@@ -56,8 +56,8 @@ typedef VM_RESDLL_CONTEXT *PVM_RESDLL_CONTEXT;
 typedef CLUSTER_GROUP_AUTOFAILBACK_TYPE CGAFT;
 typedef CLUSTER_RESOURCE_RESTART_ACTION CRRA;
 
-/* Callbacks: asked for a reason when a function without one is called; told how the making of a
- * cluster and a change of the functional level go on. */
+/* Callbacks that supply a reason for a call that has none, or receive progress while a cluster is
+ * created or its functional level changes. */
 typedef BOOL(WINAPI *PCLUSAPI_PFN_REASON_HANDLER)(LPVOID lpParameter, HCLUSTER hCluster,
                                                   LPWSTR szReason, LPDWORD lpcchReason);
 typedef BOOL(WINAPI *PCLUSTER_SETUP_PROGRESS_CALLBACK)(PVOID pvCallbackArg,
@@ -69,7 +69,7 @@ typedef BOOL(WINAPI *PCLUSTER_SETUP_PROGRESS_CALLBACK)(PVOID pvCallbackArg,
 typedef BOOL(WINAPI *PCLUSTER_UPGRADE_PROGRESS_CALLBACK)(PVOID pvCallbackArg,
                                                          CLUSTER_UPGRADE_PHASE eUpgradePhase);
 
-/* The same in the first version. */
+/* The Windows NT 4 form of CLUSTERVERSIONINFO. */
 typedef struct CLUSTERVERSIONINFO_NT4 {
     DWORD dwVersionInfoSize;
     WORD MajorVersion;
@@ -79,7 +79,7 @@ typedef struct CLUSTERVERSIONINFO_NT4 {
     WCHAR szCSDVersion[64];
 } CLUSTERVERSIONINFO_NT4, *PCLUSTERVERSIONINFO_NT4;
 
-/* What GetClusterInformation tells of the version; dwVersionInfoSize is set by the caller. */
+/* The version that GetClusterInformation returns; dwVersionInfoSize is set by the caller. */
 typedef struct CLUSTERVERSIONINFO {
     DWORD dwVersionInfoSize;
     WORD MajorVersion;
@@ -135,7 +135,7 @@ typedef struct _CLUSTER_CREATE_GROUP_INFO {
     CLUSGROUP_TYPE groupType;
 } CLUSTER_CREATE_GROUP_INFO, *PCLUSTER_CREATE_GROUP_INFO;
 
-/* What came of a new password at a node. */
+/* The result of a password change on one node. */
 typedef struct CLUSTER_SET_PASSWORD_STATUS {
     DWORD NodeId;
     BOOLEAN SetAttempted;

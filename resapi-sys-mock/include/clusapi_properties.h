@@ -1,8 +1,8 @@
 /* Values of property lists and value lists.
  *
- * A value begins with its syntax and length. In C++ it inherits them, in C they are members without
- * a part of their own: in both languages it is value.cbLength. Texts, bytes and descriptors go on
- * behind the end of their structure. */
+ * A value begins with its syntax and length. In C++ it inherits them, in C they are direct members:
+ * in both languages it is value.cbLength. Strings, bytes and descriptors continue past the end of
+ * their structure. */
 #ifndef WOLFDEN_CLUSAPI_PROPERTIES_H
 #define WOLFDEN_CLUSAPI_PROPERTIES_H
 
@@ -150,7 +150,7 @@ typedef union CLUSPROP_REQUIRED_DEPENDENCY {
     CLUSPROP_SZ ResTypeName;
 } CLUSPROP_REQUIRED_DEPENDENCY, *PCLUSPROP_REQUIRED_DEPENDENCY;
 
-/* Begin of a property list. */
+/* Start of a property list. */
 typedef struct CLUSPROP_LIST {
     DWORD nPropertyCount;
     CLUSPROP_PROPERTY_NAME PropertyName;

@@ -1,8 +1,8 @@
 /* The functions of the cluster registry and of notification ports (libclusapi).
  *
- * A HKEY is a key of the cluster registry, good for these functions only. Sizes and lengths:
- * characters without the NUL on return, with it on input; too small is 234 (ERROR_MORE_DATA), past
- * the end of an enumeration 259. */
+ * An HKEY is a cluster registry key, valid for these functions only. Lengths in characters include
+ * the NUL on input and exclude it on return. Functions return 234 (ERROR_MORE_DATA) if a buffer is
+ * too small, and 259 (ERROR_NO_MORE_ITEMS) past the end of an enumeration. */
 #ifndef WOLFDEN_CLUSAPI_REGISTRY_H
 #define WOLFDEN_CLUSAPI_REGISTRY_H
 

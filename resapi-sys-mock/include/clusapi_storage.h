@@ -1,5 +1,5 @@
-/* Disks, partitions, shared volumes and their replication: what control codes of storage take and
- * answer. */
+/* Disks, partitions, shared volumes and their replication: the input and output of storage control
+ * codes. */
 #ifndef WOLFDEN_CLUSAPI_STORAGE_H
 #define WOLFDEN_CLUSAPI_STORAGE_H
 
@@ -40,7 +40,7 @@ typedef struct CLUS_PARTITION_INFO_EX {
     GUID VolumeGuid;
 } CLUS_PARTITION_INFO_EX, *PCLUS_PARTITION_INFO_EX;
 
-/* What else is known of a partition. */
+/* Additional partition information. */
 typedef struct CLUS_PARTITION_INFO_EX2 {
     GUID GptPartitionId;
     WCHAR szPartitionName[260];
@@ -97,7 +97,7 @@ typedef struct _CLUSTER_SHARED_VOLUME_RENAME_INPUT_NAME {
     WCHAR NewVolumeName[260];
 } CLUSTER_SHARED_VOLUME_RENAME_INPUT_NAME, *PCLUSTER_SHARED_VOLUME_RENAME_INPUT_NAME;
 
-/* Its new name and number. */
+/* The volume's new name and GUID. */
 typedef struct _CLUSTER_SHARED_VOLUME_RENAME_INPUT_GUID_NAME {
     WCHAR NewVolumeName[260];
     WCHAR NewVolumeGuid[50];
@@ -147,7 +147,7 @@ typedef struct _CLUSTER_SHARED_VOLUME_RENAME_GUID_INPUT {
 #endif
 } CLUSTER_SHARED_VOLUME_RENAME_GUID_INPUT, *PCLUSTER_SHARED_VOLUME_RENAME_GUID_INPUT;
 
-/* How a check of a volume goes on. */
+/* Progress of chkdsk on a volume. */
 typedef struct _CLUS_CHKDSK_INFO {
     DWORD PartitionNumber;
     DWORD ChkdskState;
@@ -215,7 +215,7 @@ typedef struct CLUSPROP_PARTITION_INFO_EX {
 #endif
 } CLUSPROP_PARTITION_INFO_EX, *PCLUSPROP_PARTITION_INFO_EX;
 
-/* The same with all that is known. */
+/* CLUS_PARTITION_INFO_EX2 as an entry of a value list. */
 #ifdef __cplusplus
 typedef struct CLUSPROP_PARTITION_INFO_EX2 : CLUSPROP_PARTITION_INFO_EX, CLUS_PARTITION_INFO_EX2 {
 #else
@@ -385,7 +385,7 @@ typedef struct _SR_RESOURCE_TYPE_REPLICATED_DISKS_RESULT {
     SR_RESOURCE_TYPE_REPLICATED_DISK ReplicatedDisks[1];
 } SR_RESOURCE_TYPE_REPLICATED_DISKS_RESULT, *PSR_RESOURCE_TYPE_REPLICATED_DISKS_RESULT;
 
-/* Input of the making of a replication group. */
+/* Input for creating a replication group. */
 typedef struct _SR_RESOURCE_TYPE_ADD_REPLICATION_GROUP {
     WCHAR ReplicationGroupName[260];
     WCHAR Description[260];

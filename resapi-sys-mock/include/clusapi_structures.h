@@ -1,4 +1,4 @@
-/* What the other control codes take and answer, and a pointer for every kind of value. */
+/* The input and output of the other control codes, and a pointer for every kind of value. */
 #ifndef WOLFDEN_CLUSAPI_STRUCTURES_H
 #define WOLFDEN_CLUSAPI_STRUCTURES_H
 
@@ -29,7 +29,7 @@ typedef struct _CLUSTER_VALIDATE_NETNAME {
     WCHAR szNetworkName[1];
 } CLUSTER_VALIDATE_NETNAME, *PCLUSTER_VALIDATE_NETNAME;
 
-/* What is left of the failovers of a group. The period is in hours. */
+/* A group's remaining failover attempts. The period is in hours. */
 typedef struct GROUP_FAILURE_INFO {
     DWORD dwFailoverAttemptsRemaining;
     DWORD dwFailoverPeriodRemaining;
@@ -41,7 +41,7 @@ typedef struct GROUP_FAILURE_INFO_BUFFER {
     GROUP_FAILURE_INFO Info;
 } GROUP_FAILURE_INFO_BUFFER, *PGROUP_FAILURE_INFO_BUFFER;
 
-/* What is left of the restarts of a resource. The period is in seconds. */
+/* A resource's remaining restart attempts. The period is in seconds. */
 typedef struct RESOURCE_FAILURE_INFO {
     DWORD dwRestartAttemptsRemaining;
     DWORD dwRestartPeriodRemaining;
@@ -141,7 +141,7 @@ typedef struct _CLUS_MAINTENANCE_MODE_INFOEX {
     DWORD Signature;
 } CLUS_MAINTENANCE_MODE_INFOEX, *PCLUS_MAINTENANCE_MODE_INFOEX;
 
-/* Input of SET_MAINTENANCE_MODE with more to say. */
+/* Extended input of SET_MAINTENANCE_MODE. */
 typedef struct _CLUS_SET_MAINTENANCE_MODE_INPUT {
     BOOL InMaintenance;
     DWORD ExtraParameterSize;
@@ -155,7 +155,7 @@ typedef struct _CLUS_PROVIDER_STATE_CHANGE_INFO {
     WCHAR szProviderId[1];
 } CLUS_PROVIDER_STATE_CHANGE_INFO, *PCLUS_PROVIDER_STATE_CHANGE_INFO;
 
-/* Input of the making of an infrastructure file server. */
+/* Input for creating an infrastructure file server. */
 typedef struct _CLUS_CREATE_INFRASTRUCTURE_FILESERVER_INPUT {
     WCHAR FileServerName[16];
 } CLUS_CREATE_INFRASTRUCTURE_FILESERVER_INPUT, *PCLUS_CREATE_INFRASTRUCTURE_FILESERVER_INPUT;
@@ -184,7 +184,7 @@ typedef struct _CLUSCTL_GROUP_GET_LAST_MOVE_TIME_OUTPUT {
     DWORD NodeId;
 } CLUSCTL_GROUP_GET_LAST_MOVE_TIME_OUTPUT, *PCLUSCTL_GROUP_GET_LAST_MOVE_TIME_OUTPUT;
 
-/* A value list or property list under one's pen: one pointer for every kind of entry. */
+/* A cursor into a value list or property list: one pointer for every kind of entry. */
 typedef union CLUSPROP_BUFFER_HELPER {
     BYTE *pb;
     WORD *pw;

@@ -1,9 +1,9 @@
 /* The interface between a resource DLL and the Resource Monitor, and the resource utilities: source
  * compatible with <resapi.h> of the Windows SDK.
  *
- * Written for Wolfden: names, numbers and layouts are those of the SDK, the words are ours. A
+ * Written for Wolfden: names, numbers and layouts are those of the SDK, but the text is original. A
  * library exports Startup or StartupEx. tests/headers compares every size, offset and number with
- * the published bindings of the SDK, by every compiler. */
+ * the published bindings of the SDK, using every compiler. */
 #ifndef _RESAPI_
 #define _RESAPI_
 
@@ -13,7 +13,7 @@
 extern "C" {
 #endif
 
-/* Marks Startup as exported. Not a word of the SDK: on Windows a .def file does as well. */
+/* Marks Startup as exported. This macro is not in the SDK. On Windows, a .def file also works. */
 #ifdef _WIN32
 #define RESAPI_EXPORT __declspec(dllexport)
 #else
@@ -112,7 +112,7 @@ typedef struct RESUTIL_PROPERTY_ITEM {
     DWORD Offset;
 } RESUTIL_PROPERTY_ITEM, *PRESUTIL_PROPERTY_ITEM;
 
-/* What a Resource Monitor tells the Cluster service of itself. */
+/* The state that a Resource Monitor reports to the Cluster service. */
 typedef struct MONITOR_STATE {
     LARGE_INTEGER LastUpdate;
     RESOURCE_MONITOR_STATE State;
@@ -169,7 +169,7 @@ typedef struct _PaxosTagCStruct {
     DWORD __padding__BoundrySequence;
 } PaxosTagCStruct, *PPaxosTagCStruct;
 
-/* A tag and the one that it takes the place of. */
+/* A tag and the tag that it replaces. */
 typedef struct _WitnessTagUpdateHelper {
     INT Version;
     PaxosTagCStruct paxosToSet;
@@ -396,8 +396,8 @@ typedef DWORD(WINAPI *PSTARTUP_EX_ROUTINE)(LPCWSTR ResourceType, DWORD MinVersio
                                            PCLRES_FUNCTION_TABLE *ResourceDllInterfaceFunctions);
 
 #ifdef __cplusplus
-/* Exported by their plain names, also when a source in C++ does not say so: the linker of Windows
- * finds them then. */
+/* Exported with unmangled names, even if a C++ source omits extern "C", so that the Windows linker
+ * finds them. */
 DWORD WINAPI Startup(LPCWSTR ResourceType, DWORD MinVersionSupported, DWORD MaxVersionSupported,
                      PSET_RESOURCE_STATUS_ROUTINE SetResourceStatus, PLOG_EVENT_ROUTINE LogEvent,
                      PCLRES_FUNCTION_TABLE *FunctionTable);

@@ -280,7 +280,7 @@ DWORD WINAPI ResUtilVerifyService(SC_HANDLE hservicehandle);
 DWORD WINAPI ResUtilVerifyShutdownSafe(DWORD flags, DWORD reason, LPDWORD presult);
 DWORD WINAPI ResUtilsDeleteKeyTree(HKEY key, LPCWSTR keyname, BOOL treatnokeyaserror);
 
-/* A list is read like bytes. No library exports this one, here and on Windows. */
+/* Reads a multi-string as binary data. As on Windows, no library exports this function. */
 static __inline DWORD ResUtilGetMultiSzValue(HKEY hkeyclusterkey, LPCWSTR pszvaluename,
                                              LPWSTR *ppszoutvalue, LPDWORD pcboutvaluesize) {
     return ResUtilGetBinaryValue(hkeyclusterkey, pszvaluename, (LPBYTE *)ppszoutvalue,

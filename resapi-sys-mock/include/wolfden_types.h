@@ -1,4 +1,4 @@
-/* The basic types and few functions of Windows that the cluster API is written in, for other
+/* The basic Windows types and functions that the cluster API uses, for other
  * systems.
  *
  * On Windows they come from <windows.h>. A WCHAR has 16 bits everywhere: a text is
@@ -16,7 +16,7 @@
 
 #else
 
-/* Parts without a name are C11 and a common extension of C++. */
+/* Anonymous members are C11 and a common extension of C++. */
 #pragma GCC system_header
 
 #include <stddef.h>
@@ -107,7 +107,7 @@ typedef struct _SYSTEMTIME {
     WORD wMilliseconds;
 } SYSTEMTIME, *PSYSTEMTIME, *LPSYSTEMTIME;
 
-/* 128 bits that name something. */
+/* A globally unique identifier. */
 typedef struct _GUID {
     DWORD Data1;
     WORD Data2;
@@ -144,7 +144,7 @@ typedef union _LARGE_INTEGER {
 typedef DWORD SECURITY_INFORMATION;
 typedef PVOID PSECURITY_DESCRIPTOR;
 
-/* A security descriptor in one piece: where its parts are. */
+/* A self-relative security descriptor, which holds the offsets of its parts. */
 typedef struct _SECURITY_DESCRIPTOR_RELATIVE {
     BYTE Revision;
     BYTE Sbz1;
@@ -155,7 +155,7 @@ typedef struct _SECURITY_DESCRIPTOR_RELATIVE {
     DWORD Dacl;
 } SECURITY_DESCRIPTOR_RELATIVE, *PSECURITY_DESCRIPTOR_RELATIVE;
 
-/* Who may use what is made, and whether child processes have it. */
+/* Who may access a new object, and whether child processes inherit its handle. */
 typedef struct _SECURITY_ATTRIBUTES {
     DWORD nLength;
     PVOID lpSecurityDescriptor;
@@ -193,11 +193,11 @@ extern "C" {
 /* The last error of the calling thread: of functions that do not return their code. */
 DWORD GetLastError(void);
 VOID SetLastError(DWORD dwErrCode);
-/* Memory that functions hand out, and that only LocalFree takes back. LocalFree returns NULL. */
+/* Memory that API functions return must be freed with LocalFree. LocalFree returns NULL. */
 PVOID LocalAlloc(DWORD uFlags, size_t uBytes);
 PVOID LocalFree(PVOID hMem);
-/* The event that Online hands to its Resource Monitor, to signal a later failure. They work in a
- * monitor only, which alone can wait for one; a name is ignored. */
+/* The event that Online hands to its Resource Monitor, to signal a later failure. These functions
+ * work only inside a monitor, and only the monitor can wait for the event. The name is ignored. */
 HANDLE CreateEventW(LPSECURITY_ATTRIBUTES lpEventAttributes, BOOL bManualReset, BOOL bInitialState,
                     LPCWSTR lpName);
 BOOL SetEvent(HANDLE hEvent);

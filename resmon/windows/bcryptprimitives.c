@@ -1,14 +1,14 @@
 /* Wine before version 9 has no bcryptprimitives.dll, and the standard library of Rust imports
- * ProcessPrng from it. This DLL of the same name hands the question on to advapi32, where
+ * ProcessPrng from it. This DLL of the same name forwards the call to advapi32, where
  * SystemFunction036 is RtlGenRandom. */
 #include <stddef.h>
 
 __declspec(dllimport) unsigned char __stdcall SystemFunction036(void *buffer, unsigned long bytes);
 
 __declspec(dllexport) int __stdcall ProcessPrng(unsigned char *buffer, size_t bytes) {
-    const unsigned long most = 0x10000;
+    const unsigned long max_part = 0x10000;
     while (bytes > 0) {
-        unsigned long part = bytes < most ? (unsigned long)bytes : most;
+        unsigned long part = bytes < max_part ? (unsigned long)bytes : max_part;
         if (!SystemFunction036(buffer, part)) {
             return 0;
         }

@@ -1,9 +1,9 @@
 /* The service ClusSvc of a node's Wine prefix, which programs query to see whether the Cluster
  * service runs.
  *
- * The Cluster service itself is a process of the host. This one runs as long as the process whose
- * id is its start parameter, the keeper of the session (resmon/src/wine_session), which ends with
- * the Cluster service. It accepts no request to stop. */
+ * The real Cluster service is a host process. This service takes the process id of the session
+ * keeper (resmon/src/wine_session) as its start parameter, and runs until the keeper exits with the
+ * Cluster service. It accepts no stop requests. */
 #include <stdlib.h>
 #include <windows.h>
 
@@ -16,6 +16,7 @@ static void WINAPI service_main(DWORD count, WCHAR **arguments) {
     SERVICE_STATUS_HANDLE service = RegisterServiceCtrlHandlerExW(L"ClusSvc", on_control, NULL);
     SERVICE_STATUS status = {.dwServiceType = SERVICE_WIN32_OWN_PROCESS,
                              .dwCurrentState = SERVICE_RUNNING};
+
     HANDLE keeper =
         count == 2 ? OpenProcess(SYNCHRONIZE, FALSE, wcstoul(arguments[1], NULL, 10)) : NULL;
     if (keeper != NULL) {
@@ -25,6 +26,7 @@ static void WINAPI service_main(DWORD count, WCHAR **arguments) {
         /* A Windows program cannot start the node. */
         status.dwWin32ExitCode = ERROR_NOT_SUPPORTED;
     }
+
     status.dwCurrentState = SERVICE_STOPPED;
     SetServiceStatus(service, &status);
 }

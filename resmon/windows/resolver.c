@@ -1,4 +1,4 @@
-/* A library of the host that is preloaded into the processes of a node's Wine prefix
+/* A native library that is preloaded into the processes of a node's Wine prefix
  * (cluster-svc/node/src/wine/prefix.rs).
  *
  * Wine passes gethostname and every look-up of a name on to the host's C library, and reads no
@@ -8,8 +8,8 @@
  *   hostname   one line, the name of the node
  *   hosts      lines "ADDRESS NAME": the nodes, and the network names that are online
  *
- * Whatever they do not hold is left to the host. The files are read at each call, so a change takes
- * effect at once. */
+ * Other names are resolved by the host. The files are read at each call, so a change takes effect
+ * at once. */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <dlfcn.h>
@@ -26,7 +26,7 @@
 #define MAX_ADDRESSES 16
 #define NAME_BYTES 256
 #define ADDRESS_BYTES 64
-/* The function of the C library that one of ours stands in front of. */
+/* The C library's version of a function that this library overrides. */
 #define NEXT(function) ((__typeof__(&function))dlsym(RTLD_NEXT, #function))
 
 typedef struct {
@@ -44,8 +44,8 @@ static FILE *open_in_prefix(const char *name) {
     return fopen(path, "re");
 }
 
-/* Finds the lines that have this name, or else the first that has this address. Returns how many.
- */
+/* Finds all lines with `name` or, if `name` is NULL, the first line with `address`. Returns the
+ * number of lines found. */
 static int find_host(const char *name, const char *address, Host *host) {
     char line_address[ADDRESS_BYTES], line_name[NAME_BYTES];
     FILE *file = open_in_prefix("hosts");
@@ -53,6 +53,7 @@ static int find_host(const char *name, const char *address, Host *host) {
     if (file == NULL) {
         return 0;
     }
+
     while (host->count < (name ? MAX_ADDRESSES : 1) &&
            fscanf(file, "%63s %255s", line_address, line_name) == 2) {
         if (name ? strcasecmp(name, line_name) != 0 : strcmp(address, line_address) != 0) {
@@ -70,7 +71,7 @@ static int find_address(int family, const void *address, Host *host) {
     return inet_ntop(family, address, text, sizeof text) != NULL && find_host(NULL, text, host);
 }
 
-/* As on Windows, a program that runs under a network name gets that. */
+/* As on Windows, a program that runs under a network name gets that name as its host name. */
 int gethostname(char *buffer, size_t size) {
     char node[NAME_BYTES] = "";
     const char *name = getenv("_CLUSTER_NETWORK_NAME_");
@@ -85,6 +86,7 @@ int gethostname(char *buffer, size_t size) {
         }
         name = node;
     }
+
     if (strlen(name) >= size) {
         errno = ENAMETOOLONG;
         return -1;
@@ -93,31 +95,37 @@ int gethostname(char *buffer, size_t size) {
     return 0;
 }
 
-/* The C library makes the entries, so that its freeaddrinfo can free them. */
+/* The C library allocates the entries, so that its freeaddrinfo can free them. */
 int getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
                 struct addrinfo **result) {
     Host host;
-    struct addrinfo numeric = {0}, *first = NULL, **end = &first;
-    int error = EAI_NONAME;
+    struct addrinfo numeric = {0};
     if (hints != NULL) {
         numeric = *hints;
     }
     if (name == NULL || (numeric.ai_flags & AI_NUMERICHOST) || !find_host(name, NULL, &host)) {
         return NEXT(getaddrinfo)(name, service, hints, result);
     }
+
     int wants_name = numeric.ai_flags & AI_CANONNAME;
     /* AI_ADDRCONFIG would hide the addresses of a lab on a computer that has none but loopback. */
     numeric.ai_flags = (numeric.ai_flags | AI_NUMERICHOST) & ~(AI_CANONNAME | AI_ADDRCONFIG);
+
+    struct addrinfo *first = NULL;
+    struct addrinfo **end = &first;
+    int error = EAI_NONAME;
     for (int index = 0; index < host.count; index++) {
         struct addrinfo *entries;
         error = NEXT(getaddrinfo)(host.addresses[index], service, &numeric, &entries);
         if (error != 0) {
             continue;
         }
-        for (*end = entries; *end != NULL;) {
+        *end = entries;
+        while (*end != NULL) {
             end = &(*end)->ai_next;
         }
     }
+
     if (first == NULL) {
         return error == EAI_ADDRFAMILY ? EAI_NONAME : error;
     }
@@ -140,26 +148,30 @@ int getnameinfo(const struct sockaddr *address, socklen_t size, char *name, sock
             bytes = &((const struct sockaddr_in6 *)address)->sin6_addr;
         }
     }
+
     if (bytes == NULL || !find_address(address->sa_family, bytes, &host)) {
         return NEXT(getnameinfo)(address, size, name, name_size, service, service_size, flags);
     }
+
     if (strlen(host.name) >= name_size) {
         return EAI_OVERFLOW;
     }
     strcpy(name, host.name);
+
     if (service == NULL || service_size == 0) {
         return 0;
     }
     return NEXT(getnameinfo)(address, size, NULL, 0, service, service_size, flags & ~NI_NAMEREQD);
 }
 
-/* The answer of the two functions below, in the caller's buffer. */
+/* Builds the result of gethostbyname_r or gethostbyaddr_r in the caller's buffer. */
 static int fill_entry(const Host *host, int family, struct hostent *entry, char *buffer,
                       size_t size, struct hostent **result, int *error) {
     struct Storage {
         char *aliases[1], *list[MAX_ADDRESSES + 1], name[NAME_BYTES];
         struct in6_addr addresses[MAX_ADDRESSES];
     } *storage;
+
     size_t padding = -(uintptr_t)buffer % _Alignof(struct Storage);
     int count = 0;
     *result = NULL;
@@ -167,6 +179,7 @@ static int fill_entry(const Host *host, int family, struct hostent *entry, char 
         *error = NETDB_INTERNAL;
         return errno = ERANGE;
     }
+
     storage = memset(buffer + padding, 0, sizeof *storage);
     for (int index = 0; index < host->count; index++) {
         if (inet_pton(family, host->addresses[index], &storage->addresses[count]) != 1) {
@@ -175,6 +188,7 @@ static int fill_entry(const Host *host, int family, struct hostent *entry, char 
         storage->list[count] = (char *)&storage->addresses[count];
         count++;
     }
+
     *entry = (struct hostent){
         .h_name = strcpy(storage->name, host->name),
         .h_aliases = storage->aliases,

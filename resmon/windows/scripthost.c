@@ -1,28 +1,31 @@
-/* Runs a script of the resource type Generic Script, .vbs or .js, in the script engine that Wine
- * has for it, and supplies what control scripts need and Wine lacks. What is still missing is
- * reported to the monitor, whatever the script does with the error.
+/* Runs a Generic Script resource's .vbs or .js file in Wine's script engine, and supplies features
+ * that control scripts need and Wine lacks. Any feature that is still missing is reported to the
+ * monitor, even if the script ignores the error.
  *
- * `scripthost PORT SCRIPT`: the Resource Monitor starts one for a resource and asks it over a
- * socket: lines of UTF-8, fields separated by tabs, with \t, \n, \r and \\ in fields. Each side
- * answers what it is asked, and nothing else is said:
+ * `scripthost PORT SCRIPT`: the Resource Monitor starts one host per resource, and exchanges UTF-8
+ * lines with it over a socket. Fields are separated by tabs, and use the escapes \t, \n, \r and \\.
+ * After the greeting, each line is a request or its response:
  *
- *   host:    hello TOKEN, then the script is loaded: done | failed TEXT CODE
- *   monitor: call ENTRY                  host: done | returned VALUE | failed TEXT CODE | missing
- *   meanwhile the host asks for what the script does:
- *            log TEXT | get NAME | exists NAME | add NAME | remove NAME | set NAME number VALUE |
- * set NAME text VALUE | event LEVEL TEXT | lacks TEXT monitor: ok | number VALUE | text VALUE | no
- * TEXT
+ *   host:    hello TOKEN
+ *   host:    done | failed TEXT CODE    (after loading the script)
+ *   monitor: call ENTRY
+ *   host:    done | returned VALUE | failed TEXT CODE | missing
  *
- * CODE is an HRESULT in hexadecimal, or 0. The end of the connection is the end of the host.
+ * While the script runs, the host makes requests on its behalf:
+ *
+ *   host:    log TEXT | get NAME | exists NAME | add NAME | remove NAME |
+ *            set NAME number VALUE | set NAME text VALUE | event LEVEL TEXT | lacks TEXT
+ *   monitor: ok | number VALUE | text VALUE | no TEXT
+ *
+ * CODE is an HRESULT in hexadecimal, or 0. The host exits when the connection closes.
  * crates/clusres/src/types/generic_script/script_engine.rs is the other side.
  *
- * `scripthost --inspect SCRIPT` runs nothing of the script, and prints lines of the same form for
- * inspection.rs beside that file:
+ * `scripthost --inspect SCRIPT` does not run the script. It prints lines in the same format for
+ * generic_script/inspection.rs:
  *
- *   uses LINE KIND NAME STATE | defines FUNCTION, and at last: done | failed TEXT CODE */
+ *   uses LINE KIND NAME STATE | defines FUNCTION, and finally: done | failed TEXT CODE */
 
-/* The parts are compiled as one, because reading the headers of Windows takes a second each time.
- */
+/* The parts are compiled as one unit, because parsing the Windows headers takes a second. */
 #include "scripthost/builtins.c"
 #include "scripthost/connection.c"
 #include "scripthost/dates.c"
@@ -52,7 +55,7 @@ static void send_outcome(void) {
     free(code);
 }
 
-/* True, zero and nothing mean that all is well. */
+/* True, zero and no value all mean success. */
 static BOOL is_success(VARIANT *result) {
     VARIANT number = {0};
     switch (V_VT(result)) {
@@ -68,17 +71,20 @@ static BOOL is_success(VARIANT *result) {
 
 static void call_entry_point(IDispatch *functions, const WCHAR *entry) {
     DISPPARAMS none = {0};
-    VARIANT result = {0}, text = {0};
+    VARIANT result = {0};
+    VARIANT text = {0};
     EXCEPINFO error = {0};
     DISPID id;
     if (FAILED(IDispatch_GetIDsOfNames(functions, &IID_NULL, (WCHAR **)&entry, 1, 0, &id))) {
         send_line(L"missing", NULL);
         return;
     }
+
     set_script_error(NULL, 0);
     HRESULT done = IDispatch_Invoke(functions, id, &IID_NULL, 0, DISPATCH_METHOD, &none, &result,
                                     &error, NULL);
     report_stubs();
+
     if (SUCCEEDED(done)) {
         set_script_error(NULL, 0);
     } else if (script_error.text == NULL) {
@@ -89,6 +95,7 @@ static void call_entry_point(IDispatch *functions, const WCHAR *entry) {
                                                        : describe_code(done),
                          done);
     }
+
     if (FAILED(done) || is_success(&result)) {
         send_outcome();
     } else {
@@ -97,6 +104,7 @@ static void call_entry_point(IDispatch *functions, const WCHAR *entry) {
                   V_VT(&text) == VT_BSTR && V_BSTR(&text) != NULL ? V_BSTR(&text) : L"an object",
                   NULL);
     }
+
     VariantClear(&text);
     VariantClear(&result);
 }
@@ -122,6 +130,7 @@ int wmain(int count, WCHAR **words) {
               stderr);
         return 2;
     }
+
     BOOL is_inspection = is_same(words[1], L"--inspect");
     if (!is_inspection) {
         WCHAR token[MAX_PATH] = L"";
@@ -133,18 +142,22 @@ int wmain(int count, WCHAR **words) {
         send_line(L"hello", token, NULL);
         watch_stubs();
     }
+
     CoInitializeEx(NULL, COINIT_APARTMENTTHREADED);
     const WCHAR *extension = wcsrchr(words[2], '.');
     Language language = extension != NULL && is_same(extension, L".js") ? JSCRIPT : VBSCRIPT;
+
     WCHAR *source = read_text_file(expand_variables(words[2]));
     HRESULT read_error = HRESULT_FROM_WIN32(GetLastError());
     if (source == NULL) {
         set_script_error(format_text(L"the file cannot be read"), read_error);
     }
+
     BOOL is_compiled = source != NULL && compile_script(source, language);
     if (!is_inspection) {
         serve(is_compiled ? run_script() : NULL);
     }
+
     if (source != NULL) {
         inspect_script(source, language);
     }

@@ -1,6 +1,6 @@
-/* Stands in a prefix for each program of which Wine has only a stub that does nothing and exits
- * with 0. This one says so and exits with 1. cluster-svc/node/src/wine/stub_programs.rs installs
- * it, and keeps a program that does part of its work as NAME.wine. */
+/* Replaces each program that Wine implements only as a stub that does nothing and exits with 0.
+ * This replacement prints an error and exits with 1. cluster-svc/node/src/wine/stub_programs.rs
+ * installs it in the prefix, and keeps a partly implemented program as NAME.wine. */
 #include <stdio.h>
 #include <windows.h>
 
@@ -22,6 +22,7 @@ static int run_wine_program(const WCHAR *own_path) {
     STARTUPINFOW startup;
     PROCESS_INFORMATION process;
     DWORD code = 1;
+
     wcscat(wcscpy(path, own_path), L".wine");
     GetStartupInfoW(&startup);
     if (!CreateProcessW(path, GetCommandLineW(), NULL, NULL, TRUE, 0, NULL, NULL, &startup,
@@ -29,6 +30,7 @@ static int run_wine_program(const WCHAR *own_path) {
         fprintf(stderr, "%ls cannot be started: error %lu\n", path, GetLastError());
         return 1;
     }
+
     WaitForSingleObject(process.hProcess, INFINITE);
     GetExitCodeProcess(process.hProcess, &code);
     return (int)code;
@@ -41,10 +43,12 @@ int main(void) {
     if (wine_implements(name, own_arguments())) {
         return run_wine_program(path);
     }
+
     _snwprintf(message, ARRAYSIZE(message), STUB_MESSAGE, name, stub_reason(name));
     fprintf(stderr, "%ls\n", message);
-    /* Whoever started it may have thrown its output away. */
+    /* The caller may have discarded the output. */
     OutputDebugStringW(message);
+
     DWORD length = GetEnvironmentVariableW(STUB_LOG_VARIABLE, log_path, MAX_PATH);
     FILE *log = length > 0 && length < MAX_PATH ? _wfopen(log_path, L"ab") : NULL;
     if (log != NULL) {

@@ -1,4 +1,4 @@
-/* What stub.c and the script host agree on. A `name` is a file name with its extension. */
+/* Definitions shared by stub.c and the script host. A `name` is a file name with its extension. */
 #pragma once
 #include <wchar.h>
 
@@ -6,10 +6,10 @@
 #define STUB_SECTION ".wfstub"
 /* Names a file to which each stub that is run adds a line with its name. */
 #define STUB_LOG_VARIABLE L"WOLFDEN_STUB_LOG"
-/* What is said of a stub, with its name and `stub_reason`. */
+/* The error message for a stub. Its arguments are the name and `stub_reason`. */
 #define STUB_MESSAGE L"%ls is not available%ls"
 
-/* Programs that do part of their work, with the first arguments that they understand. */
+/* Programs that Wine partly implements, with the first arguments that they understand. */
 static const struct {
     const wchar_t *name, *reason, *verbs[8];
 } partial_programs[] = {
@@ -46,7 +46,8 @@ static inline int has_word_beginning(const wchar_t *arguments, const wchar_t *st
 static inline int wine_implements(const wchar_t *name, const wchar_t *arguments) {
     arguments += wcsspn(arguments, L" \t\"");
     size_t length = wcscspn(arguments, L" \t\">");
-    /* Success is right for this computer, which scripts ping in order to wait. */
+
+    /* Wine's ping always succeeds, which is correct for loopback. Scripts ping it to wait. */
     if (_wcsicmp(name, L"ping.exe") == 0) {
         return has_word_beginning(arguments, L"127.") || has_word_beginning(arguments, L"::1") ||
                has_word_beginning(arguments, L"localhost");
@@ -54,6 +55,7 @@ static inline int wine_implements(const wchar_t *name, const wchar_t *arguments)
     if (_wcsicmp(name, L"wmic.exe") == 0) {
         return has_word_beginning(arguments, L"get ") && !has_word_beginning(arguments, L"where");
     }
+
     for (size_t at = 0; at < sizeof partial_programs / sizeof *partial_programs; at++) {
         if (_wcsicmp(name, partial_programs[at].name) != 0) {
             continue;

@@ -1,5 +1,5 @@
-/* `timeout.exe` for a Wine that has none: control scripts wait with it, because they have no
- * WScript.Sleep. `timeout [/t] SECONDS [/nobreak]`. Nobody is there to press a key. */
+/* `timeout [/t] SECONDS [/nobreak]`, for Wine versions that lack timeout.exe. Control scripts use
+ * it to wait, because they have no WScript.Sleep. Key presses are ignored. */
 #include <stdlib.h>
 #include <windows.h>
 

@@ -1,7 +1,7 @@
-/* Stands in for <windows.h> outside of Windows, so that a resource library which includes it need
- * not be changed: compile with this folder among those that are searched for headers. It has what
- * the cluster API is written in (wolfden_types.h) and the words that such sources are full of. What
- * else Windows has is not there: such a library is built with mingw-w64 and runs under Wine. */
+/* Replaces <windows.h> outside of Windows, so that a resource library which includes it need not be
+ * changed: add this folder to the include path. It provides the types that the cluster API uses
+ * (wolfden_types.h) and common Windows macros. If a library needs more of the Windows API, build it
+ * with mingw-w64 and run it under Wine. */
 #ifndef WOLFDEN_PORTABLE_WINDOWS_H
 #define WOLFDEN_PORTABLE_WINDOWS_H
 

@@ -1,17 +1,20 @@
-/* Stands in for built-in functions of the languages: those that make objects, and those of VBScript
- * that Wine 8 lacks or gets wrong. rewrite.c directs a VBScript here, and engine.c a JScript. */
+/* Replaces built-in functions: those that create objects, and the VBScript functions that Wine 8
+ * lacks or gets wrong. rewrite.c redirects VBScript calls here, and engine.c redirects JScript
+ * calls. */
 #include "scripthost.h"
 
 /* ---- objects ---- */
 
 static HRESULT create_object(Call *call) {
-    const WCHAR *name, *computer = L"";
+    const WCHAR *name;
+    const WCHAR *computer = L"";
     IDispatch *inner;
     CLSID id;
     TRY(text_argument(call, 0, &name));
     if (has_argument(call, 1)) {
         TRY(text_argument(call, 1, &computer));
     }
+
     if (*computer != 0) {
         return raise_missing(
             call, CANNOT_CREATE_OBJECT,
@@ -22,6 +25,7 @@ static HRESULT create_object(Call *call) {
         return raise_missing(call, CANNOT_CREATE_OBJECT,
                              format_text(L"the object %ls is not registered on this node", name));
     }
+
     if (starts_with(name, L"WScript.Shell")) {
         return return_object(call, new_object(&shell_class, name, inner, NULL));
     }
@@ -31,7 +35,7 @@ static HRESULT create_object(Call *call) {
     if (starts_with(name, L"WbemScripting.SWbemLocator")) {
         return return_object(call, new_object(&wmi_locator_class, name, inner, NULL));
     }
-    /* A dictionary has to give back the very objects that it was given. */
+    /* A dictionary is not wrapped, because it must return the same objects that it was given. */
     return return_object(
         call, starts_with(name, L"Scripting.Dictionary") ? inner : wrap_object(inner, name));
 }
@@ -45,6 +49,7 @@ static HRESULT get_object(Call *call) {
     if (starts_with(moniker, L"winmgmts:")) {
         return get_wmi_object(call, moniker);
     }
+
     HRESULT done = *moniker != 0 ? bind_moniker(moniker, &inner) : CANNOT_CREATE_OBJECT;
     if (FAILED(done)) {
         return raise_missing(
@@ -74,6 +79,7 @@ static HRESULT element_of(Call *call) {
                                 DISPATCH_METHOD | DISPATCH_PROPERTYGET, &rest, call->result,
                                 call->error, NULL);
     }
+
     TRY(array_argument(call, 0, &array));
     if (SafeArrayGetDim(array) != call->count - 1) {
         return DISP_E_BADINDEX;
@@ -102,6 +108,7 @@ static HRESULT join(Call *call) {
     if (has_argument(call, 1)) {
         TRY(text_argument(call, 1, &delimiter));
     }
+
     return_text(call, L"");
     for (ULONG at = 0; at < count; at++) {
         VARIANT text = {0};
@@ -118,25 +125,31 @@ static HRESULT join(Call *call) {
 /* Filter(list, part, [include], [ignore case]) */
 static HRESULT filter(Call *call) {
     const WCHAR *part;
-    LONG includes = TRUE, ignores_case = FALSE;
+    LONG includes = TRUE;
+    LONG ignores_case = FALSE;
     VARIANT *items;
-    ULONG count, kept = 0;
+    ULONG count;
+    ULONG kept = 0;
     TRY(list_argument(call, &items, &count));
     TRY(text_argument(call, 1, &part));
     TRY(number_argument(call, 2, &includes));
     TRY(number_argument(call, 3, &ignores_case));
+
     SAFEARRAY *array = SafeArrayCreate(VT_VARIANT, 1, &(SAFEARRAYBOUND){count, 0});
     if (array == NULL) {
         return E_OUTOFMEMORY;
     }
     V_VT(call->result) = VT_ARRAY | VT_VARIANT;
     V_ARRAY(call->result) = array;
+
     for (ULONG at = 0; at < count; at++) {
         VARIANT *text = (VARIANT *)array->pvData + kept;
         TRY(VariantChangeType(text, &items[at], VARIANT_ALPHABOOL, VT_BSTR));
         const WCHAR *item = V_BSTR(text) != NULL ? V_BSTR(text) : L"";
-        kept += ((ignores_case ? find_text(item, part) : wcsstr(item, part)) != NULL) ==
-                (includes != 0);
+        BOOL is_match = (ignores_case ? find_text(item, part) : wcsstr(item, part)) != NULL;
+        if (is_match == (includes != 0)) {
+            kept++;
+        }
     }
     return SafeArrayRedim(array, &(SAFEARRAYBOUND){kept, 0});
 }
@@ -155,6 +168,7 @@ static HRESULT chr_w(Call *call) {
     if (code < SHRT_MIN || code > USHRT_MAX) {
         return INVALID_ARGUMENT;
     }
+
     V_VT(call->result) = VT_BSTR;
     V_BSTR(call->result) = SysAllocStringLen(&(WCHAR){(WCHAR)code}, 1);
     return S_OK;

@@ -1,8 +1,8 @@
-/* The lines between the host and the monitor, as scripthost.c describes them. The end of the
- * connection ends the host. */
+/* The line protocol between the host and the monitor, which scripthost.c describes. The host exits
+ * when the connection closes. */
 #include "scripthost.h"
 
-/* The longest line of the monitor, in bytes. */
+/* The maximum length of a line from the monitor, in bytes. */
 #define LINE_LIMIT (1 << 22)
 
 static SOCKET monitor = INVALID_SOCKET;
@@ -15,8 +15,9 @@ BOOL connect_to_monitor(u_short port) {
     if (WSAStartup(MAKEWORD(2, 2), &sockets) != 0) {
         return FALSE;
     }
+
     monitor = socket(AF_INET, SOCK_STREAM, 0);
-    /* A program of the script must not keep the connection open when the host has ended. */
+    /* A program that the script starts must not keep the connection open after the host exits. */
     SetHandleInformation((HANDLE)monitor, HANDLE_FLAG_INHERIT, 0);
     setsockopt(monitor, IPPROTO_TCP, TCP_NODELAY, (const char *)&yes, sizeof yes);
     return connect(monitor, (struct sockaddr *)&address, sizeof address) == 0;
@@ -28,6 +29,7 @@ static void send_all(const char *bytes, int count) {
         WriteFile(GetStdHandle(STD_OUTPUT_HANDLE), bytes, (DWORD)count, &written, NULL);
         return;
     }
+
     for (int sent; count > 0; bytes += sent, count -= sent) {
         sent = send(monitor, bytes, count, 0);
         if (sent <= 0) {
@@ -39,7 +41,8 @@ static void send_all(const char *bytes, int count) {
 /* A line is sent in one piece: each further piece would wait for the delayed acknowledgement of the
  * first. */
 void send_line(const WCHAR *verb, ...) {
-    static const WCHAR special[] = L"\t\n\r\\", escapes[] = L"tnr\\";
+    static const WCHAR special[] = L"\t\n\r\\";
+    static const WCHAR escapes[] = L"tnr\\";
     va_list fields;
     size_t room = 1;
     va_start(fields, verb);
@@ -47,7 +50,9 @@ void send_line(const WCHAR *verb, ...) {
         room += 2 * wcslen(field) + 1;
     }
     va_end(fields);
-    WCHAR *line = allocate(room * sizeof *line), *to = line;
+
+    WCHAR *line = allocate(room * sizeof *line);
+    WCHAR *to = line;
     va_start(fields, verb);
     for (const WCHAR *field = verb; field != NULL; field = va_arg(fields, const WCHAR *)) {
         for (; *field != 0; field++) {
@@ -61,13 +66,27 @@ void send_line(const WCHAR *verb, ...) {
     }
     va_end(fields);
     to[-1] = '\n';
+
     char *bytes = encode_text(CP_UTF8, line);
     send_all(bytes, (int)strlen(bytes));
     free(bytes);
     free(line);
 }
 
-/* The monitor says one line and then waits, so nothing follows the end of a line. */
+static WCHAR unescape(WCHAR letter) {
+    switch (letter) {
+    case 't':
+        return '\t';
+    case 'n':
+        return '\n';
+    case 'r':
+        return '\r';
+    default:
+        return letter;
+    }
+}
+
+/* The monitor sends one line and then waits, so no data follows the newline. */
 const WCHAR *receive_line(const WCHAR **field) {
     static char bytes[LINE_LIMIT];
     static WCHAR *line;
@@ -79,6 +98,7 @@ const WCHAR *receive_line(const WCHAR **field) {
         }
         length += count;
     }
+
     free(line);
     line = decode_text(CP_UTF8, bytes, length - 1);
     WCHAR *tab = wcschr(line, '\t');
@@ -89,13 +109,12 @@ const WCHAR *receive_line(const WCHAR **field) {
     *tab = 0;
     WCHAR *to = tab + 1;
     for (const WCHAR *from = to; *from != 0; from++) {
-        BOOL is_escape = *from == '\\' && from[1] != 0;
-        from += is_escape;
-        *to++ = !is_escape     ? *from
-                : *from == 't' ? '\t'
-                : *from == 'n' ? '\n'
-                : *from == 'r' ? '\r'
-                               : *from;
+        if (*from == '\\' && from[1] != 0) {
+            from++;
+            *to++ = unescape(*from);
+        } else {
+            *to++ = *from;
+        }
     }
     *to = 0;
     return line;

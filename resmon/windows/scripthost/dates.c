@@ -1,4 +1,4 @@
-/* The functions of VBScript for dates that Wine lacks, by Microsoft's reference of the language. */
+/* The VBScript date functions that Wine lacks, following Microsoft's language reference. */
 #include <math.h>
 
 #include "scripthost.h"
@@ -8,7 +8,7 @@
 #define WEEKDAY_OF_DAY_ZERO 7
 
 typedef struct {
-    /* Since day 0, and since midnight. */
+    /* Days since day 0, and seconds since midnight. */
     LONGLONG day, second;
     UDATE parts;
 } Moment;
@@ -33,12 +33,13 @@ static HRESULT day_in_week(Call *call, UINT at, LONGLONG day, LONG *place) {
     return S_OK;
 }
 
-/* The number of the interval in which a moment lies. */
+/* The number of the interval that contains a moment. */
 static HRESULT count_intervals(Call *call, const WCHAR *interval, const Moment *moment,
                                LONGLONG *count) {
     LONGLONG months = moment->parts.st.wYear * 12 + moment->parts.st.wMonth - 1;
     LONG place;
     TRY(day_in_week(call, 3, moment->day, &place));
+
     if (is_same(interval, L"yyyy")) {
         *count = months / 12;
     } else if (is_same(interval, L"q")) {
@@ -66,6 +67,7 @@ HRESULT date_diff(Call *call) {
     const WCHAR *interval;
     LONGLONG counts[2];
     TRY(text_argument(call, 0, &interval));
+
     for (UINT at = 0; at < 2; at++) {
         Moment moment;
         if (V_VT(call->arguments[1 + at]) == VT_NULL) {
@@ -74,6 +76,7 @@ HRESULT date_diff(Call *call) {
         TRY(moment_argument(call, 1 + at, &moment));
         TRY(count_intervals(call, interval, &moment, &counts[at]));
     }
+
     LONGLONG difference = (counts[1] - counts[0]) / (is_listed(L" w ww ", interval) ? 7 : 1);
     return difference == (LONG)difference ? return_number(call, (LONG)difference) : DISP_E_OVERFLOW;
 }
@@ -82,15 +85,18 @@ HRESULT date_diff(Call *call) {
 HRESULT date_part(Call *call) {
     const WCHAR *interval;
     Moment moment;
-    LONG place, first_week = 1;
+    LONG place;
+    LONG first_week = 1;
     TRY(text_argument(call, 0, &interval));
     TRY(moment_argument(call, 1, &moment));
     TRY(day_in_week(call, 2, moment.day, &place));
     TRY(number_argument(call, 3, &first_week));
+
     if (first_week > 1 && is_same(interval, L"ww")) {
         return raise_missing(call, ACTION_NOT_SUPPORTED,
                              format_text(L"DatePart counts weeks from 1 January only"));
     }
+
     const SYSTEMTIME *time = &moment.parts.st;
     const struct {
         const WCHAR *interval;
@@ -105,6 +111,7 @@ HRESULT date_part(Call *call) {
                  {L"h", time->wHour},
                  {L"n", time->wMinute},
                  {L"s", time->wSecond}};
+
     for (size_t at = 0; at < ARRAYSIZE(parts); at++) {
         if (is_same(interval, parts[at].interval)) {
             return return_number(call, parts[at].value);

@@ -10,7 +10,7 @@ static const GUID parser_id = {
 static const GUID site_id = {
     0xdb01a1e3, 0xa42b, 0x11cf, {0x8f, 0x20, 0x00, 0x80, 0x5f, 0x2c, 0xd0, 0x64}};
 
-/* What the engine says of an error, to tell in which text it is. */
+/* The source context that the engine reports with an error. */
 enum { IN_SCRIPT, IN_PRELUDE };
 
 /* Runs before a JScript. */
@@ -46,7 +46,7 @@ static HRESULT STDMETHODCALLTYPE site_query(IActiveScriptSite *self, REFIID id, 
     return is_ours ? S_OK : E_NOINTERFACE;
 }
 
-/* There is one, as long as the process. */
+/* The site is a static object, so it needs no reference count. */
 static ULONG STDMETHODCALLTYPE site_ref_count(IActiveScriptSite *self) {
     (void)self;
     return 1;
@@ -66,6 +66,7 @@ static HRESULT STDMETHODCALLTYPE site_item(IActiveScriptSite *self, LPCOLESTR na
     if (!(wanted & SCRIPTINFO_IUNKNOWN)) {
         return S_OK;
     }
+
     if (is_same(name, L"Resource")) {
         *item = (IUnknown *)new_object(&resource_class, name, NULL, NULL);
     } else if (is_same(name, BUILTINS_NAME)) {
@@ -100,6 +101,7 @@ static HRESULT STDMETHODCALLTYPE site_error(IActiveScriptSite *self, IActiveScri
     (void)self;
     IActiveScriptError_GetExceptionInfo(error, &info);
     IActiveScriptError_GetSourcePosition(error, &context, &line, &column);
+
     WCHAR *fallback =
         is_compiling ? format_text(L"a syntax error, or syntax that Wine's engine does not know")
                      : describe_code(info.scode);
@@ -108,6 +110,7 @@ static HRESULT STDMETHODCALLTYPE site_error(IActiveScriptSite *self, IActiveScri
     set_script_error(context == IN_PRELUDE ? format_text(L"%ls", description)
                                            : format_text(L"line %lu: %ls", line + 1, description),
                      info.scode);
+
     free(fallback);
     SysFreeString(info.bstrSource);
     SysFreeString(info.bstrDescription);
@@ -137,10 +140,12 @@ static HRESULT start_engine(Language language) {
         site_query, site_ref_count, site_ref_count, site_locale, site_item,  site_version,
         site_ends,  site_state,     site_error,     site_enters, site_enters};
     static IActiveScriptSite site = {&functions};
+
     CLSID id;
     TRY(CLSIDFromProgID(language == JSCRIPT ? L"JScript" : L"VBScript", &id));
     TRY(CoCreateInstance(&id, NULL, CLSCTX_INPROC_SERVER, &active_script_id, (void **)&engine));
     TRY(IActiveScript_QueryInterface(engine, &parser_id, (void **)&parser));
+
     TRY(IActiveScript_SetScriptSite(engine, &site));
     TRY(parser->lpVtbl->InitNew(parser));
     TRY(IActiveScript_AddNamedItem(engine, L"Resource", SCRIPTITEM_ISVISIBLE));
@@ -154,10 +159,12 @@ BOOL compile_script(const WCHAR *source, Language language) {
         set_script_error(format_text(L"the script engine cannot be started"), done);
         return FALSE;
     }
+
     /* An engine that has not been started compiles, and keeps the code for later. */
     is_compiling = TRUE;
     done = language == VBSCRIPT ? execute_global(source) : parse(source, IN_SCRIPT);
     is_compiling = FALSE;
+
     if (FAILED(done) && script_error.text == NULL) {
         set_script_error(format_text(L"it cannot be compiled"), done);
     }
@@ -170,6 +177,7 @@ IDispatch *run_script(void) {
     if (script_error.text != NULL) {
         return NULL;
     }
+
     if (SUCCEEDED(done)) {
         done = IActiveScript_GetScriptDispatch(engine, NULL, &functions);
     }

@@ -1,5 +1,5 @@
-/* WshScriptExec, which WScript.Shell's Exec returns, and its three streams. Their texts are in the
- * system's code page. */
+/* WshScriptExec, which WScript.Shell's Exec returns, and its three streams. The streams use the
+ * system code page. */
 #include "scripthost.h"
 
 #define READ_BYTES 4096
@@ -7,7 +7,7 @@
 typedef struct {
     /* NULL when it is closed. */
     HANDLE pipe;
-    /* What has arrived and was not read by the script. */
+    /* Bytes that have arrived but that the script has not read yet. */
     char *bytes;
     size_t count;
 } Stream;
@@ -20,6 +20,7 @@ static BOOL fill(Stream *stream) {
         return FALSE;
     }
     stream->bytes = bytes;
+
     while (count == 0) {
         if (stream->pipe == NULL ||
             !ReadFile(stream->pipe, bytes + stream->count, READ_BYTES, &count, NULL)) {
@@ -30,7 +31,7 @@ static BOOL fill(Stream *stream) {
     return TRUE;
 }
 
-/* Returns `length` bytes, and drops `consumed` ones. */
+/* Returns the first `length` bytes as text, and removes `consumed` bytes from the buffer. */
 static HRESULT return_bytes(Call *call, size_t length, size_t consumed) {
     Stream *stream = call->self->state;
     return_owned_text(call, decode_text(CP_ACP, stream->bytes, (int)length));
@@ -56,8 +57,9 @@ static HRESULT read_line(Call *call) {
     if (stream->count == 0) {
         return raise_error(call, INPUT_PAST_END, format_text(L"Input past end of file"));
     }
-    return return_bytes(call, length - (length > 0 && stream->bytes[length - 1] == '\r'),
-                        min(length + 1, stream->count));
+
+    BOOL ends_with_cr = length > 0 && stream->bytes[length - 1] == '\r';
+    return return_bytes(call, ends_with_cr ? length - 1 : length, min(length + 1, stream->count));
 }
 
 static HRESULT read_some(Call *call) {
@@ -67,6 +69,7 @@ static HRESULT read_some(Call *call) {
     if (wanted < 0) {
         return INVALID_ARGUMENT;
     }
+
     while (stream->count < (size_t)wanted && fill(stream)) {
         continue;
     }
@@ -92,6 +95,7 @@ static HRESULT write_text(Call *call) {
     if (has_argument(call, 0)) {
         TRY(text_argument(call, 0, &text));
     }
+
     WCHAR *line = format_text(call->tag == OF_LINE ? L"%ls\r\n" : L"%ls", text);
     char *bytes = encode_text(CP_ACP, line);
     HRESULT done = WriteFile(stream->pipe, bytes, (DWORD)strlen(bytes), &count, NULL)
@@ -132,6 +136,7 @@ static IDispatch *new_stream(HANDLE pipe) {
     };
     static const Class class = {
         .members = members, .destroy = destroy_stream, .is_incomplete = TRUE};
+
     Stream *stream = allocate(sizeof *stream);
     stream->pipe = pipe;
     return new_object(&class, L"a stream of Exec", NULL, stream);
@@ -156,6 +161,7 @@ static HRESULT process_member(Call *call) {
         }
         return S_OK;
     }
+
     /* A script has no way to sleep, and polls Status in a loop: the short wait keeps that from
      * taking a whole processor. */
     BOOL has_ended = WaitForSingleObject(exec->process.hProcess, 1) == WAIT_OBJECT_0;
@@ -191,6 +197,7 @@ IDispatch *new_exec(const PROCESS_INFORMATION *process, const WCHAR *command, HA
         {0},
     };
     static const Class class = {.members = members, .destroy = destroy_exec};
+
     Exec *exec = allocate(sizeof *exec);
     *exec = (Exec){*process,
                    format_text(L"%ls", command),

@@ -1,5 +1,5 @@
-/* Lists what a script uses, without running it, and looks for each thing in this prefix. It goes by
- * the script's words and strings, so it does not see a name that the script puts together.
+/* Lists what a script uses, without running it, and checks whether this prefix has each item. Only
+ * words and string literals are examined, so names that the script builds at run time are missed.
  * scripthost.c describes the output. */
 #include "scripthost.h"
 
@@ -18,40 +18,48 @@ static const WCHAR *state_of(BOOL is_present) {
 
 /* Whether the current string is the first argument of one of these functions, or its beginning. */
 static BOOL is_argument_of(const WCHAR *functions) {
-    const Token *function = current - 1 - is_token(current - 1, L"(");
+    const Token *function = is_token(current - 1, L"(") ? current - 2 : current - 1;
     return function->kind == TOKEN_WORD && is_listed(functions, function->text);
 }
 
 static void inspect_program(const WCHAR *program, const WCHAR *arguments, ProgramState state) {
     const WCHAR *extension = wcsrchr(program, '.');
     BOOL is_run = is_argument_of(L" Run Exec ");
-    /* Elsewhere a string is taken for a command only if it looks like one: messages begin with
-     * "Shutdown" too. */
+
+    /* Outside Run and Exec, a string counts as a command only if it looks like one, because a
+     * message can also begin with "Shutdown". */
     if (!is_run && state == PROGRAM_ABSENT &&
         (extension == NULL || extension == program || !is_listed(L" .exe .bat .cmd ", extension))) {
         return;
     }
+
     BOOL is_plain_word =
         state == PROGRAM_PRESENT || is_listed(L" where.exe shutdown.exe ping.exe ", program);
     if (!is_run && is_plain_word && wcspbrk(arguments, L"/-") == NULL &&
         find_text(current->text, program) == NULL) {
         return;
     }
+
     BOOL is_own = wcschr(program, '\\') != NULL && find_text(program, L"\\windows\\") == NULL &&
                   find_text(program, L"\\system32\\") == NULL;
-    report(L"program", program,
-           state == PROGRAM_STUB               ? L"stub"
-           : state == PROGRAM_ABSENT && is_own ? L"own"
-                                               : state_of(state == PROGRAM_PRESENT));
+    if (state == PROGRAM_STUB) {
+        report(L"program", program, L"stub");
+    } else if (state == PROGRAM_ABSENT && is_own) {
+        report(L"program", program, L"own");
+    } else {
+        report(L"program", program, state_of(state == PROGRAM_PRESENT));
+    }
 }
 
 static void inspect_command(void) {
     WCHAR *command = expand_variables(current->text);
     const WCHAR *extension = find_text(command, L".exe");
-    /* A path alone may have spaces without quotes; one that begins with a backslash lacks its
-     * beginning. */
-    if (extension != NULL && extension[4] == 0 && command[0] != '"' &&
-        wcschr(command, '\\') != NULL && wcschr(command, '/') == NULL) {
+
+    /* A path without arguments may contain unquoted spaces. If it begins with a backslash, it is
+     * only the end of a path, so its file name is used. */
+    BOOL is_bare_path = extension != NULL && extension[4] == 0 && command[0] != '"' &&
+                        wcschr(command, '\\') != NULL && wcschr(command, '/') == NULL;
+    if (is_bare_path) {
         WCHAR *path =
             format_text(L"\"%ls\"", command[0] == '\\' ? wcsrchr(command, '\\') + 1 : command);
         visit_programs(path, inspect_program);
@@ -70,12 +78,14 @@ static void inspect_wmi(IDispatch *services) {
                (is_namespace && (at[length] == '\\' || at[length] == '/'))) {
             length++;
         }
+
         WCHAR *name = copy_text(at, length);
         if (is_namespace) {
             IDispatch *other;
             for (WCHAR *slash; (slash = wcschr(name, '/')) != NULL;) {
                 *slash = '\\';
             }
+
             WCHAR *moniker = format_text(L"winmgmts:\\\\.\\%ls", name);
             BOOL is_present = SUCCEEDED(bind_moniker(moniker, &other));
             if (is_present) {
@@ -87,6 +97,7 @@ static void inspect_wmi(IDispatch *services) {
                    starts_with(name, L"MSCluster_") || starts_with(name, L"MSFT_")) {
             report(L"WMI class", name, state_of(has_wmi_class(services, name)));
         }
+
         free(name);
         at += max(length, 1);
     }
@@ -97,9 +108,9 @@ static void inspect_object(void) {
     if (is_argument_of(L" CreateObject ActiveXObject ")) {
         report(L"object", current->text, state_of(SUCCEEDED(CLSIDFromProgID(current->text, &id))));
     }
+
     if (is_argument_of(L" GetObject ") && !starts_with(current->text, L"winmgmts:")) {
-        /* Binding it could run code. Of the providers of directory services Wine has none that
-         * answers. */
+        /* Binding the moniker could run code. Wine has no working directory service provider. */
         WCHAR *provider = copy_text(current->text, wcscspn(current->text, L":"));
         report(L"object", current->text,
                is_listed(L" WinNT LDAP IIS GC ", provider) ? L"missing" : L"unknown");
@@ -112,6 +123,7 @@ static void inspect_word(const Token *tokens, Language language) {
     if (member != NULL && member->run == NULL) {
         report(L"function", member->name, L"missing");
     }
+
     if (is_token(current - 1, L".")) {
         member = find_member(shell_class.members, current->text);
         if (member == NULL) {
@@ -123,10 +135,12 @@ static void inspect_word(const Token *tokens, Language language) {
     } else if (is_token(current, L"WScript") && is_token(current + 1, L".")) {
         report(L"object", L"WScript", L"not in clusters");
     }
+
     if (is_listed(L" CreateObject ActiveXObject GetObject ", current->text) &&
         is_token(current + 1, L"(") && current[2].kind == TOKEN_WORD) {
         report(L"object", current[2].text, L"unknown");
     }
+
     if (is_token(current - 1, L"function") || is_token(current - 1, L"sub") ||
         (language == JSCRIPT && is_token(current + 1, L"="))) {
         send_line(L"defines", current->text, NULL);
@@ -140,10 +154,12 @@ void inspect_script(const WCHAR *source, Language language) {
     if (find_text(source, L"winmgmts:") != NULL || find_text(source, L"SWbemLocator") != NULL) {
         bind_moniker(L"winmgmts:\\\\.\\root\\cimv2", &services);
     }
+
     for (current = tokens; current->kind != TOKEN_END; current++) {
         runs_programs |= is_token(current - 1, L".") && current->kind == TOKEN_WORD &&
                          is_listed(L" Run Exec Create ", current->text);
     }
+
     for (current = tokens; current->kind != TOKEN_END; current++) {
         if (current->kind == TOKEN_WORD) {
             inspect_word(tokens, language);
@@ -151,6 +167,7 @@ void inspect_script(const WCHAR *source, Language language) {
         if (current->kind != TOKEN_STRING) {
             continue;
         }
+
         inspect_object();
         if (services != NULL) {
             inspect_wmi(services);

@@ -1,11 +1,11 @@
 /* IDispatch for objects that are described by a table of members.
  *
- * An object may stand in front of one of Wine's. Then its table has what Wine lacks or gets wrong,
- * and the rest is passed on. Where Wine answers E_NOTIMPL the monitor is told, so that a script
- * cannot hide it. */
+ * An object may wrap a Wine object. Its table then holds the members that Wine lacks or gets wrong,
+ * and other calls are forwarded. E_NOTIMPL from Wine is reported to the monitor, so that a script
+ * cannot hide the error. */
 #include "scripthost.h"
 
-/* The DISPID of a name is FIRST_ID plus its place in `names`, for all objects alike. */
+/* The DISPID of a name is FIRST_ID plus its index in `names`, which all objects share. */
 #define FIRST_ID 1000
 #define NAMES_LIMIT 4096
 
@@ -52,7 +52,8 @@ HRESULT number_argument(Call *call, UINT at, LONG *number) {
     if (!has_argument(call, at)) {
         return S_OK;
     }
-    /* As a text, "True" is no number. */
+
+    /* The string "True" converts to a number only by way of a Boolean. */
     if (FAILED(VariantChangeType(&converted, call->arguments[at], 0, VT_I4))) {
         TRY(VariantChangeType(&converted, call->arguments[at], 0, VT_BOOL));
         TRY(VariantChangeType(&converted, &converted, 0, VT_I4));
@@ -64,9 +65,11 @@ HRESULT number_argument(Call *call, UINT at, LONG *number) {
 void set_out_argument(Call *call, UINT at, VARIANT *value) {
     BOOL is_variable = at < call->count &&
                        V_VT(&call->raw->rgvarg[call->count - 1 - at]) == (VT_BYREF | VT_VARIANT);
-    VariantClear(is_variable ? call->arguments[at] : value);
     if (is_variable) {
+        VariantClear(call->arguments[at]);
         *call->arguments[at] = *value;
+    } else {
+        VariantClear(value);
     }
 }
 
@@ -125,9 +128,12 @@ static void wrap_result(const Object *parent, VARIANT *value) {
     if (V_VT(value) != VT_DISPATCH || V_DISPATCH(value) == NULL) {
         return;
     }
-    V_DISPATCH(value) =
-        (parent->class->wrap_result != NULL ? parent->class->wrap_result
-                                            : wrap_object)(V_DISPATCH(value), parent->name);
+
+    if (parent->class->wrap_result != NULL) {
+        V_DISPATCH(value) = parent->class->wrap_result(V_DISPATCH(value), parent->name);
+    } else {
+        V_DISPATCH(value) = wrap_object(V_DISPATCH(value), parent->name);
+    }
 }
 
 /* An enumerator that wraps the items of a collection. */
@@ -156,6 +162,7 @@ static ULONG STDMETHODCALLTYPE items_release(IEnumVARIANT *enumerator) {
     if (--self->references > 0) {
         return (ULONG)self->references;
     }
+
     IEnumVARIANT_Release(self->inner);
     IDispatch_Release(&self->collection->dispatch);
     free(self);
@@ -198,9 +205,11 @@ static HRESULT wrap_enumerator(Object *collection, VARIANT *value) {
         return DISP_E_TYPEMISMATCH;
     }
     TRY(IUnknown_QueryInterface(V_UNKNOWN(value), &IID_IEnumVARIANT, (void **)&inner));
+
     Items *items = allocate(sizeof *items);
     *items = (Items){{&functions}, 1, inner, collection};
     IDispatch_AddRef(&collection->dispatch);
+
     VariantClear(value);
     V_VT(value) = VT_UNKNOWN;
     V_UNKNOWN(value) = (IUnknown *)items;
@@ -215,14 +224,16 @@ HRESULT call_inner(Call *call) {
     if (inner == NULL) {
         return DISP_E_MEMBERNOTFOUND;
     }
+
     if (id >= FIRST_ID) {
         TRY(IDispatch_GetIDsOfNames(inner, &IID_NULL, (WCHAR **)&call->name, 1, 0, &id));
     }
-    /* JScript asks for an enumerator as for a method. */
+    /* JScript requests an enumerator as a method call. */
     if (id == DISPID_NEWENUM) {
         call->flags |= DISPATCH_PROPERTYGET;
     }
-    /* Wine's objects expect each other as arguments, not what stands in front of them. */
+
+    /* Wine's objects expect other Wine objects as arguments, not their wrappers. */
     for (UINT at = 0; at < call->count; at++) {
         const VARIANT *value = call->arguments[call->count - 1 - at];
         const Object *object = V_VT(value) == VT_DISPATCH ? (Object *)V_DISPATCH(value) : NULL;
@@ -234,6 +245,7 @@ HRESULT call_inner(Call *call) {
         }
     }
     given.rgvarg = arguments;
+
     EXCEPINFO error = {0};
     HRESULT done = IDispatch_Invoke(inner, id, &IID_NULL, LOCALE_USER_DEFAULT, call->flags, &given,
                                     call->is_assignment ? NULL : call->result, &error, NULL);
@@ -244,6 +256,7 @@ HRESULT call_inner(Call *call) {
         wrap_result(call->self, call->result);
         return done;
     }
+
     if (done == DISP_E_EXCEPTION && error.scode != 0) {
         done = error.scode;
     }
@@ -252,6 +265,7 @@ HRESULT call_inner(Call *call) {
     SysFreeString(error.bstrSource);
     SysFreeString(error.bstrDescription);
     SysFreeString(error.bstrHelpFile);
+
     if (done != E_NOTIMPL) {
         return description != NULL ? raise_error(call, done, description) : done;
     }
@@ -266,6 +280,7 @@ HRESULT call_by_name(IDispatch *object, const WCHAR *name, const WCHAR *argument
     DISPID id;
     VariantInit(result);
     TRY(IDispatch_GetIDsOfNames(object, &IID_NULL, (WCHAR **)&name, 1, 0, &id));
+
     V_VT(&text) = VT_BSTR;
     V_BSTR(&text) = SysAllocString(argument);
     HRESULT done =
@@ -295,6 +310,7 @@ static ULONG STDMETHODCALLTYPE object_release(IDispatch *dispatch) {
     if (--self->references > 0) {
         return (ULONG)self->references;
     }
+
     if (self->class->destroy != NULL) {
         self->class->destroy(self);
     }
@@ -325,6 +341,7 @@ static HRESULT STDMETHODCALLTYPE object_ids(IDispatch *dispatch, REFIID id, LPOL
     if (count != 1) {
         return DISP_E_UNKNOWNNAME;
     }
+
     BOOL is_known = find_member(self->class->members, wanted[0]) != NULL ||
                     self->class->other_member != NULL ||
                     (self->inner != NULL &&
@@ -338,6 +355,7 @@ static HRESULT STDMETHODCALLTYPE object_ids(IDispatch *dispatch, REFIID id, LPOL
         free(text);
         return DISP_E_UNKNOWNNAME;
     }
+
     for (int at = 0; at < NAMES_LIMIT; at++) {
         if (names[at] == NULL) {
             names[at] = copy_text(wanted[0], wcslen(wanted[0]));
@@ -363,6 +381,7 @@ static HRESULT run_member(Call *call) {
     if (call->count < member->required_arguments) {
         return DISP_E_BADPARAMCOUNT;
     }
+
     call->tag = member->tag;
     return member->run(call);
 }
@@ -379,6 +398,7 @@ static HRESULT STDMETHODCALLTYPE object_invoke(IDispatch *self, DISPID id, REFII
                  .raw = given,
                  .error = error};
     (void)reserved, (void)locale, (void)wrong;
+
     call.is_assignment = (flags & (DISPATCH_PROPERTYPUT | DISPATCH_PROPERTYPUTREF)) != 0;
     if (id == DISPID_VALUE) {
         call.name = L"";
@@ -392,6 +412,7 @@ static HRESULT STDMETHODCALLTYPE object_invoke(IDispatch *self, DISPID id, REFII
     if (call.name == NULL) {
         return DISP_E_MEMBERNOTFOUND;
     }
+
     if (call.count > ARGUMENTS_LIMIT) {
         return DISP_E_BADPARAMCOUNT;
     }
@@ -402,10 +423,12 @@ static HRESULT STDMETHODCALLTYPE object_invoke(IDispatch *self, DISPID id, REFII
         }
         call.arguments[at] = argument;
     }
+
     HRESULT done = run_member(&call);
     for (UINT at = 0; at < call.count; at++) {
         VariantClear(&call.texts[at]);
     }
+
     if (result != NULL && SUCCEEDED(done)) {
         *result = value;
     } else {

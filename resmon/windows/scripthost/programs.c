@@ -5,12 +5,11 @@
 /* The exit code of cmd when it has not found a program. */
 #define COMMAND_NOT_FOUND 9009
 
-/* Commands of cmd itself. After one of the second list it cannot be told which programs follow, or
- * where they are looked for. */
+/* Built-in commands of cmd. After a command in the second list, it is impossible to know which
+ * programs run next, or where cmd searches for them. */
 static const WCHAR plain_commands[] =
     L" assoc break cls color copy date del dir echo erase ftype md mkdir mklink move pause prompt "
-    L"rd ren rename rmdir time title"
-    L" type ver verify vol ";
+    L"rd ren rename rmdir time title type ver verify vol ";
 static const WCHAR steering_commands[] =
     L" cd chdir pushd popd path set setlocal endlocal if for goto exit rem start ";
 
@@ -21,13 +20,17 @@ WCHAR *expand_variables(const WCHAR *text) {
     return expanded;
 }
 
-/* The first word without its quotes. `line` moves behind it. */
+/* Returns the first word without its quotes, and advances `line` past the word. */
 static WCHAR *take_word(const WCHAR **line, const WCHAR *separators) {
     const WCHAR *start = *line + wcsspn(*line, L" \t");
     BOOL is_quoted = *start == '"';
-    start += is_quoted;
+    if (is_quoted) {
+        start++;
+    }
+
     size_t length = wcscspn(start, is_quoted ? L"\"" : separators);
-    *line = start + length + (is_quoted && start[length] != 0);
+    BOOL has_closing_quote = is_quoted && start[length] != 0;
+    *line = start + length + (has_closing_quote ? 1 : 0);
     return copy_text(start, length);
 }
 
@@ -44,14 +47,17 @@ static BOOL find_program(const WCHAR *name, WCHAR path[MAX_PATH]) {
 }
 
 /* Finds the program with which `line` begins; a path with spaces needs no quotes. Returns its name
- * and moves behind it. `path` is empty if there is no such program. */
+ * and advances `line` past the name. `path` is empty if there is no such program. */
 static WCHAR *take_program(const WCHAR **line, const WCHAR *separators, WCHAR path[MAX_PATH]) {
     const WCHAR *start = *line + wcsspn(*line, L" \t");
     WCHAR *name = take_word(line, separators);
     if (find_program(name, path)) {
         return name;
     }
-    for (const WCHAR *end = *line; *start != '"' && wcschr(name, '\\') != NULL && *end == ' ';) {
+
+    BOOL is_unquoted_path = *start != '"' && wcschr(name, '\\') != NULL;
+    const WCHAR *end = *line;
+    while (is_unquoted_path && *end == ' ') {
         end += 1 + wcscspn(end + 1, separators);
         WCHAR *longer = copy_text(start, (size_t)(end - start));
         if (find_program(longer, path)) {
@@ -61,6 +67,7 @@ static WCHAR *take_program(const WCHAR **line, const WCHAR *separators, WCHAR pa
         }
         free(longer);
     }
+
     path[0] = 0;
     return name;
 }
@@ -73,6 +80,7 @@ static BOOL is_stub(const WCHAR *path) {
     }
     size_t count = fread(headers, 1, sizeof headers, file);
     fclose(file);
+
     for (size_t at = 0; at + sizeof STUB_SECTION <= count; at++) {
         if (memcmp(headers + at, STUB_SECTION, sizeof STUB_SECTION) == 0) {
             return TRUE;
@@ -84,13 +92,15 @@ static BOOL is_stub(const WCHAR *path) {
 static void visit_shell_line(const WCHAR *line, ProgramVisitor *visit);
 
 static void visit_program(const WCHAR *command, const WCHAR *separators, ProgramVisitor *visit) {
-    WCHAR path[MAX_PATH], *name = take_program(&command, separators, path);
+    WCHAR path[MAX_PATH];
+    WCHAR *name = take_program(&command, separators, path);
     if (path[0] == 0) {
         if (*name != 0) {
             visit(name, command, PROGRAM_ABSENT);
         }
     } else {
-        const WCHAR *file = _wcslwr(wcsrchr(path, '\\') + 1), *option = find_text(command, L"/c");
+        const WCHAR *file = _wcslwr(wcsrchr(path, '\\') + 1);
+        const WCHAR *option = find_text(command, L"/c");
         visit(file, command,
               is_stub(path) && !wine_implements(file, command) ? PROGRAM_STUB : PROGRAM_PRESENT);
         if (is_same(file, L"cmd.exe") && option != NULL) {
@@ -100,13 +110,15 @@ static void visit_program(const WCHAR *command, const WCHAR *separators, Program
     free(name);
 }
 
-/* Visits one command of cmd. Returns whether those behind it can be understood too. */
+/* Visits one cmd command. Returns whether the commands after it can be analysed too. */
 static BOOL visit_shell_command(const WCHAR *command, ProgramVisitor *visit) {
-    const WCHAR *rest = command += wcsspn(command, L" \t@");
+    command += wcsspn(command, L" \t@");
+    const WCHAR *rest = command;
     WCHAR *word = take_word(&rest, L" \t/<>.:\\(");
     BOOL is_drive = wcslen(word) == 1 && rest[0] == ':' && (rest[1] == 0 || rest[1] == ' ');
     BOOL is_steering = is_drive || is_listed(steering_commands, word) ||
                        (*command != 0 && wcschr(L"(<>%!", *command) != NULL);
+
     if (is_same(word, L"call")) {
         is_steering = !visit_shell_command(rest, visit);
     } else if (!is_steering && !is_listed(plain_commands, word)) {
@@ -118,20 +130,28 @@ static BOOL visit_shell_command(const WCHAR *command, ProgramVisitor *visit) {
 
 static void visit_shell_line(const WCHAR *line, ProgramVisitor *visit) {
     WCHAR path[MAX_PATH];
-    const WCHAR *rest = line += wcsspn(line, L" \t");
-    WCHAR *first = take_word(&rest, L" \t"), *text = copy_text(line, wcslen(line)), *command = text;
+    line += wcsspn(line, L" \t");
+    const WCHAR *rest = line;
+    WCHAR *first = take_word(&rest, L" \t");
+    WCHAR *text = copy_text(line, wcslen(line));
+    WCHAR *command = text;
+
     /* cmd drops the outer quotes, unless they enclose the name of a program. */
     if (*text == '"' && (*first == 0 || !find_program(first, path))) {
         *wcsrchr(text, '"') = ' ';
         *text = ' ';
     }
+
     BOOL is_quoted = FALSE;
     for (WCHAR *at = text;; at++) {
         is_quoted ^= *at == '"';
-        BOOL is_last = *at == 0, is_operator = !is_quoted && (*at == '&' || *at == '|');
-        if (!is_last && (!is_operator || (at > text && (at[-1] == '>' || at[-1] == '^')))) {
+        BOOL is_last = *at == 0;
+        BOOL is_operator = !is_quoted && (*at == '&' || *at == '|');
+        BOOL follows_redirect_or_escape = at > text && (at[-1] == '>' || at[-1] == '^');
+        if (!is_last && (!is_operator || follows_redirect_or_escape)) {
             continue;
         }
+
         /* What follows || runs only after a failure. */
         is_last = is_last || (at[0] == '|' && at[1] == '|');
         *at = 0;
@@ -140,6 +160,7 @@ static void visit_shell_line(const WCHAR *line, ProgramVisitor *visit) {
         }
         command = at + 1;
     }
+
     free(text);
     free(first);
 }
@@ -162,7 +183,8 @@ static void report_program(const WCHAR *program, const WCHAR *arguments, Program
 
 /* Reports the service of `net start` or `sc start` if it is not installed. */
 static void report_service(const WCHAR *program, const WCHAR *arguments, ProgramState state) {
-    WCHAR *verb = take_word(&arguments, L" \t"), *service = take_word(&arguments, L" \t<>");
+    WCHAR *verb = take_word(&arguments, L" \t");
+    WCHAR *service = take_word(&arguments, L" \t<>");
     BOOL is_start = state == PROGRAM_PRESENT && is_listed(L" net.exe sc.exe ", program) &&
                     is_same(verb, L"start");
     if (is_start && *service != 0 && !is_service_installed(service)) {
@@ -177,7 +199,8 @@ static void report_service(const WCHAR *program, const WCHAR *arguments, Program
 /* A handle that a child inherits: a copy of `handle`, or the null device. */
 static HANDLE inheritable(HANDLE handle) {
     SECURITY_ATTRIBUTES inherited = {sizeof inherited, NULL, TRUE};
-    HANDLE self = GetCurrentProcess(), copy = INVALID_HANDLE_VALUE;
+    HANDLE self = GetCurrentProcess();
+    HANDLE copy = INVALID_HANDLE_VALUE;
     if (handle == NULL) {
         return CreateFileW(L"NUL", GENERIC_READ | GENERIC_WRITE, 0, &inherited, OPEN_EXISTING, 0,
                            NULL);
@@ -195,23 +218,26 @@ DWORD start_program(const WCHAR *command, const WCHAR *directory, HANDLE input, 
     if (find_text(command, L"&") == NULL) {
         visit_programs(command, report_service);
     }
+
     free(take_program(&arguments, L" \t", path));
     if (path[0] == 0) {
         return ERROR_FILE_NOT_FOUND;
     }
+
     STARTUPINFOW startup = {.cb = sizeof startup, .dwFlags = STARTF_USESTDHANDLES};
     startup.hStdInput = inheritable(input);
     startup.hStdOutput = inheritable(output);
     startup.hStdError = inheritable(errors);
+
     WCHAR *line =
         format_text(wcschr(path, ' ') != NULL ? L"\"%ls\"%ls" : L"%ls%ls", path, arguments);
-    DWORD error =
-        CreateProcessW(NULL, line, NULL, NULL, TRUE, 0, NULL, directory, &startup, process)
-            ? 0
-            : GetLastError();
+    BOOL is_started =
+        CreateProcessW(NULL, line, NULL, NULL, TRUE, 0, NULL, directory, &startup, process);
+    DWORD error = is_started ? 0 : GetLastError();
     if (error == 0) {
         CloseHandle(process->hThread);
     }
+
     CloseHandle(startup.hStdInput);
     CloseHandle(startup.hStdOutput);
     CloseHandle(startup.hStdError);
@@ -223,7 +249,7 @@ DWORD exit_code_of(HANDLE process, const WCHAR *command) {
     DWORD code = STILL_ACTIVE;
     GetExitCodeProcess(process, &code);
     if (code == COMMAND_NOT_FOUND) {
-        /* Only its first word: the arguments may hold a password. */
+        /* Report only the first word, because the arguments may hold a password. */
         WCHAR *program = take_word(&command, L" \t");
         WCHAR *text = format_text(
             L"%ls has not found a program that it was to run (exit code 9009)", program);
@@ -238,8 +264,7 @@ static HANDLE stub_log = INVALID_HANDLE_VALUE;
 
 void watch_stubs(void) {
     WCHAR folder[MAX_PATH], path[MAX_PATH];
-    /* The process id is unique among running hosts, and Wine uses it again, so files do not pile
-     * up. */
+    /* The process id is unique among running hosts. Wine reuses ids, so files do not pile up. */
     GetTempPathW(MAX_PATH - 32, folder);
     _snwprintf(path, MAX_PATH, L"%lswolfden-stubs-%lu.log", folder, GetCurrentProcessId());
     stub_log = CreateFileW(path, GENERIC_READ, FILE_SHARE_READ | FILE_SHARE_WRITE, NULL,
@@ -255,6 +280,7 @@ void report_stubs(void) {
         if (name[length] != '\n' && ++length < MAX_PATH) {
             continue;
         }
+
         WCHAR *program = decode_text(CP_ACP, name, length);
         report_program(program, L"", PROGRAM_STUB);
         free(program);

@@ -1,15 +1,17 @@
-/* The object Resource. The monitor does what it is asked; every name that is no method is a private
- * property. */
+/* The Resource object, which forwards each call to the monitor. Any name that is not a method is a
+ * private property. */
 #include "scripthost.h"
 
 static HRESULT return_answer(Call *call) {
-    const WCHAR *field, *verb = receive_line(&field);
+    const WCHAR *field;
+    const WCHAR *verb = receive_line(&field);
     if (is_same(verb, L"no")) {
         return raise_error(call, E_FAIL, format_text(L"%ls", field));
     }
     if (is_same(verb, L"ok")) {
         return S_OK;
     }
+
     return_text(call, field);
     if (is_same(verb, L"text")) {
         return S_OK;
@@ -25,6 +27,7 @@ static HRESULT resource_method(Call *call) {
     if (call->count != 1) {
         return DISP_E_BADPARAMCOUNT;
     }
+
     TRY(text_argument(call, 0, &text));
     send_line(verbs[call->tag], text, NULL);
     TRY(return_answer(call));
@@ -32,15 +35,18 @@ static HRESULT resource_method(Call *call) {
 }
 
 static HRESULT private_property(Call *call) {
-    const WCHAR *text, *kind = L"number";
+    const WCHAR *text;
+    const WCHAR *kind = L"number";
     if (!call->is_assignment) {
         send_line(L"get", call->name, NULL);
         return return_answer(call);
     }
+
     if (call->count != 1) {
         return DISP_E_BADPARAMCOUNT;
     }
     TRY(text_argument(call, 0, &text));
+
     switch (V_VT(call->arguments[0]) & ~VT_BYREF) {
     case VT_I1:
     case VT_UI1:
@@ -58,6 +64,7 @@ static HRESULT private_property(Call *call) {
     default:
         kind = L"text";
     }
+
     send_line(L"set", call->name, kind, text, NULL);
     return return_answer(call);
 }

@@ -1,10 +1,12 @@
-/* Changes a VBScript in memory so that Wine's engine runs it as that of Windows would. Every line
- * keeps its number.
+/* Rewrites a VBScript in memory so that Wine's engine runs it as Windows would. Line numbers are
+ * preserved.
  *
- *   DateDiff(...)     becomes  WolfdenBuiltins.DateDiff(...)             and so for each member of
- * builtins.c Split(text)(0)    becomes  WolfdenBuiltins.ElementOf(Split(text),0)  because Wine
- * cannot index an array that a call returns Log (a) & b       becomes  Call Log((a) & b) because
- * Wine takes (a) for the list of arguments
+ *   DateDiff(...)   becomes  WolfdenBuiltins.DateDiff(...)
+ *                   and likewise for each member of builtins.c
+ *   Split(text)(0)  becomes  WolfdenBuiltins.ElementOf(Split(text),0)
+ *                   because Wine cannot index an array that a call returns
+ *   Log (a) & b     becomes  Call Log((a) & b)
+ *                   because Wine mistakes (a) for the argument list
  */
 #include "scripthost.h"
 
@@ -34,6 +36,7 @@ static BOOL is_declared(const Token *tokens, const WCHAR *name) {
                 token->kind == TOKEN_WORD &&
                 is_listed(L" dim redim const function sub property public private ", token->text);
         }
+
         if (!is_token(token, name) || is_token(token - 1, L".")) {
             continue;
         }
@@ -80,7 +83,8 @@ static const Token *start_of_chain(const Token *token) {
     }
 }
 
-/* If the token opens an index behind a call whose value is read: the first token of that call. */
+/* If the token opens an index into a call's result that is being read, returns the call's first
+ * token. */
 static const Token *indexed_call(const Token *token) {
     if (!is_token(token, L"(") || !is_token(token - 1, L")") || is_token(token + 1, L")")) {
         return NULL;
@@ -89,12 +93,13 @@ static const Token *indexed_call(const Token *token) {
     return start != NULL && !begins_statement(start) ? start : NULL;
 }
 
-/* If the token begins a statement such as `Log (a) & b`: its first parenthesis. */
+/* If the token begins a statement such as `Log (a) & b`, returns the first parenthesis. */
 static const Token *misread_parenthesis(const Token *token) {
     if (!begins_statement(token) || is_token(token - 1, L"set") || is_token(token - 1, L"call") ||
         !is_name(token)) {
         return NULL;
     }
+
     while (is_token(token + 1, L".") && token[2].kind == TOKEN_WORD) {
         token += 2;
     }
@@ -102,13 +107,16 @@ static const Token *misread_parenthesis(const Token *token) {
     if (!is_token(opening, L"(")) {
         return NULL;
     }
+
     for (int depth = 1; depth > 0; depth += is_token(token, L"(") - is_token(token, L")")) {
         if ((++token)->kind == TOKEN_END) {
             return NULL;
         }
     }
-    return token[1].kind == TOKEN_SIGN && is_listed(L" & + - * / , ", token[1].text) ? opening
-                                                                                     : NULL;
+
+    BOOL arguments_continue =
+        token[1].kind == TOKEN_SYMBOL && is_listed(L" & + - * / , ", token[1].text);
+    return arguments_continue ? opening : NULL;
 }
 
 static BOOL ends_statement(const Token *token) {
@@ -123,13 +131,15 @@ static WCHAR *append(WCHAR *to, const WCHAR *text, size_t length) {
 }
 
 WCHAR *rewrite_vbscript(const WCHAR *source) {
-    static const WCHAR builtin[] = BUILTINS_NAME L".",
-                       element_of[] = L" " BUILTINS_NAME L".ElementOf(";
+    static const WCHAR builtin[] = BUILTINS_NAME L".";
+    static const WCHAR element_of[] = L" " BUILTINS_NAME L".ElementOf(";
+
     Token *tokens = tokenize(source, VBSCRIPT);
     size_t count = 0;
     while (tokens[count].kind != TOKEN_END) {
         count++;
     }
+
     /* How many calls of ElementOf begin before each token. */
     size_t *calls = allocate(count * sizeof *calls);
     for (size_t at = 0; at < count; at++) {
@@ -138,25 +148,29 @@ WCHAR *rewrite_vbscript(const WCHAR *source) {
             calls[start - tokens]++;
         }
     }
+
     const Token *opening = NULL;
-    /* No token causes insertions of more than twice the longest. */
-    WCHAR *text = allocate((wcslen(source) + 1) * sizeof *text + 2 * count * sizeof element_of),
-          *to = text;
+    /* Each token adds at most twice the length of the longest insertion, `element_of`. */
+    WCHAR *text = allocate((wcslen(source) + 1) * sizeof *text + 2 * count * sizeof element_of);
+    WCHAR *to = text;
     for (size_t at = 0; at < count; source = tokens[at++].end) {
         const Token *token = &tokens[at];
         to = append(to, source, (size_t)(token->start - source));
+
         if (opening == NULL && (opening = misread_parenthesis(token)) != NULL) {
             to = append(to, L"Call ", wcslen(L"Call "));
         }
         if (token == opening) {
             *to++ = '(';
         }
+
         while (calls[at]-- > 0) {
             to = append(to, element_of, wcslen(element_of));
         }
         if (builtin_of(tokens, token) != NULL) {
             to = append(to, builtin, wcslen(builtin));
         }
+
         to = indexed_call(token) != NULL
                  ? append(to, L",", 1)
                  : append(to, token->start, (size_t)(token->end - token->start));
@@ -165,6 +179,7 @@ WCHAR *rewrite_vbscript(const WCHAR *source) {
             opening = NULL;
         }
     }
+
     wcscpy(to, source);
     free(calls);
     free_tokens(tokens);

@@ -1,4 +1,4 @@
-/* What the files of the script host share. scripthost.c says what the program is for. */
+/* Declarations shared by the script host's files. See scripthost.c for an overview. */
 #pragma once
 #define COBJMACROS
 #define WIN32_LEAN_AND_MEAN
@@ -21,9 +21,9 @@
             return tried;             \
     } while (0)
 
-/* ---- text.c. A text that is returned as WCHAR * is the caller's to free. ---- */
+/* ---- text.c. The caller must free any string that is returned as WCHAR *. ---- */
 
-/* Zeroed memory. Without any the process ends. */
+/* Returns zeroed memory. Exits the process if memory runs out. */
 void *allocate(size_t bytes);
 WCHAR *format_text(const WCHAR *format, ...);
 WCHAR *copy_text(const WCHAR *text, size_t length);
@@ -35,7 +35,7 @@ WCHAR *read_text_file(const WCHAR *path);
 BOOL is_same(const WCHAR *one, const WCHAR *other);
 BOOL starts_with(const WCHAR *text, const WCHAR *start);
 const WCHAR *find_text(const WCHAR *text, const WCHAR *part);
-/* Whether `list`, words with a space before and behind each, has the word. */
+/* Whether `list` contains the word. Each word in `list` has a space before and after it. */
 BOOL is_listed(const WCHAR *list, const WCHAR *word);
 
 /* ---- connection.c ---- */
@@ -46,7 +46,7 @@ BOOL connect_to_monitor(u_short port);
 void send_line(const WCHAR *verb, ...);
 /* The verb of the next line, and in `field` what follows it. Both are valid until the next call. */
 const WCHAR *receive_line(const WCHAR **field);
-/* Tells the monitor that the script needed something that this node lacks. */
+/* Reports to the monitor that the script needed something that this node lacks. */
 void report_missing(const WCHAR *text);
 
 /* ---- object.c: automation objects that are described by a table ---- */
@@ -65,7 +65,7 @@ typedef struct {
     BOOL is_assignment;
     /* Never NULL, and empty at first. */
     VARIANT *result;
-    /* As the engine gave them. */
+    /* The original parameters of IDispatch::Invoke. */
     DISPID id;
     WORD flags;
     DISPPARAMS *raw;
@@ -85,14 +85,13 @@ typedef struct {
 
 typedef struct {
     const Member *members;
-    /* Serves every name that is not in the table. Without it such a name goes to the inner object.
-     */
+    /* Handles names that are not in the table. If NULL, those names go to the inner object. */
     HRESULT (*other_member)(Call *call);
-    /* Wraps an object that the inner object returns, and takes its reference. Without it:
+    /* Wraps an object that the inner object returns, and takes its reference. Defaults to
      * `wrap_object`. */
     IDispatch *(*wrap_result)(IDispatch *inner, const WCHAR *name);
     void (*destroy)(Object *self);
-    /* Whether an unknown name is taken for a gap of Wine's, and not for the script's mistake. */
+    /* Whether an unknown name is reported as a missing feature rather than a script error. */
     BOOL is_incomplete;
 } Class;
 
@@ -100,22 +99,21 @@ struct Object {
     IDispatch dispatch;
     LONG references;
     const Class *class;
-    /* What messages call it. */
+    /* The object's name in messages. */
     WCHAR *name;
     /* Wine's object, which serves what the class does not; or NULL. */
     IDispatch *inner;
-    /* The class's own; freed with the object. */
+    /* Class-specific data, freed with the object. */
     void *state;
 };
 
-/* Takes the reference to `inner`, and `state`. */
+/* Takes ownership of `state` and of the reference to `inner`. */
 IDispatch *new_object(const Class *class, const WCHAR *name, IDispatch *inner, void *state);
 /* An object that behaves as `inner`, and reports each member that Wine has not implemented. */
 IDispatch *wrap_object(IDispatch *inner, const WCHAR *name);
 /* Passes the call on to the inner object. */
 HRESULT call_inner(Call *call);
-/* Reads a property of a foreign object, or calls a method with one text or, for NULL, with nothing.
- */
+/* Reads a property or calls a method of a foreign object. `argument` is NULL for no arguments. */
 HRESULT call_by_name(IDispatch *object, const WCHAR *name, const WCHAR *argument, VARIANT *result);
 const Member *find_member(const Member *members, const WCHAR *name);
 
@@ -124,7 +122,7 @@ BOOL has_argument(const Call *call, UINT at);
 HRESULT text_argument(Call *call, UINT at, const WCHAR **text);
 /* Leaves `number` alone if the argument was left out. True is -1. */
 HRESULT number_argument(Call *call, UINT at, LONG *number);
-/* Takes the value, and stores it in the variable that the script has passed, if it has. */
+/* Takes ownership of the value, and stores it in the argument if the script passed a variable. */
 void set_out_argument(Call *call, UINT at, VARIANT *value);
 HRESULT return_text(Call *call, const WCHAR *text);
 /* Also frees the text. */
@@ -134,8 +132,8 @@ HRESULT return_boolean(Call *call, BOOL value);
 HRESULT return_object(Call *call, IDispatch *object);
 /* Raises an error in the script, and frees the text. */
 HRESULT raise_error(Call *call, HRESULT code, WCHAR *text);
-/* The same for something that this node lacks: the monitor hears of it even if the script ignores
- * the error. */
+/* Like raise_error, for something that this node lacks. The monitor is notified even if the script
+ * ignores the error. */
 HRESULT raise_missing(Call *call, HRESULT code, WCHAR *text);
 
 /* Run-time errors of the script engines, by their numbers in Microsoft's list. */
@@ -152,21 +150,23 @@ extern const Class resource_class, builtins_class, shell_class, network_class, w
 /* WshScriptExec for a process that was started with these ends of its pipes. Takes the handles. */
 IDispatch *new_exec(const PROCESS_INFORMATION *process, const WCHAR *command, HANDLE input,
                     HANDLE output, HANDLE errors);
-/* Wraps whatever a moniker of WMI has given. */
+/* Wraps an object that WMI has returned. */
 IDispatch *wrap_wmi(IDispatch *inner, const WCHAR *name);
 /* GetObject for a moniker that begins with "winmgmts:". */
 HRESULT get_wmi_object(Call *call, const WCHAR *moniker);
 HRESULT bind_moniker(const WCHAR *moniker, IDispatch **object);
 BOOL has_wmi_class(IDispatch *services, const WCHAR *name);
 #define SERVICE_MISSING_MESSAGE L"the service %ls is not installed on this node"
-/* By its name or its display name. */
+/* Accepts a service name or a display name. */
 BOOL is_service_installed(const WCHAR *name);
 /* Win32_Service, or NULL if no such service is installed. */
 IDispatch *new_service(const WCHAR *name);
 
 /* dates.c */
-HRESULT date_diff(Call *call), date_part(Call *call), date_or_time_value(Call *call),
-    is_date(Call *call);
+HRESULT date_diff(Call *call);
+HRESULT date_part(Call *call);
+HRESULT date_or_time_value(Call *call);
+HRESULT is_date(Call *call);
 
 /* ---- programs.c ---- */
 
@@ -180,31 +180,31 @@ void visit_programs(const WCHAR *command, ProgramVisitor *visit);
  * that are missing. Returns a Win32 code. */
 DWORD start_program(const WCHAR *command, const WCHAR *directory, HANDLE input, HANDLE output,
                     HANDLE errors, PROCESS_INFORMATION *process);
-/* The exit code, or STILL_ACTIVE. Reports the one by which cmd says that it found no program. */
+/* The exit code, or STILL_ACTIVE. Reports a missing program if the code is cmd's "not found". */
 DWORD exit_code_of(HANDLE process, const WCHAR *command);
-/* Tells stubs where to note that they were run, and reports what they have noted since the last
- * time. */
+/* Creates the log in which stubs record that they were run. */
 void watch_stubs(void);
+/* Reports the stubs that have run since the last call. */
 void report_stubs(void);
 
 /* ---- tokens.c, rewrite.c, inspect.c ---- */
 
 typedef enum { VBSCRIPT, JSCRIPT } Language;
-typedef enum { TOKEN_END, TOKEN_WORD, TOKEN_STRING, TOKEN_SIGN, TOKEN_NEWLINE } TokenKind;
+typedef enum { TOKEN_END, TOKEN_WORD, TOKEN_STRING, TOKEN_SYMBOL, TOKEN_NEWLINE } TokenKind;
 
 typedef struct {
     TokenKind kind;
-    /* Where it stands in the source. */
+    /* The token's position in the source. */
     const WCHAR *start, *end;
-    /* Of a string: its value. */
+    /* The token's text or, for a string literal, its value. */
     WCHAR *text;
     int line;
 } Token;
 
-/* The tokens without comments. A TOKEN_END stands before the first and behind the last. */
+/* The tokens without comments. There is a TOKEN_END before the first and after the last. */
 Token *tokenize(const WCHAR *source, Language language);
 void free_tokens(Token *tokens);
-/* Whether it is this word or sign. */
+/* Whether the token is this word or symbol. */
 BOOL is_token(const Token *token, const WCHAR *text);
 /* The member of builtins.c that a word of a VBScript means, or NULL. */
 const Member *builtin_of(const Token *tokens, const Token *word);
@@ -221,13 +221,13 @@ typedef struct {
 
 /* The last error of the script; `text` is NULL if there was none. */
 extern ScriptError script_error;
-/* Takes the text. */
+/* Takes ownership of the text. */
 void set_script_error(WCHAR *text, HRESULT code);
-/* What the system says about a code. */
+/* The system's message for an error code. */
 WCHAR *describe_code(HRESULT code);
-/* Starts the engine and compiles the script, of which nothing runs yet. */
+/* Starts the engine and compiles the script without running it. */
 BOOL compile_script(const WCHAR *source, Language language);
-/* Runs what is outside of the script's functions. Returns its functions, or NULL. */
+/* Runs the script's top-level code. Returns its functions, or NULL. */
 IDispatch *run_script(void);
 /* Compiles and runs more VBScript in the global scope. */
 HRESULT execute_global(const WCHAR *source);

@@ -1,7 +1,7 @@
 /* WScript.Shell and WScript.Network: the members that Wine lacks or gets wrong. */
 #include "scripthost.h"
 
-/* How much a program of Exec can write before the script has to read, in bytes. */
+/* How much a program started by Exec can write before the script has to read, in bytes. */
 #define PIPE_BYTES (1 << 16)
 
 static HRESULT raise_start_error(Call *call, DWORD error) {
@@ -15,6 +15,7 @@ static HRESULT run(Call *call) {
     PROCESS_INFORMATION process;
     TRY(text_argument(call, 0, &given));
     TRY(number_argument(call, 2, &waits));
+
     WCHAR *command = expand_variables(given);
     DWORD error = start_program(command, NULL, NULL, NULL, NULL, &process);
     if (error == 0) {
@@ -25,14 +26,16 @@ static HRESULT run(Call *call) {
         CloseHandle(process.hProcess);
     }
     free(command);
+
     if (error == 0) {
         return S_OK;
     }
     if (error == ERROR_FILE_NOT_FOUND) {
         return raise_start_error(call, error);
     }
-    /* It is no program. Wine opens a document, such as another script, with the program for its
-     * kind. */
+
+    /* The file is not a program. Wine opens a document, such as another script, with the associated
+     * program. */
     HRESULT done = call_inner(call);
     if (SUCCEEDED(done) || done == DISP_E_EXCEPTION) {
         return done;
@@ -46,44 +49,55 @@ static HRESULT exec(Call *call) {
     HANDLE reading[3], writing[3];
     PROCESS_INFORMATION process;
     TRY(text_argument(call, 0, &given));
+
     for (int at = 0; at < 3; at++) {
         if (!CreatePipe(&reading[at], &writing[at], NULL, PIPE_BYTES)) {
             return raise_start_error(call, GetLastError());
         }
     }
+
     WCHAR *command = expand_variables(given);
     DWORD error = start_program(command, NULL, reading[0], writing[1], writing[2], &process);
-    HANDLE theirs[] = {reading[0], writing[1], writing[2]},
-           ours[] = {writing[0], reading[1], reading[2]};
+
+    HANDLE theirs[] = {reading[0], writing[1], writing[2]};
+    HANDLE ours[] = {writing[0], reading[1], reading[2]};
     for (int at = 0; at < 3; at++) {
         CloseHandle(theirs[at]);
         if (error != 0) {
             CloseHandle(ours[at]);
         }
     }
+
     if (error == 0) {
         return_object(call, new_exec(&process, command, ours[0], ours[1], ours[2]));
     }
     free(command);
-    if (error == 0 || error == ERROR_FILE_NOT_FOUND) {
-        return error == 0 ? S_OK : raise_start_error(call, error);
+
+    if (error == 0) {
+        return S_OK;
+    }
+    if (error == ERROR_FILE_NOT_FOUND) {
+        return raise_start_error(call, error);
     }
     return raise_missing(call, HRESULT_FROM_WIN32(error),
                          format_text(L"Wine cannot run the file that Exec was given"));
 }
 
-/* LogEvent(type, message). The cluster log stands for the Application log. */
+/* LogEvent(type, message). Writes to the cluster log instead of the Application log. */
 static HRESULT log_event(Call *call) {
     const WCHAR *message;
     LONG type = 0;
     TRY(number_argument(call, 0, &type));
     TRY(text_argument(call, 1, &message));
-    BOOL is_error = type == EVENTLOG_ERROR_TYPE || type == EVENTLOG_AUDIT_FAILURE;
-    send_line(L"event",
-              is_error                        ? L"error"
-              : type == EVENTLOG_WARNING_TYPE ? L"warning"
-                                              : L"info",
-              message, NULL);
+
+    const WCHAR *level = L"info";
+    if (type == EVENTLOG_ERROR_TYPE || type == EVENTLOG_AUDIT_FAILURE) {
+        level = L"error";
+    } else if (type == EVENTLOG_WARNING_TYPE) {
+        level = L"warning";
+    }
+
+    send_line(L"event", level, message, NULL);
     receive_line(&message);
     return return_boolean(call, TRUE);
 }
@@ -97,19 +111,23 @@ static HRESULT reg_delete(Call *call) {
                  {L"HKCU\\", HKEY_CURRENT_USER},  {L"HKEY_CURRENT_USER\\", HKEY_CURRENT_USER},
                  {L"HKCR\\", HKEY_CLASSES_ROOT},  {L"HKEY_CLASSES_ROOT\\", HKEY_CLASSES_ROOT},
                  {L"HKEY_USERS\\", HKEY_USERS}};
+
     const WCHAR *name;
     LONG error = ERROR_PATH_NOT_FOUND;
     TRY(text_argument(call, 0, &name));
+
     for (size_t at = 0; at < ARRAYSIZE(roots); at++) {
         if (!starts_with(name, roots[at].name)) {
             continue;
         }
-        const WCHAR *path = name + wcslen(roots[at].name), *last = wcsrchr(name, '\\');
+        const WCHAR *path = name + wcslen(roots[at].name);
+        const WCHAR *last = wcsrchr(name, '\\');
         WCHAR *key = copy_text(path, last > path ? (size_t)(last - path) : 0);
         error = last[1] == 0 ? RegDeleteKeyW(roots[at].key, key)
                              : RegDeleteKeyValueW(roots[at].key, key, last + 1);
         free(key);
     }
+
     if (error == 0) {
         return S_OK;
     }
@@ -127,11 +145,13 @@ static WCHAR *read_variable(const WCHAR *name) {
 enum { ITEM, REMOVE_ITEM };
 
 static HRESULT variable(Call *call) {
-    const WCHAR *name, *value = NULL;
+    const WCHAR *name;
+    const WCHAR *value = NULL;
     TRY(text_argument(call, 0, &name));
     if (call->tag == ITEM && !call->is_assignment) {
         return return_owned_text(call, read_variable(name));
     }
+
     if (call->tag == ITEM) {
         TRY(text_argument(call, 1, &value));
     }
@@ -139,7 +159,7 @@ static HRESULT variable(Call *call) {
     return S_OK;
 }
 
-/* Environment([type]). Wine's reads the variables of the process whatever the type, and cannot
+/* Environment([type]). Wine's version reads the process's variables whatever the type, and cannot
  * write. */
 static HRESULT environment(Call *call) {
     static const Member members[] = {{L"", variable, 1, ITEM},
@@ -147,10 +167,12 @@ static HRESULT environment(Call *call) {
                                      {L"Remove", variable, 1, REMOVE_ITEM},
                                      {0}};
     static const Class of_process = {.members = members};
+
     const WCHAR *type = L"System";
     if (has_argument(call, 0)) {
         TRY(text_argument(call, 0, &type));
     }
+
     TRY(call_inner(call));
     if (is_same(type, L"Process") && V_VT(call->result) == VT_DISPATCH) {
         ((Object *)V_DISPATCH(call->result))->class = &of_process;
@@ -158,7 +180,7 @@ static HRESULT environment(Call *call) {
     return S_OK;
 }
 
-/* Nobody is there to see a window. */
+/* Members that need an interactive user are not implemented. */
 static const Member shell_members[] = {
     {L"Run", run, 1, 0},
     {L"Exec", exec, 1, 0},

@@ -1,4 +1,4 @@
-/* Memory and texts. */
+/* Memory and string helpers. */
 #include "scripthost.h"
 
 void *allocate(size_t bytes) {
@@ -15,6 +15,7 @@ WCHAR *format_text(const WCHAR *format, ...) {
     va_start(values, format);
     size_t room = (size_t)_vscwprintf(format, values) + 1;
     va_end(values);
+
     WCHAR *text = allocate(room * sizeof *text);
     va_start(values, format);
     _vsnwprintf(text, room, format, values);
@@ -40,7 +41,8 @@ char *encode_text(UINT code_page, const WCHAR *text) {
     return bytes;
 }
 
-/* UTF-16 or UTF-8 by its first bytes, or UTF-8 when it can be, or the code page of the system. */
+/* Decodes as UTF-16 or UTF-8 if there is a byte order mark. Otherwise, tries UTF-8 and falls back
+ * to the system code page. */
 static WCHAR *decode_file(const char *bytes, int count) {
     if (count >= 2 && memcmp(bytes, "\xFF\xFE", 2) == 0) {
         return copy_text((const WCHAR *)bytes + 1, (size_t)count / 2 - 1);
@@ -58,9 +60,12 @@ WCHAR *read_text_file(const WCHAR *path) {
     if (file == INVALID_HANDLE_VALUE) {
         return NULL;
     }
-    DWORD size = GetFileSize(file, NULL), count = 0;
+
+    DWORD size = GetFileSize(file, NULL);
+    DWORD count = 0;
     char *bytes = allocate(size);
     WCHAR *text = ReadFile(file, bytes, size, &count, NULL) ? decode_file(bytes, (int)count) : NULL;
+
     DWORD error = GetLastError();
     CloseHandle(file);
     free(bytes);

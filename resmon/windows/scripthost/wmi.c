@@ -41,7 +41,7 @@ static HANDLE open_process(Call *call, DWORD access) {
     return process;
 }
 
-/* Win32_Process.ExecutablePath; Null if the process does not tell. */
+/* Win32_Process.ExecutablePath; Null if the process cannot be queried. */
 static HRESULT executable_path(Call *call) {
     HANDLE process = open_process(call, PROCESS_QUERY_LIMITED_INFORMATION);
     WCHAR path[MAX_PATH];
@@ -50,6 +50,7 @@ static HRESULT executable_path(Call *call) {
     if (process == NULL) {
         return S_OK;
     }
+
     if (QueryFullProcessImageNameW(process, 0, path, &room)) {
         return_text(call, path);
     }
@@ -73,25 +74,28 @@ static HRESULT terminate_process(Call *call) {
 /* Win32_Process.Create(command, [directory], [startup information], [out process id]): 0, 9 for
  * "path not found", or 8. */
 static HRESULT create_process(Call *call) {
-    const WCHAR *command, *directory = L"";
+    const WCHAR *command;
+    const WCHAR *directory = L"";
     PROCESS_INFORMATION process;
     TRY(text_argument(call, 0, &command));
     if (has_argument(call, 1) && V_VT(call->arguments[1]) != VT_NULL) {
         TRY(text_argument(call, 1, &directory));
     }
+
     DWORD error =
         start_program(command, *directory != 0 ? directory : NULL, NULL, NULL, NULL, &process);
     if (error != 0) {
         return return_number(call, error == ERROR_FILE_NOT_FOUND ? 9 : 8);
     }
     CloseHandle(process.hProcess);
+
     VARIANT id;
     return_number(&(Call){.result = &id}, (LONG)process.dwProcessId);
     set_out_argument(call, 3, &id);
     return return_number(call, 0);
 }
 
-/* Wine's own answer to a method of a WMI class is "not found" where it has no code for it. */
+/* Wine returns "not found" for a WMI method that it does not implement. */
 static HRESULT wine_member(Call *call) {
     DISPID id;
     HRESULT done =
@@ -99,6 +103,7 @@ static HRESULT wine_member(Call *call) {
     if (SUCCEEDED(done)) {
         done = call_inner(call);
     }
+
     if (done != DISP_E_UNKNOWNNAME && done != DISP_E_MEMBERNOTFOUND && done != WBEM_E_NOT_FOUND) {
         return done;
     }
@@ -115,9 +120,11 @@ IDispatch *wrap_wmi(IDispatch *inner, const WCHAR *name) {
                                              {0}};
     static const Class process_class = {.members = process_members, .other_member = wine_member};
     static const Class object_class = {.other_member = wine_member};
+
     BSTR service_name = is_same(name, L"Win32_Service") ? text_property(inner, L"Name") : NULL;
     IDispatch *service = service_name != NULL ? new_service(service_name) : NULL;
     SysFreeString(service_name);
+
     if (service == NULL) {
         return new_object(is_same(name, L"Win32_Process") ? &process_class : &object_class, name,
                           inner, NULL);
@@ -166,6 +173,7 @@ static HRESULT get_by_path(Call *call, IDispatch *services, const WCHAR *class, 
     if (is_same(class, L"StdRegProv")) {
         return return_object(call, new_object(&wmi_registry_class, class, NULL, NULL));
     }
+
     if (equals != NULL && is_same(class, L"Win32_Service")) {
         const WCHAR *key = equals + 1 + wcsspn(equals + 1, L" '\"");
         WCHAR *name = copy_text(key, wcscspn(key, L"'\""));
@@ -176,14 +184,26 @@ static HRESULT get_by_path(Call *call, IDispatch *services, const WCHAR *class, 
         free(name);
         return done;
     }
+
     TRY(require_class(call, services, class));
-    /* Wine wants the name of the key. */
-    const WCHAR *key = is_same(class, L"Win32_Process")       ? L"Handle"
-                       : is_same(class, L"Win32_LogicalDisk") ? L"DeviceID"
-                                                              : L"Name";
-    WCHAR *full = equals != path + wcslen(class) ? format_text(L"%ls", path)
-                  : equals[1] == '@'             ? format_text(L"%ls", class)
-                                                 : format_text(L"%ls.%ls%ls", class, key, equals);
+
+    /* Wine requires the name of the key property. */
+    const WCHAR *key = L"Name";
+    if (is_same(class, L"Win32_Process")) {
+        key = L"Handle";
+    } else if (is_same(class, L"Win32_LogicalDisk")) {
+        key = L"DeviceID";
+    }
+
+    WCHAR *full;
+    if (equals != path + wcslen(class)) {
+        full = format_text(L"%ls", path);
+    } else if (equals[1] == '@') {
+        full = format_text(L"%ls", class);
+    } else {
+        full = format_text(L"%ls.%ls%ls", class, key, equals);
+    }
+
     HRESULT done = call_by_name(services, L"Get", full, &object);
     free(full);
     if (FAILED(done)) {
@@ -210,11 +230,11 @@ static HRESULT get(Call *call) {
     return get_by_full_path(call, call->self->inner, path);
 }
 
-/* Takes a query for services. Wine's have no property Started, so a comparison with it becomes one
- * with State. */
+/* Wine's Win32_Service has no Started property, so this rewrites a comparison with Started to use
+ * State. Takes ownership of `query`. */
 static WCHAR *replace_started(WCHAR *query) {
-    const WCHAR *start = find_text(query, L" Started"),
-                *value = start != NULL ? start + wcslen(L" Started") : L"";
+    const WCHAR *start = find_text(query, L" Started");
+    const WCHAR *value = start != NULL ? start + wcslen(L" Started") : L"";
     value += wcsspn(value, L" ");
     if (*value != '=') {
         return query;
@@ -223,6 +243,7 @@ static WCHAR *replace_started(WCHAR *query) {
     if (!starts_with(value, L"True") && !starts_with(value, L"False")) {
         return query;
     }
+
     BOOL is_started = starts_with(value, L"True");
     WCHAR *replaced =
         format_text(L"%.*ls State %ls 'Stopped'%ls", (int)(start - query), query,
@@ -239,11 +260,14 @@ static HRESULT exec_query(Call *call) {
         return raise_missing(call, WBEM_E_NOT_SUPPORTED,
                              format_text(L"Wine's WMI cannot run the query \"%ls\"", query));
     }
-    /* With all properties, so that each object has its key. */
-    WCHAR *class = first_name(from + wcslen(L" from ")), *whole = format_text(L"select *%ls", from);
+
+    /* Select all properties, so that each object has its key. */
+    WCHAR *class = first_name(from + wcslen(L" from "));
+    WCHAR *whole = format_text(L"select *%ls", from);
     if (is_same(class, L"Win32_Service")) {
         whole = replace_started(whole);
     }
+
     HRESULT done = select_objects(call, call->self->inner, class, whole);
     free(whole);
     free(class);
@@ -279,11 +303,13 @@ static HRESULT connect_namespace(Call *call, const WCHAR *computer, const WCHAR 
             call, WBEM_E_NOT_SUPPORTED,
             format_text(L"the WMI of another computer (%ls) is not available", computer));
     }
+
     WCHAR *moniker =
         format_text(L"winmgmts:\\\\.\\%ls", *namespace != 0 ? namespace : L"root\\cimv2");
     for (WCHAR *slash; (slash = wcschr(moniker, '/')) != NULL;) {
         *slash = '\\';
     }
+
     HRESULT done = bind_moniker(moniker, services);
     free(moniker);
     if (SUCCEEDED(done)) {
@@ -305,18 +331,25 @@ HRESULT get_wmi_object(Call *call, const WCHAR *moniker) {
         rest += wcscspn(rest, L"]");
     }
     rest += wcsspn(rest, L"]!");
-    size_t slashes = wcsspn(rest, L"\\/"),
-           length = slashes >= 2 ? wcscspn(rest + slashes, L"\\/:") : 0;
+
+    size_t slashes = wcsspn(rest, L"\\/");
+    size_t length = slashes >= 2 ? wcscspn(rest + slashes, L"\\/:") : 0;
     WCHAR *computer = copy_text(rest + slashes, length);
     rest += slashes + length;
     rest += wcsspn(rest, L"\\/");
+
     length = starts_with(rest, L"root") ? wcscspn(rest, L":") : 0;
     WCHAR *namespace = copy_text(rest, length);
-    rest += length + (rest[length] == ':');
+    rest += length;
+    if (*rest == ':') {
+        rest++;
+    }
+
     HRESULT done = connect_namespace(call, computer, namespace, &services);
     free(namespace);
     free(computer);
     TRY(done);
+
     if (*rest == 0) {
         return return_object(call, new_object(&services_class, L"SWbemServices", services, NULL));
     }
@@ -326,7 +359,8 @@ HRESULT get_wmi_object(Call *call, const WCHAR *moniker) {
 }
 
 static HRESULT connect_server(Call *call) {
-    const WCHAR *computer = L"", *namespace = L"";
+    const WCHAR *computer = L"";
+    const WCHAR *namespace = L"";
     IDispatch *services;
     if (has_argument(call, 0)) {
         TRY(text_argument(call, 0, &computer));
@@ -334,6 +368,7 @@ static HRESULT connect_server(Call *call) {
     if (has_argument(call, 1)) {
         TRY(text_argument(call, 1, &namespace));
     }
+
     TRY(connect_namespace(call, computer, namespace + wcsspn(namespace, L"\\/"), &services));
     return return_object(call, new_object(&services_class, L"SWbemServices", services, NULL));
 }

@@ -1,8 +1,8 @@
 /* StdRegProv, the registry through WMI. Wine cannot give a script the out parameters of a method.
- * Each method takes a root, a key and mostly the name of a value, and returns a Win32 code. */
+ * Each method takes a root, a key and usually a value name, and returns a Win32 code. */
 #include "scripthost.h"
 
-/* The longest name of a key, with its end. */
+/* The maximum length of a key name, including the terminator. */
 #define KEY_NAME_LIMIT 256
 
 enum { GET_TEXT, GET_DWORD, SET_TEXT, SET_DWORD, CREATE_KEY, DELETE_KEY, DELETE_VALUE, ENUM_KEY };
@@ -14,6 +14,7 @@ static LONG read_value(Call *out, HKEY root, const WCHAR *path, const WCHAR *nam
     if (error == 0) {
         error = RegGetValueW(root, path, name, types, NULL, data, &size);
     }
+
     if (error == 0 && types == RRF_RT_REG_DWORD) {
         return_number(out, *(LONG *)data);
     } else if (error == 0) {
@@ -31,6 +32,7 @@ static LONG list_keys(Call *out, HKEY key) {
            SUCCEEDED(SafeArrayRedim(array, &(SAFEARRAYBOUND){count + 1, 0}))) {
         return_text(&(Call){.result = (VARIANT *)array->pvData + count++}, name);
     }
+
     if (count == 0) {
         return SafeArrayDestroy(array);
     }
@@ -40,13 +42,18 @@ static LONG list_keys(Call *out, HKEY key) {
 }
 
 static HRESULT registry_method(Call *call) {
-    const WCHAR *path, *name = L"", *text = L"";
-    LONG root_number = 0, number = 0, error;
+    const WCHAR *path;
+    const WCHAR *name = L"";
+    const WCHAR *text = L"";
+    LONG root_number = 0;
+    LONG number = 0;
     HKEY key = NULL;
-    /* An out parameter is the last; it is Null where there is no value. */
+
+    /* The out parameter, which is the last argument. It is Null if there is no value. */
     VARIANT value = {0};
     Call out = {.result = &value};
     V_VT(&value) = VT_NULL;
+
     TRY(number_argument(call, 0, &root_number));
     TRY(text_argument(call, 1, &path));
     if (call->tag != ENUM_KEY && has_argument(call, 2)) {
@@ -58,8 +65,9 @@ static HRESULT registry_method(Call *call) {
     if (call->tag == SET_DWORD) {
         TRY(number_argument(call, 3, &number));
     }
+
     HKEY root = (HKEY)(LONG_PTR)root_number;
-    error =
+    LONG error =
         call->tag == CREATE_KEY ? RegCreateKeyW(root, path, &key) : RegOpenKeyW(root, path, &key);
     if (error == 0) {
         switch (call->tag) {
@@ -88,6 +96,7 @@ static HRESULT registry_method(Call *call) {
         }
         RegCloseKey(key);
     }
+
     if (call->tag == GET_TEXT || call->tag == GET_DWORD || call->tag == ENUM_KEY) {
         set_out_argument(call, call->count - 1, &value);
     }

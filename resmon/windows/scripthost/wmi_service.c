@@ -1,5 +1,5 @@
-/* Win32_Service, from the service control manager. As in WMI, the properties are those of the
- * moment when the object was got. */
+/* Win32_Service, from the service control manager. As in WMI, the properties are a snapshot taken
+ * when the object is retrieved. */
 #include "scripthost.h"
 
 /* The largest configuration of a service, by the documentation of QueryServiceConfig. */
@@ -38,6 +38,7 @@ static BOOL load(Service *service) {
     if (handle == NULL) {
         return FALSE;
     }
+
     BOOL is_loaded = QueryServiceStatusEx(handle, SC_STATUS_PROCESS_INFO, (BYTE *)status,
                                           sizeof *status, &size) &&
                      QueryServiceConfigW(handle, &service->config, CONFIG_BYTES, &size);
@@ -46,7 +47,8 @@ static BOOL load(Service *service) {
         !(status->dwServiceType & SERVICE_WIN32)) {
         return is_loaded;
     }
-    /* Wine goes on calling a service running whose process was killed. */
+
+    /* Wine still reports a service as running after its process has been killed. */
     HANDLE process = OpenProcess(SYNCHRONIZE, FALSE, status->dwProcessId);
     if (process == NULL || WaitForSingleObject(process, 0) == WAIT_OBJECT_0) {
         *status = (SERVICE_STATUS_PROCESS){.dwServiceType = status->dwServiceType,
@@ -74,18 +76,21 @@ enum {
     ACCEPT_PAUSE
 };
 
-/* By SERVICE_BOOT_START to SERVICE_DISABLED. */
+/* Indexed by start type, from SERVICE_BOOT_START to SERVICE_DISABLED. */
 static const WCHAR *const start_modes[] = {L"Boot", L"System", L"Auto", L"Manual", L"Disabled"};
 
 static HRESULT service_property(Call *call) {
     static const WCHAR *const states[] = {L"Unknown",       L"Stopped", L"Start Pending",
                                           L"Stop Pending",  L"Running", L"Continue Pending",
                                           L"Pause Pending", L"Paused"};
+
     const Service *service = call->self->state;
-    DWORD state = service->status.dwCurrentState, accepted = service->status.dwControlsAccepted;
+    DWORD state = service->status.dwCurrentState;
+    DWORD accepted = service->status.dwControlsAccepted;
     if (call->is_assignment) {
         return DISP_E_MEMBERNOTFOUND;
     }
+
     switch (call->tag) {
     case NAME:
         return return_text(call, service->name);
@@ -157,7 +162,7 @@ static LONG return_value(DWORD error) {
     }
 }
 
-/* Tags beside the SERVICE_CONTROL_ codes. */
+/* Tags for the methods that have no SERVICE_CONTROL_ code. */
 enum { START = -1, CHANGE_START_MODE = -2 };
 
 static HRESULT service_method(Call *call) {
@@ -167,18 +172,23 @@ static HRESULT service_method(Call *call) {
     if (call->tag == CHANGE_START_MODE) {
         TRY(text_argument(call, 0, &mode));
     }
-    while (type <= SERVICE_DISABLED &&
-           !is_same(is_same(mode, L"Automatic") ? L"Auto" : mode, start_modes[type])) {
+
+    if (is_same(mode, L"Automatic")) {
+        mode = L"Auto";
+    }
+    while (type <= SERVICE_DISABLED && !is_same(mode, start_modes[type])) {
         type++;
     }
     if (call->tag == CHANGE_START_MODE && type > SERVICE_DISABLED) {
         return return_number(call, return_value(ERROR_INVALID_PARAMETER));
     }
+
     SC_HANDLE handle =
         OpenServiceW(manager(), ((Service *)call->self->state)->name, SERVICE_ALL_ACCESS);
     if (handle == NULL) {
         return return_number(call, return_value(GetLastError()));
     }
+
     BOOL is_done;
     switch (call->tag) {
     case START:
@@ -191,6 +201,7 @@ static HRESULT service_method(Call *call) {
     default:
         is_done = ControlService(handle, (DWORD)call->tag, &status);
     }
+
     return_number(call, return_value(is_done ? ERROR_SUCCESS : GetLastError()));
     CloseServiceHandle(handle);
     return S_OK;
@@ -234,6 +245,7 @@ IDispatch *new_service(const WCHAR *name) {
         free(service);
         return NULL;
     }
+
     if (GetServiceKeyNameW(manager(), service->config.lpDisplayName, spelled, &room) &&
         is_same(spelled, name)) {
         wcscpy(service->name, spelled);
