@@ -22,48 +22,62 @@
   import TopBar from './app/TopBar.svelte';
 
   const PRELOAD_DELAY_MS = 1500;
+
   let main: HTMLElement;
+
   const page = $derived(findPage(router.pathHref));
   const isLive = $derived(!sim.isActive);
   const hasCluster = $derived(sim.isActive || playground.isStandalone !== true);
   const title = $derived.by(() => {
     const isQuorumLost =
       cluster.connection.kind === 'live' && cluster.quorumLost && !cluster.info?.InGrace;
-    const prefix = sim.isActive ? 'Simulation: ' : isQuorumLost ? 'Quorum lost: ' : '';
+    let prefix = '';
+    if (sim.isActive) prefix = 'Simulation: ';
+    else if (isQuorumLost) prefix = 'Quorum lost: ';
+
     const place = router.path.length === 0 ? '' : `${router.path.join(' / ')} · `;
     return `${prefix}${place}${cluster.info?.Name ?? 'Wolfden'}`;
   });
 
   onMount(() => {
-    // What was saved may not suit a newer program; the page then starts without it.
+    // A simulation saved by an older version may not load; the page then starts without it.
     void resumeSimulation()
       .catch(() => undefined)
       .then(() => playground.start());
-    // Later the service may be down, and the pages are needed to bring it back.
+
+    // Preload the pages: the service may be down later, and they are needed to restart it.
     setTimeout(() => {
       for (const { content } of PAGES) if ('load' in content) content.load().catch(() => undefined);
       import('./board/panels/RoleDependencies.svelte').catch(() => undefined);
     }, PRELOAD_DELAY_MS);
   });
+
   forecasts.watch();
   playground.watchAddress();
+
   // Disconnect from the cluster while a simulation is shown.
   $effect(() => {
     if (isLive && playground.isStandalone === false) return untrack(() => cluster.start());
   });
+
   $effect(() => {
     document.body.classList.toggle('simulated', sim.isActive);
   });
+
   // A new page starts at its top. If the link that led to it is gone, the keyboard continues from
   // there too.
   let previousAddress = router.pathHref;
   $effect(() => {
     if (router.pathHref === previousAddress) return;
     previousAddress = router.pathHref;
-    untrack(() => importedFiles.names !== null && importedFiles.close());
+
+    untrack(() => {
+      if (importedFiles.names !== null) importedFiles.close();
+    });
     // Only the board has the handle that leads back to the present.
     if (untrack(() => page?.section) !== 'Board') cluster.rewoundTo = null;
     ui.commandPreview = null;
+
     scrollTo(0, 0);
     if (document.activeElement === document.body) main.focus({ preventScroll: true });
   });
@@ -74,9 +88,11 @@
     event.preventDefault();
     if (event.type === 'drop') void importedFiles.read(event.dataTransfer.files);
   }
+
   function handleEscape(event: KeyboardEvent): void {
     if (event.key !== 'Escape' || event.defaultPrevented) return;
     if (document.querySelector(':popover-open, dialog[open]') !== null) return;
+
     if (appearance.isPresenting) appearance.togglePresenting();
     else ui.select(null);
   }

@@ -28,7 +28,7 @@ export interface Action {
   followUp?: FollowUp;
 }
 
-/** A restart of a resource. Any other one makes it needless. */
+/** A restart of a resource. Any other restart of that resource makes it unnecessary. */
 export interface FollowUp extends Action {
   resource: string;
 }
@@ -174,12 +174,11 @@ export const setQuorum = (model: QuorumModel, witness?: string): Action => {
   const args = ['quorum set', option, ...(witness === undefined ? [] : [shellQuote(witness)])];
   const body =
     witness === undefined ? { QuorumType: model } : { QuorumType: model, QuorumResource: witness };
-  const hint =
-    witness === undefined
-      ? 'Only the nodes vote'
-      : model === 'DiskOnly'
-        ? `Only ${witness} votes`
-        : `The nodes and ${witness} vote`;
+
+  let hint = 'Only the nodes vote';
+  if (witness !== undefined)
+    hint = model === 'DiskOnly' ? `Only ${witness} votes` : `The nodes and ${witness} vote`;
+
   return simulated(
     createAction(label, hint, args, {
       method: 'PUT',
@@ -498,6 +497,6 @@ export const healAll = (): Action =>
   );
 
 function formatAssignment(name: string, value: unknown): string {
-  const text = Array.isArray(value) ? value.join(',') : value === null ? '' : String(value);
+  const text = Array.isArray(value) ? value.join(',') : String(value === null ? '' : value);
   return shellQuote(`${name}=${text}`);
 }

@@ -18,6 +18,7 @@ export function action(
   const [verb, ...args] = words;
   return { label, hint, command: ['cluster', verb, ...args.map(shellQuote)].join(' '), requests };
 }
+
 export const request = (
   method: Method,
   segments: string[],
@@ -145,8 +146,8 @@ export const unregisterType = (type: string): Action =>
   );
 
 /**
- * Loads the library anew wherever it is idle. `groups` are moved first, so that it is idle where
- * they ran.
+ * Reloads the library on every node where it is idle. `groups` are moved first, so that the library
+ * is idle on the nodes that hosted them.
  */
 export const reloadType = (type: string, groups: readonly string[] = []): Action =>
   action(
@@ -162,6 +163,7 @@ export const reloadType = (type: string, groups: readonly string[] = []): Action
 
 export const typeKeyPath = (type: string): string =>
   `/registry?key=${encodeURIComponent(`ResourceTypes\\${type}`)}`;
+
 const setTypeValue = (
   type: string,
   value: { Name: string; Type: string; Value: unknown },
@@ -217,16 +219,15 @@ export const sendControlCode = (resource: string, code: number): Action =>
   );
 
 export function injectFault(resource: string, fault: EntryPointFault): Action {
-  const value =
-    fault.Fault === 'Fail'
-      ? [String(fault.Code)]
-      : fault.Fault === 'Delay'
-        ? [`${fault.DelayMs}ms`]
-        : [];
+  let value: string[] = [];
+  if (fault.Fault === 'Fail') value = [String(fault.Code)];
+  else if (fault.Fault === 'Delay') value = [`${fault.DelayMs}ms`];
+
   const options = [
     ...(fault.Once ? ['--once'] : []),
     ...(fault.Nodes ?? []).flatMap((node) => ['--node', node]),
   ];
+
   return action(
     'Inject',
     `Inject a fault into the ${fault.EntryPoint} entry point of ${resource}`,

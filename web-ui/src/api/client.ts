@@ -50,6 +50,7 @@ export interface Simulation {
   /** Runs the scenario lines of an action. */
   run(lines: string[]): Promise<void>;
 }
+
 export const interceptor: { handler: Simulation | null } = { handler: null };
 
 /**
@@ -57,6 +58,7 @@ export const interceptor: { handler: Simulation | null } = { handler: null };
  */
 export async function send(request: ApiRequest, fetcher: typeof fetch = fetch): Promise<unknown> {
   if (interceptor.handler !== null) return interceptor.handler.send(request);
+
   const timeoutMs = request.timeoutMs ?? REQUEST_TIMEOUT_MS;
   let response: Response;
   let body: string;
@@ -76,6 +78,7 @@ export async function send(request: ApiRequest, fetcher: typeof fetch = fetch): 
         : 'The cluster service cannot be reached. Is the lab still running?',
     );
   }
+
   const json = parseJson(body);
   if (response.ok) return json;
   throw toRefusal(response.status, json, body);
@@ -99,10 +102,13 @@ export async function* streamEvents(
     const body = await response.text();
     throw toRefusal(response.status, parseJson(body), body);
   }
+
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-  for (let text = ''; ;) {
+  let text = '';
+  while (true) {
     const { done, value } = await reader.read();
     if (done) return;
+
     const events = (text + value).split('\n\n');
     text = events.pop() ?? '';
     for (const event of events) {

@@ -130,21 +130,25 @@ export function toPowerShell(line: string): string {
 function translate(args: readonly string[]): string | undefined {
   const [noun = '', verb = '', name = '', ...values] = args;
   if (noun === 'properties') return setProperties('Get-Cluster', args.slice(1));
+
   const object = GETTERS[noun] && `${GETTERS[noun]} -Name ${quote(name)}`;
   if (object && (verb === 'set' || verb === 'properties')) return setProperties(object, values);
   if (object && verb === 'rename') return setProperties(object, [`Name=${values[0]}`]);
   if (object && noun === 'resource' && verb === 'params') return setParameters(object, values);
+
   if (object && verb === 'create' && args.includes('--property')) {
     const { rest, assignments } = takeOption(args, '--property');
     const creation = translate(rest);
     const properties = setProperties(object, assignments);
     return creation && properties && `${creation}; ${properties}`;
   }
+
   if (verb === 'create' && args.includes('--param')) {
     const { rest, assignments } = takeOption(args, '--param');
     const creation = translate(rest);
     return creation && setParameters(creation, assignments);
   }
+
   for (const [template, cmdlet] of CMDLETS) {
     const bindings = matchTemplate(template, args);
     if (bindings !== null)
@@ -192,20 +196,26 @@ function matchTemplate(template: string, args: readonly string[]): Map<string, s
   const bindings = new Map<string, string[]>();
   const rest = [...args];
   const tokens = template.split(' ');
+
   // Options may appear anywhere.
   for (let i = 0; i < tokens.length; i++) {
     const word = tokens[i] ?? '';
     const option = word.replace(/[[\]]/g, '');
     if (!option.startsWith('--')) continue;
+
     const index = rest.indexOf(option);
     const placeholder = isPlaceholder(tokens[i + 1] ?? '') ? tokens[i + 1] : undefined;
-    if (index === -1 && word === option) return null;
-    const [, value] = index === -1 ? [] : rest.splice(index, placeholder === undefined ? 1 : 2);
+    const isRequired = word === option;
+    if (index === -1 && isRequired) return null;
+
+    const wordCount = placeholder === undefined ? 1 : 2;
+    const [, value] = index === -1 ? [] : rest.splice(index, wordCount);
     if (placeholder === undefined) bindings.set(option, [String(index !== -1)]);
     else if (value === undefined) return null;
     else bindings.set(placeholder, [value]);
-    tokens.splice(i--, placeholder === undefined ? 1 : 2);
+    tokens.splice(i--, wordCount);
   }
+
   for (const word of tokens) {
     const values = word.endsWith('...') ? rest.splice(0) : rest.splice(0, 1);
     if (values.length === 0 || (!isPlaceholder(word) && values[0] !== word)) return null;

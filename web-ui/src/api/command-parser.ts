@@ -31,11 +31,9 @@ const findCommand = (args: readonly string[]) =>
 export function createdObject(line: string): { Kind: 'Group' | 'Resource'; Name: string } | null {
   const [kind, verb, name] = splitArgs(line.replace(/^\s*cluster\s+/, ''));
   if (verb !== 'create' || name === undefined) return null;
-  return kind === 'group' || kind === 'role'
-    ? { Kind: 'Group', Name: name }
-    : kind === 'resource'
-      ? { Kind: 'Resource', Name: name }
-      : null;
+  if (kind === 'group' || kind === 'role') return { Kind: 'Group', Name: name };
+  if (kind === 'resource') return { Kind: 'Resource', Name: name };
+  return null;
 }
 
 export interface TypedCommand {
@@ -64,6 +62,7 @@ export function parseCommand(line: string, isLab: boolean): TypedCommand | null 
   const isNamed =
     known !== undefined && (hasProgram || words.length > 1 || words[0]?.includes('-') === true);
   if (!isNamed && !(hasProgram && words.length > 0)) return null;
+
   const needsArguments =
     known?.Forms.every((form) => form.split(' ').length > known.Words.length) ?? false;
   if (needsArguments && words.length === known?.Words.length) return null;

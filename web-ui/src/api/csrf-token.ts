@@ -22,6 +22,7 @@ export interface KeyWindow {
 export function takeCsrfToken(browser: KeyWindow): string {
   const key = KEY_IN_HASH.exec(browser.location.hash)?.[1];
   if (key === undefined) return browser.localStorage.getItem(STORAGE_KEY) ?? '';
+
   browser.localStorage.setItem(STORAGE_KEY, key);
   browser.history.replaceState(null, '', browser.location.pathname);
   return key;

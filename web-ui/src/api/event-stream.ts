@@ -80,9 +80,11 @@ export class EventStream {
     if (this.#closed) return;
     this.#closeSource();
     this.listener.onConnection({ kind: 'connecting', attempt: this.#attempt });
+
     const source = this.environment.open(`${API}/stream?history=true`);
     this.#source = source;
     this.#isLive = false;
+
     // Ignore events from a source that has been replaced.
     const ifCurrent = (callback: (event: MessageEvent) => void) => (event: MessageEvent) => {
       if (this.#source === source) callback(event);
@@ -103,6 +105,7 @@ export class EventStream {
       'error',
       ifCurrent(() => this.#scheduleReconnect()),
     );
+
     this.#resetSilenceTimer();
   }
 
@@ -116,9 +119,11 @@ export class EventStream {
     const value = parseSnapshot(parseJson(event.data));
     this.#resetSilenceTimer();
     if (value === null) return;
+
     this.#attempt = 0;
     this.#isLive = true;
     this.#fingerprint = stateFingerprint(value.Cluster);
+
     this.listener.onConnection({ kind: 'live' });
     this.listener.onSnapshot(value);
   }
@@ -140,6 +145,7 @@ export class EventStream {
   #scheduleReconnect(): void {
     if (this.#closed) return;
     this.#closeSource();
+
     const delayMs = backoffMs(this.#attempt);
     this.#attempt += 1;
     this.listener.onConnection({
@@ -164,10 +170,12 @@ export class EventStream {
       if (this.#source === source) this.#scheduleReconnect();
       return;
     }
+
     if (this.#closed || this.#source !== source) return;
     if (stateFingerprint(response) === this.#fingerprint) this.#resetSilenceTimer();
     else if (this.#isLive) this.open();
-    else this.#scheduleReconnect(); // it never delivered a snapshot: back off as if it had failed to open
+    // The source never delivered a snapshot, so back off as if it had failed to open.
+    else this.#scheduleReconnect();
   }
 
   #closeSource(): void {

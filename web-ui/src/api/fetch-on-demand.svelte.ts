@@ -23,6 +23,7 @@ export class Fetched<T> {
       this.isUnsupported = false;
     }
     this.#path = path;
+
     try {
       const value = (await get(path)) as T;
       if (request !== this.#latestRequest) return;

@@ -1,11 +1,11 @@
-/** Actions, as in `actions.ts`, that let a lab grow, and that put its disks to use. */
+/** Actions, as in `actions.ts`, that manage a lab's nodes and disks. */
 import { action, request } from './admin-actions';
 import type { Action } from './actions';
 
 /** A join takes a moment, but the lab lets a node try for a minute. */
 const JOIN_TIMEOUT_MS = 90_000;
 
-/** An empty `name` leaves it to the lab; that of an evicted node lets it join again. */
+/** If `name` is empty, the lab chooses one. The name of an evicted node makes that node rejoin. */
 export const addNode = (name: string, subnets: readonly number[] = []): Action =>
   action(
     'Add',

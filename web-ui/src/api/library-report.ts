@@ -13,6 +13,7 @@ export interface Inspection {
   types: string[];
   facts: [string, string][];
 }
+
 export interface TestReport {
   kind: 'test';
   file: string;
@@ -66,6 +67,7 @@ function toReport(json: unknown): Inspection | TestReport | null {
   const fields = Object(json) as Record<string, unknown>;
   if (typeof fields.File !== 'string') return null;
   const file = fields.File;
+
   if (Array.isArray(fields.Cases)) {
     const cases = objectList(fields.Cases).map((testCase) => ({
       name: String(testCase.Name),
@@ -81,6 +83,7 @@ function toReport(json: unknown): Inspection | TestReport | null {
       cases,
     };
   }
+
   if (!Array.isArray(fields.Problems)) return null;
   const joinList = (value: unknown) => stringList(value).join(', ');
   const facts: [string, string][] = [
@@ -94,6 +97,7 @@ function toReport(json: unknown): Inspection | TestReport | null {
       joinList([...stringList(fields.MissingLibraries), ...stringList(fields.MissingImports)]),
     ],
   ];
+
   return {
     kind: 'inspect',
     file,
@@ -117,12 +121,20 @@ export function summarizeReport(report: Inspection | TestReport): {
         : 'It cannot be used.',
     };
   }
+
   const count = (verdict: string) =>
     report.cases.filter((testCase) => testCase.verdict === verdict).length;
-  const [passed, failed, notRun] = [count('passed'), count('failed'), count('not run')];
+  const passed = count('passed');
+  const failed = count('failed');
+  const notRun = count('not run');
   const counts = `${passed} passed, ${failed} failed, ${notRun} not run`;
+
+  let outcome = 'has no errors';
+  if (failed > 0) outcome = 'breaks rules of the Resource API';
+  else if (report.isUntested) outcome = 'could not be tested';
+
   return {
     isGood: failed === 0 && !report.isUntested,
-    text: `${report.type} ${failed > 0 ? 'breaks rules of the Resource API' : report.isUntested ? 'could not be tested' : 'has no errors'}: ${counts}.`,
+    text: `${report.type} ${outcome}: ${counts}.`,
   };
 }

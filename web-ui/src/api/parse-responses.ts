@@ -105,6 +105,7 @@ export function parseNotice(value: unknown): Notice | null {
 function parseChange(value: unknown): Change | null {
   if (!isObject(value) || typeof value.What !== 'string' || typeof value.To !== 'string')
     return null;
+
   const change = {
     What: value.What as Change['What'],
     From: stringOrNull(value.From),

@@ -27,24 +27,29 @@
   $effect(() => {
     visited = [router.pathHref, ...visited].slice(0, MAX_VISITED);
   });
-  const sections = $derived.by((): [string, SearchResult[]][] =>
-    !isOpen ? [] : text.trim() === '' ? suggestions(visited) : [['Found', search(text, extras)]],
-  );
+
+  const sections = $derived.by((): [string, SearchResult[]][] => {
+    if (!isOpen) return [];
+    return text.trim() === '' ? suggestions(visited) : [['Found', search(text, extras)]];
+  });
   const results = $derived(sections.flatMap(([, results]) => results));
+
   $effect(() => {
     if (isOpen)
       document.getElementById(`${id}-${activeIndex}`)?.scrollIntoView({ block: 'nearest' });
   });
 
-  /** What cannot be fetched is not found; the rest of the search works without it. */
+  /** Ignores failed requests; the rest of the search works without their results. */
   async function loadExtras(): Promise<void> {
     if (playground.isStandalone && cluster.simulated === null) return;
+
     const fetched = (path: string) => get(path).catch(() => null);
     const names = async (path: string) =>
       (((await fetched(path)) ?? []) as { Name: string }[]).map(({ Name }) => Name);
     const keys = async (path: string) => Object.keys((await fetched(`${path}/properties`)) ?? {});
     const keysOfFirst = (path: string, [first]: readonly { Name: string }[]) =>
       first === undefined ? [] : keys(`${path}/${encodeSegment(first.Name)}`);
+
     const [types, networks, Cluster, Node, Group, Resource] = await Promise.all([
       names('/resource-types'),
       names('/networks'),
@@ -56,12 +61,18 @@
     extras = { types, networks, properties: { Cluster, Node, Group, Resource } };
   }
 
+  function openResults(): void {
+    activeIndex = 0;
+    isOpen = true;
+  }
+
   async function activate(result: SearchResult | undefined): Promise<void> {
     if (result === undefined || result.disabled !== undefined) return;
     if (result.completion !== undefined) {
       if (!text.startsWith(result.completion)) text = result.completion;
       return;
     }
+
     text = '';
     field.blur();
     if (result.action !== undefined && result.needsConfirmation === true)
@@ -69,10 +80,12 @@
     else if (result.action !== undefined && !(await ui.perform(result.action))) return;
     if (result.href !== undefined) router.go(result.href);
   }
+
   const questionOf = (result: SearchResult | undefined) =>
     result?.action === undefined || result.disabled !== undefined
       ? null
       : whatIfLines(result.action);
+
   /** Forecasts the result's action, and never carries it out. */
   function askWhatIf(result: SearchResult | undefined): void {
     const lines = questionOf(result);
@@ -81,6 +94,7 @@
     field.blur();
     void sim.whatIf(lines);
   }
+
   function handleKeydown(event: KeyboardEvent): void {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
     if (step !== undefined && !isOpen) isOpen = true;
@@ -88,14 +102,18 @@
       activeIndex = (activeIndex + step + results.length) % results.length;
     else if (event.key === 'Enter' && event.shiftKey) askWhatIf(results[activeIndex]);
     else if (event.key === 'Enter') void activate(results[activeIndex]);
-    else if (event.key === 'Escape') [text, isOpen] = ['', false];
-    else return;
+    else if (event.key === 'Escape') {
+      text = '';
+      isOpen = false;
+    } else return;
     event.preventDefault();
   }
+
   function handleShortcut(event: KeyboardEvent): void {
     const target = event.target as HTMLElement;
     if (event.key !== '/' || target.isContentEditable || target.matches('input, textarea, select'))
       return;
+
     event.preventDefault();
     field.focus();
   }
@@ -117,10 +135,13 @@
     placeholder="Search"
     autocomplete="off"
     data-testid="find"
-    onfocus={() => (([activeIndex, isOpen] = [0, true]), void loadExtras())}
+    onfocus={() => {
+      openResults();
+      void loadExtras();
+    }}
     onclick={() => (isOpen = true)}
     onblur={() => (isOpen = false)}
-    oninput={() => ([activeIndex, isOpen] = [0, true])}
+    oninput={openResults}
     onkeydown={handleKeydown}
   />
   <kbd aria-hidden="true">/</kbd>
@@ -139,7 +160,10 @@
                 aria-selected={index === activeIndex}
                 aria-disabled={result.disabled !== undefined}
                 data-href={result.href}
-                onpointerdown={(event) => (event.preventDefault(), void activate(result))}
+                onpointerdown={(event) => {
+                  event.preventDefault();
+                  void activate(result);
+                }}
                 onpointermove={() => (activeIndex = index)}
               >
                 {#if result.icon}<Icon name={result.icon} size={13} />{/if}
@@ -153,11 +177,11 @@
                     class="btn what-if compact"
                     aria-hidden="true"
                     data-testid="search-what-if"
-                    onpointerdown={(event) => (
-                      event.preventDefault(),
-                      event.stopPropagation(),
-                      askWhatIf(result)
-                    )}
+                    onpointerdown={(event) => {
+                      event.preventDefault();
+                      event.stopPropagation();
+                      askWhatIf(result);
+                    }}
                   >
                     What if?
                   </i>

@@ -1,6 +1,6 @@
 <!--
   The top bar: cluster name, connection, navigation and search. In a simulation it is violet, and
-  leads back.
+  links back to the live cluster.
 -->
 <script lang="ts">
   import ShareButton from '../learn/ShareButton.svelte';
@@ -19,6 +19,7 @@
   let { section, onSkip }: { section: Section | undefined; onSkip: () => void } = $props();
 
   const THEME_ICONS = { system: 'auto', light: 'sun', dark: 'moon' };
+
   const isLive = $derived(
     cluster.connection.kind === 'live' && !cluster.isUnreachable && !cluster.quorumLost,
   );
@@ -31,6 +32,15 @@
     },
     Quorum: { count: Number(cluster.quorumLost), text: 'problem' },
   });
+
+  function describeDisconnection(): string {
+    if (playground.isStandalone) return 'No cluster';
+    if (cluster.live === null)
+      return cluster.lab !== null && cluster.isUnreachable ? 'No node is responding' : 'Connecting';
+
+    const node = cluster.info?.AnsweredBy;
+    return node && !cluster.isUnreachable ? `Last known, from ${node}` : 'Last known';
+  }
 
   function leaveSimulation(): void {
     if (router.path.length === 0 || section === 'Learn') router.replace('#/');
@@ -70,13 +80,7 @@
     {:else if isLive}
       <i></i>Live
     {:else}
-      <i class="off"></i>{playground.isStandalone
-        ? 'No cluster'
-        : cluster.live === null
-          ? cluster.lab !== null && cluster.isUnreachable
-            ? 'No node is responding'
-            : 'Connecting'
-          : `Last known${cluster.info?.AnsweredBy && !cluster.isUnreachable ? `, from ${cluster.info.AnsweredBy}` : ''}`}
+      <i class="off"></i>{describeDisconnection()}
     {/if}
   </span>
   {#if cluster.connection.kind === 'waiting' && !sim.isActive}

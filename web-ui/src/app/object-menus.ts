@@ -25,6 +25,7 @@ export function roleMenu(group: Group): MenuItem[] {
   const topLevel = resources.filter(
     ({ Name }) => !resources.some((other) => other.DependsOn.includes(Name)),
   );
+
   return [
     {
       key: 'best',
@@ -43,7 +44,6 @@ export function roleMenu(group: Group): MenuItem[] {
     {
       key: 'online',
       icon: 'play',
-
       action: actions.onlineGroup(name),
       disabled: when(
         group.State === 'Online' && roleStatus(group).state === 'Online',
@@ -53,7 +53,6 @@ export function roleMenu(group: Group): MenuItem[] {
     {
       key: 'offline',
       icon: 'minus',
-
       action: actions.offlineGroup(name),
       disabled: when(group.State === 'Offline' && !group.PersistentState, 'already offline'),
     },
@@ -93,14 +92,12 @@ export function resourceMenu(resource: Resource): MenuItem[] {
     {
       key: 'online',
       icon: 'play',
-
       action: actions.onlineResource(name),
       disabled: when(state === 'Online' && !resourceStatus(resource).isLastKnown, 'already online'),
     },
     {
       key: 'offline',
       icon: 'minus',
-
       action: actions.offlineResource(name),
       disabled: when(state === 'Offline' && resource.PersistentState === 0, 'already offline'),
     },
@@ -134,6 +131,7 @@ export function nodeMenu(node: ClusterNode): MenuItem[] {
   const name = node.Name;
   const down = when(nodeStatus(node).state === 'Down', 'node is down');
   const notPaused = when(node.State === 'Up', 'not paused');
+
   return [
     { key: 'drain', icon: 'drain', action: actions.pauseNode(name, true), disabled: down },
     {
@@ -181,6 +179,7 @@ export function nodeMenu(node: ClusterNode): MenuItem[] {
 function labItems(name: string): MenuItem[] {
   const labNode = cluster.labNode(name);
   if (labNode === undefined) return [];
+
   const stopped = when(labNode.Process === 'stopped', 'not running');
   const isFrozen = labNode.Process === 'frozen';
   return [
@@ -238,6 +237,7 @@ export function toggleConnection(node: string): actions.Action {
   const others = cluster.nodes.map(({ Name }) => Name).filter((name) => name !== node);
   const cut = (cluster.lab?.Links ?? []).filter((link) => link.Cut && link.From === node);
   const isConnected = others.some((other) => !cut.some((link) => link.To === other));
+
   const changes = others.map((other) => actions.setLink(node, other, isConnected));
   return isConnected
     ? actions.combine('Disconnect', `Cut the links between ${node} and the other nodes`, changes)

@@ -150,6 +150,7 @@ export function suggestions(
         href: href(['incidents', Number]),
       })),
   ];
+
   const objects = visited.flatMap((address) => {
     const [segment, name] = parseAddress(address).path;
     const kind = (Object.keys(KINDS) as LinkedKind[]).find(
@@ -157,6 +158,7 @@ export function suggestions(
     );
     return kind === undefined || name === undefined ? [] : [objectResult(kind, name)];
   });
+
   const sections: [string, SearchResult[]][] = [
     ['Needs attention', problems],
     ['Tasks', TASKS],
@@ -174,19 +176,25 @@ export function suggestions(
 export function search(query: string, extras: SearchExtras): SearchResult[] {
   const words = query.toLowerCase().split(/\s+/).filter(Boolean);
   const phrase = words.join(' ');
+
   const rank = (result: SearchResult) => {
     const { text, keywords, disabled } = result;
     const lower = text.toLowerCase();
+
     // An impossible action that was named exactly stays first, so that Enter does not choose a
     // similar one.
     if (lower === phrase) return 0;
     if (disabled !== undefined) return 4;
+
     // A page or task that is asked for by one of its words is not crowded out by the many objects.
     const isListed = PAGES.includes(result) || TASKS.includes(result);
     if (isListed && words.every((word) => `${lower} ${keywords}`.split(' ').includes(word)))
       return 1;
-    return lower.startsWith(phrase) ? 1 : words.every((word) => lower.includes(word)) ? 2 : 3;
+
+    if (lower.startsWith(phrase)) return 1;
+    return words.every((word) => lower.includes(word)) ? 2 : 3;
   };
+
   // Places come before actions, so that Enter after a bare name changes nothing. But "drain n1"
   // does not mean NodeDrainStatus.
   const tier = ({ text, note, action }: SearchResult) => {
@@ -195,11 +203,13 @@ export function search(query: string, extras: SearchExtras): SearchResult[] {
     if (action !== undefined) return isSpeltOut ? 1 : 3;
     return note === 'property' && words.length > 1 && !isSpeltOut ? 2 : 0;
   };
+
   const matches = candidates(words, extras)
     .filter(({ text, keywords = '' }) =>
       words.every((word) => `${text} ${keywords}`.toLowerCase().includes(word)),
     )
     .sort((a, b) => tier(a) - tier(b) || rank(a) - rank(b));
+
   const command = parseCommand(query, cluster.lab !== null);
   const created = createdObject(query);
   const typed = command && {
@@ -213,11 +223,13 @@ export function search(query: string, extras: SearchExtras): SearchResult[] {
     note: 'complete this command',
     completion: `${line.split(' ').slice(0, 2).join(' ')} `,
   }));
+
   const results = [...matches];
   if (typed === null) results.push(...completions);
   else if (command?.isCertain) results.unshift(typed);
   // A short form such as "cut n2 n3" usually finds the same action in a menu.
   else if (!matches.some(({ action }) => action !== undefined)) results.push(typed);
+
   return [
     ...results.slice(0, MAX_RESULTS),
     {
@@ -234,14 +246,14 @@ function candidates(words: readonly string[], extras: SearchExtras): SearchResul
       words.filter((word) => object.Name.toLowerCase().includes(word)).length;
     return objects.toSorted((a, b) => score(b) - score(a)).slice(0, MAX_ACTION_OBJECTS);
   };
-  const [groups, nodes, resources] = [
-    namedFirst(cluster.groups),
-    namedFirst(cluster.nodes),
-    namedFirst(cluster.resources),
-  ];
+
+  const groups = namedFirst(cluster.groups);
+  const nodes = namedFirst(cluster.nodes);
+  const resources = namedFirst(cluster.resources);
   const running = nodes
     .map((node) => node.Name)
     .filter((name) => cluster.labNode(name)?.Process === 'running');
+
   /** A property leads to the objects that have it. */
   const withProperty = (
     kind: keyof SearchExtras['properties'],
@@ -254,6 +266,7 @@ function candidates(words: readonly string[], extras: SearchExtras): SearchResul
       .flatMap((property) =>
         owners.map(([name, href]) => ({ text: `${property} of ${name}`, note: 'property', href })),
       );
+
   return [
     ...TASKS,
     ...PAGES,
@@ -332,6 +345,7 @@ function candidates(words: readonly string[], extras: SearchExtras): SearchResul
 function actionResults(object: string, items: readonly MenuItem[]): SearchResult[] {
   return items.flatMap((item) => {
     if ('href' in item) return [];
+
     const label = itemLabel(item);
     const text = ` ${label} `.includes(` ${object} `) ? label : `${object}: ${label}`;
     return [

@@ -31,6 +31,7 @@
 
   /** Above this, roles are summarized by outcome. */
   const MAX_ROLE_ROWS = 40;
+
   let showEmpty = $state(false);
   let limit = $state(50);
   let filter = $state<RoleKind | 'all'>('all');
@@ -43,15 +44,14 @@
   const hasManyRoles = $derived(onlyRole === undefined && timeline.roles.length > MAX_ROLE_ROWS);
   const hasMap = $derived(hasManyRoles || (onlyRole === undefined && timeline.hasManyNodes));
   const roles = $derived(
-    timeline.roles.filter(
-      (lane) =>
-        (onlyRole === undefined || lane.Name === onlyRole) &&
-        !(compact && cluster.group(lane.Name)?.Core === true) &&
-        (!hasMap ||
-          filter === 'all' ||
-          classifyRole(lane, timeline.incident, timeline.at) === filter),
-    ),
+    timeline.roles.filter((lane) => {
+      if (onlyRole !== undefined && lane.Name !== onlyRole) return false;
+      if (compact && cluster.group(lane.Name)?.Core === true) return false;
+      if (!hasMap || filter === 'all') return true;
+      return classifyRole(lane, timeline.incident, timeline.at) === filter;
+    }),
   );
+
   const empty = $derived(roles.filter(isEmpty));
   const nonEmpty = $derived(roles.filter((lane) => !isEmpty(lane)));
   const summaries = $derived(
@@ -65,6 +65,7 @@
 
     return [...nonEmpty, ...(showEmpty ? empty : [])].sort((a, b) => compareNames(a.Name, b.Name));
   });
+
   /** The selected role is always shown; at the top if it is not in the list. */
   const rows = $derived.by(() => {
     const selected = ui.selection?.Kind === 'Group' ? timeline.role(ui.selection.Name) : undefined;

@@ -12,6 +12,7 @@
   import { labClient } from './lab-client.svelte';
 
   const client = $derived(sim.isActive ? null : labClient.results);
+
   // The board polls, but it is drawn only once there are results.
   const isAwaited = $derived(client === null && !sim.isActive);
   $effect(() => (isAwaited ? untrack(() => labClient.start()) : undefined));

@@ -16,13 +16,12 @@
   const positions = $derived(placeRequests(labClient.requests, axis, width));
   const path = (xs: number[], shape: string) =>
     xs.map((x) => `M${x.toFixed(1)} 0${shape}`).join('');
+
   /** The outages that have room for their count. */
   const outageLabels = $derived(
     client.Outages.flatMap((outage) => {
-      const [left, right] = [
-        axis.x(Date.parse(outage.From)),
-        axis.x(outage.To ? Date.parse(outage.To) : timeline.end),
-      ];
+      const left = axis.x(Date.parse(outage.From));
+      const right = axis.x(outage.To ? Date.parse(outage.To) : timeline.end);
       const text = [
         `${formatCount(outage.Failed, 'request')} failed`,
         `${outage.Failed} failed`,
@@ -30,19 +29,18 @@
       return text === undefined ? [] : [{ key: outage.From, left, right, text }];
     }),
   );
+
   /** The lab keeps only the latest requests. */
   const keptFrom = $derived(
     client.Acknowledged + client.Failed > labClient.requests.length
       ? axis.x(labClient.requests[0]?.at ?? 0)
       : 0,
   );
-  const note = $derived(
-    labClient.isStale
-      ? 'not responding'
-      : timeline.isPast
-        ? 'current totals'
-        : describeReadBack(client),
-  );
+
+  const note = $derived.by(() => {
+    if (labClient.isStale) return 'not responding';
+    return timeline.isPast ? 'current totals' : describeReadBack(client);
+  });
   const counts = $derived([
     { label: 'acknowledged', count: client.Acknowledged, isBad: false },
     { label: 'lost', count: client.Lost, isBad: client.Lost > 0 },

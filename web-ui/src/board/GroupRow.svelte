@@ -18,10 +18,12 @@
   import RowToggle from './RowToggle.svelte';
 
   let { lane }: { lane: RoleLane } = $props();
+
   const name = $derived(lane.Name);
   const group = $derived(cluster.group(name));
   const isOpen = $derived(ui.isSelected('Group', name));
   const outage = $derived(outageAt(lane, timeline.at));
+
   const drag = {
     targets: () =>
       (group === undefined ? [] : moveTargets(group, cluster.nodes))

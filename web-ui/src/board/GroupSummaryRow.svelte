@@ -17,6 +17,7 @@
   /** Larger summaries start collapsed, with a recovery curve. */
   const MAX_AUTO_EXPANDED = 16;
   const OVERSCAN_ROWS = 12;
+
   let expanded = $state<boolean | null>(null);
   const isFew = $derived(summary.members.length <= MAX_AUTO_EXPANDED);
   const isOpen = $derived(expanded ?? (isFew && summary.key !== 'others'));
@@ -28,7 +29,9 @@
   );
 
   let list = $state<HTMLElement | null>(null);
-  let [scrollY, innerHeight] = $state([0, 900]);
+  let scrollY = $state(0);
+  let innerHeight = $state(900);
+
   /** In pixels. */
   const rowHeight = $derived(1.375 * timeline.remPx);
   const first = $derived.by(() => {

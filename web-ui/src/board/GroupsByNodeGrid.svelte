@@ -21,14 +21,16 @@
       };
     }),
   );
+
   const columns = $derived.by(() => {
     const byNode = new Map(timeline.nodeNames.map((node) => [node, [] as typeof cells]));
-    // What needs attention gathers at the end of its column.
+    // Roles that need attention come last in their column.
     const rank = (cell: (typeof cells)[number]) => Number(cell.kind !== 'unaffected');
     for (const cell of cells.toSorted((a, b) => rank(a) - rank(b)))
       byNode.get(cell.node)?.push(cell);
     return [...byNode];
   });
+
   const CELL_CLASSES: Record<RoleKind, string> = {
     away: 'fail',
     unknown: 'unknown',
@@ -44,6 +46,7 @@
     ['away', 'unavailable or failed', count('away'), CELL_CLASSES.away],
     ['unknown', 'unknown', count('unknown'), CELL_CLASSES.unknown],
   ]);
+
   /** With many nodes, shortens `n1` to `1`. */
   const shortName = (name: string) =>
     timeline.nodes.length > 20 ? name.replace(/^\D+(?=\d)/, '') : name;

@@ -19,6 +19,7 @@
   import ActionMenu from '../ui/ActionMenu.svelte';
 
   let { node }: { node: ClusterNode } = $props();
+
   const name = $derived(node.Name);
   const labNode = $derived(cluster.labNode(name));
 </script>

@@ -10,20 +10,18 @@
   import NodeControls from './NodeControls.svelte';
 
   let { lane }: { lane: NodeLane } = $props();
+
   const name = $derived(lane.Name);
   const node = $derived(cluster.node(name));
   const labNode = $derived(cluster.labNode(name));
   const isOpen = $derived(ui.isSelected('Node', name));
   const isDraining = $derived(node?.DrainStatus === 'InProgress');
-  const note = $derived(
-    labNode?.Trouble
-      ? 'did not start'
-      : labNode?.StorageCut
-        ? 'storage cut'
-        : isDraining
-          ? 'draining'
-          : undefined,
-  );
+
+  const note = $derived.by(() => {
+    if (labNode?.Trouble) return 'did not start';
+    if (labNode?.StorageCut) return 'storage cut';
+    return isDraining ? 'draining' : undefined;
+  });
 </script>
 
 <NodeLaneRow

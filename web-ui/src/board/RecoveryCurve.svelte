@@ -5,25 +5,32 @@
   import { formatDuration } from '../ui/format';
 
   let { members }: { members: readonly SummaryMember[] } = $props();
+
   const x = (time: number) => 100 * timeline.axis.x(time);
   const affected = $derived(members.filter((member) => member.downAt !== null));
   const from = $derived(Math.min(...affected.map((member) => member.downAt ?? Infinity)));
   const step = $derived(100 / affected.length);
-  const beforePath = $derived(
-    `M0 0 ${affected.map((member, i) => `H${x(member.downAt ?? 0).toFixed(2)} V${((i + 1) * step).toFixed(2)}`).join(' ')} H0 Z`,
-  );
+
+  const beforePath = $derived.by(() => {
+    const stairs = affected.map(
+      (member, i) => `H${x(member.downAt ?? 0).toFixed(2)} V${((i + 1) * step).toFixed(2)}`,
+    );
+    return `M0 0 ${stairs.join(' ')} H0 Z`;
+  });
   const curvePath = $derived(
     affected
       .filter((member) => !member.isOpen)
-      .map(
-        (member, i) =>
-          `${i === 0 ? `M${x(member.upAt).toFixed(2)} 0` : `H${x(member.upAt).toFixed(2)}`} V${((i + 1) * step).toFixed(2)}`,
-      )
+      .map((member, i) => {
+        const left = x(member.upAt).toFixed(2);
+        const bottom = ((i + 1) * step).toFixed(2);
+        return i === 0 ? `M${left} 0 V${bottom}` : `H${left} V${bottom}`;
+      })
       .join(' '),
   );
   const afterPath = $derived(
     curvePath === '' ? '' : `${curvePath} H${x(timeline.end).toFixed(2)} V0 Z`,
   );
+
   const labels = $derived(
     [
       { fraction: 0.5, text: 'half are back after' },

@@ -1,6 +1,6 @@
 <!--
   The resources of an opened role, each with a lane on the board's axis. They show the start order,
-  and the slow one.
+  and which resource is slow.
 -->
 <script lang="ts">
   import { untrack } from 'svelte';
@@ -24,7 +24,8 @@
     void [cluster.history, cluster.simulated?.at];
     untrack(() => void lanes.refresh());
   });
-  /** A simulation tells them only up to the time shown. */
+
+  /** A simulation reports the lanes only up to the time shown. */
   const runsOn = $derived(cluster.simulated === null && lanes.problem === null);
 </script>
 

@@ -21,35 +21,39 @@
   import { labClient } from './lab-client.svelte';
   import { failedRoles, faultyResources, pausedNodes, resetLab } from './reset';
 
-  /** How many roles of a forecast are told under its headline. */
+  /** How many roles of a forecast are described under its headline. */
   const MAX_FORECAST_ROLES = 2;
-  /** The client's counts are of the present. */
+
+  /** The client's counts describe the present, so they are hidden for any other time. */
   const client = $derived(
     sim.isActive || timeline.isPast || labClient.isStale ? null : labClient.results,
   );
   const faulty = $derived(faultyResources());
+
   const unknown = (Title: string, Text: string): Headline => ({
     From: 0,
     Severity: 'Unknown',
     Title,
     Text: [{ Text }],
   });
+
   /**
-   * What only the page knows comes first: that it has no answer, what the client has found, and
-   * injected faults.
+   * Facts that only the page knows override the history's headline: a cluster that does not
+   * respond, damage found by the client, and injected faults.
    */
   const headline = $derived.by((): Headline | undefined => {
     if (sim.headline !== null) return unknown(sim.headline.title, sim.headline.text);
-    if (timeline.isUnknown)
-      return unknown(
-        'The cluster is not responding',
-        `${cluster.history === null ? '' : `The last update was at ${formatTime(cluster.history.To)}. `}Reconnecting automatically.`,
-      );
+    if (timeline.isUnknown) {
+      const lastUpdate =
+        cluster.history === null
+          ? ''
+          : `The last update was at ${formatTime(cluster.history.To)}. `;
+      return unknown('The cluster is not responding', `${lastUpdate}Reconnecting automatically.`);
+    }
     if (cluster.history === null) return unknown('Connecting to the cluster', '');
-    const [damage, fromHistory] = [
-      client === null ? null : describeDamage(client),
-      timeline.headline,
-    ];
+
+    const damage = client === null ? null : describeDamage(client);
+    const fromHistory = timeline.headline;
     if (damage === null && fromHistory?.Severity === 'Well' && faulty.length > 0)
       return {
         ...fromHistory,
@@ -57,6 +61,7 @@
         Title: `A fault is injected into ${formatList(faulty, 'resources')}.`,
       };
     if (damage === null || fromHistory === undefined) return fromHistory;
+
     const title =
       fromHistory.Severity === 'Well' ? '' : `${fromHistory.Title.replace(/\.?$/, '.')} `;
     return {
@@ -66,6 +71,7 @@
       Text: [{ Text: title, Strong: true }, ...fromHistory.Text],
     };
   });
+
   const hasLostNothing = $derived(
     client !== null &&
       timeline.history.Incidents.at(-1)?.Roles.includes(client.Group) &&

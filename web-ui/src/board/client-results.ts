@@ -13,12 +13,10 @@ export interface ClientRequest {
 
 /** A sentence on entries that were lost or stored twice; null if there are none. */
 export function describeDamage({ Group, Lost, Duplicated }: LabClient): string | null {
-  const parts = [
-    ...(Lost > 0
-      ? [`lost ${formatCount(Lost, 'acknowledged entry', 'acknowledged entries')}`]
-      : []),
-    ...(Duplicated > 0 ? [`stored ${formatCount(Duplicated, 'entry', 'entries')} twice`] : []),
-  ];
+  const parts: string[] = [];
+  if (Lost > 0)
+    parts.push(`lost ${formatCount(Lost, 'acknowledged entry', 'acknowledged entries')}`);
+  if (Duplicated > 0) parts.push(`stored ${formatCount(Duplicated, 'entry', 'entries')} twice`);
   return parts.length === 0 ? null : `${Group} ${parts.join(' and ')}.`;
 }
 
@@ -35,7 +33,7 @@ export function isVerifiedAfterOutage(
   return client.Outages.at(-1)?.To != null && client.Unverified <= sinceOutage;
 }
 
-/** While the ledger answers, the entries of about this long are on their way to being read back. */
+/** How far reading back normally lags behind writing while the ledger responds. */
 const READ_BACK_LAG_MS = 2000;
 
 /** How far the counts of lost and repeated entries can be trusted. */
@@ -48,7 +46,8 @@ export function describeReadBack({ Outages, Unverified, IntervalMs }: LabClient)
 }
 
 /** The least distance between two strokes, and between two crosses, in pixels. */
-const [STROKE_DISTANCE_PX, CROSS_DISTANCE_PX] = [4, 9];
+const STROKE_DISTANCE_PX = 4;
+const CROSS_DISTANCE_PX = 9;
 
 /**
  * The positions in pixels, by acknowledging node (null: failed). A request that would overprint the
@@ -63,11 +62,12 @@ export function placeRequests(
   const { from, to } = axis;
   for (const { at, node } of requests) {
     if (at < from || at > to) continue;
+
     const x = axis.x(at) * width;
     const row = positions.get(node);
+    const minDistance = node === null ? CROSS_DISTANCE_PX : STROKE_DISTANCE_PX;
     if (row === undefined) positions.set(node, [x]);
-    else if (x - (row.at(-1) ?? 0) >= (node === null ? CROSS_DISTANCE_PX : STROKE_DISTANCE_PX))
-      row.push(x);
+    else if (x - (row.at(-1) ?? 0) >= minDistance) row.push(x);
   }
   return positions;
 }

@@ -60,7 +60,8 @@ export function summarizeGroups(
   const origins = new Set<string>();
   for (const lane of lanes) {
     const outages = outagesIn(lane, incident, time);
-    const [first, last] = [outages[0], outages.at(-1)];
+    const first = outages[0];
+    const last = outages.at(-1);
     const isOpen = last !== undefined && outageAt(lane, time) === last;
     const member = {
       name: lane.Name,
@@ -69,6 +70,7 @@ export function summarizeGroups(
       upAt: last?.To ?? 0,
       isOpen,
     };
+
     if (stateAt(lane, time) === 'Failed') rows.failed.push(member);
     else if (first === undefined) rows.others.push(member);
     else if (!isOpen && last?.ToNode === first.FromNode) rows.restarted.push(member);
@@ -77,6 +79,7 @@ export function summarizeGroups(
       origins.add(first.FromNode);
     }
   }
+
   const hasOnlyOthers = rows.others.length === lanes.length;
   const titles = {
     failed: formatCount(rows.failed.length, 'role'),
@@ -84,6 +87,7 @@ export function summarizeGroups(
     restarted: `${rows.restarted.length.toLocaleString('en')} restarted`,
     others: formatCount(rows.others.length, hasOnlyOthers ? 'role' : 'other'),
   };
+
   return (['failed', 'moved', 'restarted', 'others'] as const)
     .filter((key) => rows[key].length > 0)
     .map((key) => summarize(key, titles[key], rows[key], time));
@@ -97,24 +101,24 @@ function summarize(
   time: number,
 ): GroupSummary {
   const states = members.map((member) => stateAt(member.lane, time));
-  const counts = (
-    [
-      'Failed',
-      'Away',
-      'Unreachable',
-      'Unknown',
-      'Starting',
-      'Stopping',
-      'Partial',
-      'Online',
-      'Offline',
-    ] as const
-  )
+  const mostUrgentFirst = [
+    'Failed',
+    'Away',
+    'Unreachable',
+    'Unknown',
+    'Starting',
+    'Stopping',
+    'Partial',
+    'Online',
+    'Offline',
+  ] as const;
+  const counts = mostUrgentFirst
     .map((state) => ({
       ...ROLE_STYLES[state],
       count: states.filter((other) => other === state).length,
     }))
     .filter(({ count }) => count > 0);
+
   const [first = { ...ROLE_STYLES.Empty, count: 0 }, ...rest] = counts;
   const describe = ({ count, label }: typeof first) =>
     `${count.toLocaleString('en')} ${label.toLowerCase()}`;
@@ -147,10 +151,9 @@ function formatOutageRange(members: readonly SummaryMember[]): string {
     .filter((member) => member.downAt !== null && !member.isOpen)
     .map((member) => member.upAt - (member.downAt ?? 0));
   if (durations.length === 0) return '';
-  const [shortest, longest] = [
-    formatDuration(Math.min(...durations)),
-    formatDuration(Math.max(...durations)),
-  ];
+
+  const shortest = formatDuration(Math.min(...durations));
+  const longest = formatDuration(Math.max(...durations));
   return shortest === longest ? `down ${longest}` : `down ${shortest} to ${longest}`;
 }
 
@@ -160,8 +163,7 @@ function formatOutageRange(members: readonly SummaryMember[]): string {
 export function recoveryTimeMs(members: readonly SummaryMember[], fraction: number): number | null {
   const affected = members.filter((member) => member.downAt !== null);
   const from = Math.min(...affected.map((member) => member.downAt ?? Infinity));
-  const last = affected.filter((member) => !member.isOpen).sort((a, b) => a.upAt - b.upAt)[
-    Math.ceil(affected.length * fraction) - 1
-  ];
+  const recovered = affected.filter((member) => !member.isOpen).sort((a, b) => a.upAt - b.upAt);
+  const last = recovered[Math.ceil(affected.length * fraction) - 1];
   return last === undefined ? null : last.upAt - from;
 }

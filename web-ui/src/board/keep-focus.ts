@@ -13,17 +13,21 @@ export const keepFocus: Attachment<HTMLElement> = (root) => {
     const elements = event.composedPath().filter((target) => target instanceof HTMLElement);
     path = elements[0]?.matches(':focus-visible') ? elements : [];
   };
+
   const observer = new MutationObserver(() => {
     if (path[0]?.isConnected !== false) return;
     const ancestors = path.filter((element) => root.contains(element));
     path = [];
-    for (const control of ancestors.flatMap((ancestor) => [
+
+    const controls = ancestors.flatMap((ancestor) => [
       ...ancestor.querySelectorAll<HTMLElement>(FOCUSABLE),
-    ])) {
+    ]);
+    for (const control of controls) {
       if (document.activeElement !== document.body) return;
       control.focus({ preventScroll: true });
     }
   });
+
   root.addEventListener('focusin', remember);
   observer.observe(root, { childList: true, subtree: true });
   return () => {

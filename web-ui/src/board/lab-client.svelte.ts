@@ -24,13 +24,16 @@ class LabClientStore {
   start(): () => void {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isStopped = false;
+
     const poll = async (): Promise<void> => {
       const response = await get(`/lab/client?after=${this.#lastNumber}`).catch(() => undefined);
       if (isStopped) return;
+
       this.isStale = response === undefined;
       if (response !== undefined) this.#accept(response as LabClient | null);
       timer = setTimeout(() => void poll(), response == null ? SLOW_POLL_MS : POLL_MS);
     };
+
     void poll();
     return () => {
       isStopped = true;
@@ -45,9 +48,11 @@ class LabClientStore {
     const isRestarted = total(results) < total(this.results);
     this.results = results;
     if (results === null || isRestarted) {
-      [this.requests, this.#lastNumber] = [[], 0];
+      this.requests = [];
+      this.#lastNumber = 0;
       return;
     }
+
     this.#lastNumber = results.Requests.at(-1)?.Number ?? this.#lastNumber;
     const added = results.Requests.map(({ Time, Node }) => ({
       at: Date.parse(Time),

@@ -21,7 +21,11 @@
 
   /** Positions are percentages of the area below the sides' headings. */
   type Point = { x: number; y: number };
-  const [LEFT, RIGHT, TOP, MIDDLE, BOTTOM] = [27, 73, 20, 45, 70];
+  const LEFT = 27;
+  const RIGHT = 73;
+  const TOP = 20;
+  const MIDDLE = 45;
+  const BOTTOM = 70;
   const WITNESS: Point = { x: 50, y: TOP };
   /** The least distance of the menu from the window's edge, in pixels. */
   const MENU_MARGIN = 8;
@@ -50,21 +54,29 @@
   function place(name: string): Point {
     if (right.length === 0)
       return { x: (100 * (left.indexOf(name) + 0.5)) / left.length, y: MIDDLE + 10 };
+
     const side = left.includes(name) ? left : right;
-    return {
-      x: side === left ? LEFT : RIGHT,
-      y: isOneRow ? MIDDLE : name === side.at(-1) ? BOTTOM : TOP,
-    };
+    const x = side === left ? LEFT : RIGHT;
+    if (isOneRow) return { x, y: MIDDLE };
+    return { x, y: name === side.at(-1) ? BOTTOM : TOP };
   }
+
   const line = (from: Point, to: Point) => `M${from.x} ${from.y}L${to.x} ${to.y}`;
   const position = ({ x, y }: Point) => `left: ${x}%; top: ${y}%`;
   const actionsAt = (target: Target | null) => actions.filter((action) => action.target === target);
+
+  function witnessWireClass(node: NodeVotes): string {
+    if (node.IsStorageCut) return 'broken';
+    if (node === holder) return 'held';
+    return node.IsArbitrating ? 'challenge' : 'reachable';
+  }
 
   function nodeNote(node: NodeVotes): string {
     if (node.Status === 'Stopped' || node.Status === 'Frozen') return STATUS_TEXTS[node.Status];
     if (node.IsStorageCut) return `no path to ${lesson.witness}`;
     return node.IsArbitrating ? `challenging for the ${lesson.witness}` : '';
   }
+
   /** The roles whose latest outage began on this node, and which it does not run again. */
   const formerRoles = (node: NodeVotes) =>
     timeline.roles.filter(
@@ -73,13 +85,18 @@
         !node.Groups.includes(Name) &&
         Outages.findLast((outage) => outage.From <= timeline.at)?.FromNode === node.Name,
     );
+
   function openMenu(target: Target, button: HTMLElement): void {
     menuTarget = target;
     menu.showPopover();
+
     requestAnimationFrame(() => {
-      const [anchor, size] = [button.getBoundingClientRect(), menu.getBoundingClientRect()];
-      menu.style.left = `${Math.max(MENU_MARGIN, Math.min(anchor.left, innerWidth - size.width - MENU_MARGIN))}px`;
-      menu.style.top = `${Math.min(anchor.bottom + 4, innerHeight - size.height - MENU_MARGIN)}px`;
+      const anchor = button.getBoundingClientRect();
+      const size = menu.getBoundingClientRect();
+      const maxLeft = innerWidth - size.width - MENU_MARGIN;
+      const maxTop = innerHeight - size.height - MENU_MARGIN;
+      menu.style.left = `${Math.max(MENU_MARGIN, Math.min(anchor.left, maxLeft))}px`;
+      menu.style.top = `${Math.min(anchor.bottom + 4, maxTop)}px`;
       menu.querySelector('button')?.focus();
     });
   }
@@ -143,16 +160,7 @@
           d={line(place(linkEnds[0]), place(linkEnds[1]))}
         />{/if}
       {#each lesson.witness === null ? [] : nodes as node (node.Name)}
-        <path
-          class={node.IsStorageCut
-            ? 'broken'
-            : node === holder
-              ? 'held'
-              : node.IsArbitrating
-                ? 'challenge'
-                : 'reachable'}
-          d={line(place(node.Name), WITNESS)}
-        />
+        <path class={witnessWireClass(node)} d={line(place(node.Name), WITNESS)} />
       {/each}
     </svg>
     {#each nodes as node (node.Name)}
@@ -199,7 +207,14 @@
   </div>
   <div bind:this={menu} class="popup choices" popover="auto" data-testid="picture-menu">
     {#each menuTarget === null ? [] : actionsAt(menuTarget) as action (action)}
-      <button type="button" class="btn bare" onclick={() => (menu.hidePopover(), onact(action))}>
+      <button
+        type="button"
+        class="btn bare"
+        onclick={() => {
+          menu.hidePopover();
+          onact(action);
+        }}
+      >
         {action.label}
       </button>
     {/each}

@@ -1,5 +1,5 @@
 <!--
-  The first page of Learn: the lessons, ways to begin with something of one's own, and all scenarios
+  The first page of Learn: the lessons, ways to start a custom simulation, and all scenarios
   by subject.
 -->
 <script lang="ts">
@@ -25,6 +25,7 @@
       }),
     })).filter((subject) => subject.scenarios.length > 0);
   });
+
   let link = $state('');
 
   function openLink(event: SubmitEvent): void {

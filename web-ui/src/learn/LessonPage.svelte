@@ -30,10 +30,13 @@
 
   let { lesson }: { lesson: Lesson } = $props();
 
-  /** Playback begins this long before what is new. */
+  /** Playback begins this long before the first new step. */
   const LEAD_MS = 400;
+
   const number = $derived(LESSONS.indexOf(lesson) + 1);
-  const [previous, next] = $derived([LESSONS[number - 2], LESSONS[number]]);
+  const previous = $derived(LESSONS[number - 2]);
+  const next = $derived(LESSONS[number]);
+
   const current = $derived(progress.of(lesson));
   const actions = $derived(
     (current.attempt ?? []).flatMap((label) =>
@@ -48,11 +51,13 @@
     return taskScript(lesson.task, source, actions, isFinished);
   });
   const text = $derived(script.text);
+
   /** The script that was last simulated, and the simulation's form of it. */
   let simulated = $state.raw<{ text: string; normalized: string } | null>(null);
   /** An action from the search field has changed the run, so goals cannot be judged by it. */
   const isChanged = $derived(simulated?.text === text && simulated.normalized !== sim.text);
   const isShown = $derived(simulated?.text === text && !isChanged);
+
   let problem = $state<string | null>(null);
   /** The line from which the next script is played; null to show its end. */
   let playFromLine: (() => number | undefined) | null = null;
@@ -62,25 +67,31 @@
     const wanted = text;
     untrack(() => void show(wanted));
   });
+
   // A run that is still being opened must not take the place of the live cluster on the next page.
   $effect(() => () => (sim.isActive ? sim.pause() : sim.close()));
 
   async function show(wanted: string): Promise<void> {
     const firstLine = playFromLine?.();
     playFromLine = null;
+
     if (simulated !== null) {
       simulated = { text: '', normalized: '' };
       // An incident that was selected belongs to the former run.
       router.setQuery({ incident: null, range: null });
     }
+
     try {
       await playground.open(wanted, lesson.title, href(['learn', number]), true);
       if (wanted !== text) return;
+
       const from = sim.timeline?.steps.find((step) => step.Line === firstLine)?.From;
       const plays = from !== undefined && !matchMedia('(prefers-reduced-motion: reduce)').matches;
       await sim.seek(plays ? from - LEAD_MS : sim.end);
       if (wanted !== text) return;
-      [simulated, problem] = [{ text: wanted, normalized: sim.text }, null];
+
+      simulated = { text: wanted, normalized: sim.text };
+      problem = null;
       if (plays) sim.play();
     } catch (error) {
       problem = errorText(error);
@@ -88,11 +99,13 @@
   }
 
   const lineAfterScript = () => text.split('\n').length;
+
   function answer(index: number): void {
     const line = lineAfterScript();
     playFromLine = () => line;
     progress.update(lesson, { answer: index });
   }
+
   function act(action: TaskAction): void {
     if (actions.length >= MAX_TASK_ACTIONS) return;
     playFromLine = () => script.actionLines.at(-1)?.[0];
@@ -101,11 +114,13 @@
       isFinished: false,
     });
   }
+
   function finish(): void {
     const line = lineAfterScript();
     playFromLine = () => line;
     progress.update(lesson, { isFinished: true });
   }
+
   async function restart(): Promise<void> {
     progress.update(lesson, NOT_BEGUN);
     await tick();

@@ -24,11 +24,13 @@
     const index = selected;
     isAnswerMissing = index === null;
     if (index === null) return;
+
     selected = null;
     opened.clear();
     onanswer(index);
     await focusResult(index);
   }
+
   async function focusResult(index: number): Promise<void> {
     await tick();
     results[index]?.focus({ preventScroll: true });
@@ -78,7 +80,14 @@
             {#if answer.isCorrect}{i === given ? 'your answer: correct' : 'correct answer'}
             {:else if i === given}your answer
             {:else if !hasReply}
-              <button type="button" class="link" onclick={() => (opened.add(i), focusResult(i))}>
+              <button
+                type="button"
+                class="link"
+                onclick={() => {
+                  opened.add(i);
+                  void focusResult(i);
+                }}
+              >
                 why not?
               </button>
             {/if}

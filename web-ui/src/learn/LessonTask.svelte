@@ -32,26 +32,25 @@
     met: { icon: 'check', text: 'met' },
     missed: { icon: 'cross', text: 'not met' },
   };
+
   const task = $derived(lesson.task);
   const current = $derived(progress.of(lesson));
   /** The steps that playback has reached. */
   const steps = $derived(
     isShown ? (sim.timeline?.steps ?? []).filter((step) => step.To <= sim.now) : [],
   );
+
   const goals = $derived(
     goalsOf(task).map(({ text }, i) => {
       const lines = script.claims[i]?.lines;
-      const isMissed = lines !== undefined && firstFailure(lines, steps) !== null;
-      const state = isMissed
-        ? 'missed'
-        : lines !== undefined && allPassed(lines, steps)
-          ? 'met'
-          : 'open';
-      return { text, state } as const;
+      if (lines === undefined) return { text, state: 'open' } as const;
+      if (firstFailure(lines, steps) !== null) return { text, state: 'missed' } as const;
+      return { text, state: allPassed(lines, steps) ? 'met' : 'open' } as const;
     }),
   );
   const isSolved = $derived(goals.every((goal) => goal.state === 'met'));
   const isJudged = $derived(goals.every((goal) => goal.state !== 'open'));
+
   /** 0: none, 1: the hint, 2: a solution too. */
   let helpLevel = $state(0);
   let choices = $state<HTMLElement>();

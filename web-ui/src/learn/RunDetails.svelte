@@ -12,6 +12,7 @@
 
   const tabs = $derived(['Incidents', 'Log', ...(hasScript ? ['Script'] : [])]);
   let tab = $state('Incidents');
+
   /** A line of the log begins with its time in seconds; its reasons follow, indented. */
   const log = $derived.by(() => {
     const lines = sim.timeline?.log ?? [];

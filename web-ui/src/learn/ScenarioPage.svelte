@@ -19,12 +19,13 @@
   import RunDetails from './RunDetails.svelte';
   import type { ScriptProblem } from './script-view';
 
-  /** Undefined for a cluster of one's own. */
+  /** Undefined for a custom scenario. */
   let { scenario }: { scenario: Scenario | undefined } = $props();
 
   const DEBOUNCE_MS = 350;
-  /** A run that takes longer is announced, and the next edit ends it. */
+  /** A run that takes longer is announced, and the next edit cancels it. */
   const SLOW_MS = 2000;
+
   const original = $derived(scenario?.text ?? STARTER_SCRIPT);
   const title = $derived(scenario?.title ?? 'Custom scenario');
   const code = $derived(router.query.get('script'));
@@ -35,7 +36,8 @@
   let simulated = $state.raw<{ text: string; normalized: string } | null>(null);
   let errors = $state.raw<readonly ScriptProblem[]>([]);
   let problem = $state<string | null>(null);
-  /** The `script` parameter that stands for `text`; undefined at first. */
+
+  /** The `script` parameter that encodes `text`; undefined at first. */
   let ownCode: string | null | undefined;
   let timer: ReturnType<typeof setTimeout> | undefined;
   let runsInProgress = $state(0);
@@ -47,25 +49,25 @@
     const wanted = code;
     if (wanted !== ownCode) untrack(() => void load(wanted));
   });
+
   // A click on the board has added a line.
   $effect(() => {
-    if (
-      !sim.isActive ||
-      simulated === null ||
-      runsInProgress > 0 ||
-      sim.text === simulated.normalized
-    )
-      return;
-    [text, errors] = [sim.text, []];
+    if (!sim.isActive || simulated === null || runsInProgress > 0) return;
+    if (sim.text === simulated.normalized) return;
+
+    text = sim.text;
+    errors = [];
     simulated = { text, normalized: text };
     untrack(() => void storeInAddress(sim.text));
   });
+
   $effect(() => {
     isSlow = false;
     if (runsInProgress === 0) return;
     const slowTimer = setTimeout(() => (isSlow = true), SLOW_MS);
     return () => clearTimeout(slowTimer);
   });
+
   $effect(() => () => {
     isMounted = false;
     clearTimeout(timer);
@@ -76,12 +78,15 @@
   async function load(wanted: string | null): Promise<void> {
     ownCode = wanted;
     const decoded = wanted === null ? original : await decodeLink(wanted).catch(() => null);
-    [text, simulated, isLinkBroken] = [decoded ?? original, null, decoded === null];
+    text = decoded ?? original;
+    simulated = null;
+    isLinkBroken = decoded === null;
     await run(text);
   }
 
   function edit(edited: string): void {
-    [text, isLinkBroken] = [edited, false];
+    text = edited;
+    isLinkBroken = false;
     clearTimeout(timer);
     void storeInAddress(edited);
     timer = setTimeout(() => void run(edited), DEBOUNCE_MS);
@@ -91,14 +96,19 @@
     if (isSlow) {
       // Only this stops the simulator. The runs in progress never return.
       sim.close();
-      [simulated, runsInProgress, isSlow] = [null, 0, false];
+      simulated = null;
+      runsInProgress = 0;
+      isSlow = false;
     }
+
     runsInProgress += 1;
     try {
       const found = await sim.call<ScriptProblem[]>({ Check: { text: wanted } });
       if (wanted !== text || !isMounted) return;
-      [errors, problem] = [found, null];
+      errors = found;
+      problem = null;
       if (found.length > 0) return;
+
       if (simulated === null) {
         await playground.open(wanted, title, wanted === original ? router.pathHref : null);
         if (isMounted) sim.play();

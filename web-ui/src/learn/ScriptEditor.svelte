@@ -25,6 +25,7 @@
   let { text, errors, isShown, onedit }: Props = $props();
 
   const MAX_LISTED_PROBLEMS = 5;
+
   let parent: HTMLElement;
   let view = $state.raw<ScriptView | null>(null);
   let reference = $state.raw<readonly ReferenceEntry[]>([]);
@@ -54,7 +55,8 @@
     });
     return () => view?.destroy();
   });
-  // Asked again after each run, since the end of a slow one takes the open requests with it.
+
+  // Retry after each run, because cancelling a slow run also drops the pending requests.
   $effect(() => {
     void isShown;
     if (reference.length > 0) return;
@@ -63,18 +65,18 @@
       () => undefined,
     );
   });
+
   $effect(() => view?.setText(text));
   $effect(() => view?.setProblems(problems));
+
   $effect(() => {
     const lines = text.split('\n');
     const marks = steps.slice(0, reachedCount).map(({ Line, From, To, Failure }, i): LineMark => {
       const verb = entryForLine(reference, lines[Line - 1] ?? '')?.word;
-      const passed =
-        verb === 'until'
-          ? `after ${((To - From) / 1000).toFixed(1)} s`
-          : verb === 'expect'
-            ? 'true'
-            : '';
+      let passed = '';
+      if (verb === 'until') passed = `after ${((To - From) / 1000).toFixed(1)} s`;
+      else if (verb === 'expect') passed = 'true';
+
       return {
         line: Line,
         result: Failure === null ? passed : 'failed',

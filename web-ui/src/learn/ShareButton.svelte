@@ -11,6 +11,7 @@
 
   /** Mail and chat programs tend to break longer links. */
   const LONG_LINK = 2000;
+
   let dialog: HTMLDialogElement;
   let links = $state.raw<readonly ShareLink[]>([]);
 
@@ -18,6 +19,7 @@
     links = await playground.shareLinks();
     dialog.showModal();
   }
+
   const fullUrl = (link: ShareLink) => `${location.origin}${location.pathname}${link.fragment}`;
 </script>
 

@@ -9,7 +9,7 @@ import guide from '../../../docs/reference/scenario-language.md?raw';
 export type Keyword = SimulatorSchemas['Keyword'];
 export interface ReferenceEntry {
   word: string;
-  /** The heading of the guide under which it stands. */
+  /** The heading under which the guide lists the word. */
   section: string;
   /** Each way to write its line. */
   forms: string[];

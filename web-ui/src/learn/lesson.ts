@@ -8,7 +8,7 @@ import type { StepResult } from '../sim/wasm-run';
 
 export interface Lesson {
   title: string;
-  /** One sentence for the list of lessons. Like the title, it does not tell the answer. */
+  /** One sentence for the list of lessons. Like the title, it does not reveal the answer. */
   summary: string;
   /** The file in `examples/scenarios` whose cluster the lesson uses, without its extension. */
   scenario: string;
@@ -116,8 +116,11 @@ function buildScript(
 ): LessonScript {
   const sourceLines = source.split('\n').filter((line) => line !== '' && !line.startsWith('#'));
   const lines = [...sourceLines.slice(0, sourceLines.indexOf('begin') + 1), LEAD_IN, ...before];
+
+  /** Returns the numbers of the added lines. */
   const append = (added: readonly string[]) => added.map((line) => lines.push(line));
   const actionLines = actions.map((action) => append([...action.lines, AFTER_ACTION]));
+
   const claims: LessonScript['claims'] = [];
   for (const part of after) {
     if (typeof part === 'string') lines.push(part);
@@ -127,6 +130,7 @@ function buildScript(
         lines: append(part.conditions.map((condition) => `expect ${condition}`)),
       });
   }
+
   return { text: `${lines.join('\n')}\n`, claims, actionLines };
 }
 

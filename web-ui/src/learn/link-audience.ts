@@ -1,6 +1,5 @@
 /**
- * For whom a link to this page works, as a sentence. `needsToken`: a service stands behind the
- * page.
+ * For whom a link to this page works, as a sentence. `needsToken`: the page is served by a cluster.
  */
 export function describeAudience(url: URL, needsToken: boolean): string {
   const isLocal = /^(localhost|.*\.localhost|127\.\d+\.\d+\.\d+|\[::1\])$/.test(url.hostname);

@@ -22,7 +22,7 @@ export const STATUS_TEXTS = {
   Stopped: 'off',
 };
 
-/** The node that stands for a side, and the names of those in the same situation. */
+/** The node that represents a side, and the names of all nodes with the same status. */
 export function summarizeSide(
   nodes: readonly NodeVotes[],
 ): { node: NodeVotes; names: string[] } | null {

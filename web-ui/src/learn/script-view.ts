@@ -22,7 +22,7 @@ export interface LineMark {
   line: number;
   /** Shown after the line. */
   result: string;
-  /** Playback stands at this line. */
+  /** Playback is at this line. */
   isCurrent: boolean;
 }
 interface Options {
@@ -80,10 +80,12 @@ export class ScriptView {
       // Enter must start a new line after a finished word, so nothing is offered unasked on an
       // empty line.
       if (!context.explicit && context.state.doc.lineAt(from).text.trim() === '') return null;
+
       const words = await complete(context.state.sliceDoc(0, from));
       const typed = context.state.sliceDoc(from, context.pos);
       return words.includes(typed) ? null : { from, options: words.map((label) => ({ label })) };
     };
+
     const listener = EditorView.updateListener.of(
       ({ state, docChanged, selectionSet, transactions }) => {
         if (docChanged && !transactions.some((change) => change.annotation(external)))
@@ -91,6 +93,7 @@ export class ScriptView {
         if (docChanged || selectionSet) onLine(state.doc.lineAt(state.selection.main.head).text);
       },
     );
+
     this.#view = new EditorView({
       parent,
       doc: text,

@@ -8,6 +8,7 @@
   import ActionMenu from '../ui/ActionMenu.svelte';
 
   let { lab }: { lab: Lab } = $props();
+
   let name = $state('');
   let subnets = $state<number[]>([]);
   let isJoining = $state(false);
@@ -17,6 +18,7 @@
   async function add(event: SubmitEvent): Promise<void> {
     event.preventDefault();
     if (isJoining) return;
+
     isJoining = true;
     ({ problem } = await ui.attempt(addNode(name.trim(), subnets)));
     isJoining = false;

@@ -17,14 +17,17 @@
   /** Lines fetched, of all chosen nodes together. */
   const FETCHED_LINES = 10_000;
   const PAGE_SIZE = 200;
+
   let logs = $state.raw<Record<string, LogLine[] | string>>({});
   let limit = $state(PAGE_SIZE);
+
   const node = $derived(router.query.get('node') ?? '');
   const text = $derived(router.query.get('text') ?? '');
   /** Joined, so that a new snapshot with the same nodes fetches nothing. */
   const chosen = $derived(node || cluster.nodes.map(({ Name }) => Name).join('\n'));
   const names = $derived(chosen.split('\n').filter(Boolean));
   const tail = $derived(Math.ceil(FETCHED_LINES / names.length));
+
   const lines = $derived.by(() => {
     const words = text.toLowerCase().split(/\s+/);
     return names
@@ -36,6 +39,7 @@
       .sort((a, b) => a.at - b.at)
       .reverse();
   });
+
   const logPath = (name: string) => `/log?node=${encodeURIComponent(name)}`;
 
   function load(): void {
@@ -47,6 +51,7 @@
         )
         .then((log) => (logs = { ...logs, [name]: log }));
   }
+
   $effect(() => {
     void names;
     untrack(load);

@@ -24,6 +24,7 @@
     DependsOn?: string[];
     RuleType?: string;
   }
+
   const RULE_TYPES: Record<string, string> = {
     DifferentNode: 'on different nodes',
     SameNode: 'on the same node',
@@ -35,6 +36,7 @@
   const kind = $derived<CollectionKind>(isSets ? 'group-set' : 'affinity-rule');
   const title = $derived(isSets ? 'Group sets' : 'Affinity rules');
   const collections = new Refreshed<Collection[]>(() => `/${kind}s`);
+
   let name = $state('');
   let ruleType = $state('DifferentNode');
   let problem = $state<string | null>(null);
@@ -49,6 +51,7 @@
         action: setMembership(kind, Name, group.Name, !isMember),
       };
     });
+
     const action = deleteCollection(kind, Name);
     return [
       ...membership,
@@ -62,6 +65,7 @@
       },
     ];
   }
+
   async function create(event: SubmitEvent): Promise<void> {
     event.preventDefault();
     ({ problem } = await ui.attempt(

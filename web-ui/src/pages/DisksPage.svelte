@@ -11,8 +11,9 @@
   import SharedVolumes from './SharedVolumes.svelte';
   import { NODE_TABS } from './tabs';
 
-  /** A disk that is attached changes nothing in the cluster's state. */
+  /** Attaching a disk does not change the cluster's state, so the list is polled. */
   const POLL_MS = 5000;
+
   const isLive = $derived(cluster.simulated === null);
   const disks = new Refreshed<Disk[]>(() => (isLive ? '/disks' : null), POLL_MS);
 </script>

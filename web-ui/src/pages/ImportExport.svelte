@@ -11,6 +11,7 @@
     LeftOut: number;
     Rows: { Outcome: string; Object: string; Detail: string }[];
   }
+
   let text = $state<string | null>(null);
   let file = $state('');
   let isExact = $state(false);
@@ -21,22 +22,28 @@
   async function loadFile(list: FileList | null | undefined): Promise<void> {
     const picked = list?.[0];
     if (picked === undefined) return;
-    [text, file, isDone] = [await picked.text(), picked.name, false];
+
+    text = await picked.text();
+    file = picked.name;
+    isDone = false;
     await runImport(true);
   }
+
   async function runImport(isDryRun: boolean): Promise<void> {
     if (text === null) return;
+
     try {
       const path = `/registry?format=reg${isDryRun ? '&dry_run=true' : ''}${isExact ? '&exact=true' : ''}`;
       const response = (await send({ method: 'POST', path, text })) as { Import: Report };
-      [report, problem, isDone] = [response.Import, null, !isDryRun];
+      report = response.Import;
+      problem = null;
+      isDone = !isDryRun;
     } catch (error) {
-      [report, problem] = [
-        null,
+      report = null;
+      problem =
         error instanceof Refusal
           ? `${error.message} (${error.code ?? error.symbol})`
-          : String(error),
-      ];
+          : String(error);
     }
   }
 </script>
@@ -69,7 +76,10 @@
   <section
     role="group"
     ondragover={(event) => event.preventDefault()}
-    ondrop={(event) => (event.preventDefault(), void loadFile(event.dataTransfer?.files))}
+    ondrop={(event) => {
+      event.preventDefault();
+      void loadFile(event.dataTransfer?.files);
+    }}
   >
     <h2>Import</h2>
     <p>
@@ -80,10 +90,10 @@
           accept=".reg,.txt"
           class="sr-only"
           data-testid="import"
-          onchange={(event) => (
-            void loadFile(event.currentTarget.files),
-            (event.currentTarget.value = '')
-          )}
+          onchange={(event) => {
+            void loadFile(event.currentTarget.files);
+            event.currentTarget.value = '';
+          }}
         />
       </label>. You can review the changes before they are applied.
     </p>

@@ -8,6 +8,7 @@
   import { NETWORK_POLL_MS } from './networks';
 
   let { node, network }: { node?: string; network?: string } = $props();
+
   const interfaces = new Refreshed<NetworkInterface[]>(
     () => '/network-interfaces',
     NETWORK_POLL_MS,

@@ -18,17 +18,22 @@
     Parameters: { Name: string; Required: boolean; Help?: string | null }[];
   }>(() => `/resource-types/${encodeSegment(type.Name)}/property-table`);
   const required = $derived((table.value?.Parameters ?? []).filter((field) => field.Required));
+
   let values = $state<Record<string, string>>({});
   let otherProperties = $state('');
   let progress = $state<string | null>(null);
   let problem = $state<string | null>(null);
+
   let controller = new AbortController();
   onDestroy(() => controller.abort());
+
   const id = $props.id();
 
   async function runCheck(isTest: boolean): Promise<void> {
     controller = new AbortController();
-    [progress, problem] = ['Starting…', null];
+    progress = 'Starting…';
+    problem = null;
+
     const lines = [
       ...required.flatMap(({ Name }) => (values[Name] ? `${Name}=${values[Name]}` : [])),
       ...otherProperties
@@ -36,15 +41,14 @@
         .map((line) => line.trim())
         .filter(Boolean),
     ];
+
     try {
       const request = { ResourceType: type.Name, Test: isTest, Properties: lines };
       onReport(await checkLibrary(request, controller.signal, (line) => (progress = line)));
     } catch (error) {
-      problem = controller.signal.aborted
-        ? 'Stopped.'
-        : error instanceof Refusal
-          ? error.message
-          : 'The lab has stopped responding.';
+      if (controller.signal.aborted) problem = 'Stopped.';
+      else if (error instanceof Refusal) problem = error.message;
+      else problem = 'The lab has stopped responding.';
     }
     progress = null;
   }
@@ -53,7 +57,10 @@
 <form
   class="stack"
   data-testid="check-library"
-  onsubmit={(event) => (event.preventDefault(), void (progress ?? runCheck(true)))}
+  onsubmit={(event) => {
+    event.preventDefault();
+    if (progress === null) void runCheck(true);
+  }}
 >
   {#each required as { Name, Help }, i (Name)}
     <div class="form-row">

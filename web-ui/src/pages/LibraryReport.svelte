@@ -5,6 +5,7 @@
   import Icon from '../ui/Icon.svelte';
 
   let { report }: { report: Inspection | TestReport } = $props();
+
   const summary = $derived(summarizeReport(report));
   /** Failed cases first. */
   const cases = $derived(

@@ -14,12 +14,14 @@
 
   /** Lines are stamped by their nodes, slightly before or after the steps of an incident. */
   const INCIDENT_MARGIN_MS = 250;
+
   const isClusterLog = $derived(router.path[1] === 'cluster');
   const range = $derived({
     incident: router.query.get('incident'),
     from: router.query.get('from'),
     to: router.query.get('to'),
   });
+
   const incident = $derived(
     cluster.history?.Incidents.find(({ Number }) => String(Number) === range.incident),
   );
@@ -29,9 +31,12 @@
         from: incident.From - INCIDENT_MARGIN_MS,
         to: (incident.To ?? Infinity) + INCIDENT_MARGIN_MS,
       };
-    const [from, to] = [Number(range.from) || 0, Number(range.to) || Infinity];
+
+    const from = Number(range.from) || 0;
+    const to = Number(range.to) || Infinity;
     return from === 0 && to === Infinity ? null : { from, to };
   });
+
   const tabs = $derived([
     { label: 'Events', href: href(['log'], range) },
     { label: 'Cluster log', href: href(['log', 'cluster'], range) },

@@ -18,6 +18,7 @@
   import { describeStatus, nodeStatus, rolesOn, roleStatus, voteText } from '../ui/status';
 
   const MAX_ROLES = 30;
+
   const node = $derived(findNamed(cluster.nodes, router.path[1] ?? ''));
   const name = $derived(node?.Name ?? router.path[1] ?? '');
   const labNode = $derived(cluster.labNode(name));

@@ -37,6 +37,7 @@
   } | null>(null);
   let problem = $state<string | null>(null);
   let values = $state<HTMLElement>();
+
   $effect(() => {
     void keyPath;
     draft = null;
@@ -73,12 +74,14 @@
       old: value?.Value,
     };
   }
+
   async function stopEditing(): Promise<void> {
     const testid = draft?.isNew ? 'new-value' : `value-${draft?.name}`;
     draft = null;
     await tick();
     values?.querySelector<HTMLElement>(`[data-testid="${CSS.escape(testid)}"]`)?.focus();
   }
+
   async function save(event: SubmitEvent): Promise<void> {
     event.preventDefault();
     if (draft === null) return;

@@ -6,7 +6,10 @@
 <p
   class="soft"
   ondragover={(event) => event.preventDefault()}
-  ondrop={(event) => (event.preventDefault(), void libraryReports.read(event.dataTransfer?.files))}
+  ondrop={(event) => {
+    event.preventDefault();
+    void libraryReports.read(event.dataTransfer?.files);
+  }}
 >
   Drop a report from <code>cluster dll inspect --json</code> or <code>cluster dll test --json</code>
   here, or
@@ -17,10 +20,10 @@
       multiple
       class="sr-only"
       data-testid="library-file"
-      onchange={(event) => (
-        void libraryReports.read(event.currentTarget.files),
-        (event.currentTarget.value = '')
-      )}
+      onchange={(event) => {
+        void libraryReports.read(event.currentTarget.files);
+        event.currentTarget.value = '';
+      }}
     />
   </label>.
 </p>

@@ -25,10 +25,12 @@
   import { ROLE_TABS } from './tabs';
 
   const PAGE_SIZE = 100;
+
   let limit = $state(PAGE_SIZE);
   const filter = $derived(router.query.get('filter') ?? '');
   /** Separated by line breaks, which no name has. */
   const opened = $derived((router.query.get('open') ?? '').split('\n').filter(Boolean));
+
   const groups = $derived.by(() => {
     const words = filter.toLowerCase().split(/\s+/);
     return cluster.groups

@@ -15,6 +15,7 @@ export function objectAt(path: readonly string[]): { name: string; href: string 
   } as const;
   const [folder = '', id] = path.map((segment) => segment.toLowerCase());
   if (path.length !== 2 || !Object.hasOwn(kinds, folder)) return undefined;
+
   const [kind, objects] = kinds[folder as keyof typeof kinds];
   const name = objects.find((object) => object.Id?.toLowerCase() === id)?.Name;
   return name === undefined ? undefined : { name, href: objectHref(kind, name) };

@@ -43,6 +43,7 @@
   let advice = $state.raw<Advice | null>(null);
   let problem = $state<string | null>(null);
   let showsAll = $state(false);
+
   const candidates = $derived(advice?.Candidates ?? []);
   const columns = $derived(
     COLUMNS.filter(([key]) => candidates.some((candidate) => candidate[key].Cases > 0)),
@@ -66,11 +67,11 @@
   function describe({ Layout: { Model, WitnessSite, Nodes } }: Candidate): string {
     const place = WitnessSite === null ? 'at a separate site' : `at site ${WitnessSite}`;
     const voteless = Nodes.filter((node) => !node.HasWeight).map((node) => node.Name);
-    return [
-      humanize(Model),
-      ...(hasSites && Model !== 'NodeMajority' ? [`witness ${place}`] : []),
-      ...(voteless.length > 0 ? [`no vote for ${voteless.join(' ')}`] : []),
-    ].join(', ');
+
+    const parts = [humanize(Model)];
+    if (hasSites && Model !== 'NodeMajority') parts.push(`witness ${place}`);
+    if (voteless.length > 0) parts.push(`no vote for ${voteless.join(' ')}`);
+    return parts.join(', ');
   }
 </script>
 

@@ -25,6 +25,7 @@
   const node = $derived(candidates.includes(selected) ? selected : defaultNode);
   const isStopped = $derived(cluster.labNode(node)?.Process === 'stopped');
   const id = $props.id();
+
   // The search links to this dialog, which also lets you force a minority while the majority has
   // quorum.
   $effect(() => {

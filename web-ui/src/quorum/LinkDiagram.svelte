@@ -18,6 +18,7 @@
   const MAX_RING_NODES = 6;
   /** With more, the links of a node are on its page. */
   const MAX_MENU_NODES = 16;
+
   const names = $derived(cluster.nodes.map((node) => node.Name));
   const witness = $derived(cluster.quorum?.Witness ?? null);
   const positions = $derived(
@@ -27,6 +28,7 @@
   const positionOf = (name: string) =>
     positions.find((position) => position.name === name) ?? { name, x: 0, y: 0 };
   const WITNESS_POSITION = { x: 166, y: 44 };
+
   const partitions = $derived(
     cluster.lab === null ? [] : findPartitions(cluster.lab, cluster.quorum),
   );
@@ -38,6 +40,7 @@
     ),
   );
   const isRunning = (name: string) => running.has(name);
+
   const cutWitness = $derived(
     cluster.lab?.CutDevices?.find((device) => device === cluster.quorum?.QuorumResource),
   );
@@ -46,14 +49,18 @@
   const toggleStorage = (name: string) =>
     cutWitness === undefined ? setStorage(name, !isStorageCut(name)) : restoreWitness(cutWitness);
 
-  const linkLabel = (link: Link) =>
-    link.cut === 'none' ? 'intact' : link.cut === 'both' ? 'cut' : 'cut one way';
-  const preview = (action: Action | null) =>
-    (ui.commandPreview =
-      action === null
-        ? null
-        : ((sim.isActive ? action.lines?.join('; ') : null) ?? action.command));
-  const perform = (action: Action) => void (cluster.canAct && ui.perform(action));
+  const linkLabel = (link: Link) => ({ none: 'intact', both: 'cut', one: 'cut one way' })[link.cut];
+
+  function preview(action: Action | null): void {
+    if (action === null) ui.commandPreview = null;
+    else if (sim.isActive) ui.commandPreview = action.lines?.join('; ') ?? action.command;
+    else ui.commandPreview = action.command;
+  }
+
+  function perform(action: Action): void {
+    if (cluster.canAct) void ui.perform(action);
+  }
+
   function handleKeydown(event: KeyboardEvent, action: Action): void {
     if (event.key !== 'Enter' && event.key !== ' ') return;
     event.preventDefault();
@@ -65,7 +72,8 @@
   {#if names.length <= MAX_RING_NODES}
     <svg viewBox="0 0 188 112" role="group" aria-label="Links">
       {#each links as link (`${link.from}-${link.to}`)}
-        {@const [a, b] = [positionOf(link.from), positionOf(link.to)]}
+        {@const a = positionOf(link.from)}
+        {@const b = positionOf(link.to)}
         <g
           role="button"
           tabindex="0"
@@ -191,7 +199,7 @@
   {#if partitions.length > 1}
     <figcaption data-testid="partitions">
       {#each partitions as { nodes, votes }, i (i)}
-        <!-- Those whom a forced quorum has left out go on counting the votes that they had. -->
+        <!-- Nodes outside a forced quorum keep counting the votes that they had. -->
         {@const isLeftOut = votes === 0 && cluster.quorum?.FixQuorum === 1}
         <span class="partition">
           {formatList(nodes, 'nodes')}: {isLeftOut ? 'not forced' : formatCount(votes, 'vote')}

@@ -16,47 +16,50 @@
   let { names, links, isRunning, onHover, onSelect }: Props = $props();
 
   /** The values of a cell; 0 is on the diagonal. */
-  const [CONNECTED, DISCONNECTED] = [1, 2];
+  const CONNECTED = 1;
+  const DISCONNECTED = 2;
+
   const cells = $derived.by(() => {
     const indexByName = new Map(names.map((name, i) => [name, i]));
     const rows = names.map(() => new Uint8Array(names.length));
     for (const link of links) {
-      const [a, b] = [indexByName.get(link.from) ?? 0, indexByName.get(link.to) ?? 0];
-      const value =
-        link.cut === 'none' && isRunning(link.from) && isRunning(link.to)
-          ? CONNECTED
-          : DISCONNECTED;
-      [(rows[a] ?? [])[b], (rows[b] ?? [])[a]] = [value, value];
+      const a = indexByName.get(link.from) ?? 0;
+      const b = indexByName.get(link.to) ?? 0;
+      const isConnected = link.cut === 'none' && isRunning(link.from) && isRunning(link.to);
+      const value = isConnected ? CONNECTED : DISCONNECTED;
+      if (rows[a] !== undefined) rows[a][b] = value;
+      if (rows[b] !== undefined) rows[b][a] = value;
     }
     return rows;
   });
+
   /** One SVG path for all cells of a value, merging neighbours in a row. */
   function cellsPath(value: number): string {
     const pieces: string[] = [];
-    cells.forEach((row, y) => {
+    for (const [y, row] of cells.entries()) {
       for (let x = 0; x < row.length; x++) {
         const from = x;
         while (row[x] === value) x++;
         if (x > from) pieces.push(`M${from} ${y}h${x - from}v1h${from - x}z`);
       }
-    });
+    }
     return pieces.join('');
   }
+
   const cut = $derived(links.filter((link) => link.cut !== 'none').length);
 
   function linkAt(event: MouseEvent & { currentTarget: SVGElement }): Link | null {
     const box = event.currentTarget.getBoundingClientRect();
     const nameAt = (fraction: number) => names[Math.floor(fraction * names.length)];
-    const [a, b] = [
-      nameAt((event.clientX - box.left) / box.width),
-      nameAt((event.clientY - box.top) / box.height),
-    ];
+    const a = nameAt((event.clientX - box.left) / box.width);
+    const b = nameAt((event.clientY - box.top) / box.height);
     return (
       links.find(
         (link) => (link.from === a && link.to === b) || (link.from === b && link.to === a),
       ) ?? null
     );
   }
+
   function handleClick(event: MouseEvent & { currentTarget: SVGElement }): void {
     const link = linkAt(event);
     if (link !== null) onSelect(link);

@@ -16,6 +16,7 @@
 
   const [tab, name] = $derived(router.path.slice(1));
   const hasCluster = $derived(sim.isActive || playground.isStandalone === false);
+
   let failedCount = $state(0);
   const tabs = $derived([
     { label: 'Votes', href: '#/quorum' },
@@ -23,6 +24,7 @@
     { label: 'Studies', href: '#/quorum/studies' },
     { label: 'Validate', href: '#/quorum/validate', count: failedCount },
   ]);
+
   // The count belongs to the cluster that was validated.
   $effect(() => {
     void sim.isActive;

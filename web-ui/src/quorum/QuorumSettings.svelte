@@ -35,15 +35,16 @@
   };
   /** ClusGroupTypeCoreCluster. */
   const CORE_GROUP_TYPE = 1;
+
   const id = $props.id();
   const initial = untrack(() => quorum);
-  let kind = $state<keyof typeof KINDS>(
-    initial.Witness?.Kind === 'Cloud'
-      ? 'cloud'
-      : initial.Witness?.Kind === 'FileShare'
-        ? 'share'
-        : 'disk',
-  );
+
+  function initialKind(): keyof typeof KINDS {
+    if (initial.Witness?.Kind === 'Cloud') return 'cloud';
+    return initial.Witness?.Kind === 'FileShare' ? 'share' : 'disk';
+  }
+
+  let kind = $state(initialKind());
   let diskName = $state(initial.QuorumResource);
   let isDiskOnly = $state(initial.QuorumType === 'DiskOnly');
   let typedPath = $state<string>();
@@ -56,6 +57,7 @@
   const coreGroup = $derived(
     cluster.groups.find(({ GroupType }) => GroupType === CORE_GROUP_TYPE)?.Name ?? 'Cluster Group',
   );
+
   const allDisks = new Refreshed<components['schemas']['DiskView'][]>(() =>
     sim.isActive ? null : '/disks',
   );
@@ -73,6 +75,7 @@
       .map(({ Name }) => ({ name: Name, isSpare: true })),
   ]);
   const disk = $derived(disks.find(({ name }) => name === diskName) ?? disks[0]);
+
   const share = $derived(
     cluster.resources.find(({ ResourceType }) => ResourceType === SHARE_TYPE)?.Name,
   );
@@ -97,6 +100,7 @@
         isWitness: share === quorum.QuorumResource,
       });
     }
+
     const model = isDiskOnly ? 'DiskOnly' : 'NodeAndDiskMajority';
     if (disk?.isSpare) return useDisk(model, unusedName('Witness Disk', names), disk.name);
     return disk && useDisk(model, disk.name);
@@ -108,6 +112,7 @@
   async function apply(event: SubmitEvent): Promise<void> {
     event.preventDefault();
     if (change === undefined || running !== null) return;
+
     running = change;
     problem = null;
     problem = await applyOrUndo(running);
@@ -121,14 +126,14 @@
     const { problem } = await ui.attempt(action);
     if (problem === null) {
       // A disk returns to Available Storage, but a share or an account has no other use.
-      if (
+      const isPreviousUnused =
         previous !== undefined &&
         previous.Name !== resource &&
-        [SHARE_TYPE, CLOUD_TYPE].includes(previous.ResourceType)
-      )
-        await ui.perform(removeWitnessResource(previous.Name));
+        [SHARE_TYPE, CLOUD_TYPE].includes(previous.ResourceType);
+      if (isPreviousUnused) await ui.perform(removeWitnessResource(previous.Name));
       return null;
     }
+
     if (resource === undefined) return problem;
     const failed = (await get(`/resources/${encodeSegment(resource)}`).catch(
       () => null,

@@ -9,30 +9,33 @@
   import { voteTokens, type VoteToken } from './votes';
 
   let { quorum, hasLink = true }: { quorum: Quorum; hasLink?: boolean } = $props();
+
   /** More votes are drawn as one bar. */
   const MAX_BLOCKS = 8;
   /** The states of a vote, in the order of their blocks. */
-  const [PRESENT, MISSING, NOT_COUNTED] = [0, 1, 2];
-  const voteState = (token: VoteToken) =>
-    !token.counts ? NOT_COUNTED : token.isPresent && !cluster.isUnreachable ? PRESENT : MISSING;
+  const PRESENT = 0;
+  const MISSING = 1;
+  const NOT_COUNTED = 2;
+
+  function voteState(token: VoteToken): number {
+    if (!token.counts) return NOT_COUNTED;
+    return token.isPresent && !cluster.isUnreachable ? PRESENT : MISSING;
+  }
+
   const tokens = $derived(voteTokens(quorum).sort((a, b) => voteState(a) - voteState(b)));
   const present = $derived(cluster.isUnreachable ? 0 : quorum.Present);
   const spare = $derived(present - quorum.Needed);
-  const spareText = $derived(
-    spare < 0
-      ? `${-spare} more ${spare === -1 ? 'is' : 'are'} needed.`
-      : spare === 0
-        ? 'None to spare.'
-        : `${spare} to spare.`,
-  );
-  const tokenLabel = (token: VoteToken) =>
-    token.kind === 'witness'
-      ? quorum.Witness?.Kind === 'Cloud'
-        ? 'cloud'
-        : quorum.Witness?.Kind === 'FileShare'
-          ? 'share'
-          : 'disk'
-      : token.name;
+
+  const spareText = $derived.by(() => {
+    if (spare < 0) return `${-spare} more ${spare === -1 ? 'is' : 'are'} needed.`;
+    return spare === 0 ? 'None to spare.' : `${spare} to spare.`;
+  });
+
+  function tokenLabel(token: VoteToken): string {
+    if (token.kind !== 'witness') return token.name;
+    if (quorum.Witness?.Kind === 'Cloud') return 'cloud';
+    return quorum.Witness?.Kind === 'FileShare' ? 'share' : 'disk';
+  }
 </script>
 
 <div

@@ -19,7 +19,8 @@
 
   const quorum = $derived(cluster.quorum);
   const isKnown = $derived(!cluster.isUnreachable);
-  /** The advice is computed anew when this changes. */
+
+  /** The advice is recomputed when this changes. */
   const configuration = $derived(
     JSON.stringify([
       quorum?.QuorumType,
@@ -28,13 +29,27 @@
       cluster.quorumLost,
     ]),
   );
-  const voteText = (counts: boolean, isPresent: boolean) =>
-    !isKnown ? 'Unknown' : !counts ? 'No vote' : isPresent ? 'Present' : 'Missing';
+
+  function voteText(counts: boolean, isPresent: boolean): string {
+    if (!isKnown) return 'Unknown';
+    if (!counts) return 'No vote';
+    return isPresent ? 'Present' : 'Missing';
+  }
+
+  function headerTone(isDegraded: boolean) {
+    if (!isKnown) return 'unknown';
+    if (cluster.quorumLost) return 'bad';
+    return isDegraded ? 'warn' : 'good';
+  }
+
   function describeAbsence(name: string, hasVote: boolean): string {
     const node = cluster.node(name);
     if (node === undefined) return '';
-    return `${hasVote ? '' : 'vote removed by dynamic quorum; '}${describeStatus(name, nodeStatus(node)).title}`;
+
+    const prefix = hasVote ? '' : 'vote removed by dynamic quorum; ';
+    return `${prefix}${describeStatus(name, nodeStatus(node)).title}`;
   }
+
   let showsProperties = $state(false);
 </script>
 
@@ -48,13 +63,7 @@
     data-host={witness?.HostNode ?? ''}
   >
     <PageHeader
-      tone={!isKnown
-        ? 'unknown'
-        : cluster.quorumLost
-          ? 'bad'
-          : Present < Votes || quorum.FixQuorum === 1
-            ? 'warn'
-            : 'good'}
+      tone={headerTone(Present < Votes || quorum.FixQuorum === 1)}
       title={isKnown
         ? `${Present} of ${Votes} ${Votes === 1 ? 'vote' : 'votes'} present, ${Needed} needed`
         : 'No node is responding'}

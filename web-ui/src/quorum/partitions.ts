@@ -23,14 +23,18 @@ export function findPartitions(lab: Lab, quorum: Quorum | null): Partition[] {
       `${link.To}>${link.From}`,
     ]),
   );
+
   const visited = new Set<string>();
   const partitions: Partition[] = [];
   for (const start of running) {
     if (visited.has(start)) continue;
+
+    // Iterating over a Set also visits the elements that are added during the loop.
     const nodes = new Set([start]);
     for (const node of nodes)
       for (const other of running) if (!cut.has(`${node}>${other}`)) nodes.add(other);
-    nodes.forEach((name) => visited.add(name));
+    for (const name of nodes) visited.add(name);
+
     const host = quorum?.Witness?.HostNode ?? null;
     const hasWitness = host !== null && nodes.has(host) && quorum?.Witness?.Healthy === true;
     const nodeVotes = (quorum?.Voters ?? [])
@@ -42,6 +46,7 @@ export function findPartitions(lab: Lab, quorum: Quorum | null): Partition[] {
       hasWitness,
     });
   }
+
   return partitions.sort(
     (a, b) => b.nodes.length - a.nodes.length || compareNames(a.nodes[0] ?? '', b.nodes[0] ?? ''),
   );

@@ -32,7 +32,7 @@ export class QuorumEngine {
     return this.#worker.call<T>({ call: { Quorum: request } });
   }
 
-  /** Ends the worker. */
+  /** Stops the worker. */
   close(): void {
     this.#worker.terminate();
   }

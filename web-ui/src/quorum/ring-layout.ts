@@ -36,17 +36,16 @@ export function linkPairs(
   for (const { From, To, Cut } of links)
     cutByNode.set(From, (cutByNode.get(From) ?? new Map<string, boolean>()).set(To, Cut));
   const isCut = (from: string, to: string): boolean | undefined => cutByNode.get(from)?.get(to);
+
   const result: Link[] = [];
-  names.forEach((from, i) => {
+  for (const [i, from] of names.entries()) {
     for (const to of names.slice(i + 1)) {
       const directions = [isCut(from, to), isCut(to, from)].filter((cut) => cut !== undefined);
       const cuts = directions.filter(Boolean).length;
-      result.push({
-        from,
-        to,
-        cut: cuts === 0 ? 'none' : cuts === directions.length ? 'both' : 'one',
-      });
+      let cut: Link['cut'] = 'none';
+      if (cuts > 0) cut = cuts === directions.length ? 'both' : 'one';
+      result.push({ from, to, cut });
     }
-  });
+  }
   return result;
 }

@@ -27,13 +27,14 @@ export function voteTokens(quorum: Quorum): VoteToken[] {
     isPresent: voter.Up,
     note: voter.Vote > 0 ? (voter.Up ? '' : 'missing') : (voter.Why ?? 'no vote'),
   }));
+
   const witness = quorum.Witness;
   if (witness === null) return nodes;
+
   const host = witness.HostNode;
+  const epoch = witness.Epoch == null ? '' : `, epoch ${witness.Epoch}`;
   const location =
-    host == null
-      ? 'not held by any node'
-      : `${witness.Healthy ? 'on' : 'last on'} ${host}${witness.Epoch == null ? '' : `, epoch ${witness.Epoch}`}`;
+    host == null ? 'not held by any node' : `${witness.Healthy ? 'on' : 'last on'} ${host}${epoch}`;
   const counts = witness.DynamicWeight > 0;
   return [
     ...nodes,
@@ -57,18 +58,21 @@ const WITNESS = 'witness';
 export function votesAt(reported: Quorum, history: History, time: number): Quorum {
   const span = spanAt(history.Quorum, time);
   if (span === undefined || span.Votes === 0) return reported;
+
   const isUp = (name: string) =>
     ['Up', 'Paused'].includes(
       spanAt(history.Nodes.find((lane) => lane.Name === name)?.Spans, time)?.State ?? '',
     );
   const weightOf = (name: string) => Number(span.Voters.includes(name));
   const witness = spanAt(history.Witness, time);
-  // A node that has quorum learns of a loss a moment late, and a frozen one never. A forced one
-  // knows of no other side.
+
+  // A node that has quorum learns of a loss a moment late, and a frozen node never does. A node
+  // with forced quorum does not know about the other partition.
   const isMistaken = ({ Node, Vote, Up }: Quorum['Voters'][number]) =>
     Up ? Vote > 0 && !span.Present.includes(Node) : span.State === 'Forced' && isUp(Node);
   const isOutdated =
     reported.Quorate && (span.State === 'Lost' || reported.Voters.some(isMistaken));
+
   return {
     ...reported,
     Votes: span.Votes,

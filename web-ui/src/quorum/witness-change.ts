@@ -72,6 +72,7 @@ export function createShare(path: string, group: string): WitnessChange {
       Parameters: { SharePath: path },
     }),
   );
+
   return {
     resource,
     action: steps(create, activateShare(resource)),
@@ -91,6 +92,7 @@ export function moveShare(
     steps(waiting(offlineResource(resource)), setResourceParameter(resource, 'SharePath', value));
   const change = steps(setPath(path), activateShare(resource));
   if (!current.isWitness) return { resource, action: change, undo: setPath(current.path) };
+
   // Stop using the witness while its path changes.
   return {
     resource,
@@ -122,6 +124,7 @@ export function createCloudWitness(resource: string, account?: StorageAccount): 
           '--endpoint',
           account.Endpoint,
         ];
+
   const requests = [
     request('PUT', ['quorum', 'cloud-witness'], { Name: resource, ...account }, '?wait=60'),
     request('PUT', ['quorum'], { QuorumResource: resource }, `?wait=${WITNESS_WAIT_S}`),

@@ -15,10 +15,12 @@
   /** Lines this long before and after an incident are shown with it. */
   const CONTEXT_MS = 2000;
   const MAX_LINES = 500;
+
   const view = $derived(new HistoryView(new ReportSource(data)));
   const roles = $derived(
     data.History.Roles.filter((lane) => lane.Spans.some((span) => span.State !== 'Empty')),
   );
+
   const longest = $derived(
     roles
       .flatMap(({ Name, Outages }) =>
@@ -30,12 +32,11 @@
       )
       .sort((a, b) => b.ms - a.ms)[0],
   );
+
   const lines = $derived.by(() => {
     if (view.incident === undefined) return [];
-    const [from, to] = [
-      view.incident.From - CONTEXT_MS,
-      (view.incident.To ?? Infinity) + CONTEXT_MS,
-    ];
+    const from = view.incident.From - CONTEXT_MS;
+    const to = (view.incident.To ?? Infinity) + CONTEXT_MS;
     return (data.Lines ?? []).filter((line) => line.At >= from && line.At <= to);
   });
 </script>

@@ -13,6 +13,7 @@ import SequenceReport from './SequenceReport.svelte';
 for (const container of document.querySelectorAll<HTMLElement>('[data-history]')) {
   const json = document.getElementById(container.dataset.history ?? '')?.textContent;
   if (json == null) continue;
+
   container.replaceChildren();
   const data = JSON.parse(json) as ReportData | { Sequence: Sequence };
   if ('Sequence' in data)

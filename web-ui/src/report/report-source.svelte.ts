@@ -37,17 +37,22 @@ export class ReportSource implements HistorySource {
   showTime(time: number | null): void {
     this.time = time;
   }
+
   showRange(range: Range): void {
     this.range = range;
   }
-  /** Also goes to its end, so that headline and states belong to it. */
+
+  /** Also moves to the incident's end, so that the headline and the states describe it. */
   showIncident(number: number): void {
     this.time = this.history.Incidents.find((incident) => incident.Number === number)?.To ?? null;
-    [this.incidentNumber, this.range] = [number, 'incident'];
+    this.incidentNumber = number;
+    this.range = 'incident';
   }
+
   formatTime(at: number): string {
     return this.began === null ? formatUtc(at) : formatOffset(at - this.began);
   }
+
   incidentHref = (): null => null;
   objectHref = (): null => null;
 }

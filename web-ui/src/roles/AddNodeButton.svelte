@@ -8,6 +8,7 @@
 
   let problem = $state('');
   let isBusy = $state(false);
+
   const name = $derived.by(() => {
     const used = [...cluster.nodes, ...cluster.groups, ...cluster.resources].map((each) =>
       each.Name.toLowerCase(),
@@ -19,7 +20,8 @@
 
   async function add(): Promise<void> {
     if (isBusy) return;
-    [isBusy, problem] = [true, ''];
+    isBusy = true;
+    problem = '';
     await sim.configure([`join ${name}`]).catch((error: Error) => (problem = error.message));
     isBusy = false;
   }

@@ -37,11 +37,14 @@
   } | null>(null);
   /** Why the last line was not drawn, and in which structure. */
   let refusal = $state<{ text: string; structure: string } | null>(null);
+
   const obstacleOf = (id: string) =>
     drag === null ? null : connectionObstacle(resources, drag.provider, id);
   const dragText = $derived.by(() => {
     if (drag?.over == null) return '';
-    const [provider, dependent] = [find(drag.provider)?.Name, find(drag.over.dependent)?.Name];
+
+    const provider = find(drag.provider)?.Name;
+    const dependent = find(drag.over.dependent)?.Name;
     const obstacle = obstacleOf(drag.over.dependent);
     if (obstacle === 'cycle')
       return `This would create a cycle: ${provider} already depends on ${dependent}.`;
@@ -55,6 +58,7 @@
       .elementFromPoint(event.clientX, event.clientY)
       ?.closest<HTMLElement>('[data-dependent]');
     const { dependent, set } = target?.dataset ?? {};
+
     drag = {
       provider,
       to: { x: (event.clientX - frame.left) * scale, y: (event.clientY - frame.top) * scale },
@@ -64,12 +68,14 @@
           : { dependent, set: set === undefined ? undefined : Number(set) },
     };
   }
+
   function beginDrag(event: PointerEvent & { currentTarget: HTMLElement }, provider: string): void {
     event.preventDefault();
     event.currentTarget.setPointerCapture(event.pointerId);
     refusal = null;
     dragTo(event, provider);
   }
+
   function drop(): void {
     refusal = { text: dragText, structure };
     if (drag?.over != null && obstacleOf(drag.over.dependent) === null) {
@@ -78,6 +84,7 @@
     }
     drag = null;
   }
+
   function switchGate({ word, dependent, set }: Gate): void {
     const sets = find(dependent)?.DependsOn ?? [];
     const split = sets.flatMap((providers, i) =>
@@ -85,6 +92,7 @@
     );
     onchange?.(dependent, word === 'and' ? [sets.flat()] : split);
   }
+
   function select(id: string): void {
     refusal = null;
     onselect(id);

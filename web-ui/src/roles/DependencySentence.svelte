@@ -12,6 +12,7 @@
   let { resource, resources, onchange }: Props = $props();
 
   let adder = $state<HTMLSelectElement>();
+
   const sets = $derived(resource.DependsOn);
   const terms = $derived(
     sets.flatMap((set) => {
@@ -24,6 +25,7 @@
       }));
     }),
   );
+
   const candidates = $derived(
     resources
       .map(({ Id: id, Name: name }) => ({
@@ -39,6 +41,7 @@
     if (select.value !== '') onchange(withProvider(sets, select.value));
     select.value = '';
   }
+
   function remove(id: string): void {
     onchange(withoutProvider(sets, id));
     adder?.focus();

@@ -8,14 +8,14 @@
 
   interface Props {
     field: Field;
-    /** Null: the resources that this stands for have different values. */
+    /** Null if the field edits several resources whose values differ. */
     value: string | null;
     onchange: (value: string) => void;
     id?: string;
     /** The id of the element with its help and errors. */
     describedBy?: string;
     isInvalid?: boolean;
-    /** Within a sentence, the default stands without its explanation. */
+    /** Within a sentence, the default is shown without its explanation. */
     isInline?: boolean;
     onfocus?: () => void;
   }
@@ -30,19 +30,21 @@
     onfocus,
   }: Props = $props();
 
-  /** The text as it was typed, for as long as the value is the one that it gave. */
+  /** The text as typed. It is shown for as long as `value` equals the value that it produced. */
   let typed = $state<{ text: string; value: string; unit: DurationUnit } | null>(null);
+
   const current = $derived(typed?.value === value ? typed : null);
   const isDuration = $derived(field.Unit === 'ms');
   const isLargest = $derived(field.MaximumName != null && value === String(field.Maximum));
   const unit = $derived(
     current?.unit ?? (isDuration ? naturalUnit(value || (field.Default ?? '')) : 'ms'),
   );
-  const text = $derived(
-    current?.text ??
-      (isLargest ? field.MaximumName : isDuration ? fromMs(value ?? '', unit) : value) ??
-      '',
-  );
+  const text = $derived.by(() => {
+    if (current !== null) return current.text;
+    if (isLargest) return field.MaximumName ?? '';
+    return isDuration ? fromMs(value ?? '', unit) : (value ?? '');
+  });
+
   const choices = $derived(
     field.Choices.map((choice) => ({ name: choice.Name, value: String(choice.Value) })),
   );
@@ -50,12 +52,14 @@
     if (value === null) return 'mixed';
     if (field.Default == null)
       return field.DefaultNote ?? (field.Type === 'REG_MULTI_SZ' ? 'value1; value2' : '');
+
     const shown =
       choices.find((choice) => choice.value === field.Default)?.name ?? fromMs(field.Default, unit);
-    return isInline
-      ? shown
-      : `${isDuration || choices.length > 0 ? shown : field.Default} (${field.DefaultNote ?? 'default'})`;
+    if (isInline) return shown;
+    const defaultText = isDuration || choices.length > 0 ? shown : field.Default;
+    return `${defaultText} (${field.DefaultNote ?? 'default'})`;
   });
+
   /** The choice that the empty option represents, so that an inline menu lists it only once. */
   const defaultChoice = $derived(isInline && value !== null ? field.Default : null);
   const otherChoices = $derived(choices.filter((choice) => choice.value !== defaultChoice));

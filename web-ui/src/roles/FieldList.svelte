@@ -29,10 +29,11 @@
 
   let isExpanded = $state(false);
   let otherName = $state('');
-  /** A field stays while it is being emptied. */
+  /** An edited field stays visible even if it is cleared. */
   const touched = new SvelteSet<string>();
+
   const same = (a: string, b: string) => a.toLowerCase() === b.toLowerCase();
-  /** A stored value may be spelled otherwise than in the table. */
+  /** The name of a stored value may differ in case from the name in the table. */
   const keyOf = (name: string) => Object.keys(values).find((key) => same(key, name)) ?? name;
   const undeclared = $derived(
     Object.keys(values)
@@ -40,6 +41,7 @@
       .map((name): Field => ({ Name: name, Type: 'REG_SZ', Required: false, Choices: [] })),
   );
   const all = $derived([...fields, ...undeclared]);
+
   const isShown = (field: Field, i: number) =>
     i < shownAtFirst ||
     field.Required ||
@@ -53,6 +55,7 @@
     touched.add(name);
     onchange(keyOf(name), value);
   }
+
   function addOther(event: SubmitEvent): void {
     event.preventDefault();
     const name = otherName.trim();

@@ -14,6 +14,7 @@
   }
   let { field, value, onchange, problems = [] }: Props = $props();
   const id = $props.id();
+
   /** A message of more characters also takes the room under the label. */
   const LONG_MESSAGE = 70;
 

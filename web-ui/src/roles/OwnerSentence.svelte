@@ -15,6 +15,7 @@
 
   let sentence: HTMLElement;
   let dragged = $state<string | null>(null);
+
   const nodes = $derived(cluster.nodes.map((node) => node.Name));
   const excluded = $derived(
     nodes.filter((node) => role.Resources.some((each) => each.ExcludedOwners.includes(node))),
@@ -30,6 +31,7 @@
     await tick();
     sentence.querySelector<HTMLElement>(`[data-node="${CSS.escape(node)}"] select`)?.focus();
   }
+
   /** The handlers of an element on which a node can be dropped. */
   const dropTarget = (choice: OwnerChoice, before?: string) => ({
     ondragover: (event: DragEvent) => dragged !== null && event.preventDefault(),
@@ -57,7 +59,10 @@
         draggable="true"
         data-node={node}
         style={timeline.colour(node)}
-        ondragstart={(event) => (event.dataTransfer?.setData('text/plain', node), (dragged = node))}
+        ondragstart={(event) => {
+          event.dataTransfer?.setData('text/plain', node);
+          dragged = node;
+        }}
         ondragend={() => (dragged = null)}
         {...dropTarget(choice, choice === 'prefer' ? node : undefined)}
       >

@@ -13,6 +13,7 @@
   let { editor, selected, onstart }: Props = $props();
 
   let showsDocument = $state(false);
+
   const plan = $derived(editor.plan);
   const lines = $derived(
     showsDocument

@@ -24,11 +24,14 @@
 
   const FAILOVER = ['FailoverThreshold', 'FailoverPeriod'];
   const FAILBACK = ['AutoFailbackType', 'FailbackWindowStart', 'FailbackWindowEnd'];
+
   const id = $props.id();
   let focused = $state.raw<Field | null>(null);
+
   const nodes = $derived(cluster.nodes.map((node) => node.Name));
   const groupFields = $derived(editor.form?.Properties ?? []);
   const resourceFields = $derived(Object.values(editor.tables)[0]?.Properties ?? []);
+
   const isOfResources = (name: string) => (RESTART_PROPERTIES as readonly string[]).includes(name);
   const fieldOf = (name: string) =>
     (isOfResources(name) ? resourceFields : groupFields).find((field) => field.Name === name);
@@ -36,6 +39,7 @@
     isOfResources(name) ? sharedProperty(role, name) : (role.Properties[name] ?? '');
   const effective = (name: string) =>
     valueOf(name) === '' ? fieldOf(name)?.Default : valueOf(name);
+
   const problemsOf = (names: readonly string[]) =>
     editor.problems.filter(
       (problem) => problem.Part === 'Properties' && names.includes(problem.Property ?? ''),
@@ -45,12 +49,12 @@
   );
 
   function change(name: string, value: string): void {
-    edit((draft) =>
-      (isOfResources(name) ? draft.Resources : [draft]).forEach(
-        (each) => (each.Properties[name] = value),
-      ),
-    );
+    edit((draft) => {
+      const targets = isOfResources(name) ? draft.Resources : [draft];
+      for (const target of targets) target.Properties[name] = value;
+    });
   }
+
   function describeDefault({
     Default: value,
     DefaultNote: note,

@@ -5,6 +5,7 @@
 
   let { problems, warnings = [] }: { problems: readonly Finding[]; warnings?: readonly Finding[] } =
     $props();
+
   const messages = (findings: readonly Finding[]) =>
     new Set(findings.map((finding) => finding.Message));
 </script>

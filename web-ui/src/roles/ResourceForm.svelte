@@ -27,6 +27,7 @@
   const description = $derived(
     editor.form?.Types.find((type) => type.Name === resource.ResourceType)?.Description,
   );
+
   const problems = (part: Finding['Part'], property?: string) =>
     editor.problemsAt(resource.Id, part, property);
   const warnings = $derived(

@@ -34,6 +34,7 @@
     'File Server': 'Server',
     'File Share': 'Share',
   };
+
   let graphPane: HTMLElement;
   const types = $derived(editor.form?.Types ?? []);
   const templates = $derived(
@@ -41,6 +42,7 @@
       each.resources.every(({ type }) => types.some(({ Name }) => Name === type)),
     ),
   );
+
   const removed = $derived(
     editor.base?.Resources.filter(({ Id }) => !role.Resources.some((each) => each.Id === Id)) ?? [],
   );
@@ -52,15 +54,20 @@
   $effect(() => {
     const type = router.query.get('type');
     if (type === null || !types.some(({ Name }) => Name === type)) return;
-    untrack(() => (router.setQuery({ type: null }), add(type)));
+    untrack(() => {
+      router.setQuery({ type: null });
+      add(type);
+    });
   });
 
   const editResource = (id: string, change: (resource: ResourceDraft) => void) =>
     edit((draft) => draft.Resources.filter((resource) => resource.Id === id).forEach(change));
+
   function setDependencies(id: string, sets: string[][]): void {
     editResource(id, (resource) => (resource.DependsOn = sets));
     onselect(id);
   }
+
   function add(type: string): void {
     const used = [...role.Resources, ...cluster.resources].map((resource) => resource.Name);
     const name = unusedName(
@@ -69,37 +76,43 @@
     );
     edit((draft) => onselect(addResource(draft, name, type, derivedParameters(type, draft.Name))));
   }
+
   function startFrom(template: Template): void {
     const roles = cluster.groups.map((group) => group.Name);
     if (editor.base === null && (role.Name.startsWith(DEFAULT_ROLE_NAME) || role.Name === ''))
       editor.rename(unusedName(template.roleName, roles));
+
     edit((draft) => applyTemplate(draft, template));
     editor.fillInSuggestions();
     graphPane.focus();
   }
+
   function remove(id: string): void {
     edit((draft) => removeResource(draft, id));
     graphPane.focus();
   }
-  /** Takes a resource back as it is in the cluster, with the dependencies to and from it. */
+
+  /** Restores a removed resource as it is in the cluster, with the dependencies to and from it. */
   function restore(original: ResourceDraft): void {
     edit((draft) => {
       draft.Resources.push(structuredClone(original));
+
       const isKept = (id: string) => draft.Resources.some((resource) => resource.Id === id);
       for (const before of editor.base?.Resources ?? []) {
         const resource = draft.Resources.find(({ Id }) => Id === before.Id);
-        if (
-          resource !== undefined &&
-          (before === original || before.DependsOn.flat().includes(original.Id))
-        )
+        if (resource === undefined) continue;
+        if (before === original || before.DependsOn.flat().includes(original.Id))
           resource.DependsOn = before.DependsOn.map((set) => set.filter(isKept)).filter(
             (set) => set.length > 0,
           );
       }
+
       const position = ({ Id }: ResourceDraft) =>
         editor.base?.Resources.findIndex((each) => each.Id === Id) ?? -1;
+      // `>>> 0` turns -1 into the largest position, so that new resources come last.
       draft.Resources.sort((a, b) => (position(a) >>> 0) - (position(b) >>> 0));
     });
+
     onselect(original.Id);
     graphPane.focus();
   }

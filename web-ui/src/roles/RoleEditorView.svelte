@@ -27,6 +27,7 @@
 
   /** How long after the last edit the cluster is asked for a plan. */
   const PLAN_DELAY_MS = 200;
+
   const editor = untrack(() => new RoleEditor(name, storageKey));
   const opened = editor.open();
   let isShown = true;
@@ -44,21 +45,21 @@
           .resourcesOf(group?.Name ?? '')
           .filter((each) => each.ResourceType === 'File Share' && each.State === 'Online'),
   );
+
   const wanted = $derived(router.query.get('resource'));
   const selected = $derived(
     role?.Resources.find(({ Id, Name }) => Id === wanted || Name === wanted) ?? role?.Resources[0],
   );
   const isTrial = $derived(router.query.has('simulation') && !sim.isActive);
-  const verb = $derived(
-    editor.base === null
-      ? `Create ${role?.Name ?? ''}`
-      : editor.interruption === null
-        ? 'Apply'
-        : 'Apply again',
-  );
+
+  const verb = $derived.by(() => {
+    if (editor.base === null) return `Create ${role?.Name ?? ''}`;
+    return editor.interruption === null ? 'Apply' : 'Apply again';
+  });
   const canApply = $derived(editor.isEdited && cluster.canAct && !editor.isApplying);
   const title = $derived(name === null ? 'Configure Role' : (editor.base?.Name ?? name));
-  /** What of the cluster shows in the form or bears on the plan. */
+
+  /** The cluster state that appears in the form or affects the plan. */
   const clusterText = $derived(
     JSON.stringify([
       [
@@ -84,24 +85,27 @@
     const timer = setTimeout(() => void run(), PLAN_DELAY_MS);
     return () => clearTimeout(timer);
   };
+
   $effect(() => editor.save());
   $effect(() =>
     editor.isPlanCurrent || editor.changeText === '' ? undefined : later(() => editor.replan()),
   );
   $effect(() => (clusterText === '' ? undefined : later(() => editor.refresh())));
+
   // Menus elsewhere link to a part of the editor.
   void opened.then(tick).then(() => {
-    const part = router.query.has('add')
-      ? 'type-palette'
-      : router.query.has('policy')
-        ? 'policy'
-        : null;
+    let part: string | null = null;
+    if (router.query.has('add')) part = 'type-palette';
+    else if (router.query.has('policy')) part = 'policy';
+
     if (part !== null)
       document.querySelector<HTMLElement>(`[data-testid="${part}"] :is(button, select)`)?.focus();
   });
 
-  const edit = (change: (draft: RoleDraft) => void) =>
-    void (editor.draft !== null && change(editor.draft));
+  function edit(change: (draft: RoleDraft) => void): void {
+    if (editor.draft !== null) change(editor.draft);
+  }
+
   const select = (id: string) => router.setQuery({ resource: id });
 
   async function showFirstProblem(): Promise<void> {
@@ -111,6 +115,7 @@
     document.querySelector<HTMLElement>('main [aria-invalid="true"]')?.focus();
     document.querySelector('main [role="alert"]')?.scrollIntoView({ block: 'nearest' });
   }
+
   async function apply(): Promise<void> {
     if (!canApply || role === null) return;
     const newName = role.Name;
@@ -120,11 +125,13 @@
     else if (newName === name) await editor.refresh();
     else router.replace(objectHref('Group', newName));
   }
+
   async function leaveTrial(resource?: string | null): Promise<void> {
     router.setQuery({ simulation: null, ...(resource == null ? {} : { resource }) }, 'push');
     await tick();
     document.querySelector<HTMLElement>('[data-testid="apply-role"]')?.focus();
   }
+
   async function tryInSimulation(): Promise<void> {
     // The request that follows an edit may overtake this one.
     do await editor.replan();

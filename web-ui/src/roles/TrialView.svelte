@@ -1,6 +1,6 @@
 <!--
-  A draft, tried on a copy of the cluster: how it starts, what faults do to it, and what that rests
-  on.
+  A draft, tested on a copy of the cluster: how it starts, how faults affect it, and what the
+  simulation assumes.
 -->
 <script lang="ts">
   import { untrack } from 'svelte';
@@ -39,8 +39,8 @@
     warnings: Finding[];
   } | null>(null);
   /**
-   * What applying the draft does by itself; then one for each of the trial's faults. A text is an
-   * error.
+   * The forecast for applying the draft, and a forecast for each of the trial's faults. A string is
+   * an error message.
    */
   let ofApplying = $state.raw<Forecast | string | null>(null);
   let ofFaults = $state.raw<(Forecast | string)[]>([]);
@@ -51,12 +51,14 @@
     problem !== null ||
       (trial !== null && ofApplying !== null && ofFaults.length === trial.Faults.length),
   );
+
   const forecasts = $derived(ofFaults.filter((each) => typeof each !== 'string'));
   const ownPart = (forecast: Forecast) => forecast.Groups.find((group) => group.Name === role.Name);
   const staysDown = (forecast: Forecast) =>
     ownPart(forecast)?.To.some((destination) => destination.Node === null) ?? false;
-  /** The first fault is the death of its node. */
+  /** The first fault is the loss of the role's node. */
   const death = $derived(typeof ofFaults[0] === 'object' ? ofFaults[0] : null);
+
   const title = $derived.by(() => {
     if (problem !== null) return `${role.Name} could not be simulated`;
     if (trial === null) return `Simulating ${role.Name}…`;
@@ -66,6 +68,7 @@
       ? start
       : `${start}${staysDown(death) ? ' but would not' : ' and'} survive the loss of its node`;
   });
+
   const startMaxMs = $derived(
     1.25 *
       Math.max(1, ...(trial?.Resources.map((each) => each.OnlineMs ?? each.CalledMs ?? 0) ?? [])),
@@ -77,24 +80,30 @@
   const withSource = (source: string) =>
     trial?.Resources.filter((each) => each.Source === source) ?? [];
   const percent = (ms: number, maxMs = startMaxMs) => `${(100 * ms) / maxMs}%`;
+
   /** Round times, at most six, that leave room for their labels. */
   function ticks(maxMs: number): number[] {
     const magnitude = 10 ** Math.floor(Math.log10(Math.max(1, maxMs / 5)));
     const step = magnitude * ([1, 2, 5].find((factor) => factor * magnitude >= maxMs / 6) ?? 10);
     return Array.from({ length: Math.floor((0.92 * maxMs) / step) + 1 }, (_, i) => i * step);
   }
+
   const listOf = (names: string[]) => new Intl.ListFormat('en').format(names);
 
   $effect(() => {
-    // A trial that had no simulator runs again when that arrives.
+    // Run the trial again when the simulator becomes available.
     void simulator.status;
     const worker = new EngineWorker();
     const abort = new AbortController();
     const used = guesses;
-    untrack(() => run(worker, used, abort.signal)).catch(
-      (error) => abort.signal.aborted || (problem = errorText(error)),
-    );
-    return () => (abort.abort(), worker.terminate());
+    untrack(() => run(worker, used, abort.signal)).catch((error) => {
+      if (!abort.signal.aborted) problem = errorText(error);
+    });
+
+    return () => {
+      abort.abort();
+      worker.terminate();
+    };
   });
 
   async function run(
@@ -102,12 +111,16 @@
     guesses: Record<string, number>,
     signal: AbortSignal,
   ): Promise<void> {
-    [problem, ofApplying, ofFaults] = [null, null, []];
+    problem = null;
+    ofApplying = null;
+    ofFaults = [];
+
     const change = { ...(JSON.parse(editor.changeText) as RoleChange), Start: true };
     const [plan, copy] = await Promise.all([planRole(change, editor.tables), fetchCopy()]);
     if (signal.aborted) return;
     if (plan.Problems.length > 0)
       throw new Error(`The draft has a problem: ${plan.Problems[0]?.Message}`);
+
     const setup = plan.Steps.map((step) => step.Command);
     const request = { ...copyFields(copy), setup, role: change.Draft.Name, guesses };
     const trial = await worker.call<RoleTrial>({ call: { TryRole: request } });
@@ -117,6 +130,7 @@
       trial,
       warnings: plan.Warnings,
     };
+
     const forecast = (question: { setup?: string[]; lines: string[]; runs?: number }) =>
       worker
         .call<Forecast>({
@@ -129,13 +143,16 @@
       ofFaults = [...ofFaults, answer];
     }
   }
+
   function guess(name: string, input: HTMLInputElement): void {
     if (input.reportValidity()) guesses = { ...guesses, [name]: Number(toMs(input.value, 's')) };
   }
+
   async function openOnBoard(): Promise<void> {
     if (result === null) return;
     const { copy, setup } = result;
     const title = `A copy of your cluster that includes your draft changes to ${role.Name}`;
+
     // No what-if must start before the draft is in the copy.
     sim.isBusy = true;
     router.go('#/');

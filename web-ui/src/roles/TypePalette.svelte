@@ -1,5 +1,5 @@
 <!--
-  The resource types, to add a resource of: the usual ones, the cluster's own, and on request all.
+  The types from which a resource can be added: common and custom types, and the rest on request.
 -->
 <script lang="ts">
   import Icon from '../ui/Icon.svelte';
@@ -17,7 +17,9 @@
     'Generic Script',
     'Generic Service',
   ];
+
   let showsAll = $state(false);
+
   const isBuiltIn = (type: RoleForm['Types'][number]) => type.Implementation !== 'Library';
   const others = $derived(types.filter((type) => isBuiltIn(type) && !USUAL.includes(type.Name)));
   const sections = $derived(

@@ -1,4 +1,4 @@
-/** Edits of a role's draft. Whether the result is allowed is for the cluster to say. */
+/** Edits of a role's draft. The cluster validates the result. */
 import type { ResourceDraft, RoleDraft } from './types';
 
 /** The common properties that the policy sentences set on all resources at once. */
@@ -58,6 +58,7 @@ export function addResource(
   const shared = RESTART_PROPERTIES.map((property) => [property, sharedProperty(role, property)]);
   const isExcludedByAll = (node: string) =>
     role.Resources.every((other) => other.ExcludedOwners.includes(node));
+
   const id = newId();
   role.Resources.push({
     Id: id,
@@ -80,7 +81,7 @@ export function removeResource(role: RoleDraft, id: string): void {
 export const withoutProvider = (sets: readonly string[][], id: string): string[][] =>
   sets.map((set) => set.filter((provider) => provider !== id)).filter((set) => set.length > 0);
 
-/** Adds a provider as an alternative to those of one set, or else as a further need. */
+/** Adds a provider as an alternative within `set`, or else as an additional dependency. */
 export const withProvider = (sets: readonly string[][], id: string, set?: number): string[][] =>
   set === undefined
     ? [...sets, [id]]
@@ -92,13 +93,13 @@ export const withProvider = (sets: readonly string[][], id: string, set?: number
  */
 export function withOperatorSwitched(sets: readonly string[][], position: number): string[][] {
   const result: string[][] = [];
-  sets
-    .flatMap((set) => set.map((id, i) => ({ id, beginsSet: i === 0 })))
-    .forEach(({ id, beginsSet }, i) => {
-      const last = result.at(-1);
-      if (last === undefined || beginsSet !== (i === position)) result.push([id]);
-      else last.push(id);
-    });
+  const providers = sets.flatMap((set) => set.map((id, i) => ({ id, beginsSet: i === 0 })));
+  for (const [i, { id, beginsSet }] of providers.entries()) {
+    const beginsNewSet = i === position ? !beginsSet : beginsSet;
+    const last = result.at(-1);
+    if (last === undefined || beginsNewSet) result.push([id]);
+    else last.push(id);
+  }
   return result;
 }
 
@@ -109,9 +110,12 @@ export function connectionObstacle(
   dependent: string,
 ): 'itself' | 'exists' | 'cycle' | null {
   if (provider === dependent) return 'itself';
+
   const providersOf = (id: string) =>
     resources.find((resource) => resource.Id === id)?.DependsOn.flat() ?? [];
   if (providersOf(dependent).includes(provider)) return 'exists';
+
+  // Iterating over a Set also visits the elements that are added during the loop.
   const reached = new Set([provider]);
   for (const id of reached) for (const next of providersOf(id)) reached.add(next);
   return reached.has(dependent) ? 'cycle' : null;
@@ -132,11 +136,13 @@ export function placeOwner(
   before?: string,
 ): void {
   if (before === node) return;
+
   const preferred = role.PreferredOwners.filter((other) => other !== node);
-  const position =
-    choice === 'first' ? 0 : before === undefined ? preferred.length : preferred.indexOf(before);
-  if (choice === 'first' || choice === 'prefer') preferred.splice(position, 0, node);
+  const position = before === undefined ? preferred.length : preferred.indexOf(before);
+  if (choice === 'first') preferred.unshift(node);
+  else if (choice === 'prefer') preferred.splice(position, 0, node);
   role.PreferredOwners = preferred;
+
   for (const resource of role.Resources)
     setPossibleOwner(resource, nodes, node, choice !== 'never');
 }
@@ -147,7 +153,9 @@ export function setPossibleOwner(
   node: string,
   isPossible: boolean,
 ): void {
-  if (resource.ExcludedOwners.includes(node) !== isPossible) return;
+  const wasPossible = !resource.ExcludedOwners.includes(node);
+  if (wasPossible === isPossible) return;
+
   resource.ExcludedOwners = nodes.filter((each) =>
     each === node ? !isPossible : resource.ExcludedOwners.includes(each),
   );

@@ -10,7 +10,7 @@ export function naturalUnit(ms: string): DurationUnit {
   return DURATION_UNITS.findLast(isWhole) ?? 'ms';
 }
 
-/** What is not a number stays as it is, here and in `toMs`, for the cluster to refuse. */
+/** Text that is not a number is unchanged, here and in `toMs`, so that the cluster rejects it. */
 export const fromMs = (ms: string, unit: DurationUnit): string =>
   /^\d+$/.test(ms) ? String(Number((Number(ms) / UNIT_MS[unit]).toFixed(7))) : ms;
 

@@ -54,25 +54,30 @@ export function layoutGraph(
     graph.setEdge(key, target, { weight: 4 });
     return key;
   };
+
   for (const id of ids) graph.setNode(id, { ...BOX });
   for (const { Id: dependent, DependsOn: sets } of resources) {
     const all = sets.length > 1 ? addGate({ word: 'and', dependent }, dependent) : dependent;
-    sets.forEach((providers, set) => {
+    for (const [set, providers] of sets.entries()) {
       const target = providers.length > 1 ? addGate({ word: 'or', dependent, set }, all) : all;
       for (const provider of providers) if (ids.has(provider)) graph.setEdge(provider, target, {});
-    });
+    }
   }
+
   if (ids.size === 0) return { width: 0, height: 0, boxes: new Map(), gates: [], lines: [] };
   layout(graph);
+
   const nodeAt = (key: string) => graph.node(key) as Point & { width: number };
   const centre = (key: string): Point => ({ x: nodeAt(key).x, y: nodeAt(key).y });
   const side = (key: string, direction: 1 | -1): Point => ({
     ...centre(key),
     x: nodeAt(key).x + (direction * nodeAt(key).width) / 2,
   });
+
   const lines = graph.edges().map(({ v, w }): Line => {
     const points = (graph.edge(v, w) as { points: Point[] }).points;
-    const [start, end] = [side(v, 1), side(w, -1)];
+    const start = side(v, 1);
+    const end = side(w, -1);
     const gate = gates.get(w);
     return {
       provider: ids.has(v) ? v : null,
@@ -82,6 +87,7 @@ export function layoutGraph(
       tip: gate === undefined ? end : null,
     };
   });
+
   const { width, height } = graph.graph() as { width: number; height: number };
   return {
     width: Math.ceil(width),
@@ -93,13 +99,14 @@ export function layoutGraph(
 }
 
 /**
- * The bends lie in gaps and in columns by turns. A line stays level within a column, where it could
+ * The bends alternate between gaps and columns. A line stays level within a column, where it could
  * meet a box.
  */
 function route(start: Point, bends: readonly Point[], end: Point): string {
   const half = SPACING.ranksep / 2;
   const levels = bends.flatMap((bend, i) => {
-    const [gapBefore, gapAfter] = [bends[i - 1], bends[i + 1]];
+    const gapBefore = bends[i - 1];
+    const gapAfter = bends[i + 1];
     const isColumn = i % 2 === 1 && gapBefore !== undefined && gapAfter !== undefined;
     return isColumn
       ? [

@@ -15,8 +15,8 @@ import type { Finding, PropertyTable, RoleChange, RoleDraft, RoleForm, RolePlan 
 export const DEFAULT_ROLE_NAME = 'New role';
 
 /**
- * A refusal that only applying could find. It stands until the part that it is about has another
- * `value`.
+ * A refusal that was found only by applying the draft. It is shown until the refused `value`
+ * changes.
  */
 interface LateRefusal {
   finding: Finding;
@@ -44,11 +44,12 @@ export class RoleEditor {
   form = $state.raw<RoleForm | null>(null);
   tables = $state.raw<Record<string, PropertyTable>>({});
   plan = $state.raw<RolePlan | null>(null);
-  /** Why the role, or the plan for its draft, could not be had. */
+  /** Why the role, or the plan for its draft, could not be fetched. */
   error = $state<string | null>(null);
   isMissing = $state(false);
   isApplying = $state(false);
   interruption = $state.raw<Interruption | null>(null);
+
   #refusals = $state.raw<LateRefusal[]>([]);
   #baseStart = $state(true);
   #plannedText = $state('');
@@ -84,14 +85,18 @@ export class RoleEditor {
     private readonly storageKey: string,
   ) {}
 
-  /** Takes up the stored draft, if there is one. */
+  /** Restores the stored draft, if there is one. */
   async open(): Promise<void> {
     const stored = parseJson(sessionStorage.getItem(this.storageKey) ?? '') as StoredDraft | null;
     if (Array.isArray(stored?.draft?.Resources)) {
-      [this.draft, this.base, this.start] = [stored.draft, stored.base, stored.start];
-      [this.#refusals, this.interruption] = [stored.refusals, stored.interruption];
+      this.draft = stored.draft;
+      this.base = stored.base;
+      this.start = stored.start;
+      this.#refusals = stored.refusals;
+      this.interruption = stored.interruption;
       this.#baseStart = this.#isOnline(stored.draft);
     } else if (this.name === null) this.#beginNewRole();
+
     this.#lastName = this.draft?.Name ?? '';
     await this.refresh();
   }
@@ -99,6 +104,7 @@ export class RoleEditor {
   /** Reads what may have changed in the cluster. An edited draft stays as it is. */
   async refresh(): Promise<void> {
     if (this.isApplying) return;
+
     try {
       this.form = await readForm();
       if (this.name !== null && !this.isEdited) {
@@ -115,8 +121,10 @@ export class RoleEditor {
 
   /** Asks the cluster what it would do with the draft. */
   async replan(): Promise<void> {
-    const [request, text] = [++this.#latestPlan, this.changeText];
+    const request = ++this.#latestPlan;
+    const text = this.changeText;
     if (this.draft === null || this.isApplying) return;
+
     try {
       await Promise.all(
         this.draft.Resources.map((resource) => this.#loadTable(resource.ResourceType)),
@@ -124,10 +132,15 @@ export class RoleEditor {
       const plan = await planRole(JSON.parse(text) as RoleChange, this.tables);
       if (request !== this.#latestPlan) return;
       if (this.#acceptSuggestions(plan)) return await this.replan();
-      [this.plan, this.#plannedText, this.error] = [plan, text, null];
+
+      this.plan = plan;
+      this.#plannedText = text;
+      this.error = null;
     } catch (error) {
-      if (request === this.#latestPlan)
-        [this.plan, this.#plannedText, this.error] = [null, text, errorText(error)];
+      if (request !== this.#latestPlan) return;
+      this.plan = null;
+      this.#plannedText = text;
+      this.error = errorText(error);
     }
   }
 
@@ -143,6 +156,7 @@ export class RoleEditor {
   #acceptSuggestions(plan: RolePlan): boolean {
     if (!this.#wantsSuggestions) return false;
     this.#wantsSuggestions = false;
+
     const before = this.changeText;
     for (const { Resource, Part, Property, Suggestion } of plan.Problems) {
       const resource = this.draft?.Resources.find(({ Id }) => Id === Resource);
@@ -155,10 +169,14 @@ export class RoleEditor {
   /** Returns whether the cluster matches the draft now. */
   async apply(): Promise<boolean> {
     if (this.draft === null || this.isApplying) return false;
-    const [text, id] = [this.changeText, this.draft.Id];
+
+    const text = this.changeText;
+    const id = this.draft.Id;
     this.isApplying = true;
+    // Ignore the response to any plan request that is still pending.
     this.#latestPlan++;
     let isComplete = false;
+
     try {
       const plan = await applyRole(JSON.parse(text) as RoleChange, this.tables);
       for (const { Command, Note, Resource } of plan.Steps.slice(0, plan.Done)) {
@@ -171,21 +189,24 @@ export class RoleEditor {
             name === undefined ? undefined : restartForNewProperties(name),
           );
       }
+
       isComplete = plan.Problems.length === 0;
       this.#refusals = plan.Problems.map((finding) => ({ finding, value: this.#valueAt(finding) }));
-      if (isComplete || plan.Done > 0)
-        this.interruption = isComplete ? null : { done: plan.Done, total: plan.Steps.length };
+      if (isComplete) this.interruption = null;
+      else if (plan.Done > 0) this.interruption = { done: plan.Done, total: plan.Steps.length };
     } catch (error) {
       const finding: Finding = { Part: 'Whole', Message: errorText(error) };
       this.#refusals = [{ finding, value: this.#valueAt(finding) }];
       const isRefused = error instanceof Refusal && error.status !== OUTCOME_UNKNOWN;
       if (!isRefused) this.interruption = { done: null, total: this.plan?.Steps.length ?? 0 };
     }
+
     if (isComplete) {
       this.base = (JSON.parse(text) as RoleChange).Draft;
       this.#baseStart = this.start;
       this.save();
     } else if (this.interruption !== null) this.base = await readRole(id).catch(() => this.base);
+
     this.isApplying = false;
     if (!isComplete) await this.replan();
     return isComplete;
@@ -193,7 +214,8 @@ export class RoleEditor {
 
   /** Forgets the edits. */
   async discard(): Promise<void> {
-    [this.#refusals, this.interruption] = [[], null];
+    this.#refusals = [];
+    this.interruption = null;
     if (this.name === null) this.#beginNewRole();
     else if (this.base !== null) this.#show(this.base);
     await this.refresh();
@@ -202,6 +224,7 @@ export class RoleEditor {
   save(): void {
     const { draft, base, start, interruption } = this;
     if (draft === null) return;
+
     try {
       const stored: StoredDraft = { draft, base, start, interruption, refusals: this.#refusals };
       if (this.isEdited) sessionStorage.setItem(this.storageKey, JSON.stringify(stored));
@@ -225,8 +248,8 @@ export class RoleEditor {
   }
 
   /**
-   * The problems of a part of a resource, or with null of the role; without `property`, those that
-   * name none.
+   * The problems in one part of a resource, or of the role if `resource` is null. Without
+   * `property`, returns the problems that name no property.
    */
   problemsAt(
     resource: string | null,
@@ -250,12 +273,15 @@ export class RoleEditor {
   #beginNewRole(): void {
     const roles = cluster.groups.map((group) => group.Name);
     this.#lastName = unusedName(DEFAULT_ROLE_NAME, roles);
-    [this.draft, this.base, this.start] = [emptyRole(this.#lastName), null, true];
+    this.draft = emptyRole(this.#lastName);
+    this.base = null;
+    this.start = true;
   }
 
   #show(role: RoleDraft): void {
     if (JSON.stringify(role) !== JSON.stringify(this.draft)) this.draft = structuredClone(role);
-    [this.base, this.#lastName] = [role, role.Name];
+    this.base = role;
+    this.#lastName = role.Name;
     this.start = this.#baseStart = this.#isOnline(role);
   }
 

@@ -52,6 +52,7 @@ export async function applyRole(
       body: change,
       timeoutMs: APPLY_TIMEOUT_MS,
     })) as RolePlan;
+
   sim.pause();
   const plan = await planRole(change, tables);
   if (plan.Problems.length > 0 || plan.Steps.length === 0) return plan;

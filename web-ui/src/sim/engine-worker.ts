@@ -14,12 +14,14 @@ export class EngineWorker {
       const response = event.data;
       const call = this.#pending.get(response.id);
       this.#pending.delete(response.id);
+
       if ('error' in response)
         call?.reject(
           new Refusal(409, response.error.code, response.error.symbol, response.error.message, {}),
         );
       else call?.resolve(response.value as never);
     });
+
     this.#worker.addEventListener('error', (event) => {
       for (const call of this.#pending.values())
         call.reject(

@@ -29,7 +29,7 @@ const MAX_WATCHED_RESOURCES = 300;
 
 export interface SavedForecast {
   forecast: Forecast;
-  /** That of its copy. */
+  /** The fingerprint of the cluster copy on which the forecast was made. */
   fingerprint: string;
   /** When the cluster was first seen to differ from that copy. */
   changedAt: number | null;
@@ -67,6 +67,7 @@ class ForecastStore {
       live.Lab?.CutDevices,
     ]);
   });
+
   #applied = $derived(cluster.live?.Cluster.Applied);
   #isSimulating = $derived(cluster.simulated !== null);
   /** Null while it is not known. */
@@ -80,12 +81,12 @@ class ForecastStore {
     ),
   );
 
-  /** Has the cluster copied again, after a change that no snapshot shows. */
+  /** Requests a new copy of the cluster, after a change that no snapshot shows. */
   invalidate(): void {
     this.#invalidations += 1;
   }
 
-  /** Plays scenario lines on a copy. `setup` changes the copy first. */
+  /** Runs scenario lines on a copy. `setup` changes the copy first. */
   compute(
     copy: ClusterCopy,
     lines: string[],
@@ -125,14 +126,23 @@ class ForecastStore {
   watch(): void {
     const stored = parseJson(sessionStorage.getItem(STORAGE_KEY) ?? '');
     if (Array.isArray(stored)) this.kept = stored as SavedForecast[];
+
     $effect(() => {
-      const [situation] = [this.#situation, this.#applied];
+      const situation = this.#situation;
+      // Also refresh whenever the replicated state changes.
+      void this.#applied;
       if (situation === '' || this.#isSimulating || !simulator.isAvailable) return;
+
       const refresh = () =>
         void untrack(() => this.#refresh(situation).catch(() => (this.#tolerance = null)));
-      const [first, later] = [setTimeout(refresh, QUIET_MS), setInterval(refresh, REFRESH_MS)];
-      return () => (clearTimeout(first), clearInterval(later));
+      const first = setTimeout(refresh, QUIET_MS);
+      const later = setInterval(refresh, REFRESH_MS);
+      return () => {
+        clearTimeout(first);
+        clearInterval(later);
+      };
     });
+
     $effect(() => {
       const timer = setInterval(() => void this.#judge(), VERDICT_MS);
       return () => clearInterval(timer);
@@ -145,13 +155,16 @@ class ForecastStore {
       this.#latestCopy = null;
       return;
     }
+
     const copy = await fetchCopy();
     const at = copy.Conditions?.Time ?? 0;
     this.#latestCopy = copy;
+
     const hasChanged = (kept: SavedForecast) =>
       kept.changedAt === null && kept.forecast.Time < at && kept.fingerprint !== copy.Fingerprint;
     if (this.kept.some(hasChanged))
       this.#store(this.kept.map((kept) => (hasChanged(kept) ? { ...kept, changedAt: at } : kept)));
+
     if (!isSmall || situation !== this.#situation) return;
     let result = this.#tolerance?.result ?? null;
     if (this.#tolerance?.fingerprint !== copy.Fingerprint) {
@@ -166,16 +179,19 @@ class ForecastStore {
   async #judge(): Promise<void> {
     if (this.#isJudging || this.#isSimulating || cluster.history === null || this.kept.length === 0)
       return;
+
     // Nothing has changed since the history's last record.
     const history = cluster.isHistoryOutdated
       ? cluster.history
       : { ...cluster.history, To: Math.max(cluster.history.To, Math.round(cluster.now)) };
+
     this.#isJudging = true;
     for (const { forecast, changedAt } of this.kept.filter((kept) => !kept.isFinal)) {
       const incident = history.Incidents.find(({ Steps }) =>
         Steps.some(({ At }) => At >= forecast.Time),
       );
       if (incident === undefined) continue;
+
       const request = {
         forecast,
         history,
@@ -183,19 +199,23 @@ class ForecastStore {
         conditions: this.#latestCopy?.Conditions,
       };
       const verdict = await this.#call<Verdict | null>({ Verdict: request }).catch(() => null);
+
       const endedAt =
         verdict === null ? Math.max(incident.From, forecast.Time) : (incident.To ?? Infinity);
       // A forecast may still come true as part of an incident that began before it.
-      const mayCome =
+      const mayComeTrue =
         verdict === null
           ? incident.From < forecast.Time && changedAt === null
           : verdict.Kind === 'Pending';
-      const isFinal = !mayCome && history.To > endedAt + FINAL_AFTER_MS;
-      const update = (kept: SavedForecast) =>
+      const isFinal = !mayComeTrue && history.To > endedAt + FINAL_AFTER_MS;
+
+      const needsUpdate = (kept: SavedForecast) =>
         kept.forecast === forecast &&
         (isFinal || JSON.stringify(kept.verdict) !== JSON.stringify(verdict));
-      if (this.kept.some(update))
-        this.#store(this.kept.map((kept) => (update(kept) ? { ...kept, verdict, isFinal } : kept)));
+      if (this.kept.some(needsUpdate))
+        this.#store(
+          this.kept.map((kept) => (needsUpdate(kept) ? { ...kept, verdict, isFinal } : kept)),
+        );
     }
     this.#isJudging = false;
   }

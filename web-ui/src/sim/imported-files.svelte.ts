@@ -19,15 +19,15 @@ class ImportedFilesStore {
     // Copy the list: it is emptied when the input is reset.
     const files = [...(list ?? [])];
     if (files.length === 0) return;
-    [this.names, this.result, this.problem] = [
-      files.map((file) => file.name).join(' and '),
-      null,
-      null,
-    ];
+
+    this.names = files.map((file) => file.name).join(' and ');
+    this.result = null;
+    this.problem = null;
     if (files.reduce((sum, file) => sum + file.size, 0) > MAX_BYTES) {
       this.problem = `The files exceed the ${MAX_BYTES / 1e6} MB limit. To collect only the last hour of logs, run “Get-ClusterLog -TimeSpan 60”. To read larger logs, run “cluster import FILE --html report.html”.`;
       return;
     }
+
     try {
       const result = await sim.readFiles(files);
       this.result = result;
@@ -50,7 +50,9 @@ class ImportedFilesStore {
 
   /** Returns to the previous view. */
   close(): void {
-    [this.names, this.result, this.problem] = [null, null, null];
+    this.names = null;
+    this.result = null;
+    this.problem = null;
   }
 }
 

@@ -50,6 +50,7 @@ class PlaygroundStore {
    */
   watchAddress(): void {
     const wasSimulated = () => history.state === SIMULATED_ENTRY;
+
     $effect(() => {
       const isClusterAddress = /^(#\/.*)?$/.test(router.fragment) && router.path[0] !== 'learn';
       untrack(() => {
@@ -57,6 +58,7 @@ class PlaygroundStore {
         if (isScenario && isClusterAddress && !router.isFromPage && !wasSimulated()) sim.close();
       });
     });
+
     $effect(() => {
       void router.fragment;
       if (wasSimulated() !== sim.isActive)
@@ -96,6 +98,7 @@ class PlaygroundStore {
             note: 'The link opens the scenario at the beginning.',
           },
         ];
+
       const fragment = href(['learn', 'editor'], { script: await encodeLink(sim.text) });
       return [
         {
@@ -105,6 +108,7 @@ class PlaygroundStore {
         },
       ];
     }
+
     const exact = {
       title: 'This exact run',
       fragment: `#copy=${await encodeCopyLink(sim.copy, sim.text)}`,
@@ -113,6 +117,7 @@ class PlaygroundStore {
     const [first] = sim.actions;
     if (!sim.isLiveCopy || first === undefined || sim.actions.some(({ at }) => at !== first.at))
       return [exact];
+
     const question = {
       title: 'The what-if question',
       fragment: `#what-if=${sim.actions.map(({ text }) => encodeURIComponent(text)).join(';')}`,
@@ -129,6 +134,7 @@ class PlaygroundStore {
     const [, kind, code = ''] = /^#(copy|what-if|play)(?:=(.*))?$/s.exec(fragment) ?? [];
     this.linkProblem = null;
     if (kind === undefined) return false;
+
     if (kind === 'play')
       router.replace(code === '' ? '#/learn' : href(['learn', 'editor'], { script: code }));
     else {
@@ -136,10 +142,11 @@ class PlaygroundStore {
       await simulator.probe();
       // The user may have gone elsewhere while the simulator was being compiled.
       if (location.hash !== openedAt) return true;
-      const problem = await (kind === 'copy' ? this.#openCopy(code) : this.#askAgain(code)).catch(
-        () => BROKEN_LINK,
-      );
-      router.replace(problem === null ? (kind === 'copy' ? fragment : '#/') : '#/learn');
+
+      const opening = kind === 'copy' ? this.#openCopy(code) : this.#askAgain(code);
+      const problem = await opening.catch(() => BROKEN_LINK);
+      if (problem !== null) router.replace('#/learn');
+      else router.replace(kind === 'copy' ? fragment : '#/');
       this.linkProblem = problem;
     }
     return true;
@@ -154,6 +161,7 @@ class PlaygroundStore {
   async #askAgain(code: string): Promise<string | null> {
     if (this.isStandalone)
       return 'This link requires a live cluster. Ask the sender for the “This exact run” link instead.';
+
     sim.close();
     await sim.whatIf(code.split(';').map(decodeURIComponent));
     return sim.problem;

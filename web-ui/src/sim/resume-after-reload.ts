@@ -38,8 +38,8 @@ export async function resumeSimulation(): Promise<void> {
       ? (parseJson(sessionStorage.getItem(STORAGE_KEY) ?? '') as Saved | null)
       : null;
   if (saved === null) return;
-  await (saved.copy === null
-    ? sim.open(saved.text, saved.title)
-    : sim.load(saved.copy, saved.title, saved.text));
+
+  if (saved.copy === null) await sim.open(saved.text, saved.title);
+  else await sim.load(saved.copy, saved.title, saved.text);
   await sim.seek(saved.now);
 }

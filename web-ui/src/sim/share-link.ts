@@ -32,11 +32,8 @@ export async function decodeCopyLink(code: string): Promise<{ copy: ClusterCopy;
 
 async function decompress(code: string): Promise<Uint8Array> {
   const compressed = new Blob([fromBase64(code.replace(/-/g, '+').replace(/_/g, '/'))]);
-  return new Uint8Array(
-    await new Response(
-      compressed.stream().pipeThrough(new DecompressionStream('deflate-raw')),
-    ).arrayBuffer(),
-  );
+  const stream = compressed.stream().pipeThrough(new DecompressionStream('deflate-raw'));
+  return new Uint8Array(await new Response(stream).arrayBuffer());
 }
 
 const fromBase64 = (code: string) => Uint8Array.from(atob(code), (ch) => ch.charCodeAt(0));

@@ -82,8 +82,10 @@ class SimStore {
       (action, i, list) => list[i - 1]?.text !== action.text || list[i - 1]?.at !== action.at,
     );
   });
+
   /** The lines that have changed the copy's configuration. Each new what-if starts from them. */
   #configuration = $derived(this.actions.filter((action) => isConfiguration(action.text)));
+
   /**
    * The latest fault up to now (or else the first), with those just before it. The headline
    * describes it. `setup` has the lines that lead there.
@@ -92,30 +94,36 @@ class SimStore {
     const faults = this.actions.filter((action) => !isConfiguration(action.text));
     const lastAt = faults.findLast((action) => action.at <= this.now)?.at ?? faults[0]?.at;
     if (lastAt === undefined) return null;
+
     const related = faults.filter((action) => action.at <= lastAt);
     while (related.some((action, i) => action.at - (related[i - 1]?.at ?? action.at) > JOIN_MS))
       related.shift();
     const at = related[0]?.at ?? lastAt;
+
     const earlier = this.actions.filter((action) => action.at <= at && !related.includes(action));
     const setup = earlier.every((action) => isConfiguration(action.text))
       ? setupLines(earlier)
       : withWaits(earlier);
     return { at, texts: related.map((action) => action.text), lines: withWaits(related), setup };
   });
+
   #answer = $derived(
     this.currentFault === null ? null : (this.#answers[questionKey(this.currentFault)] ?? null),
   );
   /** The forecast for the current fault, once it has been computed. */
   forecast = $derived(typeof this.#answer === 'string' ? null : this.#answer);
+
   /**
    * The question and its answer, for the top of the board. Null in a scenario, and before anything
    * was asked.
    */
   headline = $derived.by(() => {
     if (!this.isActive || !this.isClusterCopy || this.currentFault === null) return null;
+
     const { texts, setup } = this.currentFault;
     const question = `If ${describeFault(texts)}${setup.length > 0 ? ' after that' : ''}`;
     if (this.forecast !== null) return { title: `${question}, ${this.forecast.Summary}`, text: '' };
+
     const text =
       typeof this.#answer === 'string'
         ? `No forecast is available: ${this.#answer}`
@@ -168,6 +176,7 @@ class SimStore {
    */
   async whatIf(lines: string[]): Promise<void> {
     if (this.isBusy) return;
+
     this.isBusy = true;
     const shown = this.isActive ? this.copy : null;
     try {
@@ -176,20 +185,23 @@ class SimStore {
       const previous = shown !== null && this.actions.length > 0 ? this.#currentBranch() : null;
       const branches = this.branches;
       const configuration = shown === null ? [] : this.#configuration;
+
       await this.load(
         copy,
         shown === null ? 'A copy of your cluster in its current state' : this.title,
       );
       await this.#repeat(configuration);
       if (lines.length === 0) return;
+
       if (router.path.length > 0) router.go('#/');
       const from = configuration.length === 0 ? 0 : Math.max(0, this.end - LEAD_MS);
       await this.seek(from + LEAD_MS);
-      // The forecast tells of a refusal.
+      // The forecast reports a refusal, so it is not an error here.
       await this.#perform(lines).catch((error: unknown) => {
         if (!(error instanceof Refusal)) throw error;
         this.#refused = { at: from + LEAD_MS, lines };
       });
+
       if (previous !== null) this.#keepBranch(previous, branches);
       await this.seek(from);
       this.play();
@@ -210,12 +222,15 @@ class SimStore {
 
   /** Computes a forecast on the copy, unless that has been done. */
   async #forecast(question: Question): Promise<void> {
-    const [copy, key] = [this.copy, questionKey(question)];
+    const copy = this.copy;
+    const key = questionKey(question);
     if (copy === null || key in this.#answers) return;
+
     this.#answers = { ...this.#answers, [key]: null };
     const answer = await forecasts
       .compute(copy, question.lines, { setup: question.setup })
       .catch(errorText);
+
     if (typeof answer !== 'string' && copy.Fingerprint !== undefined && question.setup.length === 0)
       forecasts.keep(answer, copy);
     if (copy === this.copy) this.#answers = { ...this.#answers, [key]: answer };
@@ -247,7 +262,8 @@ class SimStore {
     this.branches = [];
     this.comparedBranch = null;
     this.problem = null;
-    this.#workers.forEach((engine) => engine.terminate());
+
+    for (const engine of this.#workers) engine.terminate();
     this.#workers = [];
     cluster.simulated = null;
   }
@@ -257,14 +273,14 @@ class SimStore {
       seek: Math.max(0, Math.min(to, this.end)),
     });
     this.now = Math.max(0, Math.min(to, this.end));
+
     // With no node running there is no snapshot: keep the last one and update only its lab part.
     const lab = parseLab((response as { Lab?: unknown }).Lab);
-    const snapshot =
-      parseSnapshot(response) ??
-      (this.#snapshot === null
-        ? null
-        : { ...this.#snapshot, Cluster: { ...this.#snapshot.Cluster, Quorate: false } });
+    let snapshot = parseSnapshot(response);
+    if (snapshot === null && this.#snapshot !== null)
+      snapshot = { ...this.#snapshot, Cluster: { ...this.#snapshot.Cluster, Quorate: false } };
     this.#snapshot = snapshot === null ? null : { ...snapshot, Lab: lab };
+
     this.#publish();
     if (this.currentFault !== null) void this.#forecast(this.currentFault);
   }
@@ -272,6 +288,7 @@ class SimStore {
   play(): void {
     if (this.now >= this.end) this.now = 0;
     this.isPlaying = true;
+
     let lastFrameAt = performance.now();
     const frame = async (): Promise<void> => {
       if (!this.isPlaying) return;
@@ -284,18 +301,22 @@ class SimStore {
     };
     void frame();
   }
+
   pause(): void {
     this.isPlaying = false;
     clearTimeout(this.#timer);
   }
+
   /** Seeks to the next or previous event. */
   async step(direction: 1 | -1): Promise<void> {
     this.pause();
+
     const startedAt = this.timeline?.startedAt ?? 0;
     const eventTimes = this.#history
       .filter((entry) => entry.Level !== 'Debug')
       .map((entry) => entry.at - startedAt);
     const times = [...new Set([0, ...eventTimes, this.end])].sort((a, b) => a - b);
+
     const to =
       direction === 1
         ? times.find((time) => time > this.now)
@@ -310,6 +331,7 @@ class SimStore {
       this.#openRequest !== null && 'OpenState' in this.#openRequest
         ? { OpenState: { ...this.#openRequest.OpenState, scenario: text } }
         : { Open: { text } };
+
     try {
       this.#setTimeline(await this.#engine(0).call<SimTimeline>({ open: request }));
       this.problem = null;
@@ -338,6 +360,7 @@ class SimStore {
       ? null
       : { id: this.#nextId++, timeline: this.timeline, actions: this.actions };
   }
+
   /**
    * Adds `previous` to the branches and compares with it. The current timeline is never listed as a
    * branch.
@@ -361,21 +384,23 @@ class SimStore {
   ): Promise<void> {
     this.pause();
     const timeline = await this.#engine(0).call<SimTimeline>({ open: request, endsWithScript });
-    [
-      this.#openRequest,
-      this.title,
-      this.isClusterCopy,
-      this.problem,
-      this.branches,
-      this.comparedBranch,
-    ] = [request, title, copy !== null, null, [], null];
+
+    this.#openRequest = request;
+    this.title = title;
+    this.isClusterCopy = copy !== null;
+    this.problem = null;
+    this.branches = [];
+    this.comparedBranch = null;
     if (copy !== this.copy) this.#answers = {};
-    [this.copy, this.#refused] = [copy, null];
+    this.copy = copy;
+    this.#refused = null;
     this.#setTimeline(timeline);
+
     interceptor.handler = {
       send: (request) => this.#handleRequest(request),
       run: (lines) => this.#runAction(lines),
     };
+
     await this.seek(0);
     const nodes = (this.#snapshot?.Nodes ?? []).map((node) => node.Name);
     this.suggestedFaults = suggestFaults(runningNodes(this.#snapshot), nodes);
@@ -407,7 +432,7 @@ class SimStore {
     await this.seek(this.end);
   }
 
-  /** Makes changes of the configuration again. A new node gets the time to join. */
+  /** Reapplies configuration changes, and gives each new node time to join. */
   async #repeat(configuration: readonly SimAction[]): Promise<void> {
     const pending: string[] = [];
     for (const [i, { text }] of configuration.entries()) {
@@ -434,17 +459,21 @@ class SimStore {
       await this.configure(['heal']);
       return this.#perform(lines.slice(1));
     }
-    await (lines.every(isConfiguration) ? this.configure(lines) : this.#perform(lines));
+
+    if (lines.every(isConfiguration)) await this.configure(lines);
+    else await this.#perform(lines);
   }
 
   async #perform(actions: string[]): Promise<void> {
     this.pause();
+
     // Acting before the end of the timeline forks it; the old one is kept as a branch.
     const startedAt = this.timeline?.startedAt ?? 0;
     const isFork =
       this.actions.length > 0 &&
       this.#history.some((entry) => entry.Level !== 'Debug' && entry.at - startedAt > this.now);
     const previous = isFork ? this.#currentBranch() : null;
+
     this.#setTimeline(await this.#engine(0).call<SimTimeline>({ perform: actions }));
     await this.seek(this.now);
     if (previous !== null) this.#keepBranch(previous, this.branches);

@@ -1,4 +1,4 @@
-/** Follows the status of the simulator, so that pages come alive when it arrives. */
+/** Follows the status of the simulator, so that pages update when it becomes available. */
 import { simulatorStatus, type SimulatorStatus } from './simulator-status';
 
 const PROBE_INTERVAL_MS = 2000;

@@ -5,7 +5,7 @@ import { describeAction, quoteName } from './scenario-lines';
 /** Further nodes have the button only in their rows. */
 const MAX_KILL_SUGGESTIONS = 5;
 
-/** The nodes whose service runs, as far as a snapshot tells. */
+/** The nodes whose service is running, according to a snapshot. */
 export function runningNodes(snapshot: Snapshot | null): string[] {
   if (snapshot?.Lab != null)
     return snapshot.Lab.Nodes.filter((node) => node.Process === 'running').map((node) => node.Name);
@@ -18,6 +18,7 @@ export function suggestFaults(running: readonly string[], all: readonly string[]
   const [first, second, third] = running.map(quoteName);
   if (first === undefined || second === undefined) return kills;
   if (third === undefined) return [...kills, [`cut ${first} ${second}`]];
+
   const others = all.map(quoteName).filter((node) => node !== first);
   // A partition would also repair the links within a side.
   return [...kills, [`kill ${first} ${second}`], others.map((node) => `cut ${first} ${node}`)];
@@ -28,7 +29,7 @@ export function describeFault(lines: readonly string[]): string {
   const ends = lines.map((line) => /^cut (?!storage |site |network )(\S+) \S+$/.exec(line)?.[1]);
   if (lines.length > 1 && ends.every((node) => node !== undefined && node === ends[0]))
     return `${ends[0]?.replaceAll('"', '')} is cut off`;
-  // A running node is ended first, so that it can start with forced quorum.
+  // A running node is killed first, so that it can start with forced quorum.
   if (lines.length === 2 && lines[0]?.replace(/^kill /, 'force ') === lines[1])
     return describeAction(lines[1] ?? '');
   return lines.map(describeAction).join(' and ');

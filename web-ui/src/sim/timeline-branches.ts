@@ -48,11 +48,10 @@ export function describeActions({
   hasSharedPrefix: boolean;
 }): string {
   const descriptions = actions.map((action) => describeAction(action.text));
-  return descriptions.length === 0
-    ? `nothing ${hasSharedPrefix ? 'more ' : ''}happens`
-    : descriptions.length > 3
-      ? `${descriptions[0]} and ${descriptions.length - 1} more actions`
-      : descriptions.join(', then ');
+  if (descriptions.length === 0) return `nothing ${hasSharedPrefix ? 'more ' : ''}happens`;
+  if (descriptions.length > 3)
+    return `${descriptions[0]} and ${descriptions.length - 1} more actions`;
+  return descriptions.join(', then ');
 }
 
 /**
@@ -61,6 +60,7 @@ export function describeActions({
 export function summarizeTimeline({ history, startedAt }: SimTimeline, since: number): string {
   if (history == null) return '';
   if (history.Quorum.at(-1)?.State === 'Lost') return 'quorum is lost';
+
   const outages = history.Roles.flatMap(({ Name, Outages }) =>
     Outages.filter(({ From }) => From >= startedAt + since).map(({ From, To }) => ({
       Name,
@@ -71,8 +71,11 @@ export function summarizeTimeline({ history, startedAt }: SimTimeline, since: nu
   const lasting = outages.filter(({ To }) => To == null);
   const names = [...new Set((lasting.length > 0 ? lasting : outages).map(({ Name }) => Name))];
   if (names.length === 0) return 'no downtime';
+
   const subject = names.length === 1 ? names[0] : `${names.length} roles`;
   if (lasting.length > 0) return `${subject} ${names.length === 1 ? 'stays' : 'stay'} unavailable`;
+
   const longest = Math.max(...outages.map(({ From, To }) => (To ?? From) - From));
-  return `${subject} unavailable for ${outages.length > 1 ? 'up to ' : ''}${formatDuration(longest)}`;
+  const qualifier = outages.length > 1 ? 'up to ' : '';
+  return `${subject} unavailable for ${qualifier}${formatDuration(longest)}`;
 }

@@ -99,6 +99,7 @@ export class SimRun {
     const { memory, allocate_request, handle_request, response_address } = this.#exports;
     const pointer = allocate_request(bytes.length);
     new Uint8Array(memory.buffer, pointer, bytes.length).set(bytes);
+
     const length = handle_request();
     const reply = JSON.parse(
       new TextDecoder().decode(new Uint8Array(memory.buffer, response_address(), length)),
@@ -113,7 +114,9 @@ export class SimRun {
    * settled.
    */
   open(request: OpenRequest, endsWithScript = false): SimTimeline {
-    [this.#notices, this.#steps, this.#snapshots] = [[], [], []];
+    this.#notices = [];
+    this.#steps = [];
+    this.#snapshots = [];
     this.now = this.call<Progress>(request).Now;
     return this.runAhead(endsWithScript);
   }
@@ -122,16 +125,20 @@ export class SimRun {
   perform(lines: readonly string[]): SimTimeline {
     this.#snapshots = this.#snapshots.filter((snapshot) => snapshot.at < this.now);
     this.#saveSnapshot();
+
     const before = {
       notices: this.#notices.filter((notice) => notice.at <= this.now),
       steps: this.#steps.filter((step) => step.To <= this.now),
     };
-    [this.#notices, this.#steps] = [[...before.notices], [...before.steps]];
+    this.#notices = [...before.notices];
+    this.#steps = [...before.steps];
+
     try {
       for (const line of lines)
         this.#recordProgress(this.call<Progress>({ ExecuteLine: { line } }));
     } catch (error) {
-      [this.#notices, this.#steps] = [before.notices, before.steps];
+      this.#notices = before.notices;
+      this.#steps = before.steps;
       this.#restore(this.#snapshots.at(-1));
       throw error;
     }
@@ -154,6 +161,7 @@ export class SimRun {
     const from = this.now;
     this.#saveSnapshot();
     const start = this.#snapshots.at(-1);
+
     let sliceMs = SLICE_MS;
     let settledAt: number | null = null;
     let progress = this.#recordProgress(this.call<Progress>({ Run: { to: from } }));
@@ -165,18 +173,18 @@ export class SimRun {
       settledAt = progress.Ended && progress.IsSettled ? (settledAt ?? progress.Now) : null;
       if (settledAt !== null && progress.Now >= settledAt + TRAILING_MS) break;
       if (progress.Ended && progress.Now > from + MAX_LOOKAHEAD_MS) break;
-      progress = this.#recordProgress(
-        this.call<Progress>({
-          Run: { to: progress.Now + (settledAt === null ? sliceMs : TRAILING_MS) },
-        }),
-      );
+
+      const to = progress.Now + (settledAt === null ? sliceMs : TRAILING_MS);
+      progress = this.#recordProgress(this.call<Progress>({ Run: { to } }));
       if (this.now - (this.#snapshots.at(-1)?.at ?? 0) >= SNAPSHOT_INTERVAL_MS)
         this.#saveSnapshot();
     }
+
     const { Text: text, Log: log } = this.call<{ Text: string; Log: string[] }>('Export');
     const history = this.call<History>('History');
     const end = this.now;
     this.#restore(start);
+
     const notices = this.#notices.map((notice) => notice.notice);
     return {
       startedAt: progress.Began,
@@ -214,6 +222,7 @@ export class SimRun {
           : new Uint8Array(memory.slice(offset, offset + PAGE_BYTES)),
       );
     }
+
     this.#snapshots.push({ at: this.now, pages });
     // Thin out the older half, keeping the first snapshot.
     if (this.#snapshots.length > MAX_SNAPSHOTS)
@@ -228,9 +237,11 @@ export class SimRun {
    */
   #restore(snapshot: MemorySnapshot | undefined): void {
     if (snapshot === undefined) throw new Error('The simulation cannot go back any further.');
+
     this.#exports = this.#instantiate();
     const missing = snapshot.pages.length * PAGE_BYTES - this.#exports.memory.buffer.byteLength;
     if (missing > 0) this.#exports.memory.grow(missing / WASM_PAGE_BYTES);
+
     const memory = new Uint8Array(this.#exports.memory.buffer);
     snapshot.pages.forEach((page, i) => memory.set(page, i * PAGE_BYTES));
     this.now = snapshot.at;

@@ -33,6 +33,7 @@ async function compileEngine(): Promise<WebAssembly.Module> {
 async function runJob(job: Job): Promise<unknown> {
   // If this fails, the next job tries again.
   engine ??= await compileEngine();
+
   if ('read' in job) {
     const files = job.read.map(async (file) => ({
       name: file.name,
@@ -40,12 +41,14 @@ async function runJob(job: Job): Promise<unknown> {
     }));
     return new SimRun(engine).call({ Import: { files: await Promise.all(files), rename: false } });
   }
+
   if ('open' in job) {
     const opened = new SimRun(engine);
     const timeline = opened.open(job.open, job.endsWithScript);
     run = opened;
     return timeline;
   }
+
   if ('call' in job) return (run ??= new SimRun(engine)).call(job.call);
   if (run === null) throw new Error('No simulation is running.');
   if ('perform' in job) return run.perform(job.perform);

@@ -103,6 +103,7 @@ class ClusterStore {
   history = $derived<History | null>(this.simulated?.history ?? this.#liveHistory);
   /** The time at which to look into `history`; Infinity for the present. */
   #historyAt = $derived(this.simulated?.at ?? this.rewoundTo ?? Infinity);
+
   /** All known events, including a simulation's future ones; newest first. */
   notices = $derived<readonly HistoryEntry[]>(this.simulated?.notices ?? this.#liveNotices);
   /** The events up to `shownAt`. */
@@ -111,6 +112,7 @@ class ClusterStore {
       ? this.notices
       : this.notices.filter((entry) => entry.at <= this.#historyAt),
   );
+
   info = $derived<Cluster | null>(this.snapshot?.Cluster ?? null);
   groups = $derived<Group[]>(this.snapshot?.Groups ?? []);
   resources = $derived<Resource[]>(this.snapshot?.Resources ?? []);
@@ -121,15 +123,13 @@ class ClusterStore {
       ? reported
       : votesAt(reported, this.history, this.#historyAt);
   });
-  lab = $derived<Lab | null>(
-    this.simulated !== null
-      ? (this.simulated.snapshot?.Lab ?? null)
-      : this.rewound === null
-        ? this.#lab
-        : this.rewound.snapshot.Lab,
-  );
+  lab = $derived.by<Lab | null>(() => {
+    if (this.simulated !== null) return this.simulated.snapshot?.Lab ?? null;
+    return this.rewound === null ? this.#lab : this.rewound.snapshot.Lab;
+  });
   /** The cluster's nodes, and those only the lab knows of. */
   nodes = $derived<ClusterNode[]>(withLabNodes(this.snapshot?.Nodes ?? [], this.lab));
+
   /**
    * The snapshot may be outdated: there is no connection, or it came from a node without quorum.
    */
@@ -139,14 +139,13 @@ class ClusterStore {
       (this.connection.kind !== 'live' || this.info?.Stale === true),
   );
   /** Reconnecting has failed repeatedly, or the lab reports that no node runs. */
-  isUnreachable = $derived(
-    this.rewound === null &&
-      ((this.simulated === null &&
-        this.connection.kind !== 'live' &&
-        this.connection.attempt > 1) ||
-        noNodeRuns(this.lab)),
-  );
-  /** No node has quorum. That the answering node has none does not tell this. */
+  isUnreachable = $derived.by(() => {
+    if (this.rewound !== null) return false;
+    const cannotReconnect =
+      this.simulated === null && this.connection.kind !== 'live' && this.connection.attempt > 1;
+    return cannotReconnect || noNodeRuns(this.lab);
+  });
+  /** No node has quorum. The answering node may lack quorum while other nodes have it. */
   quorumLost = $derived(spanAt(this.history?.Quorum, this.#historyAt)?.State === 'Lost');
   /** Actions are disabled while rewound. */
   canAct = $derived(this.simulated !== null || this.rewoundTo === null);
@@ -156,6 +155,7 @@ class ClusterStore {
     const clock = setInterval(() => (this.now = Date.now() + this.#clockOffsetMs), CLOCK_MS);
     const poll = setInterval(() => void this.#pollLab(), LAB_POLL_MS);
     const historyPoll = setInterval(() => void this.#pollHistory(), HISTORY_POLL_MS);
+
     this.#historyStreamedAt = Date.now();
     this.#stream = new EventStream({
       onConnection: (state) => this.#handleConnection(state),
@@ -163,10 +163,12 @@ class ClusterStore {
       onNotice: (notice) => this.#scheduleFlush(notice),
       onHistory: (history) => {
         this.#historyStreamedAt = Date.now();
-        [this.#liveHistory, this.isHistoryOutdated] = [history, false];
+        this.#liveHistory = history;
+        this.isHistoryOutdated = false;
       },
     });
     void this.#pollLab();
+
     return () => {
       clearInterval(clock);
       clearInterval(poll);
@@ -184,10 +186,12 @@ class ClusterStore {
   dueAt(relativeMs: number | null | undefined): number | null {
     return dueTime(relativeMs, this.#arrivedAt());
   }
+
   /** Converts a snapshot's "since" value to an absolute time. */
   sinceAt(relativeMs: number | null | undefined): number | null {
     return sinceTime(relativeMs, this.#arrivedAt());
   }
+
   #arrivedAt(): number {
     return this.simulated?.at ?? this.rewound?.at ?? this.snapshots.at(-1)?.at ?? Date.now();
   }
@@ -195,15 +199,19 @@ class ClusterStore {
   group(name: string): Group | undefined {
     return this.groups.find((group) => group.Name === name);
   }
+
   resource(name: string): Resource | undefined {
     return this.resources.find((resource) => resource.Name === name);
   }
+
   node(name: string): ClusterNode | undefined {
     return this.nodes.find((node) => node.Name === name);
   }
+
   resourcesOf(group: string): Resource[] {
     return this.resources.filter((resource) => resource.OwnerGroup === group);
   }
+
   labNode(node: string): Lab['Nodes'][number] | undefined {
     return this.lab?.Nodes.find((labNode) => labNode.Name === node);
   }
@@ -219,6 +227,7 @@ class ClusterStore {
   #handleSnapshot(snapshot: Snapshot): void {
     const at = parseServiceTime(snapshot.Cluster.Time) ?? Date.now();
     this.#clockOffsetMs = at - Date.now();
+
     const previous = this.live;
     // A different node may have events that the previous one missed.
     const sourceChanged =
@@ -226,9 +235,11 @@ class ClusterStore {
       previous?.Cluster.Quorate !== snapshot.Cluster.Quorate;
     const hasNewHost = previous?.Quorum?.Witness?.HostNode !== snapshot.Quorum?.Witness?.HostNode;
     if (previous !== null && (sourceChanged || hasNewHost)) void this.#fetchNotices();
+
     this.#snapshotsIncludeLab = snapshot.Lab !== null;
     if (snapshot.Lab !== null) this.#lab = snapshot.Lab;
     this.#pendingSnapshot = { at, snapshot: { ...snapshot, Lab: this.#lab } };
+
     // Show the first snapshot without delay.
     if (this.live === null) this.#flush();
     else this.#scheduleFlush();
@@ -238,6 +249,7 @@ class ClusterStore {
   #scheduleFlush(notice?: Notice): void {
     if (notice !== undefined) this.#pendingNotices.push(notice);
     if (this.#isFlushScheduled) return;
+
     this.#isFlushScheduled = true;
     setTimeout(
       () => this.#flush(),
@@ -249,6 +261,7 @@ class ClusterStore {
     this.#isFlushScheduled = false;
     if (this.#pendingNotices.length > 0)
       this.#liveNotices = mergeNotices(this.#liveNotices, this.#pendingNotices.splice(0));
+
     if (this.#pendingSnapshot === null) return;
     this.live = this.#pendingSnapshot.snapshot;
     this.now = this.#pendingSnapshot.at;
@@ -256,15 +269,17 @@ class ClusterStore {
     this.#pendingSnapshot = null;
   }
 
-  /** A lab tells the history even when no node runs, and so when there is no stream. */
+  /** A lab serves the history even when no node is running and there is no stream. */
   async #pollHistory(): Promise<void> {
     const streamedAt = this.#historyStreamedAt;
     const isStreaming =
       this.connection.kind === 'live' && Date.now() - streamedAt < HISTORY_SILENCE_MS;
     if (isStreaming || this.#isPollingHistory) return;
+
     this.#isPollingHistory = true;
     const history = parseHistory(await get('/history').catch(() => null));
     this.#isPollingHistory = false;
+
     if (streamedAt !== this.#historyStreamedAt) return;
     this.isHistoryOutdated = history === null;
     this.#liveHistory = history ?? this.#liveHistory;
@@ -291,6 +306,7 @@ class ClusterStore {
   async #pollLab(): Promise<void> {
     const isLive = this.connection.kind === 'live';
     if (isLive && (this.#snapshotsIncludeLab || this.live?.Cluster.Lab === false)) return;
+
     try {
       this.#lab = parseLab(await get('/lab'));
     } catch (error) {

@@ -5,7 +5,7 @@ import { cluster } from './cluster.svelte';
 
 /**
  * Fetches `path` (nothing while it is null), and again whenever the cluster's state changes. With
- * `intervalMs` it also polls, for what a node knows alone. To be created while a component is
+ * `intervalMs` it also polls, for data that is not replicated. To be created while a component is
  * initialized.
  */
 export class Refreshed<T> extends Fetched<T> {
@@ -17,11 +17,13 @@ export class Refreshed<T> extends Fetched<T> {
   constructor(path: () => string | null, intervalMs?: number) {
     super();
     this.#path = path;
+
     const trigger = $derived([path(), cluster.info?.Applied, cluster.simulated === null].join());
     $effect(() => {
       void trigger;
       untrack(() => void this.refresh());
     });
+
     $effect(() => {
       const timer =
         intervalMs === undefined ? undefined : setInterval(() => void this.refresh(), intervalMs);
@@ -41,6 +43,7 @@ export class Refreshed<T> extends Fetched<T> {
     if (path === null) return;
     this.#isOutdated = this.#loading === path;
     if (this.#isOutdated) return;
+
     this.#loading = path;
     await this.load(path);
     if (this.#loading !== path) return;

@@ -22,27 +22,33 @@ class Router {
   /** Follows the browser's address from now on. */
   start(): void {
     this.fragment = location.hash;
+
     let clicked: string | null = null;
     const noteLink = ({ target }: Event) => {
       const address = (target as Element).closest('a')?.href;
       if (address !== undefined && address !== location.href) clicked = address;
     };
     addEventListener('click', noteLink, { capture: true });
+
     addEventListener('hashchange', () => {
-      [this.fragment, this.isFromPage, clicked] = [location.hash, clicked === location.href, null];
+      this.fragment = location.hash;
+      this.isFromPage = clicked === location.href;
+      clicked = null;
     });
   }
 
   /** Goes to an address, as a click on a link does. */
   go(address: string): void {
     if (address !== location.hash) history.pushState(null, '', address);
-    [this.fragment, this.isFromPage] = [location.hash, true];
+    this.fragment = location.hash;
+    this.isFromPage = true;
   }
 
   /** Goes to an address without leaving a step for Back. */
   replace(address: string): void {
     history.replaceState(history.state, '', address);
-    [this.fragment, this.isFromPage] = [location.hash, true];
+    this.fragment = location.hash;
+    this.isFromPage = true;
   }
 
   /**

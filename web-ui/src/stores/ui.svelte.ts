@@ -88,7 +88,7 @@ class UiStore {
   }
 
   /**
-   * Like `perform`, for a form that shows the problem at its field. `response` is that to the last
+   * Like `perform`, for a form that shows the problem next to a field. `response` answers the last
    * request.
    */
   async attempt(action: Action): Promise<{ response: unknown; problem: string | null }> {
@@ -102,12 +102,14 @@ class UiStore {
   async #send(action: Action): Promise<unknown> {
     this.commandPreview = null;
     const id = this.record(action.command, 'sent');
+
     try {
       let response: unknown = null;
       if (interceptor.handler !== null && action.lines !== undefined)
         await interceptor.handler.run(action.lines);
       else for (const request of action.requests) response = await send(request);
       this.#setOutcome(id, 'accepted');
+
       const note = (response as { Note?: unknown } | null | undefined)?.Note;
       if (typeof note === 'string') this.showNote(action.command, note, action.followUp);
       return response;
@@ -129,6 +131,7 @@ class UiStore {
     const title = followUp === undefined ? 'Accepted' : 'Not in effect yet';
     if (followUp !== undefined)
       this.toasts = this.toasts.filter((toast) => toast.followUp?.command !== followUp.command);
+
     this.#show({
       id: this.#nextId++,
       isError: false,
@@ -162,6 +165,7 @@ class UiStore {
       facts: [],
       command: action.command,
     };
+
     if (error instanceof Refusal) {
       toast.title = 'Refused';
       toast.code = error.code === null ? error.symbol : `${error.symbol} (${error.code})`;

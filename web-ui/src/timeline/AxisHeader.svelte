@@ -13,24 +13,25 @@
   let { view }: { view: HistoryView } = $props();
 
   const MIN_LABELLED_FOLD_MS = 1000;
+
   const badgeWidth = $derived(1.25 * view.remPx);
   const marks = $derived(
-    view.history.Incidents.flatMap((incident) =>
-      incident === view.incident
-        ? incident.Steps.map((step, i) => ({
-            at: step.At,
-            label: step.Label,
-            step: i + 1,
-            incident,
-          }))
-        : view.source.range === 'incident'
-          ? []
-          : [{ at: incident.From, label: incident.Title, step: 0, incident }],
-    )
+    view.history.Incidents.flatMap((incident) => {
+      if (incident === view.incident)
+        return incident.Steps.map((step, i) => ({
+          at: step.At,
+          label: step.Label,
+          step: i + 1,
+          incident,
+        }));
+      if (view.source.range === 'incident') return [];
+      return [{ at: incident.From, label: incident.Title, step: 0, incident }];
+    })
       .filter((mark) => mark.at >= view.axis.from && mark.at <= view.axis.to)
       .sort((a, b) => a.at - b.at)
       .slice(-Math.floor(view.width / badgeWidth)),
   );
+
   const places = $derived(
     placeMarks(
       marks.map((mark) => ({
@@ -41,6 +42,7 @@
       view.width,
     ),
   );
+
   /** The longest label of each fold that keeps clear of the marks and of the label before it. */
   const foldLabels = $derived.by(() => {
     const taken: { left: number; right: number }[] = [...places];

@@ -29,7 +29,7 @@
     headline?: Headline;
     /** The element of the first sentence. */
     heading?: 'h1' | 'h2' | 'h3';
-    /** It tells the answer to a what-if. */
+    /** The headline is the answer to a what-if. */
     isForecast?: boolean;
     /** Further sentences. */
     more?: Snippet;

@@ -28,8 +28,12 @@
   const x = (time: number) => 100 * view.axis.x(time);
 
   function measure(width: number): void {
-    if (width > 0) [view.width, view.remPx] = [width, remPx()];
+    if (width > 0) {
+      view.width = width;
+      view.remPx = remPx();
+    }
   }
+
   function showRange(range: Range): void {
     const { incident, history, source } = view;
     if (range === 'incident' && incident !== undefined && incident !== history.Incidents.at(-1))

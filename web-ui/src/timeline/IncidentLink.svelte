@@ -9,6 +9,7 @@
     children,
     ...rest
   }: { view: HistoryView; number: number } & HTMLAttributes<HTMLElement> = $props();
+
   const href = $derived(view.source.incidentHref(number));
 </script>
 

@@ -15,14 +15,13 @@
   function describeOutage({ Number: number, To, LongestOutageMs }: Incident): string {
     if (To == null) return 'ongoing';
     if (LongestOutageMs == null) return '';
+
     const outages = view.history.Roles.flatMap((lane) =>
       lane.Outages.filter((outage) => outage.Incident === number),
     );
-    const bound = outages.some((outage) => !outage.IsExact)
-      ? 'at most '
-      : outages.length > 1
-        ? 'up to '
-        : '';
+    let bound = '';
+    if (outages.some((outage) => !outage.IsExact)) bound = 'at most ';
+    else if (outages.length > 1) bound = 'up to ';
     return `downtime ${bound}${formatDuration(LongestOutageMs)}`;
   }
 </script>

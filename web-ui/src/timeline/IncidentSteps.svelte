@@ -1,5 +1,5 @@
 <!--
-  "What happened": the numbered sentences of the selected incident. The same numbers stand on the
+  "What happened": the numbered sentences of the selected incident. The same numbers appear on the
   axis.
 -->
 <script lang="ts">
@@ -23,7 +23,8 @@
   const concurrent = $derived(
     incident === undefined ? [] : concurrentSteps(view.history.Incidents, incident),
   );
-  const [first, latest] = $derived([view.history.Incidents[0], view.history.Incidents.at(-1)]);
+  const first = $derived(view.history.Incidents[0]);
+  const latest = $derived(view.history.Incidents.at(-1));
 
   /** Adds a full stop, and a capital letter unless the clause begins with a node's name. */
   function asSentence(clause: string): string {

@@ -16,6 +16,7 @@
 
   const axis = $derived(view.axis);
   const x = (time: number) => 100 * axis.x(time);
+
   /** The shapes on the axis, with their places in percent. */
   function place<Shape extends Bar | Gap>(all: readonly Shape[]) {
     return all
@@ -28,6 +29,7 @@
         return { ...shape, left, width: x(shape.to ?? view.knownUntil) - left };
       });
   }
+
   const bars = $derived(place(shapes.bars).filter((bar) => bar.width > 0));
   const gaps = $derived(place(shapes.gaps));
   const fitting = (labels: string[], percent: number) =>
@@ -37,6 +39,7 @@
     const length = formatDuration((to ?? view.knownUntil) - from);
     return isExact ? [`${word} ${length}`, length] : [`${word} at most ${length}`, `≤ ${length}`];
   }
+
   const description = $derived(
     [
       ...bars.map((bar) => [bar.from, bar.labels[0]] as const),

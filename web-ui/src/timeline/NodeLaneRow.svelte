@@ -27,6 +27,7 @@
   const holdsWitness = $derived(
     !view.isUnknown && view.witness?.State === 'Held' && view.witness.Node === lane.Name,
   );
+
   const remark = $derived.by(() => {
     if (note !== undefined) return note;
     if (view.isUnknown || (roleCount === 0 && style.shape !== 'solid')) return '';

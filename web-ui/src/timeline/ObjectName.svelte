@@ -8,6 +8,7 @@
     kind,
     name,
   }: { view: HistoryView; kind: NonNullable<TextPart['Names']>; name: string } = $props();
+
   const href = $derived(view.source.objectHref(kind, name));
 </script>
 

@@ -15,11 +15,10 @@
 
   let { view }: { view: HistoryView } = $props();
 
-  const { history, quorum, witness } = $derived({
-    history: view.history,
-    quorum: view.quorum,
-    witness: view.witness,
-  });
+  const history = $derived(view.history);
+  const quorum = $derived(view.quorum);
+  const witness = $derived(view.witness);
+
   /** An incident in which quorum was never in doubt is shown without these rows. */
   const hasVotes = $derived(
     view.source.range !== 'incident' ||
@@ -27,6 +26,7 @@
       view.incident?.IsQuorumLost === true ||
       ['Lost', 'Forced', 'Unknown'].includes(quorum?.State ?? ''),
   );
+
   const isCutAt = (to: number, time: number) => to > time || to >= history.To;
   const hasCuts = $derived(
     history.Cuts.some((cut) => isCutAt(cut.To, view.axis.from) && cut.From < view.axis.to),

@@ -24,17 +24,19 @@
 
   const span = $derived(spanAt(lane.Spans, view.at));
   const status = $derived(view.isUnknown ? 'Unknown' : (span?.State ?? 'Unknown'));
-  const style = $derived(
-    status === 'Away' && view.quorum?.State === 'Lost'
-      ? { ...ROLE_STYLES.Unknown, icon: 'minus', label: 'Last owner' }
-      : (span?.AlsoOn.length ?? 0) > 0 && !view.isUnknown
-        ? { ...ROLE_STYLES.Away, icon: 'warning', label: 'Twice' }
-        : ROLE_STYLES[status],
-  );
+  const style = $derived.by(() => {
+    if (status === 'Away' && view.quorum?.State === 'Lost')
+      return { ...ROLE_STYLES.Unknown, icon: 'minus', label: 'Last owner' };
+    if ((span?.AlsoOn.length ?? 0) > 0 && !view.isUnknown)
+      return { ...ROLE_STYLES.Away, icon: 'warning', label: 'Twice' };
+    return ROLE_STYLES[status];
+  });
+
   const node = $derived(span?.Node ?? '');
   const nodes = $derived([node, ...(span?.AlsoOn ?? [])]);
   const column = $derived(view.nodeNames.indexOf(node));
-  /** Where it served before the selected incident. */
+
+  /** The column of the node that hosted the role before the selected incident, or -1. */
   const previousColumn = $derived.by(() => {
     const outage = lane.Outages.find(
       (outage) => outage.Incident === view.incident?.Number && outage.From <= view.at,
@@ -48,6 +50,7 @@
   /** Where the token may be dropped, while it is dragged. */
   let targets = $state<string[]>([]);
   const canDrag = $derived(drag !== undefined && !view.hasManyNodes && column >= 0);
+
   function startDrag(event: DragEvent): void {
     event.dataTransfer?.setData('application/x-role', lane.Name);
     targets = drag?.targets() ?? [];
@@ -105,7 +108,10 @@
         role="none"
         data-testid="drop-{name}"
         ondragover={(event) => event.preventDefault()}
-        ondrop={(event) => (event.preventDefault(), drag?.onDrop(name))}
+        ondrop={(event) => {
+          event.preventDefault();
+          drag?.onDrop(name);
+        }}
       >
         <Icon name="arrow" size={13} />Move here
       </span>

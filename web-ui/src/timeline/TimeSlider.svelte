@@ -9,6 +9,7 @@
   let { view }: { view: HistoryView } = $props();
 
   const POSITIONS = 2000;
+
   const position = $derived(view.axis.x(view.shownAt));
   /** A scenario has no time of day, so the handle counts from the incident, as the scale does. */
   const timeText = $derived(
@@ -17,17 +18,17 @@
       : formatOffset(view.shownAt - view.incident.From),
   );
   const handleText = $derived(view.isPast ? timeText : 'drag to go back');
-  /** In pixels. The handle's text stands on the side that has more room. */
+
+  /** In pixels. The handle's text is drawn on the side that has more room. */
   const handle = $derived.by(() => {
-    const [x, radius, width] = [
-      position * view.width,
-      0.75 * view.remPx,
-      view.labelWidth(handleText),
-    ];
+    const x = position * view.width;
+    const radius = 0.75 * view.remPx;
+    const width = view.labelWidth(handleText);
     return position > 0.5
       ? { left: x - radius - width, right: x + radius, textCentre: x - radius - width / 2 }
       : { left: x - radius, right: x + radius + width, textCentre: x + radius + width / 2 };
   });
+
   const ticks = $derived(
     (view.incident === undefined
       ? []
@@ -42,6 +43,7 @@
   function handleInput({ currentTarget }: { currentTarget: HTMLInputElement }): void {
     view.showTime(view.axis.timeAt(currentTarget.valueAsNumber / POSITIONS) + 0.5);
   }
+
   function handleKeydown(event: KeyboardEvent): void {
     const steps = view.history.Incidents.flatMap((incident) => [
       incident.From - 1,
@@ -50,6 +52,7 @@
     const times = steps
       .filter((time) => time >= view.axis.from && time <= view.axis.to)
       .sort((a, b) => a - b);
+
     const earlier = times.findLast((time) => time < view.shownAt) ?? view.axis.from;
     const later = times.find((time) => time > view.shownAt) ?? Infinity;
     const target = {
@@ -59,6 +62,7 @@
       ArrowUp: later,
       End: Infinity,
     }[event.key];
+
     if (target === undefined) return;
     event.preventDefault();
     view.showTime(target);

@@ -56,6 +56,7 @@ export function mergeNotices(
     added.push(entry);
   }
   if (added.length === 0) return existing;
+
   // The sort is stable, so among equal timestamps later arrivals come first.
   return [...added.reverse(), ...existing].sort(newestFirst).slice(0, limit);
 }

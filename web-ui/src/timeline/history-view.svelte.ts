@@ -72,7 +72,7 @@ export class HistoryView {
   history = $derived(this.source.history ?? EMPTY);
   /** The present, or the end of a complete history. */
   end = $derived(Math.max(this.history.To, this.source.clock ?? this.source.comparison?.To ?? 0));
-  /** What still lasts is drawn up to here. */
+  /** Ongoing spans are drawn up to this time. */
   knownUntil = $derived(this.source.isOutdated ? this.history.To : this.end);
   /**
    * The time for looking up states. It is Infinity for the present, so that a tick of the clock
@@ -105,10 +105,15 @@ export class HistoryView {
    */
   readonly nodesById = $derived.by(() => {
     const names: string[] = [];
-    this.nodes.forEach((lane, index) => (names[(lane.Id ?? index + 1) - 1] = lane.Name));
+    for (const [index, lane] of this.nodes.entries()) {
+      const id = lane.Id ?? index + 1;
+      names[id - 1] = lane.Name;
+    }
     return names;
   });
+
   hasManyNodes = $derived(this.nodes.length > MAX_NODE_COLUMNS);
+
   /** The roles at the time shown. */
   roles = $derived(
     this.history.Roles.filter(
@@ -147,32 +152,21 @@ export class HistoryView {
    * When the roles of a new cluster had come online. The axis of its first incident, or of none,
    * begins there.
    */
-  #startedAt = $derived(
-    this.history.Roles.map(
-      (lane) => lane.Spans.find((span) => span.State === 'Online')?.From ?? Infinity,
-    )
-      .filter(
-        (time) =>
-          time <
-          Math.min(
-            this.history.From + MAX_START_UP_MS,
-            this.history.Incidents[0]?.From ?? Infinity,
-          ),
-      )
-      .reduce((latest, time) => Math.max(latest, time), this.history.From),
-  );
+  #startedAt = $derived.by(() => {
+    const { From, Roles, Incidents } = this.history;
+    const deadline = Math.min(From + MAX_START_UP_MS, Incidents[0]?.From ?? Infinity);
+    return Roles.map((lane) => lane.Spans.find((span) => span.State === 'Online')?.From ?? Infinity)
+      .filter((time) => time < deadline)
+      .reduce((latest, time) => Math.max(latest, time), From);
+  });
 
   axis = $derived.by((): TimeAxis => {
     const range = this.#period();
-    const isOnlyOne = this.source.range === 'incident';
-    const incidents = [
-      ...(isOnlyOne
-        ? this.incident === undefined
-          ? []
-          : [this.incident]
-        : this.history.Incidents),
-      ...(this.source.comparison?.Incidents ?? []),
-    ];
+    let shown: readonly Incident[] = [];
+    if (this.source.range !== 'incident') shown = this.history.Incidents;
+    else if (this.incident !== undefined) shown = [this.incident];
+    const incidents = [...shown, ...(this.source.comparison?.Incidents ?? [])];
+
     const busy = incidents.flatMap((incident) => {
       const times = [
         incident.From,
@@ -184,6 +178,7 @@ export class HistoryView {
         ? busyPeriods([...times, this.end], null)
         : busyPeriods(times, this.end);
     });
+
     return buildAxis(
       range,
       busy.filter((period) => period.to > range.from && period.from < range.to),
@@ -198,6 +193,7 @@ export class HistoryView {
       const earliest = this.source.range === '5min' ? from : this.#startedAt;
       return { from: Math.max(earliest, this.end - FIVE_MINUTES_MS), to: this.end };
     }
+
     const index = incidents.indexOf(this.incident);
     const previousEnd = index === 0 ? this.#startedAt : (incidents[index - 1]?.To ?? Infinity);
     return {
@@ -209,17 +205,21 @@ export class HistoryView {
   node(name: string): NodeLane | undefined {
     return this.nodes.find((lane) => lane.Name === name);
   }
+
   role(name: string): RoleLane | undefined {
     return this.#rolesByName.get(name);
   }
+
   /** The colour of a node, as the variables `--c` and `--f`. */
   colour(name: string | null): string {
     return nodeColour(this.nodesById, this.#isGrey ? null : name);
   }
+
   /** An upper estimate of the room that a label of a lane needs, in pixels. */
   labelWidth(text: string): number {
     return (0.46 * text.length + 0.75) * this.remPx;
   }
+
   /** Shows a time; from the end on, the present. */
   showTime(time: number): void {
     this.source.showTime(time >= this.end ? null : Math.max(this.history.From, Math.round(time)));

@@ -1,5 +1,5 @@
 /**
- * The cluster's history as the service or the simulator tells it (`wolfden_view::history`), and
+ * The cluster's history as the service or the simulator reports it (`wolfden_view::history`), and
  * look-ups in it. The page infers nothing: states, outages, incidents and headlines all come from
  * there. Times are ms since 1970.
  */
@@ -29,7 +29,7 @@ export function parseHistory(value: unknown): History | null {
     : null;
 }
 
-/** The span or headline that holds at `time`; undefined before the first. The last one runs on. */
+/** The span or headline at `time`; undefined before the first. The last span is open-ended. */
 export function spanAt<Span extends { From: number }>(
   spans: readonly Span[] | undefined,
   time: number,

@@ -10,15 +10,22 @@ const BEFORE_MS = 500;
 const AFTER_MS = 800;
 
 export function replayIncident(from: number, until: number): void {
-  const [start, end] = [from - BEFORE_MS, Math.min(until + AFTER_MS, cluster.now)];
+  const start = from - BEFORE_MS;
+  const end = Math.min(until + AFTER_MS, cluster.now);
   const started = performance.now();
   let position: number | null = start;
   cluster.rewoundTo = start;
+
   const timer = setInterval(() => {
     // The user has moved to another time.
-    if (cluster.rewoundTo !== position) return clearInterval(timer);
+    if (cluster.rewoundTo !== position) {
+      clearInterval(timer);
+      return;
+    }
+
     const next = start + (performance.now() - started) * SPEED;
     if (next >= end) clearInterval(timer);
-    cluster.rewoundTo = position = next >= end ? null : next;
+    position = next >= end ? null : next;
+    cluster.rewoundTo = position;
   }, FRAME_MS);
 }

@@ -12,7 +12,7 @@ import type {
   WitnessStatus,
 } from './history';
 
-/** `to` is null for what still lasts. */
+/** `to` is null while the state is ongoing. */
 export interface Bar {
   from: number;
   to: number | null;
@@ -114,13 +114,13 @@ function toShapes<State extends string, Span extends { From: number; To: number;
   const shapes: LaneShapes = { bars: [], gaps: [] };
   for (const span of spans) {
     const { shape, label } = styles[span.State];
-    const [period, word] = [
-      { from: span.From, to: span === spans.at(-1) ? null : span.To },
-      label.toLowerCase(),
-    ];
-    // Spans also change in what is not drawn, such as the votes while quorum is lost. Those are one
-    // shape.
-    const [lastGap, lastBar] = [shapes.gaps.at(-1), shapes.bars.at(-1)];
+    const period = { from: span.From, to: span === spans.at(-1) ? null : span.To };
+    const word = label.toLowerCase();
+
+    // Merge consecutive spans that differ only in details that are not drawn, such as the votes
+    // while quorum is lost.
+    const lastGap = shapes.gaps.at(-1);
+    const lastBar = shapes.bars.at(-1);
     if (shape === 'gap') {
       if (lastGap?.to === period.from && lastGap.word === word) lastGap.to = period.to;
       else shapes.gaps.push({ ...period, word, isExact: true });
@@ -147,6 +147,7 @@ export function roleShapes(lane: Pick<RoleLane, 'Spans' | 'Outages'>): LaneShape
     word: 'down',
     isExact: IsExact,
   }));
+
   // A first span has no length if the fault comes in a scenario's first instant; it lies before
   // that outage.
   const isInOutage = (bar: Bar) =>
@@ -154,6 +155,7 @@ export function roleShapes(lane: Pick<RoleLane, 'Spans' | 'Outages'>): LaneShape
       (gap) =>
         gap.from < (bar.to ?? Infinity) && gap.from <= bar.from && bar.from < (gap.to ?? Infinity),
     );
+
   const { bars } = toShapes(lane.Spans, ROLE_STYLES, describeRoleBar);
   return { bars: bars.filter((bar) => bar.style === 'starting' || !isInOutage(bar)), gaps };
 }
@@ -178,6 +180,7 @@ function describeRoleBar(
       style: 'conflict',
       labels: [`on ${[node, ...AlsoOn].join(' and ')} at once`, 'twice'],
     };
+
   if (node === null || ROLE_STYLES[State].shape === 'outline') return { node, labels: [word] };
   if (State === 'Unknown') return { node, labels: [`unknown, last on ${node}`, word, '?'] };
   return { node, labels: State === 'Online' ? [node] : [`${word} on ${node}`, node] };
@@ -186,6 +189,7 @@ function describeRoleBar(
 export const quorumShapes = (history: History): LaneShapes =>
   toShapes(history.Quorum, QUORUM_STYLES, ({ State, Present, Votes, Needed }, word) => {
     if (Votes === 0 || State === 'Unknown') return { node: null, labels: [word] };
+
     const count = `${State === 'Kept' ? '' : `${word}: `}${Present.length} of ${Votes}`;
     const needed = `${count} ${Votes === 1 ? 'vote' : 'votes'}, ${Needed} needed`;
     const longest =

@@ -1,14 +1,14 @@
 /** Places the marks of the time axis so that nothing overprints. All lengths are in pixels. */
 
 export interface MarkRequest {
-  /** Where its time lies. */
+  /** The position of the mark's time on the axis. */
   x: number;
   labelWidth: number;
 }
 export interface MarkPlacement {
   /** The centre of its badge: `x`, or as near to it as its neighbours allow. */
   centre: number;
-  /** Where its label stands; null if there is no room. */
+  /** The side on which the label is drawn; null if there is no room. */
   labelSide: 'before' | 'after' | null;
   /** What badge and label cover. */
   left: number;
@@ -34,12 +34,10 @@ export function placeMarks(
   return marks.map(({ labelWidth }, i) => {
     const centre = centres[i] ?? 0;
     const freeTo = (centres[i + 1] ?? width + radius) - radius;
-    const labelSide =
-      centre + radius + labelWidth <= freeTo
-        ? 'after'
-        : centre - radius - labelWidth >= freeFrom
-          ? 'before'
-          : null;
+    let labelSide: MarkPlacement['labelSide'] = null;
+    if (centre + radius + labelWidth <= freeTo) labelSide = 'after';
+    else if (centre - radius - labelWidth >= freeFrom) labelSide = 'before';
+
     const left = centre - radius - (labelSide === 'before' ? labelWidth : 0);
     freeFrom = centre + radius + (labelSide === 'after' ? labelWidth : 0);
     return { centre, labelSide, left, right: freeFrom };

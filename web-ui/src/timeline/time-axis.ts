@@ -17,11 +17,13 @@ export interface AxisSegment extends Period {
 }
 
 /** Padding of a busy period: a fraction of its length, and at least a fixed time. */
-const [PADDING_FRACTION, MIN_PADDING_MS] = [0.15, 400];
+const PADDING_FRACTION = 0.15;
+const MIN_PADDING_MS = 400;
 /** An incident in which nothing happens for longer than this is folded there. */
 const MAX_UNFOLDED_PAUSE_MS = 60_000;
 /** Fractions of the width taken by one fold, and by all folds together. */
-const [FOLD_FRACTION, MAX_FOLDED_FRACTION] = [0.09, 0.3];
+const FOLD_FRACTION = 0.09;
+const MAX_FOLDED_FRACTION = 0.3;
 /**
  * An ongoing period starts this long and doubles, so that the axis does not rescale continuously.
  */
@@ -37,6 +39,7 @@ export class TimeAxis {
   get from(): number {
     return this.segments[0]?.from ?? 0;
   }
+
   get to(): number {
     return this.segments.at(-1)?.to ?? 0;
   }
@@ -69,6 +72,7 @@ export class TimeAxis {
       (segment) => !segment.isFold && segment.from <= origin && segment.to > origin,
     );
     if (segment === undefined) return [];
+
     const minStepMs = (minDistance * (segment.to - segment.from)) / (segment.right - segment.left);
     const step = TICK_STEPS_MS.find((stepMs) => stepMs >= minStepMs) ?? minStepMs;
     const count = Math.max(0, Math.floor((segment.to - origin - minStepMs) / step) + 1);
@@ -90,11 +94,13 @@ export function busyPeriods(times: readonly number[], now: number | null): Perio
     if (last !== undefined && time - last.to <= MAX_UNFOLDED_PAUSE_MS) last.to = time;
     else periods.push({ from: time, to: time });
   }
+
   const last = periods.at(-1);
-  if (last !== undefined && now !== null && now - last.to <= MAX_UNFOLDED_PAUSE_MS)
-    last.to =
-      last.from +
-      MIN_ONGOING_MS * 2 ** Math.ceil(Math.log2(Math.max(1, (now - last.from) / MIN_ONGOING_MS)));
+  if (last !== undefined && now !== null && now - last.to <= MAX_UNFOLDED_PAUSE_MS) {
+    const doublings = Math.ceil(Math.log2(Math.max(1, (now - last.from) / MIN_ONGOING_MS)));
+    last.to = last.from + MIN_ONGOING_MS * 2 ** doublings;
+  }
+
   return periods.map(({ from, to }) => {
     const padding = Math.max(MIN_PADDING_MS, PADDING_FRACTION * (to - from));
     return { from: from - padding, to: to + padding };
@@ -110,6 +116,7 @@ export function buildAxis(range: Period, busy: readonly Period[]): TimeAxis {
       last.to = Math.max(last.to, period.to);
       continue;
     }
+
     const from = last?.to ?? range.from;
     const isFolded = period.from - from > MIN_PADDING_MS;
     if (isFolded) parts.push({ from, to: period.from, isFold: true });
@@ -119,6 +126,7 @@ export function buildAxis(range: Period, busy: readonly Period[]): TimeAxis {
       isFold: false,
     });
   }
+
   const end = parts.at(-1)?.to;
   if (end === undefined)
     parts.push({ from: range.from, to: Math.max(range.to, range.from + 1), isFold: false });
@@ -127,6 +135,7 @@ export function buildAxis(range: Period, busy: readonly Period[]): TimeAxis {
   const folds = parts.filter((part) => part.isFold).length;
   const foldWidth = Math.min(FOLD_FRACTION, MAX_FOLDED_FRACTION / folds);
   const busyMs = parts.reduce((sum, part) => sum + (part.isFold ? 0 : part.to - part.from), 0);
+
   let right = 0;
   return new TimeAxis(
     parts.map((part) => {

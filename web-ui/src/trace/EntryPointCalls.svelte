@@ -50,6 +50,7 @@
 
   const id = $props.id();
   const name = $derived(resource.Name);
+
   let form = $state<'control' | 'fault' | null>(null);
   let result = $state<{ text: string; isBad: boolean } | null>(null);
   let codeText = $state('0x01000081');
@@ -61,6 +62,7 @@
     delayMs: 2000,
     isOnce: true,
   });
+
   const fault = $derived<EntryPointFault>({
     EntryPoint: draft.entryPoint,
     Fault: draft.kind,
@@ -76,11 +78,13 @@
     const { response, problem } = await ui.attempt(action);
     result = problem === null ? describe(response as T) : { text: problem, isBad: true };
   }
+
   const checkHealth = (entryPoint: 'LooksAlive' | 'IsAlive') =>
     call<{ Result: boolean }>(callHealthCheck(name, entryPoint), ({ Result }) => ({
       text: `${entryPoint} returned ${Result ? 'TRUE' : 'FALSE'}.`,
       isBad: !Result,
     }));
+
   function sendControl(event: SubmitEvent): void {
     event.preventDefault();
     void call<ControlResult>(
@@ -89,7 +93,8 @@
         const bytes = [...atob(Output)].map((byte) =>
           byte.charCodeAt(0).toString(16).padStart(2, '0'),
         );
-        const shown = `${bytes.slice(0, MAX_SHOWN_BYTES).join(' ')}${bytes.length > MAX_SHOWN_BYTES ? ' …' : ''}`;
+        const ellipsis = bytes.length > MAX_SHOWN_BYTES ? ' …' : '';
+        const shown = `${bytes.slice(0, MAX_SHOWN_BYTES).join(' ')}${ellipsis}`;
         return {
           text: `ResourceControl returned ${Code} (${Name}) and ${bytes.length} bytes. ${Reason ?? shown}`,
           isBad: Code !== 0,
@@ -97,6 +102,7 @@
       },
     );
   }
+
   function inject(event: SubmitEvent): void {
     event.preventDefault();
     void call(injectFault(name, fault), () => {
@@ -106,8 +112,12 @@
       return null;
     });
   }
-  const toggle = (wanted: NonNullable<typeof form>) =>
-    ([form, result] = [form === wanted ? null : wanted, null]);
+
+  function toggle(wanted: NonNullable<typeof form>): void {
+    form = form === wanted ? null : wanted;
+    result = null;
+  }
+
   const focusFirst = (element: HTMLElement) =>
     element.querySelector<HTMLElement>('.input')?.focus();
 </script>
@@ -148,13 +158,14 @@
   class="btn danger"
   aria-expanded={form === 'fault'}
   data-testid="inject-open"
-  onclick={() =>
-    canInject
-      ? toggle('fault')
-      : (result = {
-          text: 'Faults can only be injected in a lab. Run `cluster up` to start one.',
-          isBad: true,
-        })}
+  onclick={() => {
+    if (canInject) toggle('fault');
+    else
+      result = {
+        text: 'Faults can only be injected in a lab. Run `cluster up` to start one.',
+        isBad: true,
+      };
+  }}
 >
   <Icon name="bolt" size={12} />Inject a fault…
 </button>

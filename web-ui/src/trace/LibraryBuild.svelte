@@ -15,6 +15,7 @@
   let { type }: { type: string } = $props();
 
   const POLL_MS = 3000;
+
   const versions = new Refreshed<Versions>(() => '/dll/versions', POLL_MS);
   const ofType = (all: Versions | null) =>
     (all?.Libraries ?? []).filter(({ ResourceType }) => ResourceType === type);
@@ -25,12 +26,15 @@
   const isOutdated = $derived(libraries.some(({ Newest }) => Newest === false));
   const nodesOf = (some: readonly Library[]) =>
     formatList([...new Set(some.map(({ Node }) => Node))], 'nodes');
+
   let isBusy = $state(false);
   let outcome = $state<{ text: string; isBad: boolean } | null>(null);
 
   async function reload(): Promise<void> {
     if (isBusy) return;
-    [isBusy, outcome] = [true, null];
+
+    isBusy = true;
+    outcome = null;
     outcome = await loadNewBuild();
     await versions.refresh();
     isBusy = false;
@@ -43,12 +47,14 @@
   async function loadNewBuild(): Promise<NonNullable<typeof outcome>> {
     const first = await ui.attempt(reloadType(type));
     if (first.problem !== null) return { text: first.problem, isBad: true };
+
     const loaded = ofType(first.response as Versions);
     if (loaded.length === 0)
       return {
         text: 'Nothing was reloaded, because no resource of this type is using the library.',
         isBad: true,
       };
+
     const outdated = loaded.filter(({ Newest }) => Newest === false);
     const idle = outdated.filter(({ InUse }) => !InUse);
     if (idle.length > 0)
@@ -56,10 +62,12 @@
         text: `The new build failed to load on ${nodesOf(idle)}. Nothing was interrupted.`,
         isBad: true,
       };
+
     const groups = [
       ...new Set(outdated.flatMap(({ Resource }) => cluster.resource(Resource)?.OwnerGroup ?? [])),
     ];
     if (groups.length === 0) return { text: 'Reloaded. Nothing was interrupted.', isBad: false };
+
     const { problem } = await ui.attempt(reloadType(type, groups));
     return problem === null
       ? { text: `Reloaded after moving ${formatList(groups)}.`, isBad: false }

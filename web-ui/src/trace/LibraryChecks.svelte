@@ -16,6 +16,7 @@
     deadlock: 'deadlock, as Windows can',
     off: 'allow the call silently',
   };
+
   const key = new Refreshed<RegistryKey>(() => typeKeyPath(type));
   const valueOf = (name: string) =>
     key.value?.Values.find(({ Name }) => Name.toLowerCase() === name)?.Value;

@@ -31,9 +31,11 @@
   let { resource }: { resource: Resource } = $props();
 
   const FAULTS_POLL_MS = 2000;
+
   const name = $derived(resource.Name);
   const trace = new FollowedTrace();
   onMount(() => (sim.isActive ? undefined : trace.follow(resource.Id ?? name)));
+
   const faults = new Refreshed<Faults>(
     () => (sim.isActive ? null : `/resources/${encodeSegment(name)}/faults`),
     FAULTS_POLL_MS,
@@ -63,13 +65,16 @@
       ({ Kind, From, To }) => Kind !== 'Failed' && From <= at && at <= (To ?? at),
     );
   });
+
   const status = $derived(resourceStatus(resource));
   const present = $derived(describeStatus(name, status));
   const presentText = $derived(
     `${present.title}${status.state === 'Offline' ? '' : ` on ${resource.OwnerNode}`}`,
   );
+
   const head = $derived.by(() => {
     if (failure === null) return { ...present, title: presentText };
+
     const { cause, event } = failure;
     const where = cause?.Node ? ` on ${cause.Node}` : '';
     const what = event === undefined ? `${name}${where}` : `${name} failed${where}`;

@@ -13,6 +13,7 @@
   import PropertyTable from '../ui/PropertyTable.svelte';
 
   let { resource }: { resource: Resource } = $props();
+
   const name = $derived(resource.Name);
   const path = $derived(`/resources/${encodeSegment(name)}`);
   const parameters = new Refreshed<Properties>(() => `${path}/parameters`);

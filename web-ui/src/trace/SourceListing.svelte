@@ -6,7 +6,7 @@
 
   let { resource, node, location }: { resource: string; node: string; location: string } = $props();
 
-  /** As a text, so that a trace that grows does not ask again. */
+  /** A string, so that the source is not fetched again whenever the trace grows. */
   const place = $derived(JSON.stringify({ Node: node, Location: location }));
   const path = $derived(`/resources/${encodeSegment(resource)}/trace/source`);
   const source = $derived(

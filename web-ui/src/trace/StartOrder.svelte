@@ -15,10 +15,12 @@
   let { resource }: { resource: Resource } = $props();
 
   const POLL_MS = 1000;
+
   const lanes = new Refreshed<components['schemas']['ResourceLane'][]>(
     () => `/history/roles/${encodeSegment(resource.OwnerGroup)}`,
     POLL_MS,
   );
+
   const endOf = (start: Start) => start.to ?? cluster.shownAt;
   const lengthOf = (start: Start) => endOf(start) - start.from;
   const rows = $derived(
@@ -30,6 +32,7 @@
       })
       .sort((a, b) => (a.start?.from ?? Number.MAX_VALUE) - (b.start?.from ?? Number.MAX_VALUE)),
   );
+
   const starts = $derived(rows.flatMap(({ start }) => start ?? []));
   const slowest = $derived(
     starts.length < 2 ? undefined : starts.toSorted((a, b) => lengthOf(b) - lengthOf(a))[0],

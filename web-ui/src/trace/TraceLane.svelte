@@ -24,6 +24,7 @@
   const MIN_DISTANCE = 0.008;
   /** The fraction of the width that a letter of a name needs. */
   const LETTER_WIDTH = 0.012;
+
   const percent = (fraction: number) => `${(100 * fraction).toFixed(2)}%`;
   const shapes = $derived.by(() => {
     let previous = -Infinity;

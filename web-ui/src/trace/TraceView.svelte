@@ -42,6 +42,7 @@
   const selected = $derived(router.query.get('call'));
   const filter = $derived(router.query.get('show') ?? 'all');
   const range = $derived(router.query.get('range') ?? (failure === null ? 'all' : 'failure'));
+
   let limit = $state(PAGE_SIZE);
   /** The user's choices, by the key of the row. */
   let expanded = $state<Record<string, boolean>>({});
@@ -51,6 +52,7 @@
   const from = $derived.by(() => {
     if (range === '5min') return now - FIVE_MINUTES_US;
     if (range !== 'failure' || failure === null) return 0;
+
     // From the start that ended in the failure.
     const start = trace.records.findLast(
       ({ Kind, Name, StartUs }) =>
@@ -58,6 +60,7 @@
     );
     return start?.StartUs ?? 0;
   });
+
   const roots = $derived(
     trace.roots.filter(
       (root) =>
@@ -68,11 +71,14 @@
   const axis = $derived(
     buildAxis({ from: roots[0]?.record.StartUs ?? now, to: now }, activePeriods(roots, now)),
   );
+
   const threads = $derived(
     [...new Set(records.flatMap(({ Node }) => Node ?? []))].sort(compareNames).flatMap((node) => {
-      const of = (...kinds: string[]) =>
+      const ofKind = (...kinds: string[]) =>
         records.filter(({ Node, Kind }) => Node === node && kinds.includes(Kind));
-      const [entryPoints, workers] = [of('EntryPoint'), of('Worker')];
+      const entryPoints = ofKind('EntryPoint');
+      const workers = ofKind('Worker');
+
       return [
         {
           node,
@@ -84,25 +90,27 @@
           node,
           label: 'Workers',
           note: `thread ${workers.at(-1)?.ThreadId}`,
-          records: workers.length === 0 ? [] : of('Worker', 'Status'),
+          records: workers.length === 0 ? [] : ofKind('Worker', 'Status'),
         },
       ].filter((thread) => thread.records.length > 0);
     }),
   );
+
   /**
-   * A node keeps its trace in memory. These were down in the time range, and the page has no call
-   * of theirs from before.
+   * The nodes that were down during the time range and whose earlier calls are missing. A node
+   * keeps its trace only in memory.
    */
   const restarted = $derived(
     (cluster.history?.Nodes ?? []).flatMap(({ Name, Spans }) => {
       const downAt =
         1000 * (Spans.slice(0, -1).findLast(({ State }) => State === 'Down')?.From ?? 0);
-      return downAt > from &&
-        !trace.records.some(({ Node, StartUs }) => Node === Name && StartUs < downAt)
-        ? Name
-        : [];
+      const hasLostCalls =
+        downAt > from &&
+        !trace.records.some(({ Node, StartUs }) => Node === Name && StartUs < downAt);
+      return hasLostCalls ? Name : [];
     }),
   );
+
   const toRow = (node: TraceNode): TraceRow => ({
     ...node,
     key: node.record.Id,
@@ -118,7 +126,7 @@
       .map((record) => toRow({ record, children: [] }));
   });
 
-  /** A call starts out open if it has something to tell, and with it all calls around it. */
+  /** A call starts out expanded if it failed or contains a notable record. */
   const isOpen = (row: TraceRow) =>
     expanded[row.key] ??
     (isError(row.record) ||
@@ -129,6 +137,7 @@
           inner.Kind === 'Fault' ||
           (!isCall(inner) && isError(inner)),
       ));
+
   const scrollIntoView = (element: HTMLElement) => element.scrollIntoView({ block: 'nearest' });
 </script>
 

@@ -4,7 +4,7 @@ import { encodeSegment, get } from '../api/client';
 import type { Trace, TraceRecord } from '../api/types';
 import { buildTree, groupFindings, latestFailure, mergeRecords } from './trace-model';
 
-/** It is polled: a stream from a node that freezes would stay open and silent. */
+/** The trace is polled, because a stream from a frozen node would stay open and silent. */
 const POLL_MS = 500;
 const MAX_RECORDS = 10_000;
 
@@ -14,6 +14,7 @@ export class FollowedTrace {
   silent = $state.raw<readonly string[]>([]);
   isLoaded = $state(false);
   problem = $state<string | null>(null);
+
   roots = $derived(buildTree(this.records));
   failure = $derived(latestFailure(this.roots));
   findings = $derived(groupFindings(this.records));
@@ -21,7 +22,9 @@ export class FollowedTrace {
   /** Follows the resource with this name or id until the returned function is called. */
   follow(resource: string): () => void {
     let timer: ReturnType<typeof setTimeout> | undefined;
-    let [cursor, isStopped] = ['', false];
+    let cursor = '';
+    let isStopped = false;
+
     const poll = async () => {
       try {
         const trace = (await get(
@@ -30,12 +33,15 @@ export class FollowedTrace {
         cursor = trace.Cursor;
         if (trace.Records.length > 0)
           this.records = mergeRecords(this.records, trace.Records, MAX_RECORDS);
-        [this.silent, this.isLoaded, this.problem] = [trace.Silent, true, null];
+        this.silent = trace.Silent;
+        this.isLoaded = true;
+        this.problem = null;
       } catch (error) {
         this.problem = errorText(error);
       }
       if (!isStopped) timer = setTimeout(() => void poll(), POLL_MS);
     };
+
     void poll();
     return () => {
       isStopped = true;

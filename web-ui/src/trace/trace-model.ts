@@ -11,7 +11,7 @@ export interface TraceNode {
 }
 /** A line of the list of calls. */
 export interface TraceRow extends TraceNode {
-  /** The id of the first call that the row stands for; it stays while polls are added. */
+  /** The id of the row's first call, which does not change as polls are added. */
   key: string;
   /** All calls that share the row, oldest first; `record` is the last. */
   calls: TraceRecord[];
@@ -78,7 +78,7 @@ const isRedundant = ({ Kind, Detail }: TraceRecord) =>
   (Kind === 'Monitor' && Detail.startsWith('verifier: ')) ||
   (Kind === 'Event' && Detail.startsWith('TransitionToState('));
 
-/** The records that are inside no other, in order. One whose parent was dropped is among them. */
+/** The top-level records, in order, including those whose parent was dropped. */
 export function buildTree(records: readonly TraceRecord[]): TraceNode[] {
   const nodes = new Map(
     records.map((record): [string, TraceNode] => [record.Id, { record, children: [] }]),
@@ -114,21 +114,23 @@ export function groupRepeats(roots: readonly TraceNode[]): TraceRow[] {
       rows.push(row);
       continue;
     }
+
     const messages = descendants(root).filter((inner) => !isCall(inner));
-    const likeness = JSON.stringify([
+    const signature = JSON.stringify([
       record.Node,
       record.Name,
       record.Detail,
       record.Result,
       messages.map(({ Detail }) => Detail),
     ]);
-    const open = openRows.get(likeness);
+    const open = openRows.get(signature);
     if (open === undefined) {
       rows.push(row);
-      openRows.set(likeness, row);
+      openRows.set(signature, row);
     } else {
       open.calls.push(record);
-      [open.record, open.children] = [record, root.children];
+      open.record = record;
+      open.children = root.children;
     }
   }
   return rows;
@@ -144,13 +146,18 @@ export function latestFailure(roots: readonly TraceNode[]): Failure | null {
   const events = all
     .map(({ record }) => record)
     .filter(({ Kind, Name }) => Kind === 'Event' && Name === String(EVENT_ID.resourceFailed));
-  let [found, event] = [failed.at(-1), events.at(-1)];
+
+  // Pair the latest failed call with the latest failure event only if the call can have caused the
+  // event. Otherwise keep whichever came last.
+  let found = failed.at(-1);
+  let event = events.at(-1);
   if (event !== undefined && (found === undefined || endOf(found.record) <= event.StartUs)) {
     const earliest = Math.max(event.StartUs - MAX_CAUSE_AGE_US, events.at(-2)?.StartUs ?? 0);
     if (found !== undefined && endOf(found.record) < earliest) found = undefined;
   } else event = undefined;
   const at = found === undefined ? event?.StartUs : endOf(found.record);
   if (at === undefined) return null;
+
   const inside = found === undefined ? [] : descendants(found.root);
   const logLines = inside.filter(({ Kind }) => Kind === 'Log');
   const logLine = logLines.findLast(isError) ?? logLines.at(-1);
@@ -195,11 +202,13 @@ export function activePeriods(
       (latest, record) => Math.max(latest, isInProgress(record) ? now : endOf(record)),
       from,
     );
+
     const last = periods.at(-1);
     if (last !== undefined && from - last.to <= MAX_UNFOLDED_PAUSE_US)
       last.to = Math.max(last.to, to);
     else periods.push({ from, to });
   }
+
   return periods.map(({ from, to }) => {
     const padding = Math.max(MIN_PADDING_US, 0.1 * (to - from));
     return { from: from - padding, to: to + padding };
@@ -210,10 +219,12 @@ export function activePeriods(
 export function groupFindings(
   records: readonly TraceRecord[],
 ): { record: TraceRecord; count: number }[] {
-  const groups = new Map<string, { record: TraceRecord; count: number }>();
-  for (const record of records.filter(
+  const findings = records.filter(
     (record) => isFinding(record) && (record.Kind !== 'Monitor' || record.Level !== 'Information'),
-  )) {
+  );
+
+  const groups = new Map<string, { record: TraceRecord; count: number }>();
+  for (const record of findings) {
     const key = JSON.stringify([
       record.Kind,
       record.Name,
@@ -225,7 +236,7 @@ export function groupFindings(
   return [...groups.values()].sort((a, b) => b.record.StartUs - a.record.StartUs);
 }
 
-/** Who speaks in a record that is no call. */
+/** The source of each kind of record that is not a call. */
 export const SOURCES: Partial<Record<TraceRecord['Kind'], { name: string; icon: string }>> = {
   Guard: { name: 'Call guard', icon: 'warning' },
   Finding: { name: 'Verifier', icon: 'warning' },

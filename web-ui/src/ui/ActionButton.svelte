@@ -30,6 +30,7 @@
     disabled,
     onAccepted,
   }: Props = $props();
+
   let busy = $state(false);
 
   async function handleClick(): Promise<void> {
@@ -39,12 +40,20 @@
     busy = false;
     if (accepted) onAccepted?.();
   }
+
   let preview: string | null = null;
-  const showPreview = () =>
-    (ui.commandPreview = preview =
-      (sim.isActive ? action.lines?.join('; ') : null) ?? action.command);
-  const hidePreview = () => (ui.commandPreview = preview = null);
-  // A button that goes away under the pointer is never left by it.
+
+  function showPreview(): void {
+    preview = (sim.isActive ? action.lines?.join('; ') : null) ?? action.command;
+    ui.commandPreview = preview;
+  }
+
+  function hidePreview(): void {
+    preview = null;
+    ui.commandPreview = null;
+  }
+
+  // A button that is removed under the pointer gets no `pointerleave` event.
   onDestroy(() => {
     if (preview !== null && ui.commandPreview === preview) hidePreview();
   });

@@ -1,5 +1,5 @@
 <!--
-  A button that opens a list of actions and links. The list lies in the top layer, so that nothing
+  A button that opens a list of actions and links. The list is in the top layer, so that nothing
   cuts it off.
 -->
 <script lang="ts">
@@ -25,6 +25,7 @@
     large?: boolean;
   }
   let { label, icon, object, testid, items, large = false }: Props = $props();
+
   let button: HTMLButtonElement;
   let list: HTMLDivElement;
   let isOpen = $state(false);
@@ -47,6 +48,7 @@
     if (event.shiftKey) return;
     event.preventDefault();
     if (list.contains(event.target as Node)) return;
+
     pointer = new DOMRect(event.clientX, event.clientY);
     // Releasing the button would dismiss a menu that was opened while it was down.
     const open = () => setTimeout(() => list?.togglePopover(true));
@@ -57,19 +59,24 @@
   async function handleToggle(event: ToggleEvent): Promise<void> {
     isOpen = event.newState === 'open';
     if (!isOpen) {
-      [ui.commandPreview, pointer] = [null, null];
+      ui.commandPreview = null;
+      pointer = null;
       return;
     }
+
     await tick();
     const anchor = pointer ?? button.getBoundingClientRect();
     const size = list.getBoundingClientRect();
     const fitsBelow = anchor.bottom + size.height + MARGIN < innerHeight;
-    list.style.left = `${Math.max(MARGIN, Math.min(anchor.left, document.documentElement.clientWidth - size.width - MARGIN))}px`;
-    list.style.top = `${fitsBelow ? anchor.bottom + 4 : Math.max(MARGIN, anchor.top - size.height - 4)}px`;
-    (
+    const maxLeft = document.documentElement.clientWidth - size.width - MARGIN;
+    const top = fitsBelow ? anchor.bottom + 4 : Math.max(MARGIN, anchor.top - size.height - 4);
+    list.style.left = `${Math.max(MARGIN, Math.min(anchor.left, maxLeft))}px`;
+    list.style.top = `${top}px`;
+
+    const firstItem =
       list.querySelector<HTMLElement>('.item[aria-disabled=false]') ??
-      list.querySelector<HTMLElement>('.item')
-    )?.focus();
+      list.querySelector<HTMLElement>('.item');
+    firstItem?.focus();
   }
 
   function handleKeydown(event: KeyboardEvent): void {
@@ -79,7 +86,8 @@
     if (next !== undefined) buttons.at(next % buttons.length)?.focus();
     else if (event.key === 'Escape' || event.key === 'Tab') close();
     else return;
-    // The keys are not for the row around the menu.
+
+    // The row around the menu must not handle these keys too.
     event.stopPropagation();
     if (event.key !== 'Tab') event.preventDefault();
   }

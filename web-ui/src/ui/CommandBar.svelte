@@ -7,6 +7,7 @@
 
   /** How long "Copied" is shown. */
   const COPIED_MS = 1500;
+
   let copied = $state<string | null>(null);
   let isOpen = $state(false);
 
@@ -16,6 +17,7 @@
     refused: { icon: 'cross', tone: 'bad', text: 'refused' },
     unreachable: { icon: 'alert', tone: 'bad', text: 'no response' },
   };
+
   const last = $derived(ui.commands[0]);
   const line = $derived(
     ui.commandPreview ?? (sim.isActive ? sim.actions.at(-1)?.text : last?.command) ?? null,

@@ -4,6 +4,7 @@
   import { formatDuration } from './format';
 
   let { at, text }: { at: number; text: string } = $props();
+
   const remainingMs = $derived(at - cluster.shownAt);
 </script>
 

@@ -1,6 +1,7 @@
 <!-- Names and values in two columns; empty values are omitted. -->
 <script lang="ts">
   let { facts }: { facts: [string, unknown][] } = $props();
+
   const present = $derived(
     facts.filter(([, value]) => value !== undefined && value !== null && value !== ''),
   );

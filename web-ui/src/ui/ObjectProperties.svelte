@@ -14,6 +14,7 @@
     title?: string;
   }
   let { path, setAction, title = 'Properties' }: Props = $props();
+
   const properties = new Fetched<Properties>();
   const load = () => void properties.load(`${path}/properties`);
   $effect(load);

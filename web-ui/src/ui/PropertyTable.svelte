@@ -22,6 +22,7 @@
   let editing = $state<string | null>(null);
   let section = $state<HTMLElement>();
   let draft = $state('');
+
   /** Read-only properties are listed last. */
   const isReadOnly = (name: string) => properties?.[name]?.ReadOnly === true;
   const names = $derived(
@@ -29,6 +30,7 @@
       (a, b) => Number(isReadOnly(a)) - Number(isReadOnly(b)) || a.localeCompare(b),
     ),
   );
+
   const isDefault = (name: string) => {
     const property = properties?.[name];
     return (
@@ -53,29 +55,34 @@
     editing = name;
     draft = formatValue(properties?.[name]?.Value);
   }
+
   async function save(name: string, value: unknown): Promise<void> {
     if (await ui.perform(setAction(name, value))) {
       onChanged();
       await stopEditing();
     }
   }
+
   function handleSubmit(event: SubmitEvent, name: string): void {
     event.preventDefault();
     const property = properties?.[name];
     void save(name, parseValue(draft, property?.Type, property?.Value));
   }
+
   function handleKeydown(event: KeyboardEvent): void {
     if (event.key !== 'Escape') return;
     event.preventDefault();
     void stopEditing();
   }
-  /** The keyboard continues at the value. */
+
+  /** Returns the focus to the edited value. */
   async function stopEditing(): Promise<void> {
     const name = editing;
     editing = null;
     await tick();
     section?.querySelector<HTMLElement>(`[data-testid="${CSS.escape(`change-${name}`)}"]`)?.focus();
   }
+
   /** Focuses the edit field when it appears. */
   const focus = (element: HTMLElement) => element.focus();
 </script>

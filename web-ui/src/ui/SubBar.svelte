@@ -8,7 +8,7 @@
     crumbs: readonly (readonly [label: string, href?: string])[];
     /** `count` is the number of problems behind the tab. */
     tabs?: readonly { label: string; href: string; count?: number }[];
-    /** The address of the current tab, where the page's address does not tell. */
+    /** The address of the current tab, if the page's address does not identify it. */
     current?: string;
   }
   let { crumbs, tabs = [], current }: Props = $props();

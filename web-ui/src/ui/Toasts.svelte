@@ -12,13 +12,16 @@
 
   /** The page's idea of the service's clock may be behind by this much. */
   const CLOCK_MARGIN_MS = 2000;
+
   /** When each toast was first shown, by the service's clock. */
   const shownAt = new WeakMap<Toast, number>();
+
   // A resource that has changed its state since has stopped or started, and needs no restart for
   // its new properties.
   $effect(() => {
     for (const toast of ui.toasts) {
       if (toast.followUp === undefined || sim.isActive) continue;
+
       const at = shownAt.get(toast) ?? untrack(() => cluster.now);
       shownAt.set(toast, at);
       const changedAt = cluster.sinceAt(cluster.resource(toast.followUp.resource)?.SinceMs);

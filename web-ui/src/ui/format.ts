@@ -100,9 +100,12 @@ export const compareNames: (a: string, b: string) => number = new Intl.Collator(
 /** The time of day of a notice, with 1 to 3 digits of the second's fraction. */
 export function formatTime(at: number, digits = 1): string {
   if (Number.isNaN(at)) return '--:--:--';
+
   const date = new Date(at);
   const pad2 = (n: number) => String(n).padStart(2, '0');
-  return `${pad2(date.getHours())}:${pad2(date.getMinutes())}:${pad2(date.getSeconds())}.${String(date.getMilliseconds()).padStart(3, '0').slice(0, digits)}`;
+  const time = `${pad2(date.getHours())}:${pad2(date.getMinutes())}:${pad2(date.getSeconds())}`;
+  const fraction = String(date.getMilliseconds()).padStart(3, '0').slice(0, digits);
+  return `${time}.${fraction}`;
 }
 
 /** A time in UTC, as a real cluster's log has it. */
@@ -110,8 +113,11 @@ export const formatUtc = (at: number): string =>
   `${new Date(at).toISOString().replace('T', ' ').slice(0, 21)} UTC`;
 
 /** The time since a start: `+1.6 s`. */
-export const formatOffset = (ms: number): string =>
-  `${ms < 0 ? '−' : '+'}${Math.abs(ms) < 100_000 ? `${(Math.abs(ms) / 1000).toFixed(1)} s` : formatDuration(Math.abs(ms))}`;
+export function formatOffset(ms: number): string {
+  const length = Math.abs(ms);
+  const text = length < 100_000 ? `${(length / 1000).toFixed(1)} s` : formatDuration(length);
+  return `${ms < 0 ? '−' : '+'}${text}`;
+}
 
 /** `1 role`, `1,000 roles`. */
 export const formatCount = (count: number, singular: string, plural = `${singular}s`): string =>
@@ -171,7 +177,8 @@ export const formatDependencies = (expression: string | undefined): string =>
   (expression ?? '').replace(/\(\[([^\]]*)\]\)|\[([^\]]*)\]/g, '$1$2');
 
 /**
- * As a default it stands for a rule, such as "the type's value", which the property's help tells.
+ * As a default, this value means a rule, such as "the type's value", which the property's help
+ * explains.
  */
 const UNSET_DWORD = 0xffff_ffff;
 
@@ -189,6 +196,7 @@ export function parseValue(text: string, type: string | undefined, currentValue:
   const kind = (type ?? '').replace(/^REG_/, '');
   if (kind === 'MULTI_SZ' || Array.isArray(currentValue))
     return text.split('\n').filter((line) => line !== '');
+
   const numeric =
     ['DWORD', 'QWORD', 'LONG', 'WORD', 'ULARGE_INTEGER', 'LARGE_INTEGER'].includes(kind) ||
     typeof currentValue === 'number';

@@ -24,7 +24,8 @@ export function href(path: readonly (string | number)[], query: Query = {}): str
     value == null ? [] : [[name, String(value)]],
   );
   const search = new URLSearchParams(pairs).toString();
-  return `#/${path.map((segment) => encodeURIComponent(segment)).join('/')}${search === '' ? '' : `?${search}`}`;
+  const encodedPath = path.map((segment) => encodeURIComponent(segment)).join('/');
+  return `#/${encodedPath}${search === '' ? '' : `?${search}`}`;
 }
 
 export const objectHref = (kind: LinkedKind, name: string): string =>

@@ -9,13 +9,14 @@ export interface Start {
 }
 
 /**
- * The latest start by the time `at` that has succeeded or goes on. One too short for a span of its
- * own has no length.
+ * The latest start by the time `at` that has succeeded or is in progress. A start that was too
+ * short to get its own span has zero length.
  */
 export function latestStart(spans: readonly RoleSpan[], at: number): Start | undefined {
   const past = spans.filter(({ From }) => From <= at);
   for (const [i, span] of [...past.entries()].reverse()) {
-    const [node, before] = [span.Node ?? null, past[i - 1]];
+    const node = span.Node ?? null;
+    const before = past[i - 1];
     if (span.State === 'Starting' && i === past.length - 1)
       return { from: span.From, to: null, node };
     if ((span.State !== 'Online' && span.State !== 'Partial') || before === undefined) continue;

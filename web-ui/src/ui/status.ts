@@ -1,6 +1,6 @@
 /**
  * The state to show for an object in a list or on its page. It comes from the history: a snapshot
- * tells what one node believes, and that may be "Online" of a role whose node has just died.
+ * reports what one node believes, and may show a role as "Online" although its node has just died.
  */
 import type { ClusterNode, Group, Resource } from '../api/types';
 import { cluster } from '../stores/cluster.svelte';
@@ -28,12 +28,14 @@ export function roleStatus(group: Group): Status & { node: string; alsoOn?: stri
   const span = spanAt(lane?.Spans, timeline.at);
   if (lane === undefined || span === undefined)
     return { state: group.State, node: group.OwnerNode, isLastKnown: cluster.stale };
+
   const node = span.Node ?? group.OwnerNode;
   const style =
     span.State === 'Partial'
       ? { ...ROLE_STYLES.Partial, label: 'Partially online' }
       : ROLE_STYLES[span.State];
-  // A role that starts after a failure is still away, as the headline counts it.
+  // A role that is starting after a failure still counts as unavailable, as it does in the
+  // headline.
   const isUnhealthy =
     span.State === 'Starting' ? outageAt(lane, timeline.at) !== undefined : style.isBad;
   return {
@@ -100,11 +102,10 @@ export function describeStatus(name: string, status: Status) {
     return { title: `${name}, last known: ${word}`, tone: 'unknown' } as const;
   if (status.state === 'Unknown')
     return { title: `The state of ${name} is unknown`, tone: 'unknown' } as const;
+
   const title = `${name} ${word.startsWith('no ') || word === 'failed' ? 'has' : 'is'} ${word}`;
-  return {
-    title,
-    tone: isBad(status) ? 'bad' : stateTone(status.state) === 'good' ? 'good' : 'warn',
-  } as const;
+  if (isBad(status)) return { title, tone: 'bad' } as const;
+  return { title, tone: stateTone(status.state) === 'good' ? 'good' : 'warn' } as const;
 }
 
 export function voteText(node: ClusterNode): string {

@@ -14,9 +14,11 @@
   import WaitingReasons from './WaitingReasons.svelte';
 
   let { group, outageText }: { group: Group; outageText: string } = $props();
+
   const name = $derived(group.Name);
   const resources = $derived(cluster.resourcesOf(name));
   const hasDependencies = $derived(resources.some((resource) => resource.DependsOn.length > 0));
+
   let showProperties = $state(false);
 </script>
 

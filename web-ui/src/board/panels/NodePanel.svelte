@@ -21,13 +21,16 @@
   import ObjectProperties from '../../ui/ObjectProperties.svelte';
 
   let { node }: { node: ClusterNode } = $props();
+
   let showProperties = $state(false);
+
   const name = $derived(node.Name);
   const labNode = $derived(cluster.labNode(name));
   const voter = $derived(cluster.quorum?.Voters.find((voter) => voter.Node === name));
   const groups = $derived(
     cluster.groups.filter((group) => group.OwnerNode === name).map((group) => group.Name),
   );
+
   const clusterActions = $derived([
     { action: pauseNode(name, true), icon: 'drain', text: 'Pause: Drain Roles' },
     ...(node.State === 'Paused'
@@ -40,21 +43,20 @@
       ? [{ action: clearQuarantine(name), icon: 'play' }]
       : []),
   ]);
-  const labActions = $derived(
-    labNode === undefined
-      ? []
-      : [
-          ...(labNode.Process === 'stopped'
-            ? [{ action: startNode(name), icon: 'play' }]
-            : [
-                { action: killNode(name), icon: 'bolt', danger: true },
-                labNode.Process === 'frozen'
-                  ? { action: thawNode(name), icon: 'sun' }
-                  : { action: freezeNode(name), icon: 'snow' },
-              ]),
-          { action: setStorage(name, !labNode.StorageCut), icon: 'plug' },
-        ],
-  );
+
+  const labActions = $derived.by(() => {
+    if (labNode === undefined) return [];
+
+    const storage = { action: setStorage(name, !labNode.StorageCut), icon: 'plug' };
+    if (labNode.Process === 'stopped') return [{ action: startNode(name), icon: 'play' }, storage];
+    return [
+      { action: killNode(name), icon: 'bolt', danger: true },
+      labNode.Process === 'frozen'
+        ? { action: thawNode(name), icon: 'sun' }
+        : { action: freezeNode(name), icon: 'snow' },
+      storage,
+    ];
+  });
 </script>
 
 <div>

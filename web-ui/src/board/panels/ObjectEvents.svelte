@@ -6,7 +6,9 @@
   import { formatTime, levelTone } from '../../ui/format';
 
   let { kind, name }: { kind: ObjectKind; name: string } = $props();
+
   const MAX_SHOWN = 12;
+
   const entries = $derived(
     cluster.entries
       .filter((entry) => entry.Level !== 'Debug' && isAbout(entry, { Kind: kind, Name: name }))

@@ -1,4 +1,4 @@
-<!-- The latest incidents of a node or a role, up to the time shown, and the way to its events. -->
+<!-- The latest incidents of a node or a role, up to the time shown, and a link to its events. -->
 <script lang="ts">
   import { timeline } from '../../stores/timeline.svelte';
   import IncidentLink from '../../timeline/IncidentLink.svelte';

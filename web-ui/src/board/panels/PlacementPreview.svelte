@@ -8,12 +8,13 @@
   import { unhealthyNodes } from '../../ui/status';
 
   let { group }: { group: string } = $props();
+
   const placement = new Fetched<Placement>();
   const onFailure = $derived(placement.value?.Chosen);
   const onNodeLoss = $derived(placement.value?.ChosenOnNodeLoss);
   /**
-   * The answer comes from the replicated state, which has no loss that the nodes have not agreed
-   * on.
+   * The placement comes from the replicated state, which records the loss of a node only after the
+   * other nodes have agreed on it.
    */
   const isOutdated = $derived(
     unhealthyNodes().some(({ name }) => name === onFailure || name === onNodeLoss),

@@ -1,6 +1,7 @@
 <!-- The service's reasons why an object is not online. -->
 <script lang="ts">
   import Icon from '../../ui/Icon.svelte';
+
   let { reasons }: { reasons: string[] } = $props();
 </script>
 

@@ -37,6 +37,7 @@
   let silent = $state.raw<string[]>([]);
   let problem = $state<string | null>(null);
   let time = $state<number | null>(null);
+
   const wanted = $derived(router.query.get('at'));
   const shown = $derived(
     wanted === null
@@ -46,10 +47,12 @@
   const shownBegan = $derived(shown?.Began);
   const origin = $derived(shown?.Sequence.Steps[0]?.At ?? 0);
   const host = $derived(cluster.quorum?.Witness?.HostNode);
+
   const clock = (at: number) =>
     cluster.simulated === null
       ? formatTime(at)
       : `${formatOffset(at - cluster.simulated.startedAt)} s`;
+
   $effect(() => {
     void shownBegan;
     time = null;
@@ -59,7 +62,7 @@
     const engine = new QuorumEngine();
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isOpen = true;
-    // A node's own steps end with its service, so those that were fetched are kept.
+    // A node loses its steps when its service stops, so keep the steps already fetched.
     let steps: readonly HistoryEntry[] = [];
     let lastInput = '';
 
@@ -73,8 +76,10 @@
           parseSteps,
           () => null,
         );
-        [steps, silent] = [mergeNotices(steps, response?.Steps ?? []), response?.Silent ?? silent];
+        steps = mergeNotices(steps, response?.Steps ?? []);
+        silent = response?.Silent ?? silent;
       }
+
       const events = sim.isActive ? await get('/quorum/device-events') : [];
       const notices = mergeNotices(steps, cluster.entries.toReversed(), Infinity)
         .filter(
@@ -85,11 +90,13 @@
       arbitrations = await engine.call<Arbitration[]>({ Arbitrations: { notices, events, now } });
       problem = null;
     }
+
     async function poll(): Promise<void> {
       await refresh().catch((error: unknown) => (problem = errorText(error)));
       if (isOpen)
         timer = setTimeout(() => void poll(), sim.isActive ? SIMULATION_POLL_MS : LIVE_POLL_MS);
     }
+
     void poll();
     return () => {
       isOpen = false;
@@ -105,7 +112,10 @@
       type="button"
       class="btn large"
       data-testid="skip-to-end"
-      onclick={() => (sim.pause(), void sim.seek(sim.end))}
+      onclick={() => {
+        sim.pause();
+        void sim.seek(sim.end);
+      }}
     >
       Skip to the end of the simulation
     </button>

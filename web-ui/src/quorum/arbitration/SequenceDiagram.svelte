@@ -1,6 +1,7 @@
 <!--
   An arbitration on a time axis: a lane for each node and for the device, the calls between them as
-  arrows, and who believes to own the device. The player uncovers it from left to right.
+  arrows, and which nodes believe that they own the device. The player reveals it from left to
+  right.
 -->
 <script lang="ts">
   import { onDestroy } from 'svelte';
@@ -45,6 +46,7 @@
   let remPx = $state(16);
   const width = $derived(Math.max(1, widthPx / (remPx || 16)));
   const scale = $derived(timeScale(sequence, width));
+
   const deviceRow = $derived(Math.ceil(sequence.Lanes.length / 2));
   const lanes = $derived(
     sequence.Lanes.map((lane, i) => ({
@@ -57,15 +59,17 @@
       ),
     })),
   );
+
   const ticks = $derived.by(() => {
     const kept: number[] = [];
     for (const at of [...sequence.Steps.map((step) => step.At), sequence.To]) {
-      // One at the right edge stands to the left of its time.
+      // A tick at the right edge is drawn to the left of its time.
       const x = Math.min(scale.x(at), width - TICK_WIDTH / 2);
       if (kept.every((other) => x - scale.x(other) >= TICK_WIDTH)) kept.push(at);
     }
     return kept;
   });
+
   const sender = $derived(sequence.Lanes.flatMap((lane) => lane.Heartbeats)[0]?.Sender);
   const position = $derived(time === null ? width : scale.x(time));
 
@@ -73,11 +77,15 @@
   const length = (span: Interval) => scale.x(span.To) - scale.x(span.From);
   const place = (span: Interval) => `left: ${scale.x(span.From)}rem; width: ${length(span)}rem;`;
   const centre = (row: number) => (row + 0.5) * ROW;
+
   /** The first of these texts that fits into the span. */
   const fitting = (span: Interval, texts: string[]) =>
     texts.find((text) => textWidth(text) <= length(span)) ?? '';
-  const duration = (span: Interval) =>
-    `${(span.From === sequence.From && span.From > 0) || span.To === sequence.To ? 'at least ' : ''}${formatSpan(span.To - span.From)}`;
+
+  function duration(span: Interval): string {
+    const isClipped = (span.From === sequence.From && span.From > 0) || span.To === sequence.To;
+    return `${isClipped ? 'at least ' : ''}${formatSpan(span.To - span.From)}`;
+  }
 
   function spanTexts(span: Interval & { State: LaneState }): string[] {
     return {
@@ -89,12 +97,14 @@
       Cut: ['cut off from the device', 'cut off'],
     }[span.State];
   }
+
   function missedSpan(heartbeats: Heartbeat[]): (Interval & { count: number }) | null {
     const times = heartbeats.filter(({ IsMissed }) => IsMissed).map(({ At }) => At);
     return times.length === 0
       ? null
       : { From: Math.min(...times), To: Math.max(...times), count: times.length };
   }
+
   function ownerTexts(span: Owners): string[] {
     if (span.Nodes.length === 1) return span.Nodes;
     if (span.Nodes.length === 0)
@@ -104,29 +114,36 @@
   }
 
   let frame = $state<number | null>(null);
+
   function pause(): void {
     if (frame !== null) cancelAnimationFrame(frame);
     frame = null;
   }
+
   function moveTo(x: number): void {
     time = x >= width ? null : scale.time(x);
   }
+
   function play(): void {
-    const [startX, startedAt] = [time === null ? 0 : position, performance.now()];
+    const startX = time === null ? 0 : position;
+    const startedAt = performance.now();
     const advance = () => {
       moveTo(startX + ((performance.now() - startedAt) / PLAY_MS) * width);
       frame = time === null ? null : requestAnimationFrame(advance);
     };
     advance();
   }
+
   function step(direction: 1 | -1): void {
     pause();
-    const [times, now] = [sequence.Steps.map(({ At }) => At), time ?? Infinity];
+    const times = sequence.Steps.map(({ At }) => At);
+    const now = time ?? Infinity;
     time =
       direction === 1
         ? (times.find((at) => at > now) ?? null)
         : (times.findLast((at) => at < now) ?? sequence.From);
   }
+
   onDestroy(pause);
 </script>
 

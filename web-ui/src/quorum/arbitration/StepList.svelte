@@ -10,6 +10,7 @@
     origin,
     time = $bindable(),
   }: { steps: Step[]; origin: number; time: number | null } = $props();
+
   const currentAt = $derived(steps.findLast((step) => time !== null && step.At <= time)?.At);
 </script>
 

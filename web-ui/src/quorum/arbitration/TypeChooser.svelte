@@ -10,8 +10,8 @@
   let { label, query = {} }: { label: string; query?: Query } = $props();
 
   /**
-   * Built-in types have no library that could be tested. One whose library does not answer is
-   * offered: the test says why.
+   * Built-in types have no library that could be tested. A type whose library does not respond is
+   * still offered, because the test explains the failure.
    */
   async function findTestable(): Promise<string[]> {
     const types = (await get('/resource-types').catch(() => [])) as ResourceType[];
@@ -21,6 +21,7 @@
     const tables = await Promise.all(names.map((name) => readTable(name).catch(() => null)));
     return names.filter((_, i) => tables[i]?.IsQuorumCapable !== false).sort(compareNames);
   }
+
   const names = findTestable();
 
   function open(event: SubmitEvent & { currentTarget: HTMLFormElement }): void {

@@ -37,6 +37,7 @@
   const invalid = $derived(
     ['seed', 'seeds'].find((name) => parameter(name) !== '' && wholeNumber(name) === undefined),
   );
+
   const seeds = $derived(wholeNumber('seeds') ?? DEFAULT_SEEDS);
   const seed = $derived(wholeNumber('seed'));
   const request = $derived<TestRequest>({
@@ -47,6 +48,7 @@
     ...(seed === undefined ? { Seeds: seeds } : { Seed: seed }),
     TrustArbitrate: parameter('fencing') === 'off',
   });
+
   const report = $derived(typeTests.report(request));
   const finding = $derived(report?.Finding ?? null);
   const comparable = $derived(
@@ -57,13 +59,16 @@
       (name, i) => i < 2 || comparable.some(({ report }) => report.Broken[name]),
     ),
   );
+
   let time = $state<number | null>(null);
 
   $effect(() => {
     const wanted = request;
     time = null;
     if (playground.isStandalone || invalid !== undefined) return;
-    untrack(() => typeTests.report(wanted) ?? void typeTests.run(wanted));
+    untrack(() => {
+      if (typeTests.report(wanted) == null) void typeTests.run(wanted);
+    });
     return () => typeTests.stop();
   });
 
@@ -161,7 +166,7 @@
       <a href={withQuery({ seed: seed + 1 })}>seed {seed + 1}</a>.
     </PageHeader>
   {:else}
-    {@const [takeover, limits] = [report.Takeover, report.Limits]}
+    {@const { Takeover: takeover, Limits: limits } = report}
     <PageHeader
       tone={seeds < DEFAULT_SEEDS ? 'warn' : 'good'}
       title="{type}: no violation found in {runs(seeds)}"
@@ -280,7 +285,8 @@
               </thead>
               <tbody>
                 {#each comparable as other, i (i)}
-                  {@const [{ ResourceType, Properties }, result] = [other.request, other.report]}
+                  {@const { ResourceType, Properties } = other.request}
+                  {@const result = other.report}
                   <tr class:selected={other.report === report}>
                     <th scope="row">
                       <a

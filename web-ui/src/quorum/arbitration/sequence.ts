@@ -1,6 +1,6 @@
 /**
- * A sequence diagram as Rust makes it (wolfden-sim/src/arbitration/sequence.rs), and where its
- * parts stand. Times are ms.
+ * A sequence diagram from the simulator (wolfden-sim/src/arbitration/sequence.rs), and its layout.
+ * Times are in milliseconds.
  */
 import type { SimulatorSchemas } from '../../api/types';
 
@@ -44,13 +44,17 @@ export function timeScale(sequence: Sequence, width: number): TimeScale {
   const gaps = times.slice(1).map((To, i) => ({ From: times[i] ?? To, To }));
   const length = (gap: Interval) => gap.To - gap.From;
   const minGap = Math.min(MIN_GAP, (MAX_STRETCHED_SHARE * width) / gaps.length);
+
   // From the shortest on, a gap is stretched as long as the scale of the others would make it too
   // narrow.
-  let [freeWidth, freeTime] = [width, gaps.reduce((sum, gap) => sum + length(gap), 0)];
+  let freeWidth = width;
+  let freeTime = gaps.reduce((sum, gap) => sum + length(gap), 0);
   for (const gap of gaps.toSorted((a, b) => length(a) - length(b))) {
     if ((length(gap) * freeWidth) / freeTime >= minGap) break;
-    [freeWidth, freeTime] = [freeWidth - minGap, freeTime - length(gap)];
+    freeWidth -= minGap;
+    freeTime -= length(gap);
   }
+
   const positions = [0];
   const stretched: Interval[] = [];
   for (const gap of gaps) {
@@ -61,6 +65,7 @@ export function timeScale(sequence: Sequence, width: number): TimeScale {
     if (last?.To === gap.From) last.To = gap.To;
     else stretched.push({ ...gap });
   }
+
   return {
     x: (at) => interpolate(times, positions, at),
     time: (x) => interpolate(positions, times, x),
@@ -71,10 +76,9 @@ export function timeScale(sequence: Sequence, width: number): TimeScale {
 function interpolate(inputs: number[], outputs: number[], value: number): number {
   const index = inputs.findIndex((input) => input >= value);
   if (index <= 0) return outputs.at(index) ?? 0;
-  const [[from = 0, to = 1], [start = 0, end = 0]] = [
-    inputs.slice(index - 1),
-    outputs.slice(index - 1),
-  ];
+
+  const [from = 0, to = 1] = inputs.slice(index - 1);
+  const [start = 0, end = 0] = outputs.slice(index - 1);
   return start + ((value - from) / (to - from)) * (end - start);
 }
 
@@ -96,11 +100,13 @@ export function placeArrows(calls: readonly Call[], scale: TimeScale, width: num
     if (!call.IsRoutine || x - (arrows.at(-1)?.x ?? -Infinity) >= MIN_ROUTINE_GAP)
       arrows.push({ call, x, label: null });
   }
+
   const labelled = arrows.filter(({ call }, i) => !call.IsRoutine || (i === 0 && call.IsWrite));
   let occupiedUntil = 0;
   for (const [i, arrow] of labelled.entries()) {
     const wanted = textWidth(arrow.call.Text);
-    const [left, right] = [arrow.x - occupiedUntil, (labelled[i + 1]?.x ?? width) - arrow.x];
+    const left = arrow.x - occupiedUntil;
+    const right = (labelled[i + 1]?.x ?? width) - arrow.x;
     const side = right >= wanted || right >= left ? 'right' : 'left';
     const room = Math.min(wanted, side === 'right' ? right : left);
     if (room >= MIN_LABEL_WIDTH) arrow.label = { side, width: room };
@@ -120,18 +126,17 @@ export function placeSteps(
   scale: TimeScale,
   width: number,
 ): { x: number; label: string }[] {
+  // Moving the numbers apart can push them past the right edge, so a second pass moves them back.
   const xs: number[] = [];
   for (const step of steps)
     xs.push(Math.max(scale.x(step.At), (xs.at(-1) ?? -Infinity) + NUMBER_WIDTH));
   for (let i = xs.length - 1; i >= 0; i--)
     xs[i] = Math.min(xs[i] ?? 0, (xs[i + 1] ?? width + NUMBER_WIDTH) - NUMBER_WIDTH);
+
   return steps.map(({ Label }, i) => {
     const x = xs[i] ?? 0;
-    return {
-      x,
-      label:
-        (xs[i + 1] ?? width + NUMBER_WIDTH) - x >= textWidth(Label) + NUMBER_WIDTH / 2 ? Label : '',
-    };
+    const room = (xs[i + 1] ?? width + NUMBER_WIDTH) - x;
+    return { x, label: room >= textWidth(Label) + NUMBER_WIDTH / 2 ? Label : '' };
   });
 }
 

@@ -49,9 +49,11 @@ class TypeTests {
 
   async run(request: TestRequest): Promise<void> {
     this.stop();
-    const { signal } = (this.#running = new AbortController());
+    this.#running = new AbortController();
+    const { signal } = this.#running;
     this.results = this.results.filter((result) => !isSame(result.request, request));
     this.progress = 'Measuring the algorithm’s timing';
+
     try {
       const report = await this.#fetchReport(request, signal);
       this.results = [...this.results, { request, report }];
@@ -63,7 +65,8 @@ class TypeTests {
 
   stop(): void {
     this.#running?.abort();
-    [this.progress, this.problem] = [null, null];
+    this.progress = null;
+    this.problem = null;
   }
 
   async #fetchReport(body: TestRequest, signal: AbortSignal): Promise<TestReport> {

@@ -8,7 +8,7 @@
   let { design, conclusion, run }: { design: Design; conclusion: Conclusion; run: StudyRun } =
     $props();
 
-  /** Today's values are shown beside this many of the best. */
+  /** The current values are shown beside this many of the best. */
   const SHOWN_ANSWERS = 4;
   let showsAll = $state(false);
 </script>

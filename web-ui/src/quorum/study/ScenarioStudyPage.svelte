@@ -14,12 +14,14 @@
   let { hasCluster }: { hasCluster: boolean } = $props();
 
   const DEFAULTS = { vary: 'SameSubnetThreshold=5,10,20', runs: '10' };
+
   const id = $props.id();
   const run = new StudyRun();
   const text = $derived(sim.isActive && !sim.isClusterCopy ? sim.text : '');
   const vary = $derived(router.query.get('vary') ?? DEFAULTS.vary);
   const runs = $derived(router.query.get('runs') ?? DEFAULTS.runs);
   const parameters = $derived(vary.split(';').flatMap((part) => part.trim() || []));
+
   const command = $derived(
     ['cluster study FILE', ...parameters.map((one) => `--vary '${one}'`), `--runs ${runs}`].join(
       ' ',
@@ -28,10 +30,11 @@
   const [head = [], ...rows] = $derived(run.results?.Table ?? []);
 
   function start(): void {
-    // Rust refuses 0 at its field.
+    // An invalid number becomes 0, which the simulator reports as an error in that field.
     const request = { text, vary: parameters, runs: /^\d{1,9}$/.test(runs) ? Number(runs) : 0 };
     void run.start(() => Promise.resolve([]), { StudyScenario: request });
   }
+
   $effect(() => {
     void [vary, runs];
     if (text !== '') untrack(start);

@@ -1,6 +1,5 @@
 <!--
-  The sites of a studied cluster with their nodes, where the witness stands, and where it is advised
-  to.
+  The sites of a studied cluster with their nodes, and the current and recommended witness sites.
 -->
 <script lang="ts">
   import { nodeColour } from '../../timeline/lane-layout';
@@ -10,6 +9,7 @@
 
   /** A site with more nodes shows their number. */
   const MAX_NAMED_NODES = 4;
+
   const nodes = $derived(design.Subjects.flatMap((site) => site.Nodes));
   const sites = $derived.by(() => {
     const { Subjects, WitnessSite } = design;

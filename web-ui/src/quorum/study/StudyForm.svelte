@@ -20,8 +20,8 @@
   const WHOLE_NUMBERS = ['From', 'To', 'Runs'];
 
   /**
-   * The values that a query gives. A text that is no fitting number becomes 0, which Rust refuses
-   * at its field.
+   * The values that a query gives. An invalid number becomes 0, which the simulator reports as an
+   * error in that field.
    */
   export function readValues(fields: Record<string, string>, query: URLSearchParams): Values {
     const values: Values = {};
@@ -29,7 +29,8 @@
       const text = query.get(name);
       if (text === null) continue;
       const pattern = WHOLE_NUMBERS.includes(field) ? /^\d{1,9}$/ : /^\d{0,12}\.?\d{1,9}$/;
-      values[field] = NAMES.includes(field) ? text : pattern.test(text) ? Number(text) : 0;
+      if (NAMES.includes(field)) values[field] = text;
+      else values[field] = pattern.test(text) ? Number(text) : 0;
     }
     return values;
   }
@@ -42,6 +43,7 @@
   let { run }: { run: StudyRun } = $props();
 
   const PARAMETERS = { ...PLAN, ...LIMITS };
+
   const id = $props.id();
   const design = $derived(run.design);
   const conclusion = $derived(run.results?.Conclusion);

@@ -32,22 +32,30 @@
   const exists = $derived(name === undefined || example !== undefined);
   const source = () =>
     example === undefined ? shownSource() : Promise.resolve(scenarioSource(example.text));
+
   /** As text, so that a change of the limits alone does not start the runs again. */
   const plan = $derived(JSON.stringify(readValues(PLAN, router.query)));
-  const run = $derived.by(() => (void example, new StudyRun()));
+  const run = $derived.by(() => {
+    // Each example gets a new run.
+    void example;
+    return new StudyRun();
+  });
   const validation = new ValidationRun();
   const start = () => void run.start(source, { StudyHeartbeats: { plan: JSON.parse(plan) } });
 
   $effect(() => {
-    const [current, limits] = [run, readValues(LIMITS, router.query)];
+    const current = run;
+    const limits = readValues(LIMITS, router.query);
     untrack(() => current.setView({ limits }));
   });
+
   $effect(() => {
     const current = run;
     void plan;
     if (exists) untrack(start);
     return () => current.close();
   });
+
   $effect(() => {
     const status = example === undefined ? shownStatus : () => null;
     if (exists) untrack(() => void validation.start(source, status));
@@ -67,8 +75,8 @@
   );
 
   /**
-   * The usual drop-out and limit follow the cluster's heartbeats, so they are kept as they were
-   * before the change.
+   * The default dropout length and outage limit depend on the cluster's heartbeat settings, so they
+   * are pinned to their values from before the change.
    */
   function studyAgain(): void {
     const isPlanKept = router.query.has(PLAN.MeanDropoutS);
@@ -78,8 +86,13 @@
     });
     if (isPlanKept) start();
   }
+
   function watch(lines: string[]): void {
-    if (example === undefined) return watchFault(lines);
+    if (example === undefined) {
+      watchFault(lines);
+      return;
+    }
+
     const { text, title } = example;
     router.go('#/');
     void sim.open(`${text}\nafter 5s\n${lines.join('\n')}\n`, title).then(() => sim.play());

@@ -18,7 +18,8 @@
   const columns = $derived(width >= MIN_WIDTH_FOR_TWO ? 2 : 1);
 
   $effect(() => {
-    const [current, plotWidth] = [run, width / columns];
+    const current = run;
+    const plotWidth = width / columns;
     if (plotWidth > 0) untrack(() => current.setView({ width: plotWidth }));
   });
 </script>

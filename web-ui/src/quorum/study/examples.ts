@@ -1,4 +1,4 @@
-/** Clusters that can be studied without having one. */
+/** Example clusters, for studies without a live cluster. */
 import threeNodes from './examples/three-nodes.scenario?raw';
 import twoSites from './examples/two-sites.scenario?raw';
 

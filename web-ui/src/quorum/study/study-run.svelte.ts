@@ -3,16 +3,16 @@ import type { SimulatorSchemas } from '../../api/types';
 import { errorText } from '../../api/error-text';
 import { QuorumEngine, type ClusterSource } from '../quorum-engine';
 
-/** That of a study of heartbeats (wolfden-analysis/src/study/heartbeats.rs). */
+/** The design of a heartbeat study (wolfden-analysis/src/study/heartbeats.rs). */
 export type Design = SimulatorSchemas['Design'];
 export type Answer = SimulatorSchemas['Answer'];
 export type Conclusion = SimulatorSchemas['Conclusion'];
 export interface Results {
   /** As SVG. */
   Plots: string[];
-  /** Of a study of heartbeats. */
+  /** Only in a heartbeat study. */
   Conclusion?: Conclusion;
-  /** Of a study of a scenario, beginning with its head. */
+  /** Only in a scenario study. The first row is the header. */
   Table?: string[][];
   /** The first line of the scenario that failed in some run. */
   Failure?: string | null;
@@ -32,7 +32,7 @@ interface Progress {
 const NOT_BEGUN: Progress = { Done: 0, Total: 0, Points: 1 };
 
 export class StudyRun {
-  /** That of the last valid plan. */
+  /** The design of the last valid plan. */
   design = $state.raw<Design | null>(null);
   results = $state.raw<Results | null>(null);
   progress = $state.raw(NOT_BEGUN);
@@ -47,8 +47,12 @@ export class StudyRun {
   /** `request` is a `StudyHeartbeats` or a `StudyScenario`. */
   async start(source: () => Promise<ClusterSource>, request: unknown): Promise<void> {
     this.close();
-    const engine = (this.#engine = new QuorumEngine());
-    [this.problem, this.planProblem, this.isRunning] = [null, null, true];
+    const engine = new QuorumEngine();
+    this.#engine = engine;
+    this.problem = null;
+    this.planProblem = null;
+    this.isRunning = true;
+
     try {
       await engine.open(await source());
       const response = await engine.call<{ Design: Design | null } | FieldProblem>(request);
@@ -82,7 +86,10 @@ export class StudyRun {
     const response = await this.#engine?.call<Results | FieldProblem>({ Results: this.#view });
     if (response === undefined) return;
     if ('Field' in response) this.limitProblem = response;
-    else [this.results, this.limitProblem] = [response, null];
+    else {
+      this.results = response;
+      this.limitProblem = null;
+    }
   }
 
   /** The runs as JSON lines, which `cluster study merge` reads. */
@@ -98,10 +105,13 @@ export class StudyRun {
 
   close(): void {
     this.#engine?.close();
-    [this.#engine, this.isRunning, this.results, this.progress] = [null, false, null, NOT_BEGUN];
+    this.#engine = null;
+    this.isRunning = false;
+    this.results = null;
+    this.progress = NOT_BEGUN;
   }
 
-  /** How far it has come, or why it gives no result. */
+  /** The study's progress, or why it has no result. */
   get statusText(): string {
     const { Done, Total } = this.progress;
     if (this.isRunning) return Total === 0 ? 'Building the cluster.' : `${Done} of ${Total} runs.`;

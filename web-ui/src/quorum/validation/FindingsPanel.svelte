@@ -12,7 +12,7 @@
   }
   let { run, title, onWatch }: Props = $props();
 
-  /** The page on which the findings of a test are mended. */
+  /** The page on which the findings of a test can be fixed. */
   const PAGES: Record<string, readonly [label: string, href: string]> = {
     'Validate Node Status': ['Nodes', '#/nodes'],
     'Validate Resource Status': ['Roles', '#/roles'],
@@ -21,6 +21,7 @@
     'Validate Network Communication': ['Networks', '#/networks'],
     'Validate Heartbeat Settings': ['Study', '#/quorum/studies'],
   };
+
   const findings = $derived([...run.findings('Failed'), ...run.findings('Warning')]);
   const passedCount = $derived(
     run.report?.Tests.filter((test) => test.Outcome === 'Success').length ?? 0,

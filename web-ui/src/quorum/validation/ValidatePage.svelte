@@ -13,18 +13,18 @@
   let { failedCount = $bindable() }: { failedCount: number } = $props();
 
   const ICONS = { NotApplicable: 'minus', Success: 'check', Warning: 'warning', Failed: 'cross' };
+
   const run = new ValidationRun();
   const start = () => void run.start(shownSource, shownStatus);
   const isKnown = $derived(cluster.snapshot !== null);
-  const [failed, warnings] = $derived([
-    run.findings('Failed').length,
-    run.findings('Warning').length,
-  ]);
+  const failed = $derived(run.findings('Failed').length);
+  const warnings = $derived(run.findings('Warning').length);
 
   $effect(() => {
     if (isKnown) untrack(start);
     return () => run.stop();
   });
+
   $effect(() => {
     if (failedCount !== failed) failedCount = failed;
   });

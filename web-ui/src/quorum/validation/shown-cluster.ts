@@ -13,10 +13,11 @@ export function shownStatus(): LiveStatus {
 }
 
 /**
- * Plays a fault on the board: on a copy of the live cluster, or in the simulation at its present
+ * Runs a fault on the board: on a copy of the live cluster, or in the simulation at its present
  * time.
  */
 export function watchFault(lines: string[]): void {
   router.go('#/');
-  void (sim.isActive ? sim.addFault(lines, sim.now) : sim.whatIf(lines));
+  if (sim.isActive) void sim.addFault(lines, sim.now);
+  else void sim.whatIf(lines);
 }

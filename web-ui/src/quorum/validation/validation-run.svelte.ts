@@ -9,7 +9,7 @@ export type Test = SimulatorSchemas['Test'];
 interface Progress {
   Done: number;
   Total: number;
-  /** Null until all faults have been played, as is `Html`. */
+  /** Null until all faults have been simulated, as is `Html`. */
   Report: SimulatorSchemas['Report'] | null;
   Html: string | null;
   /** What was not tested. */
@@ -42,8 +42,12 @@ export class ValidationRun {
     status: () => LiveStatus | null,
   ): Promise<void> {
     this.stop();
-    const engine = (this.#engine = new QuorumEngine());
-    [this.progress, this.problem, this.isRunning] = [null, null, true];
+    const engine = new QuorumEngine();
+    this.#engine = engine;
+    this.progress = null;
+    this.problem = null;
+    this.isRunning = true;
+
     try {
       await engine.open(await source());
       await engine.call({ Validate: { status: status() } });
@@ -56,6 +60,7 @@ export class ValidationRun {
 
   stop(): void {
     this.#engine?.close();
-    [this.#engine, this.isRunning] = [null, false];
+    this.#engine = null;
+    this.isRunning = false;
   }
 }

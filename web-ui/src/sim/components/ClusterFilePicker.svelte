@@ -10,10 +10,10 @@
     multiple
     class="sr-only"
     data-testid="real-files"
-    onchange={(event) => (
-      void importedFiles.read(event.currentTarget.files),
-      (event.currentTarget.value = '')
-    )}
+    onchange={(event) => {
+      void importedFiles.read(event.currentTarget.files);
+      event.currentTarget.value = '';
+    }}
   />
 </label>
 (<code class="mono">Get-ClusterLog -Destination .</code>,

@@ -21,17 +21,20 @@
 
   const current = $derived(sim.forecast);
   const forecasts = $derived(sim.suggestedFaults.flatMap((lines) => sim.forecastOf(lines) ?? []));
-  /** The role that is away for longest. */
+
+  /** The role with the longest downtime. */
   const slowest = (forecast: Forecast): GroupForecast | undefined =>
     forecast.Groups.toSorted((a, b) => (b.Outage?.MaxMs ?? 0) - (a.Outage?.MaxMs ?? 0))[0];
   const outages = (forecast: Forecast) =>
     (slowest(forecast)?.Samples ?? []).flatMap((run) => run.LengthMs ?? []);
+
   const maxMs = $derived(Math.max(500, ...forecasts.flatMap(outages)) * 1.08);
   const step = $derived(
     1000 * (TICK_STEPS_S.find((seconds) => maxMs / (1000 * seconds) <= MAX_TICKS) ?? 300),
   );
   const ticks = $derived(Array.from({ length: Math.floor(maxMs / step) + 1 }, (_, i) => i * step));
   const x = (ms: number) => `${(100 * ms) / maxMs}%`;
+
   const describeMove = ({ Name, To }: GroupForecast) =>
     `${Name}: ${To.map(({ Node }) => Node ?? 'down').join(' or ')}`;
   const describeMoves = (forecast: Forecast) =>

@@ -1,6 +1,6 @@
 <!--
   A forecast above a role's lane, on the same axis: a line for its outage, and a stroke where each
-  run's ended.
+  run's outage ended.
 -->
 <script lang="ts">
   import { timeline } from '../../stores/timeline.svelte';
@@ -10,7 +10,8 @@
   let { group, width }: { group: string; width: number } = $props();
 
   /** The width of a letter of the label, in pixels, and the room around it. */
-  const [LETTER_PX, PADDING_PX] = [6.6, 24];
+  const LETTER_PX = 6.6;
+  const PADDING_PX = 24;
 
   /** The forecast for what the axis shows, and when its fault came. */
   const shown = $derived.by(() => {
@@ -21,6 +22,7 @@
     const judged = forecasts.forIncident(timeline.incident?.Number);
     return judged === null ? null : { forecast: judged.forecast, at: judged.verdict.From };
   });
+
   const role = $derived(shown?.forecast.Groups.find((candidate) => candidate.Name === group));
   const samples = $derived(role?.Samples ?? []);
   const x = (ms: number) => 100 * Math.max(0, Math.min(1, timeline.axis.x((shown?.at ?? 0) + ms)));
@@ -29,11 +31,12 @@
   );
   const left = $derived(x(Math.min(...samples.map((sample) => sample.StartMs))));
   const right = $derived(Math.min(100, ...ends));
+
   const range = $derived(role?.Outage?.Text ?? 'no recovery');
   const fits = (text: string, percent: number) =>
     (percent * width) / 100 > text.length * LETTER_PX + PADDING_PX;
   const label = $derived(`forecast ${range}`);
-  /** The label stands on the line if it fits there, and otherwise after the strokes. */
+  /** The label is drawn on the line if it fits there, and otherwise after the strokes. */
   const isInside = $derived(
     fits(label, right - left) || !fits(label, 100 - Math.max(right, ...ends)),
   );

@@ -11,7 +11,10 @@
     type="button"
     class="btn bare"
     aria-label="Go to start"
-    onclick={() => (sim.pause(), void sim.seek(0))}
+    onclick={() => {
+      sim.pause();
+      void sim.seek(0);
+    }}
   >
     <Icon name="first" />
   </button>
@@ -53,7 +56,10 @@
     max={sim.end}
     step="any"
     value={sim.now}
-    oninput={(event) => (sim.pause(), void sim.seek(Math.round(event.currentTarget.valueAsNumber)))}
+    oninput={(event) => {
+      sim.pause();
+      void sim.seek(Math.round(event.currentTarget.valueAsNumber));
+    }}
   />
 </section>
 

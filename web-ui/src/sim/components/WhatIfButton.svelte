@@ -1,5 +1,5 @@
 <!--
-  Stands beside a dangerous action, and forecasts it on a copy of the cluster. For other actions it
+  Appears beside a dangerous action, and forecasts it on a copy of the cluster. For other actions it
   draws nothing.
 -->
 <script lang="ts">

@@ -21,11 +21,13 @@
   const nextVictim = $derived(
     sim.isActive && sim.currentFault !== null && running.length > 1 ? running[0] : undefined,
   );
+
   const tolerance = $derived.by(() => {
     const result = sim.isActive || cluster.rewoundTo !== null ? null : forecasts.tolerance;
-    // It is about the roles that run, and would read as an all-clear while others do not.
+    // The result covers only running roles, and would read as an all-clear while others are down.
     return result?.Critical.length === 0 && unhealthyRoles().length > 0 ? null : result;
   });
+
   const isAsked = (lines: string[]) =>
     sim.isActive && sim.currentFault?.texts.join() === lines.join();
 </script>

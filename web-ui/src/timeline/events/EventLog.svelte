@@ -28,6 +28,7 @@
     text: router.query.get('text') ?? '',
     span,
   });
+
   let frozen = $state.raw<readonly HistoryEntry[] | null>(null);
   let limit = $state(PAGE_SIZE);
   let expanded = $state.raw<ReadonlySet<string>>(new Set());
@@ -47,16 +48,17 @@
     if (!next.delete(key)) next.add(key);
     expanded = next;
   }
+
   /**
-   * Objects of different kinds may share a name; without a kind, the first that has it is meant.
+   * Objects of different kinds may share a name. Without a kind, the first matching kind is used.
    */
   function findSubject(name: string, kind: string | null): EventFilter['subject'] {
     const named = (['Node', 'Group', 'Resource'] as const).find((known) => known === kind);
-    return {
-      Kind: named ?? (cluster.node(name) ? 'Node' : cluster.group(name) ? 'Group' : 'Resource'),
-      Name: name,
-    };
+    if (named !== undefined) return { Kind: named, Name: name };
+    if (cluster.node(name)) return { Kind: 'Node', Name: name };
+    return { Kind: cluster.group(name) ? 'Group' : 'Resource', Name: name };
   }
+
   function setFilter({ level, subject, text }: EventFilter): void {
     router.setQuery({
       level: level === DEFAULT_FILTER.level ? null : level,

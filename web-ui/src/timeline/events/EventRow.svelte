@@ -17,6 +17,7 @@
     Error: 'cross',
     Critical: 'bolt',
   };
+
   const subject = $derived(entry.Subject);
   const canRewind = $derived(
     cluster.simulated === null && entry.at >= (cluster.history?.From ?? Infinity),
