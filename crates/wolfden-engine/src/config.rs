@@ -38,8 +38,8 @@ pub struct EngineConfig {
 /// How an engine applies committed entries.
 #[derive(Clone, Debug)]
 pub enum ApplyMode {
-    /// By itself, with an [`Effect::Updated`](crate::Effect::Updated) for each command. The service
-    /// runs so.
+    /// Applies each entry itself, and emits an [`Effect::Updated`](crate::Effect::Updated) for each
+    /// command. The service uses this mode.
     Normal,
     /// As `Normal`, and the state after each entry or snapshot is emitted as
     /// [`Effect::Applied`](crate::Effect::Applied).

@@ -173,12 +173,14 @@ impl Context {
             }
             (None, ApplyMode::Shared(cache)) => cache.apply(state, index, payload),
         };
+
         if self.config.sabotage.diverge_at == Some(index) && self.config.node == NodeId(2) {
             Arc::make_mut(state).at.0 -= 1;
         }
         if self.config.sabotage.stale_cache_at == Some(index) {
             Arc::make_mut(&mut Arc::make_mut(state).config).log_controls ^= true;
         }
+
         let Some(applied) = applied else {
             self.state = None;
             return None;
@@ -199,6 +201,7 @@ impl Context {
             ApplyMode::Shared(cache) => cache.decode(data, read),
         };
         let Some(state) = &self.state else { return false };
+
         self.stamp_applied_at = self.now;
         self.voter_index.refresh(state);
         true

@@ -104,23 +104,23 @@ impl Engine {
     pub fn step(&mut self, now: Time, event: Event) -> Vec<Effect> {
         let elapsed = self.cx.advance_to(now);
         self.executor.begin_step();
-        if hang_detection::detect_hang(
-            self.membership.contact(&self.cx, &self.consensus),
-            elapsed,
-            &mut self.out,
-        ) {
+        let contact = self.membership.contact(&self.cx, &self.consensus);
+        if hang_detection::detect_hang(contact, elapsed, &mut self.out) {
             self.stop();
         }
+
         self.ticker.replay_idle_ticks(&self.cx, self.consensus.replicas_mut().own_mut());
         self.dispatch(event);
         self.membership.refresh_earned_lease(&self.cx, &self.consensus);
         self.run_timers();
+
         // Each component may create work for the others, so repeat until a round produces nothing.
         for _ in 0..MAX_ROUNDS {
             if !self.run_round() {
                 break;
             }
         }
+
         self.membership.send_heartbeats(
             &self.cx,
             &self.consensus,
@@ -129,6 +129,7 @@ impl Engine {
             &mut self.out,
         );
         self.membership.copy_to_all_networks(&self.cx, &mut self.out);
+
         let idle_ticks = self.replicas().own().idle_ticks();
         self.ticker.sleep(if idle_ticks > 0 && self.is_idle() { idle_ticks } else { 0 });
         self.out.take_effects()
@@ -144,13 +145,11 @@ impl Engine {
         {
             next = next.min(until);
         }
+
+        let grace_end =
+            if self.membership.local().is_in_grace() { self.runs_until() } else { None };
         let others = [
-            self.membership
-                .local()
-                .is_in_grace()
-                .then(|| self.runs_until())
-                .flatten()
-                .filter(|at| *at > now),
+            grace_end.filter(|at| *at > now),
             self.consensus.next_deadline(&self.cx, self.membership.peers()),
             self.next_ownership_check(),
             self.arbiter.next_deadline(),
@@ -181,10 +180,11 @@ impl Engine {
     /// result depends on which node leads.
     #[doc(hidden)]
     pub fn transfer_leadership(&mut self, node: NodeId) -> bool {
-        let voter = self.state().nodes.get(&node).map(|node| node.voter);
-        voter
-            .zip(self.consensus.replicas_mut().leading_mut())
-            .is_some_and(|(voter, leading)| leading.transfer(voter).is_ok())
+        let Some(voter) = self.state().nodes.get(&node).map(|node| node.voter) else {
+            return false;
+        };
+        let Some(leading) = self.consensus.replicas_mut().leading_mut() else { return false };
+        leading.transfer(voter).is_ok()
     }
 
     /// For a simulator that continues an incarnation of a copied cluster: counts the resources that
@@ -290,7 +290,7 @@ impl Engine {
             && self.runs_until().is_some_and(|until| now < until)
     }
 
-    /// How this node stood with the cluster at its last step.
+    /// This node's membership phase as of its last step.
     #[must_use]
     pub fn membership_phase(&self) -> MembershipPhase {
         self.membership.local().phase(&self.cx)
@@ -302,7 +302,7 @@ impl Engine {
         self.membership.local().is_leaving()
     }
 
-    /// What the resources that are not stopped on this node do.
+    /// The activity of each resource on this node that is not stopped.
     pub fn activities(&self) -> impl Iterator<Item = (Guid, Activity)> + '_ {
         self.executor.activities()
     }
@@ -507,7 +507,11 @@ impl Engine {
                     &mut self.out,
                 );
             }
-            Event::Batch(events) => events.into_iter().for_each(|event| self.dispatch(event)),
+            Event::Batch(events) => {
+                for event in events {
+                    self.dispatch(event);
+                }
+            }
             Event::MediaSense { disconnected } => {
                 self.membership.on_media_sense(&self.cx, disconnected, &mut self.out)
             }
@@ -534,11 +538,9 @@ impl Engine {
                 let is_new = |body: &PeerBody| {
                     !has_duplicate_heartbeat || !matches!(body, PeerBody::Heartbeat(_))
                 };
-                message
-                    .bodies
-                    .into_iter()
-                    .filter(is_new)
-                    .for_each(|body| self.on_peer_body(from, voter, body));
+                for body in message.bodies.into_iter().filter(is_new) {
+                    self.on_peer_body(from, voter, body);
+                }
             }
             Admission::Dropped => {}
             Admission::RolledBack => self.abort_client_requests(),
@@ -546,7 +548,8 @@ impl Engine {
     }
 
     fn on_peer_body(&mut self, from: NodeId, voter: VoterId, body: PeerBody) {
-        let (cx, out) = (&self.cx, &mut self.out);
+        let cx = &self.cx;
+        let out = &mut self.out;
         match body {
             PeerBody::Raft(message) => {
                 let replicas = self.consensus.replicas_mut();
@@ -596,13 +599,15 @@ impl Engine {
 
     fn on_resource_status(&mut self, resource: Guid, generation: u64, status: Status) {
         if matches!(status, Status::Arbitrated { .. } | Status::Released { .. }) {
-            return self.with_arbiter(|arbiter, env| {
+            self.with_arbiter(|arbiter, env| {
                 arbiter.on_quorum_call_returned(env, resource, generation, &status)
             });
+            return;
         }
         if matches!(status, Status::Terminated | Status::Closed) {
             self.with_arbiter(|arbiter, env| arbiter.on_instance_ended(env, resource));
         }
+
         let is_terminating = || {
             self.state()
                 .resources
@@ -613,12 +618,16 @@ impl Engine {
         let is_covered = status == Status::Terminated
             && self.membership.local().has_unreported_lapse()
             && !is_terminating();
+
         let report = self.executor.on_status(resource, generation, status, self.cx.now());
-        self.requests.add_all(report.filter(|_| !is_covered));
+        if !is_covered {
+            self.requests.add_all(report);
+        }
     }
 
     fn on_monitor_lost(&mut self, loss: &MonitorLoss) {
         loss.report(&self.cx, &mut self.requests, &mut self.out);
+
         // A quorum device that the dead monitor defended is lost.
         let quorum_resource = self.state().quorum.witness.as_ref().map(|witness| witness.resource);
         if let Some(resource) =
@@ -629,12 +638,13 @@ impl Engine {
                 ExitReason::Failed { .. } => arbiter.on_quorum_resource_lost(env, resource),
             });
         }
+
         self.requests.add_all(self.executor.on_monitor_lost(&self.cx, loss));
     }
 
     fn on_witness_checked(&mut self, epoch: u64, stamp: Time, grace_requests: &[DeviceRecord]) {
-        if let Some(hosted) =
-            self.consensus.replicas_mut().witness_in_epoch(epoch).filter(|_| stamp <= self.cx.now())
+        if let Some(hosted) = self.consensus.replicas_mut().witness_in_epoch(epoch)
+            && stamp <= self.cx.now()
         {
             hosted.on_checked(stamp);
             self.membership.on_witness_checked(&self.cx, grace_requests, &mut self.out);
@@ -665,11 +675,12 @@ impl Engine {
             );
         }
         if is_heartbeat_due
-            || has_ticked
-                && self.membership.is_grace_expiring(&self.cx, &self.consensus, &self.arbiter)
+            || (has_ticked
+                && self.membership.is_grace_expiring(&self.cx, &self.consensus, &self.arbiter))
         {
             self.heartbeat_now();
         }
+
         if self.next_ownership_check().is_some_and(|at| at <= self.cx.now()) {
             let lacks_majority = self.contact().lacks_majority();
             if let Some(hosted) = self.consensus.replicas_mut().witness_mut() {
@@ -677,8 +688,10 @@ impl Engine {
             }
         }
         self.membership.poll_witness(&self.cx, &self.consensus, &self.arbiter, &mut self.out);
+
         let is_leaderless = self.contact().is_leaderless();
         self.consensus.replicas_mut().campaign_as_learner_if_leaderless(&self.cx, is_leaderless);
+
         self.requests.add_all(self.executor.take_due_pending_reports(self.cx.now()));
         self.requests.expire(self.membership.contact(&self.cx, &self.consensus), &mut self.out);
     }
@@ -689,6 +702,7 @@ impl Engine {
         self.drain_replica();
         self.drain_witness();
         let drained = self.out.effects().len();
+
         self.update_leadership();
         self.update_lineage();
         self.update_local_membership();
@@ -697,8 +711,10 @@ impl Engine {
         if self.membership.local().may_run() {
             self.storage_path.report(&self.cx, &mut self.requests);
         }
+
         self.with_arbiter(Arbiter::reconcile);
         self.reconcile_resources();
+
         let witness_lost_at = self.arbiter.lost_at();
         self.consensus.run_leader_tasks(
             &self.cx,
@@ -714,8 +730,8 @@ impl Engine {
             || self.snapshots.is_due(&self.cx, self.replicas());
         // Done once every component has seen the replicas' output.
         let after = self.out.effects().len();
-        let is_done =
-            after == before || after == drained && self.replicas().is_drained() && self.is_steady();
+        let is_done = after == before
+            || (after == drained && self.replicas().is_drained() && self.is_steady());
         has_more || !is_done
     }
 
@@ -786,6 +802,7 @@ impl Engine {
         if proposals.is_empty() {
             return;
         }
+
         if leader != self.cx.node() {
             self.send(leader, PeerBody::Proposals(proposals));
         } else if self.is_leader() {
@@ -835,6 +852,7 @@ impl Engine {
                 ReplicaOutput::ReadLost { context } => self.reads.on_read_lost(context),
             }
         }
+
         self.snapshots.request_if_due(&self.cx, self.consensus.replicas(), &mut self.out);
     }
 
@@ -842,7 +860,10 @@ impl Engine {
         let Some(hosted) = self.consensus.replicas_mut().witness_mut() else { return };
         let epoch = hosted.epoch();
         let WitnessOutput { messages, log_lines, reads } = hosted.drain(&mut self.out);
-        let (cx, replicas, membership) = (&self.cx, self.consensus.replicas(), &self.membership);
+
+        let cx = &self.cx;
+        let replicas = self.consensus.replicas();
+        let membership = &self.membership;
         for (to, message) in messages {
             if let Some(to) = self.contact().node_of(to) {
                 let message =
@@ -850,9 +871,11 @@ impl Engine {
                 self.out.push(Effect::WitnessSend { epoch, to, message });
             }
         }
+
         for text in log_lines {
             self.out.log(cx, Level::Debug, Component::Quorum, text);
         }
+
         for (context, index) in reads {
             match index {
                 Some(index) => self.reads.on_read_confirmed_by_witness(
@@ -866,6 +889,7 @@ impl Engine {
                 None => self.reads.on_read_lost(context),
             }
         }
+
         if let Some(hosted) = self.consensus.replicas_mut().witness_mut() {
             hosted.compact_file_share_log(cx, &mut self.out);
         }
@@ -875,23 +899,29 @@ impl Engine {
         if !self.has_state() {
             return;
         }
+
         let is_change_of_voters = matches!(payload, Payload::Voters(_));
-        if matches!(&payload, Payload::Voters(next) if next.voters != self.state().quorum.voters.voters)
+        if let Payload::Voters(next) = &payload
+            && next.voters != self.state().quorum.voters.voters
         {
             self.membership.on_vote_change(index);
         }
+
         let prepared = self.prepared.take(index, term, &payload);
         let Some(applied) = self.cx.apply(index, payload, prepared) else {
-            return self.stop_on_unreadable_log();
+            self.stop_on_unreadable_log();
+            return;
         };
         let Applied { outcomes, notices, touched, affects_only_owners, updates, panics } =
             &*applied;
+
         self.out.extend(updates.iter().cloned().map(Effect::Updated));
         self.out.extend(notices.iter().cloned().map(Effect::Notice));
         self.out.extend(
             panics.iter().map(|message| Effect::Panicked { index, message: message.clone() }),
         );
         self.trace_state();
+
         let is_local = |id: &Guid| {
             self.cx.state().groups.get(id).is_none_or(|group| group.owner == self.cx.node())
         };
@@ -902,6 +932,7 @@ impl Engine {
         if is_change_of_voters {
             self.membership.on_voters_changed(&self.cx);
         }
+
         self.consensus.on_proposals_applied(outcomes.iter().map(|(id, _)| *id));
         for (id, outcome) in outcomes {
             self.membership.on_request_applied(id.node, index);
@@ -913,14 +944,18 @@ impl Engine {
         if data.is_empty() {
             return;
         }
+
         let before = self.has_state().then(|| self.snapshot());
         if !self.cx.restore(data) {
-            return self.stop_on_unreadable_log();
+            self.stop_on_unreadable_log();
+            return;
         }
+
         if let Some(before) = before {
             self.out.push(Effect::Updated(Arc::new(Update::new(before, self.snapshot(), &[]))));
         }
         self.trace_state();
+
         self.executor.on_state_changed(None);
         self.membership.on_snapshot_restored(&self.cx);
         self.requests.on_snapshot_restored(&self.cx, &mut self.out);
@@ -943,6 +978,7 @@ impl Engine {
             Component::Cs,
             format!("The Cluster service ends: {text}."),
         );
+
         self.out.push(Effect::Fatal(text));
         self.out.push(Effect::Stopped);
     }

@@ -201,7 +201,7 @@ pub enum Effect {
         entry: EntryPoint,
         arguments: Arguments,
     },
-    /// End a monitor process that hangs; then report [`Event::MonitorLost`].
+    /// Kill a monitor process that hangs; then report [`Event::MonitorLost`].
     KillMonitor {
         monitor: MonitorKey,
         /// The resource and call at fault, if known.
@@ -291,7 +291,7 @@ pub enum Effect {
     /// The service is stopping because of a fault. The process must exit with an error so that its
     /// supervisor restarts it. [`Effect::Stopped`] follows.
     Fatal(String),
-    /// The node has given up everything; the process may end.
+    /// The node has released everything; the process may exit.
     Stopped,
 }
 

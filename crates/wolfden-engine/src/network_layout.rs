@@ -16,7 +16,7 @@ pub struct NetworkLayout {
     subnets: Vec<Vec<u32>>,
 }
 
-/// Why networks cannot be laid out so.
+/// Why a layout is invalid.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LayoutError {
     #[error("a cluster has 1 to {NETWORKS} networks, not {0}")]
@@ -45,7 +45,7 @@ impl NetworkLayout {
     }
 
     /// `shared` networks with all of the `nodes`, and a subnet for each list of node numbers.
-    /// Without `shared` there is one such network if there are no subnets, and else none.
+    /// `shared` defaults to 1 if there are no subnets, and to 0 otherwise.
     ///
     /// # Errors
     /// [`LayoutError`].
@@ -54,8 +54,10 @@ impl NetworkLayout {
         shared: Option<u32>,
         subnets: Vec<Vec<u32>>,
     ) -> Result<NetworkLayout, LayoutError> {
-        let layout = NetworkLayout { shared: shared.unwrap_or(subnets.is_empty().into()), subnets };
-        layout.check(nodes).map(|()| layout)
+        let shared = shared.unwrap_or(if subnets.is_empty() { 1 } else { 0 });
+        let layout = NetworkLayout { shared, subnets };
+        layout.check(nodes)?;
+        Ok(layout)
     }
 
     /// Checks that the layout fits a cluster of this many nodes.
@@ -86,7 +88,9 @@ impl NetworkLayout {
         let mut layout = self.clone();
         for (subnet, network) in layout.subnets.iter_mut().zip(self.subnet_networks()) {
             subnet.retain(|other| *other != node);
-            subnet.extend(subnet_networks.contains(&network).then_some(node));
+            if subnet_networks.contains(&network) {
+                subnet.push(node);
+            }
         }
         layout
     }
@@ -117,7 +121,7 @@ impl NetworkLayout {
         self.networks().nth(1).is_some()
     }
 
-    /// Whether any network is one of only some nodes.
+    /// Whether any network contains only some of the nodes.
     #[must_use]
     pub fn has_subnets(&self) -> bool {
         !self.subnets.is_empty()

@@ -80,8 +80,10 @@ impl Outbox {
         if let Some(Effect::Send { message, .. }) =
             existing.and_then(|(_, index)| self.effects.get_mut(*index))
         {
-            return message.bodies.push(body);
+            message.bodies.push(body);
+            return;
         }
+
         self.messages.push((to, self.effects.len()));
         // Leave capacity for a heartbeat.
         let mut bodies = Vec::with_capacity(2);
@@ -99,7 +101,7 @@ impl Outbox {
         self.heartbeats.to_all = true;
     }
 
-    /// Sends a heartbeat to this node in this step.
+    /// Sends a heartbeat to `to` in this step.
     pub(crate) fn reply_with_heartbeat(&mut self, to: NodeId) {
         self.heartbeats.reply_to.insert(to);
     }

@@ -1,4 +1,4 @@
-//! Tells the cluster whether this node reaches the disks, which decides how it uses shared volumes.
+//! Reports whether this node reaches the disks, which decides how it uses shared volumes.
 
 use crate::consensus::proposals::PendingRequests;
 use crate::context::Context;
@@ -14,16 +14,16 @@ pub(crate) struct StoragePath {
 
 impl StoragePath {
     pub(crate) fn report(&mut self, cx: &Context, requests: &mut PendingRequests) {
-        let (state, node) = (cx.state(), cx.node());
+        let state = cx.state();
+        let node = cx.node();
         if state.shared_volumes().next().is_none() {
             return;
         }
+
         self.request.take_if(|sequence| !requests.is_pending(*sequence));
-        if self.request.is_none() && state.has_disk_connectivity(node) == self.is_cut {
-            let command = Command::Node(NodeCommand::SetDiskConnectivity {
-                node,
-                is_connected: !self.is_cut,
-            });
+        let is_connected = !self.is_cut;
+        if self.request.is_none() && state.has_disk_connectivity(node) != is_connected {
+            let command = Command::Node(NodeCommand::SetDiskConnectivity { node, is_connected });
             self.request = Some(requests.add(command));
         }
     }

@@ -1,4 +1,4 @@
-//! Where the machines and quorum devices of a lab or a simulation stand, and the links between
+//! The sites of the machines and quorum devices in a lab or a simulation, and the links between
 //! those sites.
 //!
 //! A node's site is cluster configuration, its `FaultDomainId`. [`Topology::follow`] keeps a copy,
@@ -188,7 +188,8 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
         cut: bool,
         all: &[N],
     ) -> Vec<(N, N)> {
-        let (site, other) = (self.add(site), other.map(|other| self.add(other)));
+        let site = self.add(site);
+        let other = other.map(|other| self.add(other));
         let is_beyond =
             |at: Option<usize>| at != Some(site) && other.is_none_or(|other| at == Some(other));
         for link in
@@ -200,6 +201,7 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
                 self.cuts.remove(&link);
             }
         }
+
         let site_of = |node: &N| self.nodes.get(node).copied();
         let mut pairs = Vec::new();
         for near in all.iter().filter(|node| site_of(node) == Some(site)) {
@@ -217,8 +219,7 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
         self.cuts.clear();
     }
 
-    /// Takes a site's power, or gives it back, for the devices there. Its nodes are left to the
-    /// caller.
+    /// Powers a site's devices off or on. The caller must handle the site's nodes.
     pub fn set_down(&mut self, site: &str, is_down: bool) {
         let site = self.add(site);
         if is_down {

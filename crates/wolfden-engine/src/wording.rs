@@ -1,6 +1,6 @@
 //! Plurals and lists in the sentences that are written for people.
 
-/// The word for one, or that for any other number.
+/// Returns `one` if `count` is 1, and `many` otherwise.
 #[must_use]
 pub fn plural<'a>(count: usize, one: &'a str, many: &'a str) -> &'a str {
     if count == 1 { one } else { many }

@@ -28,6 +28,7 @@ pub fn evaluate(state: &ClusterState, node: NodeId, call: &RegistryCall) -> Opti
     let Some(resource) = id.parse::<Guid>().ok().and_then(|id| state.resources.get(&id)) else {
         return refuse(ERROR_RESOURCE_NOT_FOUND, format!("there is no resource {id}"));
     };
+
     if code & NOT_READ_ONLY != 0 {
         return refuse(
             ERROR_ACCESS_DENIED,
@@ -41,6 +42,7 @@ pub fn evaluate(state: &ClusterState, node: NodeId, call: &RegistryCall) -> Opti
             input: input.clone(),
         });
     }
+
     let summary = ResourceSummary {
         name: resource.config.name.clone(),
         type_name: resource.config.type_name.clone(),

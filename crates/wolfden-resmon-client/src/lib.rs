@@ -50,7 +50,8 @@ pub fn engine_input(monitor: MonitorKey, message: &FromMonitor) -> Option<Engine
             NodeCommand::SetStatusDetails { resource, details: details.clone() }.into(),
         ),
         FromMonitor::TypeNotification { ref type_name, ref payload } => {
-            let (type_name, payload) = (type_name.clone(), payload.clone());
+            let type_name = type_name.clone();
+            let payload = payload.clone();
             EngineInput::Command(NodeCommand::RaiseTypeNotification { type_name, payload }.into())
         }
         FromMonitor::Hello { .. }

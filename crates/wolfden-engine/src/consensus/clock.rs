@@ -57,6 +57,7 @@ impl LeaderClock {
         } else {
             stamp + cx.now().since(cx.stamp_applied_at())
         };
+
         let mut clock = LeaderClock { base: (first, cx.now()), stamps_after: None };
         clock.correct(cx, peers);
         clock
@@ -75,7 +76,10 @@ impl LeaderClock {
         if cx.sabotage().trust_every_clock {
             return;
         }
-        let (current, local_clock) = (self.reading(cx), cx.clock());
+
+        let current = self.reading(cx);
+        let local_clock = cx.clock();
+
         // The median is needed only if some clock is far off.
         let is_near = |clock: Time| {
             current.abs_diff(clock).max(local_clock.abs_diff(clock)) <= MAX_CLOCK_SKEW
@@ -83,12 +87,15 @@ impl LeaderClock {
         let all_agree =
             is_near(local_clock) && peers.clocks(cx.now(), cx.detection_time()).all(is_near);
         let median = if all_agree { local_clock } else { median_clock(cx, peers) };
-        let corrected = match () {
-            () if current.abs_diff(median) > MAX_CLOCK_SKEW => median,
-            () if local_clock.abs_diff(median) > MAX_CLOCK_SKEW => current,
-            () => current.max(local_clock),
+
+        let corrected = if current.abs_diff(median) > MAX_CLOCK_SKEW {
+            median
+        } else if local_clock.abs_diff(median) > MAX_CLOCK_SKEW {
+            current
+        } else {
+            current.max(local_clock)
         };
-        if corrected < current || corrected > current && may_jump_forward(cx) {
+        if corrected < current || (corrected > current && may_jump_forward(cx)) {
             self.base = (corrected, cx.now());
         }
     }
@@ -167,10 +174,12 @@ impl Ticker {
     /// Delivers the ticks that the engine deliberately slept through. They are skipped after a
     /// longer pause than planned.
     pub(crate) fn replay_idle_ticks(&mut self, cx: &Context, replica: &mut Replica) {
-        let (tick, idle) = (cx.tick_length(), std::mem::take(&mut self.idle_ticks));
+        let tick = cx.tick_length();
+        let idle = std::mem::take(&mut self.idle_ticks);
         if cx.now() >= self.next_tick + Millis(tick.0 * (idle + u64::from(MAX_TICKS_AT_ONCE))) {
             return;
         }
+
         for _ in 0..idle {
             if self.next_tick > cx.now() {
                 break;
@@ -183,7 +192,8 @@ impl Ticker {
     /// Delivers the ticks that are due.
     pub(crate) fn run(&mut self, cx: &Context, replicas: &mut Replicas) -> TickOutcome {
         let tick = cx.tick_length();
-        let (mut ticks, mut has_raft_heartbeat) = (0, false);
+        let mut ticks = 0;
+        let mut has_raft_heartbeat = false;
         // After a long pause a few ticks are enough: the others have moved on, and so does the
         // lease.
         while self.next_tick <= cx.now() && ticks < MAX_TICKS_AT_ONCE {
@@ -191,6 +201,7 @@ impl Ticker {
             self.next_tick = self.next_tick + tick;
             ticks += 1;
         }
+
         if self.next_tick <= cx.now() {
             self.next_tick = cx.now() + tick;
         }

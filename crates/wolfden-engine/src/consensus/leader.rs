@@ -76,7 +76,9 @@ impl Leadership {
             .flatten()
             .chain(down.into_values())
             .chain(fence.into_values());
-        sequences.for_each(|sequence| requests.withdraw(sequence));
+        for sequence in sequences {
+            requests.withdraw(sequence);
+        }
     }
 
     pub(super) fn voter(&self) -> VoterId {
@@ -124,7 +126,9 @@ impl Leadership {
         if !self.clock.may_stamp_entries(cx, peers) {
             return;
         }
-        let (state, now) = (cx.state(), self.cluster_time(cx));
+
+        let state = cx.state();
+        let now = self.cluster_time(cx);
         timers.refresh(state);
         let is_due = timers.next_deadline(state).is_some_and(|due| due <= now)
             || state.at.since(now) > MAX_CLOCK_SKEW;
@@ -142,16 +146,20 @@ impl Leadership {
         requests: &mut PendingRequests,
     ) {
         let contact = membership.leader_contact(cx, replicas, self.start_index);
-        let (peers, connectivity) = (membership.peers(), membership.connectivity());
-        // Without contact to a majority a leader knows nothing of who is alive: it may just have
-        // woken up.
+        let peers = membership.peers();
+        let connectivity = membership.connectivity();
         let local = cx.node();
+
+        // Without contact with a majority, a leader cannot know which nodes are alive: it may just
+        // have woken up.
         if !contact.is_quorate() || connectivity.is_pruned(local) {
             return;
         }
+
         let fence = fence_length(cx.state().longest_grace_timeout());
         self.previous_leader_contact =
             self.previous_leader_contact.or_else(|| contact.previous_leader_contact());
+
         let mut next: Option<Time> = None;
         let mut is_due = |at: Time| {
             if cx.now() < at {
@@ -159,17 +167,20 @@ impl Leadership {
             }
             cx.now() >= at
         };
+
         for node in
             cx.state().nodes.values().filter(|member| member.id != local && member.incarnation != 0)
         {
-            let (id, incarnation, down_at) = (node.id, node.incarnation, node.down_at);
+            let id = node.id;
+            let incarnation = node.incarnation;
+            let down_at = node.down_at;
             let last_heard = peers.last_heard(id).unwrap_or(peers.started());
+
             match node.state {
                 NodeState::Up | NodeState::Joining => {
                     let is_pruned = connectivity.is_pruned(id);
-                    if (is_pruned || is_due(connectivity.node_deadline(cx, peers, id)))
-                        && !is_in_flight(requests, self.in_flight.down.get(&id))
-                    {
+                    let is_down = is_pruned || is_due(connectivity.node_deadline(cx, peers, id));
+                    if is_down && !is_in_flight(requests, self.in_flight.down.get(&id)) {
                         let removal =
                             Removal { is_pruned, is_logged: connectivity.has_logged_down(id) };
                         let sequence = requests.add(Command::Node(NodeCommand::NodeDown {
@@ -220,6 +231,7 @@ impl Leadership {
         {
             return;
         }
+
         if let Some(lost) = membership.changed_lost_links(cx) {
             self.in_flight.links =
                 Some(requests.add(Command::Node(NodeCommand::LinksChanged { lost })));
@@ -242,11 +254,13 @@ impl Leadership {
             self.timeouts_applied = None;
             return;
         }
+
         let since = self
             .timeouts_applied
             .filter(|(applied_index, _)| *applied_index == index)
             .map_or(cx.now(), |(_, since)| since);
         self.timeouts_applied = Some((index, since));
+
         let have_expired =
             cx.now().since(since) >= fence_length(cx.state().longest_grace_timeout());
         if have_expired && !is_in_flight(requests, self.in_flight.previous_timeouts.as_ref()) {
@@ -264,11 +278,10 @@ impl Leadership {
         witness_lost_at: Option<Time>,
     ) -> Option<VoterChange> {
         let contact = membership.leader_contact(cx, replicas, self.start_index);
-        let health = contact.witness_health(self.clock.set_at(), witness_lost_at);
-        let health = cx
-            .reach_reports
-            .as_ref()
-            .map_or(health, |reports| limit_health(health, cx.state(), reports));
+        let mut health = contact.witness_health(self.clock.set_at(), witness_lost_at);
+        if let Some(reports) = &cx.reach_reports {
+            health = limit_health(health, cx.state(), reports);
+        }
         self.voter_changes.due_change(contact, membership, health)
     }
 
@@ -292,6 +305,7 @@ impl Leadership {
                 }
                 queue.requeue(batch.proposals.split_off(count / 2));
             };
+
             if !replicas.submit(|leading| leading.propose(bytes)) {
                 // The proposers resend what is dropped here.
                 queue.clear();
@@ -306,13 +320,16 @@ impl Leadership {
 pub(super) fn best_successor(contact: Contact<'_>, is_leaving: bool) -> Option<VoterId> {
     let Contact { cx, replicas, peers, .. } = contact;
     let leading = replicas.leading()?;
-    let (leader, voters) = (leading.id(), leading.voters().voters.clone());
+    let leader = leading.id();
+    let voters = leading.voters().voters.clone();
     let own_voter = cx.voter();
+
     let is_available = |voter: &VoterId| {
         let Some(node) = contact.node_of(*voter) else { return false };
         if node == cx.node() {
             return !is_leaving;
         }
+
         let is_staying = cx
             .state()
             .nodes
@@ -321,25 +338,21 @@ pub(super) fn best_successor(contact: Contact<'_>, is_leaving: bool) -> Option<V
         let last_heard = peers.last_heard(node).unwrap_or(Time(0));
         is_staying && cx.now().since(last_heard) < cx.detection_time()
     };
+
     let nodes_vote = cx.state().quorum.model.has_node_votes();
-    let is_witness = |voter: &VoterId| {
-        cx.state().quorum.witness.as_ref().is_some_and(|witness| witness.voter == *voter)
-    };
+    let witness = cx.state().quorum.witness.as_ref();
+    let is_witness = |voter: &VoterId| witness.is_some_and(|witness| witness.voter == *voter);
     let can_lead = |voter: &VoterId| {
-        !is_witness(voter)
-            || cx
-                .state()
-                .quorum
-                .witness
-                .as_ref()
-                .is_some_and(|witness| witness.kind == Witness::Disk)
+        !is_witness(voter) || witness.is_some_and(|witness| witness.kind == Witness::Disk)
     };
+
     voters
         .into_iter()
         .filter(|voter| *voter != leader && is_available(voter) && can_lead(voter))
         .max_by_key(|voter| {
+            let is_preferred_kind = is_witness(voter) != nodes_vote;
             (
-                is_witness(voter) != nodes_vote,
+                is_preferred_kind,
                 *voter == own_voter,
                 leading.matched(*voter),
                 std::cmp::Reverse(*voter),

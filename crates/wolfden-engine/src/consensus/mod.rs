@@ -119,8 +119,13 @@ impl Consensus {
         if let Some(ended) = self.leadership.take() {
             ended.withdraw_requests(requests);
         }
-        let Some(leading) = self.replicas.leading() else { return self.queue.clear() };
+
+        let Some(leading) = self.replicas.leading() else {
+            self.queue.clear();
+            return;
+        };
         self.leadership = Some(Leadership::begin(cx, peers, leading));
+
         let via = if leading.id() == cx.voter() { "" } else { " by the witness that it hosts" };
         out.log(
             cx,
@@ -143,10 +148,12 @@ impl Consensus {
         let Some(best) = leader::best_successor(membership.contact(cx, self), is_leaving) else {
             return;
         };
+
         let min_interval = Millis(cx.detection_time().0 / MAX_TRANSFERS_PER_DETECTION);
         if self.last_transfer.is_some_and(|at| cx.now().since(at) < min_interval) {
             return;
         }
+
         self.last_transfer = Some(cx.now());
         // The witness transfers only to nodes: under disk-only quorum there is no other voter, and
         // it keeps leading.
@@ -161,6 +168,7 @@ impl Consensus {
     /// witness's side needs no election.
     fn transfer_to_next_leader(&mut self) {
         let Some(leading) = self.replicas.leading_mut() else { return };
+
         // A transfer holds up all proposals, so it must not wait for a node that lags or has died
         // since.
         let is_ready = |next: &mut VoterId| {
@@ -187,10 +195,12 @@ impl Consensus {
         if !self.replicas.is_leader() || !cx.has_state() || membership.lineage().is_rejoining() {
             return;
         }
+
         leadership.check_timers(cx, membership.peers(), &mut self.timers, requests);
         leadership.check_node_failures(cx, &self.replicas, membership, requests);
         leadership.check_links(cx, &self.replicas, membership, requests);
         leadership.expire_previous_timeouts(cx, membership, requests);
+
         let leads_by_witness = leadership.voter() != cx.voter();
         if let Some(change) =
             leadership.due_voter_change(cx, &self.replicas, membership, witness_lost_at)
@@ -206,8 +216,10 @@ impl Consensus {
             }
             self.change_voters(cx, membership, change, out);
         }
+
         self.propose(cx, membership.peers());
         self.transfer_to_next_leader();
+
         // The witness keeps leading if it is the only voter; otherwise it leads only until a node
         // can take over.
         if membership.local().is_leaving()
@@ -228,8 +240,10 @@ impl Consensus {
     ) {
         let is_leader = |id| self.replicas.leading().is_some_and(|leading| leading.id() == id);
         if matches!(change, VoterChange::Demote(id) | VoterChange::Remove(id) if is_leader(id)) {
-            return self.transfer_to_best_voter(cx, membership);
+            self.transfer_to_best_voter(cx, membership);
+            return;
         }
+
         if self.replicas.submit(|leading| leading.change_voters(change)) {
             let (action, voter) = match change {
                 VoterChange::AddLearner(voter) => ("replicate the log to", voter),

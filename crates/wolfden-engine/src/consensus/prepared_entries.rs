@@ -51,6 +51,7 @@ impl ApplyJob {
                     Payload::Voters(voters.clone())
                 }
             };
+
             let Some(applied) = Arc::make_mut(&mut state).apply_payload(index, &payload, true)
             else {
                 break;
@@ -78,10 +79,12 @@ impl PreparedEntries {
         self.0.retain(|entry| {
             entry.index > replica.applied() && replica.term_at(entry.index) == Some(entry.term)
         });
+
         let (index, state, voters) = match self.0.back() {
             Some(last) => (last.index, Arc::clone(&last.state), &last.voters),
             None => (replica.applied(), state, replica.voters()),
         };
+
         let entries = replica.entries_after(index);
         if entries.is_empty() || state.applied != index {
             return None;

@@ -92,25 +92,28 @@ impl PendingRequests {
         out: &mut Outbox,
     ) {
         if is_cut_off {
-            return reply(ticket, Err(no_quorum().into()), out);
+            reply(ticket, Err(no_quorum().into()), out);
+            return;
         }
         if let Err(refusal) = check_size(&command) {
-            return reply(ticket, Err(refusal.into()), out);
+            reply(ticket, Err(refusal.into()), out);
+            return;
         }
+
         let deadline = Some(cx.now() + CLIENT_TIMEOUT.min(cx.state().config.reply_timeout));
         if cx.sabotage().reply_before_commit
             && matches!(command, Command::Client(Operation::Registry { .. }))
         {
             self.insert(command, None, deadline);
-            return reply(ticket, Ok(CommandOutput::Done), out);
+            reply(ticket, Ok(CommandOutput::Done), out);
+            return;
         }
+
         if self.waiting.len() >= MAX_OUTSTANDING {
             let text = "Too many requests are pending on this node. Try again in a moment.";
-            return reply(
-                ticket,
-                Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).into()),
-                out,
-            );
+            let refusal = Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text);
+            reply(ticket, Err(refusal.into()), out);
+            return;
         }
         self.insert(command, Some(ticket), deadline);
     }
@@ -139,6 +142,7 @@ impl PendingRequests {
         if has_panicked && self.keep_pending_until(id, cx.now() + cx.detection_time()) {
             return;
         }
+
         if let Some(Some(ticket)) = self.finish(id) {
             reply(ticket, outcome.clone().map_err(RequestError::Refused), out);
         }
@@ -149,6 +153,7 @@ impl PendingRequests {
         let Some(outcomes) = cx.state().outcomes.get(&(self.node, self.incarnation)) else {
             return;
         };
+
         let finished: Vec<_> = self
             .waiting
             .keys()
@@ -172,9 +177,12 @@ impl PendingRequests {
     /// to delay a retry. Returns false if it is a client's or from another incarnation.
     fn keep_pending_until(&mut self, id: RequestId, until: Time) -> bool {
         let is_own = id == self.id(id.sequence);
-        let request =
-            self.waiting.get_mut(&id.sequence).filter(|request| is_own && request.ticket.is_none());
-        request.map(|request| request.deadline.get_or_insert(until)).is_some()
+        let Some(request) = self.waiting.get_mut(&id.sequence) else { return false };
+        if !is_own || request.ticket.is_some() {
+            return false;
+        }
+        request.deadline.get_or_insert(until);
+        true
     }
 
     /// Withdraws one of the engine's own requests. If it was already sent, it may still take
@@ -198,8 +206,10 @@ impl PendingRequests {
         if self.is_empty() {
             return;
         }
+
         let overdue = self.take_where(|request| request.deadline.is_some_and(|at| at <= cx.now()));
         fail_requests(cx, overdue, "The request timed out.", out);
+
         if contact.is_leaderless() {
             let unsent =
                 self.take_where(|request| request.ticket.is_some() && !request.may_be_in_log);
@@ -245,7 +255,8 @@ impl PendingRequests {
         resend_interval: Millis,
     ) -> Vec<Proposal> {
         let done_below = self.waiting.keys().next().copied().unwrap_or(self.next_sequence);
-        let (node, incarnation) = (self.node, self.incarnation);
+        let node = self.node;
+        let incarnation = self.incarnation;
         self.waiting
             .iter_mut()
             .filter(|(_, request)| {
@@ -297,6 +308,7 @@ fn check_size(command: &Command) -> Result<(), Refusal> {
     if bytes <= MAX_COMMAND_BYTES {
         return Ok(());
     }
+
     let text = format!(
         "A change is limited to {MAX_COMMAND_BYTES} bytes, but this one has {bytes}. Split it into \
          smaller changes."
@@ -346,9 +358,12 @@ impl ProposalQueue {
         if self.in_log.is_empty() && self.waiting.is_empty() {
             return;
         }
+
         let ids: VecSet<RequestId> = ids.collect();
         self.in_log.retain(|id| !ids.contains(id));
-        ids.iter().for_each(|id| drop(self.waiting.remove(id)));
+        for id in ids.iter() {
+            self.waiting.remove(id);
+        }
     }
 
     /// Leadership is lost: the proposers send again to the next leader.

@@ -104,6 +104,7 @@ impl Reads {
             removed.extend(readers.iter().copied().filter(&predicate));
             readers.retain(|reader| !predicate(reader));
         }
+
         if self.request.as_ref().is_some_and(|request| request.readers.is_empty()) {
             self.request = None;
         }
@@ -114,7 +115,8 @@ impl Reads {
     /// Queues a client's linearizable read.
     pub(crate) fn on_read_request(&mut self, cx: &Context, ticket: u64, out: &mut Outbox) {
         if cx.sabotage().skip_read_index {
-            return out.push(Effect::Read { ticket, is_current: true });
+            out.push(Effect::Read { ticket, is_current: true });
+            return;
         }
         self.queued.push(Reader { ticket, since: cx.now() });
     }
@@ -131,11 +133,14 @@ impl Reads {
         if self.is_idle() {
             return;
         }
-        let (now, contact) = (cx.now(), membership.contact(cx, consensus));
+
+        let now = cx.now();
+        let contact = membership.contact(cx, consensus);
         let has_lease = !membership.lineage().is_rejoining() && contact.is_quorate();
         let expired =
             self.remove_readers(|reader| !has_lease || now.since(reader.since) >= CLIENT_TIMEOUT);
         complete_reads(expired, false, out);
+
         if self.request.is_none() && !self.queued.is_empty() {
             self.last_number += 1;
             let readers = std::mem::take(&mut self.queued);
@@ -143,6 +148,7 @@ impl Reads {
         }
         self.send_read_request(cx, consensus, membership, out);
         self.respond_after_device_check(cx, consensus.replicas(), membership, out);
+
         let later = self.awaiting_apply.split_off(&(cx.state().applied + 1));
         let ready = std::mem::replace(&mut self.awaiting_apply, later);
         complete_reads(ready.into_values().flatten().collect(), true, out);
@@ -161,14 +167,18 @@ impl Reads {
         membership: &Membership,
         out: &mut Outbox,
     ) {
-        let (now, resend_interval, local) = (cx.now(), cx.resend_interval(), cx.node());
+        let now = cx.now();
+        let resend_interval = cx.resend_interval();
+        let local = cx.node();
         let Some(leader) = membership.contact(cx, consensus).leader() else { return };
         let Some(request) = &mut self.request else { return };
         if request.sent_at.is_some_and(|at| now.since(at) < resend_interval) {
             return;
         }
+
         request.sent_at = Some(now);
-        let (incarnation, number) = (cx.incarnation(), request.number);
+        let incarnation = cx.incarnation();
+        let number = request.number;
         if leader != local {
             membership.send(
                 cx,
@@ -206,10 +216,12 @@ impl Reads {
         if self.confirming.values().any(is_same) {
             return true;
         }
+
         let context = self.next_context;
         if !replicas.submit(|leading| leading.read(context)) {
             return false;
         }
+
         self.next_context += 1;
         self.confirming.insert(context, request);
         true
@@ -264,13 +276,13 @@ impl Reads {
         let checked = replicas.witness().and_then(HostedWitness::checked_at);
         let is_checked =
             |(request, _): &(LeaderRead, u64)| checked.is_some_and(|at| at > request.since);
-        let (ready, waiting) =
+        let (ready, waiting): (Vec<_>, Vec<_>) =
             std::mem::take(&mut self.awaiting_device_check).into_iter().partition(is_checked);
         self.awaiting_device_check = waiting;
-        let ready: Vec<(LeaderRead, u64)> = ready;
-        ready.into_iter().for_each(|(request, index)| {
-            self.send_read_index(cx, replicas, membership, request, index, out)
-        });
+
+        for (request, index) in ready {
+            self.send_read_index(cx, replicas, membership, request, index, out);
+        }
     }
 
     fn send_read_index(
@@ -284,7 +296,8 @@ impl Reads {
     ) {
         let LeaderRead { from, incarnation, number, .. } = request;
         if from == cx.node() {
-            return self.on_read_index_response(cx, incarnation, number, index);
+            self.on_read_index_response(cx, incarnation, number, index);
+            return;
         }
         membership.send(
             cx,

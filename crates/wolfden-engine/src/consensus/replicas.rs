@@ -23,7 +23,7 @@ pub(crate) const ELECTION_TICKS: (u32, u32, u32) = (8, 2, 4);
 
 pub(crate) struct Replicas {
     own: Replica,
-    /// The arbiter puts it here and takes it away.
+    /// Set and cleared by the arbiter.
     witness: Option<HostedWitness>,
     /// Which node hosts which voter, as learned from messages.
     routes: VecMap<VoterId, NodeId>,
@@ -46,6 +46,7 @@ impl Replicas {
         ) = ELECTION_TICKS;
         replica_config.may_lead = !config.prevent_quorum;
         replica_config.sabotage = config.sabotage.replica;
+
         let own = Replica::start(replica_config, stored)?;
         Ok(Replicas {
             own,
@@ -137,8 +138,8 @@ impl Replicas {
     }
 
     pub(crate) fn drain_own(&mut self, cx: &Context) -> Vec<ReplicaOutput> {
-        self.own
-            .set_metadata_voter(file_share_voter(cx).filter(|_| !cx.sabotage().share_runs_ahead));
+        let share = if cx.sabotage().share_runs_ahead { None } else { file_share_voter(cx) };
+        self.own.set_metadata_voter(share);
         self.own.drain()
     }
 
@@ -148,7 +149,10 @@ impl Replicas {
             let checked_age = hosted.checked_at().map(|at| cx.now().since(at));
             self.on_witness_report(cx, hosted.replica().id(), hosted.replica().term(), checked_age);
         }
-        self.own.tick() | self.witness_mut().is_some_and(|hosted| hosted.replica_mut().tick())
+
+        let own_sends = self.own.tick();
+        let witness_sends = self.witness_mut().is_some_and(|hosted| hosted.replica_mut().tick());
+        own_sends || witness_sends
     }
 
     /// Handles what the witness's host knows of it. `checked_age` is the age of the last successful
@@ -211,6 +215,7 @@ impl Replicas {
             self.learner_campaign_at = None;
             return;
         }
+
         let next = cx.now() + cx.detection_time();
         if *self.learner_campaign_at.get_or_insert(next) <= cx.now() {
             self.learner_campaign_at = Some(next);

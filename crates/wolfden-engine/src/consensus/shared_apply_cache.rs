@@ -61,12 +61,14 @@ impl SharedApplyCache {
             *state = Arc::clone(&step.after);
             return Some(Arc::clone(&step.applied));
         }
+
         let mut after = ClusterState::clone(state);
         let applied = Arc::new(after.apply_payload(index, &payload, false)?);
         if let Some(step) = steps.iter().find(|step| *step.after == after) {
             *state = Arc::clone(&step.after);
             return Some(applied);
         }
+
         let before = std::mem::replace(state, Arc::new(after));
         steps.push(Transition {
             before,
@@ -86,13 +88,12 @@ impl SharedApplyCache {
         read: impl FnOnce() -> Option<ClusterState>,
     ) -> Option<Arc<ClusterState>> {
         let mut cache = self.lock();
-        if let Some((_, state)) = cache
-            .snapshot
-            .as_ref()
-            .filter(|(last, _)| std::ptr::eq::<[u8]>(&**last, &**data) || last == data)
+        if let Some((last, state)) = &cache.snapshot
+            && (std::ptr::eq::<[u8]>(&**last, &**data) || last == data)
         {
             return Some(Arc::clone(state));
         }
+
         let state = read()?;
         let equal = cache
             .transitions

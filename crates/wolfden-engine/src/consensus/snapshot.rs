@@ -15,7 +15,7 @@ use crate::outbox::Outbox;
 use crate::replica::ReplicaRefusal;
 use crate::witness::hosted_voter::HostedWitness;
 
-/// Has one snapshot serialized at a time.
+/// Ensures that only one snapshot is serialized at a time.
 #[derive(Debug, Default)]
 pub(crate) struct Snapshots {
     is_serializing: bool,
@@ -46,14 +46,19 @@ impl Snapshots {
         out: &mut Outbox,
     ) {
         self.is_serializing = false;
+
         let witness_result = replicas
             .witness_mut()
             .filter(|hosted| hosted.kind() == Witness::Disk)
             .map(HostedWitness::replica_mut)
             .filter(|witness| witness.snapshot_due() && index <= witness.applied())
             .map(|witness| witness.take_snapshot(index, data.clone()));
-        let own_result =
-            replicas.own().snapshot_due().then(|| replicas.own_mut().take_snapshot(index, data));
+        let own_result = if replicas.own().snapshot_due() {
+            Some(replicas.own_mut().take_snapshot(index, data))
+        } else {
+            None
+        };
+
         for error in witness_result.into_iter().chain(own_result).filter_map(Result::err) {
             // `SnapshotIndex` means that a newer snapshot has arrived from the leader meanwhile.
             if !matches!(error, ReplicaRefusal::SnapshotIndex { .. }) {

@@ -45,7 +45,9 @@ impl VoterChanges {
     ) -> Option<VoterChange> {
         let Contact { cx, replicas, .. } = contact;
         let leading = replicas.leading()?;
-        let (current, leader) = (leading.voters(), leading.id());
+        let current = leading.voters();
+        let leader = leading.id();
+
         // This runs at every step and nearly always finds nothing to change, so that result is
         // cached.
         let state = (leading.applied(), cx.state().applied, leader);
@@ -53,6 +55,7 @@ impl VoterChanges {
         if self.settled_inputs == Some(inputs) {
             return None;
         }
+
         let change = next_voter_change(cx.state(), current, inputs);
         let moves_a_vote = |change: VoterChange| {
             matches!(change, VoterChange::Promote(_)) || current.voters.contains(&change.subject())
@@ -60,7 +63,8 @@ impl VoterChanges {
         let moving = change.filter(|change| moves_a_vote(*change));
         let since =
             self.vote_change.filter(|(wanted, _)| Some(*wanted) == moving).map(|(_, since)| since);
-        self.vote_change = moving.map(|change| (change, since.unwrap_or(state.0)));
+        self.vote_change = moving.map(|change| (change, since.unwrap_or(leading.applied())));
+
         let must_wait = moving.is_some()
             && (is_cluster_stopping(cx.state())
                 || !self.has_majority_after_vote_change(contact)
@@ -68,17 +72,17 @@ impl VoterChanges {
                 || membership.connectivity().is_link_suspected(cx)
                 || membership.connectivity().is_pruned(cx.node()));
         self.settled_inputs = change.is_none().then_some(inputs);
-        change.filter(|_| !must_wait)
+        if must_wait { None } else { change }
     }
 
-    /// Has a majority of the voters after the wanted change stored the log as it was when that
-    /// became due, and responded within half a detection time?
+    /// Whether a majority of the new voter set has stored the log up to the point at which the
+    /// change became due, and has responded within half a detection time.
     fn has_majority_after_vote_change(&self, contact: Contact<'_>) -> bool {
         let Contact { cx, replicas, .. } = contact;
-        let Some(((change, since), leading)) = self.vote_change.zip(replicas.leading()) else {
-            return false;
-        };
+        let Some((change, since)) = self.vote_change else { return false };
+        let Some(leading) = replicas.leading() else { return false };
         let Ok(Voters { voters, .. }) = change.apply_to(leading.voters()) else { return false };
+
         let has_responded = |voter: &&VoterId| {
             leading.matched(**voter).is_some_and(|matched| matched >= since)
                 && contact
@@ -106,11 +110,13 @@ fn next_voter_change(
     let is_assigned = |id: &VoterId| {
         state.nodes.values().any(|n| n.voter == *id) || witness.is_some_and(|w| w.voter == *id)
     };
+
     // Stores that belong to no node or witness: a learner is removed at once, a voter as an
     // ordinary step below.
     if let Some(orphan) = current.learners.iter().find(|v| !is_assigned(v)) {
         return Some(VoterChange::Remove(*orphan));
     }
+
     // Add as a learner the store of a node that is not down, or of a hosted witness.
     let needs_adding = |n: &&Node| n.state != NodeState::Down && !current.contains(n.voter);
     if let Some(node) = state.nodes.values().find(needs_adding) {
@@ -121,6 +127,7 @@ fn next_voter_change(
     {
         return Some(VoterChange::AddLearner(witness.voter));
     }
+
     let has_vote = witness.is_some_and(|w| current.voters.contains(&w.voter));
     let healthy = match inputs.health {
         WitnessHealth::Healthy if is_hosted => true,
@@ -128,11 +135,13 @@ fn next_voter_change(
         WitnessHealth::Healthy | WitnessHealth::Unknown => has_vote,
         WitnessHealth::Lost => false,
     };
+
     let up = state.present_nodes();
     let orphans: Vec<VoterId> =
         current.voters.iter().filter(|v| !is_assigned(v)).copied().collect();
     let current_votes = votes_of(state, current);
     let wanted = target_votes(state, &current_votes, &up, healthy);
+
     // A node that is stopping still takes part in the change.
     let is_stopping = |node: &&Node| node.state == NodeState::Up && node.leaving;
     let mut running = up.clone();
@@ -144,9 +153,12 @@ fn next_voter_change(
         }
         change => change,
     };
+
     // An orphaned voter is absent, or soon will be, so remove it first, unless it is the only
     // voter.
-    if let Some(orphan) = orphans.first().filter(|_| current.voters.len() > 1) {
+    if let Some(orphan) = orphans.first()
+        && current.voters.len() > 1
+    {
         return Some(VoterChange::Remove(*orphan));
     }
     match change? {
@@ -189,6 +201,7 @@ fn target_votes(
         vote.weight =
             configured.nodes.get(id).is_some_and(|v| v.weight) && !state.is_being_evicted(*id);
     }
+
     if let Some(node) = state.quorum.forced_by {
         for (id, vote) in &mut wanted.nodes {
             *vote = NodeVote { weight: true, dynamic: *id == node };
@@ -201,6 +214,7 @@ fn target_votes(
     if state.quorum.witness.as_ref().is_some_and(|w| w.is_leaving) {
         return node_only_votes(state, &wanted, up).unwrap_or_else(|| current.clone());
     }
+
     match state.quorum.model {
         Model::DiskOnly => {
             // The disk becomes the only voter once it has a copy of the log. Until then the votes
@@ -240,6 +254,7 @@ fn node_only_votes(state: &ClusterState, votes: &Votes, up: &VecSet<NodeId>) -> 
     for (id, vote) in &mut next.nodes {
         vote.weight = !has_weights || state.nodes.get(id).is_some_and(has_weight);
     }
+
     let mut next = rebalance(&next, up, false);
     next.witness = votes.witness.map(|witness| WitnessVote { dynamic: false, ..witness });
     (next.total() > 0).then_some(next)

@@ -70,6 +70,7 @@ impl DirtySet {
                 None => is_all = true,
             }
         }
+
         // With many dirty resources a full scan is faster than lookups by id.
         if is_all
             || dirty.len() > state.resources.len() / 2
@@ -77,6 +78,7 @@ impl DirtySet {
         {
             return None;
         }
+
         for group in sorted_unique(groups) {
             dirty.extend(&state.groups.get(&group)?.resources);
         }

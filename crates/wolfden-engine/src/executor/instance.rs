@@ -29,7 +29,7 @@ pub(super) struct Instance {
     pub(super) is_active: bool,
     /// Terminate was issued by this node's own decision and has not returned.
     pub(super) is_terminating: bool,
-    /// What the resource does while it is active. It decides nothing.
+    /// What the resource does while it is active. No decision depends on it.
     pub(super) phase: Activity,
     /// The activity of the last [`ActivityChange`].
     pub(super) reported: Activity,
@@ -39,7 +39,7 @@ pub(super) struct Instance {
     pub(super) cancelled: u64,
     /// The last drain round that it was asked about, and whether the response is outstanding.
     pub(super) drain: (u64, bool),
-    /// The state was told whether the last Open found the library.
+    /// This node has reported whether the last Open found the library.
     pub(super) has_reported_library: bool,
     /// A pending report that has not been proposed yet.
     pub(super) pending_report: Option<Box<Command>>,
@@ -52,7 +52,7 @@ pub(super) struct Target<'a> {
     pub(super) resource: &'a Resource,
     pub(super) spec: &'a Arc<OpenSpec>,
     pub(super) monitor: MonitorKey,
-    /// The resource's state stands for a call on this node.
+    /// The resource's state requires a call on this node.
     pub(super) has_call: bool,
     /// It has a call, and each of its dependency sets has a provider that is active here.
     pub(super) has_providers: bool,
@@ -69,14 +69,13 @@ impl Target<'_> {
         if self.is_recovering {
             Arc::make_mut(&mut spec).flags |= RECOVER_MONITOR_STATE;
         }
-        let (resource, entry, arguments) =
-            (self.resource, EntryPoint::Open(spec), Arguments::default());
+
         Effect::Call {
-            resource: resource.id,
+            resource: self.resource.id,
             monitor: self.monitor,
-            generation: resource.generation,
-            entry,
-            arguments,
+            generation: self.resource.generation,
+            entry: EntryPoint::Open(spec),
+            arguments: Arguments::default(),
         }
     }
 }
@@ -149,16 +148,20 @@ impl Instance {
         if matches!(self.open, OpenState::Opening | OpenState::Closing) {
             return None;
         }
+
         let error = self.library_error().cloned();
         if resource.library_errors.get(&node) == error.as_ref() {
-            // An error that the state forgets is found again by the next Open. One that reaches the
-            // state late has to be withdrawn, because no Open follows one that has succeeded.
+            // If the state forgets an error, the next Open finds it again. An error that reaches
+            // the state late must be withdrawn, because a successful Open is never repeated.
             self.has_reported_library = error.is_some();
             return None;
         }
-        let is_due = !std::mem::replace(&mut self.has_reported_library, true);
-        is_due
-            .then_some(Command::Node(NodeCommand::LibraryChecked { resource: resource.id, error }))
+
+        if self.has_reported_library {
+            return None;
+        }
+        self.has_reported_library = true;
+        Some(Command::Node(NodeCommand::LibraryChecked { resource: resource.id, error }))
     }
 
     /// Whether the resource's monitor or spec has changed since it was opened.
@@ -177,11 +180,13 @@ impl Instance {
         if self.has_new_call(target) {
             self.call_active(target, out);
         }
+
         let call = self.generation;
         if resource.cancelled == call && self.cancelled < call && !self.is_terminating {
             self.cancelled = call;
             out.push(self.call(resource.id, call, EntryPoint::Cancel));
         }
+
         if self.spec.timing != spec.timing && self.open == OpenState::Open {
             let entry = EntryPoint::Configure(spec.timing);
             Arc::make_mut(&mut self.spec).timing = spec.timing;
@@ -199,11 +204,13 @@ impl Instance {
     ) -> Retention {
         let Target { resource, spec, monitor, .. } = target;
         let is_new = self.has_new_call(target);
+
         // The library is notified of a new name (SET_NAME, reference 01.8), so the instance need
         // not be reopened.
         if self.spec.name != spec.name {
             spec.name.clone_into(&mut Arc::make_mut(&mut self.spec).name);
         }
+
         let is_stale = self.is_stale(monitor, spec);
         match &self.open {
             OpenState::Opening | OpenState::Closing => {}
@@ -271,6 +278,7 @@ impl Instance {
             | ResourceState::DelayRestartingResource
             | ResourceState::Failed => return None,
         };
+
         self.generation = resource.generation;
         status.map(|status| super::report(resource.id, resource.generation, status))
     }

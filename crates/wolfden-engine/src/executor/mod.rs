@@ -74,7 +74,7 @@ pub(crate) struct Executor {
     /// not repeated: its result is being proposed.
     last_completed: VecMap<Guid, u64>,
     /// The resources that were running when their monitor ended. Their next Open and Online here
-    /// are told so.
+    /// get the `RECOVER_MONITOR_STATE` flag.
     recovering: VecSet<Guid>,
     /// Resources with a deferred pending report, and when each report is due.
     pending: VecDeque<(Time, Guid)>,
@@ -116,7 +116,11 @@ impl RunPermit {
         if self.is_in_grace {
             return self.is_member && group().is_some();
         }
-        let Some(since) = self.lapsed_at.filter(|_| !self.may_run) else { return false };
+
+        if self.may_run {
+            return false;
+        }
+        let Some(since) = self.lapsed_at else { return false };
         group().is_some_and(|group| self.now < since + state.resilience_period(group))
     }
 }
@@ -138,14 +142,15 @@ impl Executor {
         if self.is_settled() {
             return reports;
         }
+
         // Apart from a lease lapse, only an expired backoff makes a resource dirty without an
         // event.
-        let backoff_elapsed = self
-            .reopen_backoff
-            .iter()
-            .filter(|(_, (until, _))| *until <= permit.now)
-            .map(|(id, _)| *id);
-        backoff_elapsed.for_each(|id| self.dirty.mark_with_group(id));
+        for (id, (until, _)) in self.reopen_backoff.iter() {
+            if *until <= permit.now {
+                self.dirty.mark_with_group(*id);
+            }
+        }
+
         let Some(dirty) = self.dirty.take(state) else {
             self.reconcile_all(state, permit, out, &mut reports);
             return reports;
@@ -168,17 +173,23 @@ impl Executor {
         let effect_count = out.effects().len();
         let is_deleted = |id: &Guid| !state.resources.contains_key(id);
         let unwanted: Vec<Guid> = self.instances.keys().copied().filter(is_deleted).collect();
-        unwanted.into_iter().for_each(|id| self.retire_instance(id, out));
+        for id in unwanted {
+            self.retire_instance(id, out);
+        }
         self.last_completed.retain(|id, _| state.resources.contains_key(id));
         self.reopen_backoff.retain(|id, _| state.resources.contains_key(id));
         self.recovering.retain(|id| state.resources.contains_key(id));
         let has_called = out.effects().len() != effect_count;
+
         let has_work = permit.is_member || permit.must_open.is_some() || !self.instances.is_empty();
-        for resource in state.resources_in_call_order().take_while(|_| has_work) {
-            if self.reconcile_resource(state, resource, permit, out, reports) {
-                self.dirty.mark_with_group(resource.id);
+        if has_work {
+            for resource in state.resources_in_call_order() {
+                if self.reconcile_resource(state, resource, permit, out, reports) {
+                    self.dirty.mark_with_group(resource.id);
+                }
             }
         }
+
         if self.is_running_without_lease(&permit) || has_called {
             self.dirty.mark_all();
         }
@@ -194,10 +205,12 @@ impl Executor {
         out: &mut Outbox,
         reports: &mut Vec<Command>,
     ) -> bool {
-        let (effect_count, report_count) = (out.effects().len(), reports.len());
+        let effect_count = out.effects().len();
+        let report_count = reports.len();
         let group = state.groups.get(&resource.group);
         self.reconcile_instance(state, resource, group, permit, out, reports);
         self.check_drain_veto(resource, group, permit, out, reports);
+
         let has_called = !matches!(
             out.effects()[effect_count..],
             [] | [Effect::Call { entry: EntryPoint::Open(_), .. }]
@@ -229,10 +242,12 @@ impl Executor {
             matches!(current, Some(ResourceState::Online | ResourceState::WaitingToGoOffline))
         };
         let mut online = state.in_call_order(owned.copied().filter(is_online));
+
         let open_state = |id: &Guid| self.instances.get(id).map(|instance| &instance.open);
         if online.iter().any(|id| open_state(id) == Some(&OpenState::Opening)) {
             return None;
         }
+
         online.retain(|id| open_state(id) == Some(&OpenState::Open));
         for id in &online {
             if let Some(instance) = self.instances.get_mut(id) {
@@ -268,6 +283,7 @@ impl Executor {
         let is_owner = group.is_some_and(|candidate| candidate.owner == permit.node);
         let is_local = is_owner && permit.is_member;
         let has_call = is_local && resource.state.has_call();
+
         let Some(spec) = &resource.spec else {
             if has_call && self.is_new_call(resource) {
                 self.last_completed.insert(resource.id, resource.generation);
@@ -277,8 +293,10 @@ impl Executor {
                     "its resource type is no longer registered",
                 ));
             }
-            return self.retire_instance(resource.id, out);
+            self.retire_instance(resource.id, out);
+            return;
         };
+
         // The owner of a group need not be a possible owner of each of its offline resources.
         let is_barred =
             !is_possible && has_call && resource.state == ResourceState::OnlineCallIssued;
@@ -291,15 +309,17 @@ impl Executor {
                 reason,
             ));
         }
-        if is_barred || !is_possible && !is_local {
-            return self.retire_instance(resource.id, out);
+        if is_barred || (!is_possible && !is_local) {
+            self.retire_instance(resource.id, out);
+            return;
         }
+
         let has_providers = has_call && self.has_providers(resource);
         if !is_owner {
             self.recovering.remove(&resource.id);
         }
-        let (monitor, is_recovering) =
-            (state.monitor_in(resource, group), self.recovering.contains(&resource.id));
+        let monitor = state.monitor_in(resource, group);
+        let is_recovering = self.recovering.contains(&resource.id);
         let must_stay_open = permit.must_open == Some(resource.id);
         let target = Target {
             state,
@@ -311,17 +331,21 @@ impl Executor {
             is_recovering,
             must_stay_open,
         };
+
         if !has_call && self.is_library_retry_due(resource.id, permit.now) {
             self.remove_instance(resource.id);
         }
         let is_awaited = is_owner || resource.library_errors.contains_key(&permit.node);
         let Some(instance) = self.instances.get_mut(&resource.id) else {
-            return self.open_instance(target, is_awaited, permit, out);
+            self.open_instance(target, is_awaited, permit, out);
+            return;
         };
+
         instance.is_awaited |= is_awaited;
         if permit.is_member {
             reports.extend(instance.take_library_report(resource, permit.node));
         }
+
         if instance.is_active
             && !instance.is_terminating
             && permit.may_keep_running(state, resource.id)
@@ -336,8 +360,10 @@ impl Executor {
                 return;
             }
         }
+
         if instance.is_active || instance.is_terminating {
-            return instance.reconcile_running(target, out);
+            instance.reconcile_running(target, out);
+            return;
         }
         if instance.reconcile_idle(target, out, reports) == Retention::Discard {
             self.remove_instance(resource.id);
@@ -361,10 +387,10 @@ impl Executor {
         let Target { resource, spec, monitor, has_call, .. } = target;
         let is_backing_off =
             self.reopen_backoff.get(&resource.id).is_some_and(|(until, _)| permit.now < *until);
-        if has_call
-            || ((permit.is_member || permit.must_open == Some(resource.id)) && !is_backing_off)
-        {
+        let should_be_open = permit.is_member || permit.must_open == Some(resource.id);
+        if has_call || (should_be_open && !is_backing_off) {
             out.push(target.open());
+
             let previous = resource.generation.saturating_sub(1);
             let completed = self.last_completed.get(&resource.id).copied().unwrap_or(previous);
             let instance = Instance {
@@ -389,12 +415,12 @@ impl Executor {
     ) {
         let Some(group) = group.filter(|candidate| candidate.owner == permit.node) else { return };
         let check = group.drain.as_ref().filter(|check| check.waiting.contains(&resource.id));
-        let (Some(check), Some(instance)) = (check, self.instances.get_mut(&resource.id)) else {
-            return;
-        };
+        let Some(check) = check else { return };
+        let Some(instance) = self.instances.get_mut(&resource.id) else { return };
         if instance.drain.0 >= check.round {
             return;
         }
+
         match instance.open {
             OpenState::Open => {
                 instance.drain = (check.round, true);
@@ -432,8 +458,10 @@ impl Executor {
         let Some(instance) = self.instances.get_mut(&id) else { return };
         if instance.is_active || instance.is_terminating {
             instance.terminate(id, out);
-            return self.changes.extend(instance.take_change(id, None));
+            self.changes.extend(instance.take_change(id, None));
+            return;
         }
+
         match instance.open {
             OpenState::Opening | OpenState::Closing => instance.is_awaited = true,
             OpenState::Open => {
@@ -483,6 +511,7 @@ impl Executor {
         if status == Status::Opened {
             return self.apply_status(id, generation, status, now);
         }
+
         self.dirty.mark_with_group(id);
         let failure = if let Status::Failed(cause) = &status { Some(cause.clone()) } else { None };
         let command = self.apply_status(id, generation, status, now);
@@ -564,6 +593,7 @@ impl Executor {
             | Status::Failed(_)
             | Status::Terminated => {}
         }
+
         instance.pending_report = None;
         Some(report(id, generation, status))
     }
@@ -581,10 +611,13 @@ impl Executor {
         let mut reports = Vec::new();
         while let Some((_, id)) = self.pending.front().copied().filter(|(due, _)| *due <= now) {
             self.pending.pop_front();
-            let instance = self.instances.get_mut(&id);
-            let report = instance
-                .and_then(|i| i.pending_report.take().filter(|_| i.is_active && !i.is_terminating));
-            reports.extend(report.map(|report| *report));
+            if let Some(instance) = self.instances.get_mut(&id)
+                && let Some(report) = instance.pending_report.take()
+                && instance.is_active
+                && !instance.is_terminating
+            {
+                reports.push(*report);
+            }
         }
         reports
     }
@@ -609,10 +642,12 @@ impl Executor {
             .copied()
             .filter(|id| self.was_in_lost_monitor(*id, loss))
             .collect();
+
         let mut reports = Vec::new();
         for id in cx.state().in_call_order(lost) {
             let Some(instance) = self.remove_instance(id) else { continue };
-            if instance.is_active || instance.is_terminating {
+            let was_running = instance.is_active || instance.is_terminating;
+            if was_running {
                 self.recovering.insert(id);
                 self.changes.push(ActivityChange {
                     resource: id,
@@ -620,22 +655,24 @@ impl Executor {
                     failure: Some(cause.clone()),
                 });
             }
+
             if instance.open == OpenState::Opening {
                 let last = self.reopen_backoff.get(&id).map_or(Millis(0), |(_, delay)| *delay);
                 let delay = Millis(last.0 * 2).clamp(REOPEN_DELAY, MAX_REOPEN_DELAY);
                 self.reopen_backoff.insert(id, (cx.now() + delay, delay));
             }
+
             // Also fail a call that was waiting for Open, or the instance would be reopened
             // forever.
             let waiting_call = instance
                 .opened_for
                 .filter(|call| instance.open == OpenState::Opening && *call > instance.generation);
-            let call = waiting_call
-                .or((instance.is_active || instance.is_terminating).then_some(instance.generation));
+            let call = waiting_call.or(was_running.then_some(instance.generation));
             if let Some(call) = call {
                 self.last_completed.insert(id, call);
                 reports.push(report(id, call, Status::Failed(cause.clone())));
             }
+
             // A resource that crashes or hangs in CheckDrain is not asked again.
             if let (round, true) = instance.drain {
                 reports.push(no_drain_veto(id, round));
@@ -660,6 +697,7 @@ impl Executor {
             let monitor = state.monitor_in(resource, state.groups.get(&resource.group));
             resource.spec.as_ref().is_some_and(|spec| instance.is_stale(monitor, spec))
         });
+
         match &instance.open {
             // Reopen it now. Closing it after Arbitrate would give up the device.
             OpenState::Open

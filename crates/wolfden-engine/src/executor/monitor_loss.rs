@@ -54,7 +54,9 @@ impl MonitorLoss {
     /// neither.
     pub(crate) fn report(&self, cx: &Context, requests: &mut PendingRequests, out: &mut Outbox) {
         let ExitReason::Failed { culprit, has_crashed, text } = &self.reason else { return };
-        if let Some((id, call)) = culprit.as_ref().filter(|_| cx.has_state()) {
+        if let Some((id, call)) = culprit
+            && cx.has_state()
+        {
             let state = cx.state();
             let name = state.resource_name(*id);
             let failure = if *has_crashed { "crashed" } else { "timed out" };
@@ -64,6 +66,7 @@ impl MonitorLoss {
             out.notice(cx.event_notice::<RCM_DEADLOCK_OR_CRASH_DETECTED>(&[
                 &name, &type_name, &dll_name, call, failure,
             ]));
+
             if !is_separate {
                 // The culprit gets a monitor of its own from now on (reference 1.7).
                 let values = vec![("SeparateMonitor".to_owned(), Some(Value::dword(1)))];
@@ -71,6 +74,7 @@ impl MonitorLoss {
                 requests.add(Command::Client(Operation::SetProperties { object, values }));
             }
         }
+
         out.notice(cx.event_notice::<RCM_EVENT_RESMON_DIED>(&[text]));
     }
 }

@@ -65,7 +65,7 @@ pub struct LinkStates {
 pub(super) struct OwnStatus {
     pub(super) lacks_witness: bool,
     pub(super) is_prevented: bool,
-    /// It runs nothing, and starts nothing before a request of it is applied.
+    /// This node runs nothing, and starts nothing until one of its requests is applied.
     pub(super) has_stopped: bool,
 }
 
@@ -108,9 +108,9 @@ impl Connectivity {
         self.last_requests.insert(node, index);
     }
 
-    /// Has this incarnation of `node` reported that it runs nothing, and has none of its requests
-    /// been applied since? It starts nothing until such a request is applied, so it can be fenced
-    /// at once.
+    /// Whether this incarnation of `node` has reported that it runs nothing, and none of its
+    /// requests has been applied since. The node starts nothing until such a request is applied, so
+    /// it can be fenced at once.
     pub(crate) fn has_self_fenced(&self, node: NodeId, incarnation: u64) -> bool {
         let last_request =
             self.last_requests.get(&node).copied().unwrap_or(0).max(self.snapshot_index);
@@ -133,8 +133,9 @@ impl Connectivity {
         for node in (view.1.members - self.view.1.members).iter() {
             self.joined_at.insert(node, now);
         }
-        let is_due = std::mem::replace(&mut self.view, view).1 != view.1
-            && !self.graph.lost_links.is_empty();
+
+        let is_due = self.view.1 != view.1 && !self.graph.lost_links.is_empty();
+        self.view = view;
         if is_due {
             // `Time(0)` forces an evaluation at once: the graph itself has already settled.
             self.changing.get_or_insert((Time(0), now));
@@ -148,10 +149,13 @@ impl Connectivity {
         let has_settled =
             |(first, last): (Time, Time)| now.since(last) >= settle || now.since(first) >= limit;
         if self.graph.lost_links.is_empty() {
-            (self.pruned, self.blocked, self.changing) = (NodeSet::EMPTY, NodeSet::EMPTY, None);
+            self.pruned = NodeSet::EMPTY;
+            self.blocked = NodeSet::EMPTY;
+            self.changing = None;
         } else if self.changing.is_some_and(has_settled) {
-            let pruned = self.graph.alive - surviving_set(&self.graph, view);
-            (self.pruned, self.blocked, self.changing) = (pruned, NodeSet::EMPTY, None);
+            self.pruned = self.graph.alive - surviving_set(&self.graph, view);
+            self.blocked = NodeSet::EMPTY;
+            self.changing = None;
         } else if self.changing.is_some() {
             let links = self
                 .graph
@@ -168,11 +172,12 @@ impl Connectivity {
     /// The link states for a heartbeat: this node's own, and those that the receiver does not get
     /// directly.
     pub(super) fn link_states(&self, cx: &Context, own: OwnStatus, to: NodeId) -> LinkStates {
-        let receiver = self.states.get(&to).filter(|_| self.graph.alive.contains(to));
+        let receiver = if self.graph.alive.contains(to) { self.states.get(&to) } else { None };
         let wanted = receiver.map_or(NodeSet::ALL, |(state, _)| state.suspected) & self.graph.alive;
         let relayed = wanted.iter().filter_map(|node| self.states.get(&node));
         let relayed = relayed
             .map(|(state, created_at)| LinkState { age: cx.now().since(*created_at), ..*state });
+
         // A node without a cluster state does not know its peers.
         let own_state = cx.has_state().then(|| self.own_link_state(cx, own));
         LinkStates { states: relayed.chain(own_state).collect(), view: self.view }
@@ -202,6 +207,7 @@ impl Connectivity {
     ) -> bool {
         let local = cx.node();
         self.last_heard.insert(from, cx.now());
+
         let mut has_changed = self.suspected.contains(from);
         if received.view.0 > self.view.0 {
             has_changed |= self.set_view(received.view, cx.now());
@@ -213,7 +219,9 @@ impl Connectivity {
                     || !self.graph.alive.contains(state.node);
             }
         }
-        // A node that was added while this one was away would never get a heartbeat from it.
+
+        // A node that was added while this node was down would otherwise never get a heartbeat from
+        // it.
         let has_lost_this_node =
             |state: &LinkState| state.node == from && state.lost.contains(local);
         if received.states.iter().any(has_lost_this_node) && !cx.state().nodes.contains_key(&from) {
@@ -228,6 +236,7 @@ impl Connectivity {
         let known_since = self.last_heard.get(&node).copied().unwrap_or(cx.now());
         let heard_at = relayed.max(peers.last_heard(node)).unwrap_or(known_since);
         let timeout = self.timeout_of(cx, node);
+
         // A node that has just joined may so far have talked only to the previous leader. If it was
         // silent here at that time, its timeout starts with the join.
         let was_silent = |joined_at: &Time| heard_at + Millis(timeout.0 / 2) <= *joined_at;
@@ -276,7 +285,7 @@ impl Connectivity {
         self.pruned.contains(node)
     }
 
-    /// Whether the node is pruned while others go on.
+    /// Whether the node is pruned while the cluster continues with other nodes.
     pub(super) fn is_kept_out(&self, node: NodeId) -> bool {
         self.is_pruned(node) && !(self.graph.alive - self.pruned).is_empty()
     }
@@ -295,14 +304,19 @@ impl Connectivity {
         is_leader: bool,
         out: &mut Outbox,
     ) {
-        let (state, local, now) = (cx.state(), cx.node(), cx.now());
+        let state = cx.state();
+        let local = cx.node();
+        let now = cx.now();
         if state.nodes.len() < 2 {
             return;
         }
+
         if state.applied > self.view.0 {
             self.set_view((state.applied, membership_view(state)), now);
         }
-        let (mut lost, mut suspected) = (NodeSet::EMPTY, NodeSet::EMPTY);
+
+        let mut lost = NodeSet::EMPTY;
+        let mut suspected = NodeSet::EMPTY;
         for node in state.nodes.keys().copied().filter(|node| *node != local) {
             // A node that has just been added gets the whole timeout to connect.
             let silence = now.since(*self.last_heard.entry(node).or_insert(now));
@@ -314,31 +328,37 @@ impl Connectivity {
                 lost = lost | NodeSet::single(node);
             }
         }
+
         self.is_dirty |= self.suspected != suspected;
-        (self.lost, self.suspected) = (lost, suspected);
+        self.lost = lost;
+        self.suspected = suspected;
         self.logged_down = self.logged_down & (suspected | self.pruned);
+
         let settle = Millis(if cx.sabotage().prune_at_once {
             0
         } else {
             state.heartbeat_delay().0 * SETTLE_HEARTBEATS
         });
+        let graph = self.current_graph(cx, own);
+        let is_self_fenced = self.is_self_fenced(cx, own);
+        let was_pruned = self.is_pruned(local);
+        let limit = Millis(cx.detection_time().0 * SETTLE_LIMIT_DETECTIONS);
+        let tick = cx.tick_length();
 
-        let (graph, is_self_fenced, was_pruned) =
-            (self.current_graph(cx, own), self.is_self_fenced(cx, own), self.is_pruned(local));
-        let (limit, tick) =
-            (Millis(cx.detection_time().0 * SETTLE_LIMIT_DETECTIONS), cx.tick_length());
-        self.is_dirty |=
-            std::mem::replace(&mut self.was_self_fenced, is_self_fenced) != is_self_fenced;
+        self.is_dirty |= self.was_self_fenced != is_self_fenced;
+        self.was_self_fenced = is_self_fenced;
         if graph != self.graph {
             self.is_dirty |= graph.lost_links != self.graph.lost_links;
             self.changing = Some((self.changing.map_or(now, |(first, _)| first), now));
             self.graph = graph;
         }
         self.prune(now, settle, limit);
+
         // Changes are flooded at once, so that a reconnected node need not wait, but at most once
         // per tick: in a large cluster every heartbeat changes something.
         if self.is_dirty && now.since(self.flooded_at) >= tick {
-            (self.is_dirty, self.flooded_at) = (false, now);
+            self.is_dirty = false;
+            self.flooded_at = now;
             out.heartbeat_now(cx, is_leader);
         }
         if self.is_pruned(local) && !was_pruned {
@@ -354,6 +374,7 @@ impl Connectivity {
             .values()
             .filter(|(state, created_at)| cx.now() < *created_at + self.timeout_of(cx, state.node));
         let states = current.map(|(state, _)| *state).chain([self.own_link_state(cx, own)]);
+
         let mut graph = ConnectivityGraph::default();
         let mut with_losses = Vec::new();
         for state in states {
@@ -365,6 +386,7 @@ impl Connectivity {
                 with_losses.push((state.node, state.lost - NodeSet::single(state.node)));
             }
         }
+
         for (node, lost) in with_losses {
             graph.lost_links.extend(
                 (lost & graph.alive).iter().map(|other| (node.min(other), node.max(other))),
@@ -376,35 +398,39 @@ impl Connectivity {
     }
 
     fn log_pruned(&self, cx: &Context, out: &mut Outbox) {
-        let (state, local) = (cx.state(), cx.node());
+        let state = cx.state();
+        let local = cx.node();
         let name = |node: &NodeId| format!("'{}'", state.node_name(*node));
         let links = &self.graph.lost_links;
         let Some((a, b)) = links.iter().find(|(a, b)| *a == local || *b == local).or(links.first())
         else {
             return;
         };
+
         let network =
             state.primary_interface(local).map(|(_, network)| network).unwrap_or_default();
         let detail = format!("{} and {} cannot reach each other", name(a), name(b));
-        let mut notice = match self.view.1.members.contains(local) && cx.is_member() {
-            true => cx.event_notice::<TM_EVENT_CLUSTER_NETWORK_PARTITIONED>(&[&network, &detail]),
-            false => cx.event_notice::<SERVICE_NETFT_ROUTE_INITIAL_FAILURE>(&[
+        let mut notice = if self.view.1.members.contains(local) && cx.is_member() {
+            cx.event_notice::<TM_EVENT_CLUSTER_NETWORK_PARTITIONED>(&[&network, &detail])
+        } else {
+            cx.event_notice::<SERVICE_NETFT_ROUTE_INITIAL_FAILURE>(&[
                 &state.node_name(local),
                 &detail,
-            ]),
+            ])
         };
         notice.subject = Some(Subject::Node(state.node_name(local)));
+
         let staying: Vec<String> =
             (self.graph.alive - self.pruned).iter().map(|node| name(&node)).collect();
-        notice.reasons = vec![match staying.is_empty() {
-            true => {
-                "members must all reach each other, and no such set of nodes has quorum".to_owned()
-            }
-            false => format!(
+        let reason = if staying.is_empty() {
+            "members must all reach each other, and no such set of nodes has quorum".to_owned()
+        } else {
+            format!(
                 "members must all reach each other; the cluster continues with {}",
                 staying.join(", ")
-            ),
-        }];
+            )
+        };
+        notice.reasons = vec![reason];
         out.notice(notice);
     }
 
@@ -417,17 +443,23 @@ impl Connectivity {
         is_stopping: bool,
         out: &mut Outbox,
     ) {
-        let (state, local) = (cx.state(), cx.node());
+        let state = cx.state();
+        let local = cx.node();
         if !cx.is_member() {
             return;
         }
-        let is_lost = |id: NodeId| match self.is_pruned(local) || is_stopping {
-            true => self.suspected.contains(id),
-            false => self.is_pruned(id) || self.node_deadline(cx, peers, id) <= cx.now(),
+
+        let is_lost = |id: NodeId| {
+            if self.is_pruned(local) || is_stopping {
+                self.suspected.contains(id)
+            } else {
+                self.is_pruned(id) || self.node_deadline(cx, peers, id) <= cx.now()
+            }
         };
         let members =
             state.nodes.values().filter(|node| node.id != local && node.state == NodeState::Up);
         let lost: NodeSet = members.map(|node| node.id).filter(|id| is_lost(*id)).collect();
+
         for node in (lost - self.logged_down).iter() {
             let mut notice = cx.event_notice::<EVENT_NODE_DOWN>(&[&cx.state().node_name(node)]);
             notice.reasons = vec![cx.state().removal_reason(node, self.is_pruned(node))];
@@ -453,7 +485,9 @@ pub(super) fn log_reconnection(
     {
         return;
     }
-    let (local, name) = (cx.state().node_name(cx.node()), cx.state().node_name(from));
+
+    let local = cx.state().node_name(cx.node());
+    let name = cx.state().node_name(from);
     out.notice(cx.event_notice::<CLUSSVC_TCP_RECONNECT_CONNECTION_REESTABLISHED>(&[
         &local,
         &name,

@@ -22,7 +22,7 @@ use crate::outbox::Outbox;
 use crate::replica::{MessageKind, RaftMessage};
 use crate::state::{Command, NodeCommand};
 
-/// Where this node stands with force quorum, prevent quorum and rejoining.
+/// This node's status regarding force quorum, prevent quorum and rejoining.
 #[derive(Debug)]
 pub(crate) struct LineageStatus {
     /// Set when this node must discard its store and rejoin.
@@ -71,7 +71,8 @@ impl LineageStatus {
     ) {
         if self.rejoining.is_none() {
             self.rejoining = Some(Rejoining { lineage, via, is_driver_notified: false });
-            let (name, own_lineage) = (cx.state().node_name(via), cx.config().lineage);
+            let name = cx.state().node_name(via);
+            let own_lineage = cx.config().lineage;
             let detail =
                 format!("'{name}' belongs to lineage {lineage}, this node to {own_lineage}");
             out.notice(cx.event_notice::<TWO_PARTITIONS_HAVE_QUORUM>(&[&detail]));
@@ -89,6 +90,7 @@ impl LineageStatus {
         if self.rejoining.is_some() {
             return false;
         }
+
         self.rejoining =
             Some(Rejoining { lineage: cx.config().lineage, via, is_driver_notified: false });
         let name = cx.state().node_name(via);
@@ -122,6 +124,7 @@ impl LineageStatus {
             self.is_quorum_prevented = false;
             replicas.own_mut().set_may_lead(true);
         }
+
         let is_in_flight =
             self.force_quorum_request.is_some_and(|sequence| requests.is_pending(sequence));
         if cx.config().forced
@@ -129,7 +132,9 @@ impl LineageStatus {
             && replicas.is_leader()
             && cx.state().quorum.lineage < cx.config().lineage
         {
-            let (node, incarnation, lineage) = (cx.node(), cx.incarnation(), cx.config().lineage);
+            let node = cx.node();
+            let incarnation = cx.incarnation();
+            let lineage = cx.config().lineage;
             self.force_quorum_request =
                 Some(requests.add(Command::Node(NodeCommand::QuorumForced {
                     node,

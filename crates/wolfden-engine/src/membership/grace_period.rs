@@ -19,8 +19,8 @@
 //!
 //! - **G4.** Nodes that are cut off from the host request grace only while the host heartbeat is
 //!   stale, so a live host never waits for a rival.
-//! - **G5.** The last one tells the next host until when its predecessor can have counted on the
-//!   witness.
+//! - **G5.** The last host heartbeat gives the next host the latest time at which its predecessor
+//!   could have relied on the witness.
 
 use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};
@@ -44,7 +44,7 @@ const POLLS_PER_DETECTION: u64 = 8;
 /// A host heartbeat is stale when it is older than the detection time divided by this: two
 /// ownership checks.
 const HOST_TIMEOUT_DIVISOR: u64 = 4;
-/// A span that was measured on another node's clock is lengthened by itself divided by this.
+/// A span that was measured on another node's clock is lengthened by `span / DRIFT_DIVISOR`.
 const DRIFT_DIVISOR: u64 = 16;
 
 /// A host heartbeat or a grace request on the quorum device.
@@ -62,10 +62,10 @@ pub struct DeviceRecord {
 /// What a poll has read from the quorum device.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeviceRecords {
-    /// Of the highest epoch that has one. `None` too if the device has no store of the witness's
-    /// voter: then it may not be the device that the other nodes see.
+    /// The host heartbeat of the highest epoch that has one. Also `None` if the device has no store
+    /// for the witness's voter, because it may then not be the device that the other nodes see.
     pub host_heartbeat: Option<DeviceRecord>,
-    /// The newest of each incarnation.
+    /// The newest request of each incarnation.
     pub grace_requests: Vec<DeviceRecord>,
 }
 
@@ -120,7 +120,9 @@ impl GrantTimes {
     /// Reports can overtake each other, so no time ever decreases.
     fn merge(&mut self, report: &GrantAges, now: Time) {
         self.others = self.others.max(now - report.others);
-        report.nodes.iter().for_each(|(node, age)| self.record(*node, now - *age));
+        for (node, age) in &report.nodes {
+            self.record(*node, now - *age);
+        }
     }
 
     /// Grants older than `horizon` are not listed.
@@ -229,27 +231,34 @@ impl Grace {
         out: &mut Outbox,
     ) {
         let Contact { cx, replicas, .. } = contact;
-        let needed = needed_witness(contact).map(|witness| (witness.resource, witness.voter));
-        self.is_device_unreachable &= needed.is_some();
-        let needed = needed.filter(|_| wants_grace(contact, is_eligible));
-        self.may_use_witness &= needed.is_some();
-        let forced =
-            || witness_of_forced_quorum(cx).map(|witness| (witness.resource, witness.voter));
-        let Some((resource, voter)) = needed.or_else(forced) else { return };
+        let mut needed = needed_witness(contact);
+        if needed.is_none() {
+            self.is_device_unreachable = false;
+        }
+        if needed.is_none() || !wants_grace(contact, is_eligible) {
+            needed = None;
+            self.may_use_witness = false;
+        }
+        let Some(witness) = needed.or_else(|| witness_of_forced_quorum(cx)) else { return };
+        let WitnessState { resource, voter, .. } = *witness;
 
         let detection = cx.detection_time().0;
         let has_grant = self.received.get(&voter).is_some_and(|expiry| *expiry > cx.now());
-        let interval = match (self.is_poll_pending, self.may_use_witness && !has_grant) {
-            (true, _) => detection / 2,
+        let interval = if self.is_poll_pending {
+            detection / 2
+        } else if self.may_use_witness && !has_grant {
             // The first grace request is written immediately after the poll that allows it.
-            (false, true) => 0,
-            (false, false) => detection / POLLS_PER_DETECTION,
+            0
+        } else {
+            detection / POLLS_PER_DETECTION
         };
         if cx.now().since(self.polled_at) < Millis(interval).max(cx.tick_length()) {
             return;
         }
+
         let requests_grace = self.may_use_witness && self.has_majority_with(contact, voter);
-        (self.polled_at, self.is_poll_pending) = (cx.now(), true);
+        self.polled_at = cx.now();
+        self.is_poll_pending = true;
         out.push(Effect::WitnessPoll { resource, voter, stamp: cx.now(), requests_grace });
         if self.may_use_witness {
             out.heartbeat_now(cx, replicas.is_leader());
@@ -278,30 +287,35 @@ impl Grace {
     ) {
         let Contact { cx, peers, .. } = contact;
         let PollResult { resource, voter, stamp, records } = poll;
-        self.is_poll_pending &= self.polled_at != stamp;
+        if self.polled_at == stamp {
+            self.is_poll_pending = false;
+        }
         self.is_device_unreachable = records.is_none();
         if let Some(records) = &records {
             self.record_grace_requests(cx, peers, &records.grace_requests, out);
         }
+
         if needed_witness(contact)
             .is_none_or(|witness| (witness.resource, witness.voter) != (resource, voter))
         {
             return;
         }
-        let Some((heartbeat, requests)) =
-            records.and_then(|records| Some((records.host_heartbeat?, records.grace_requests)))
+        let Some(DeviceRecords { host_heartbeat: Some(heartbeat), grace_requests }) = records
         else {
             self.may_use_witness = false;
             return;
         };
+
         let written = self.host_heartbeat_time(cx, peers, heartbeat);
         self.host_heartbeat = Some((heartbeat, written));
         let is_stale = stamp.since(written).0 >= cx.detection_time().0 / HOST_TIMEOUT_DIVISOR;
         let is_in_this_partition =
             heartbeat.node == cx.node() || self.has_recent_grant_of(cx, heartbeat.node);
         self.may_use_witness = is_stale || heartbeat.lacks_majority || is_in_this_partition;
+
+        // G1: the witness has granted the request once it is stored on the device.
         let own_request = (cx.node(), cx.incarnation(), stamp);
-        if requests
+        if grace_requests
             .iter()
             .any(|request| (request.node, request.incarnation, request.stamp) == own_request)
         {
@@ -340,11 +354,14 @@ impl Grace {
         let Contact { cx, replicas, .. } = contact;
         let latest = self.received.entry(voter).or_insert(expiry);
         *latest = expiry.max(*latest);
+
+        // Grace cannot be extended once it has expired; fencing (G2) relies on this.
         if !wants_grace(contact, is_eligible)
             || self.runs_until(contact).is_none_or(|until| until <= cx.now())
         {
             return;
         }
+
         let voters = &replicas.own().voters().voters;
         let own_expiry = voters.contains(&cx.voter()).then(|| cx.now() + cx.grace_timeout());
         let expiries = voters
@@ -352,10 +369,12 @@ impl Grace {
             .filter_map(|voter| self.received.get(voter).copied())
             .chain(own_expiry)
             .collect();
-        let granted = match cx.sabotage().grace_without_majority {
-            true => Some(expiry),
-            false => majority_acknowledged(expiries, voters.len()),
+        let granted = if cx.sabotage().grace_without_majority {
+            Some(expiry)
+        } else {
+            majority_acknowledged(expiries, voters.len())
         };
+
         let limit = contact.lease().map(|until| until + MAX_GRACE);
         self.until = self.until.max(granted.min(limit));
     }
@@ -372,11 +391,12 @@ impl Grace {
         to: NodeId,
         is_request: bool,
     ) -> GraceHeartbeat {
-        // The echoed stamp lies before the arrival of the heartbeat that carried it.
-        let granted = peers.last_heard(to).filter(|_| self.requesters.contains(&to));
+        // The echoed stamp is earlier than the arrival of the heartbeat that carried it.
+        let granted = if self.requesters.contains(&to) { peers.last_heard(to) } else { None };
         if let Some(received_at) = granted {
             self.own_grants.record(to, received_at);
         }
+
         GraceHeartbeat {
             timeout: if cx.sabotage().grant_without_length {
                 Millis(u32::MAX.into())
@@ -408,14 +428,19 @@ impl Grace {
         } else {
             self.requesters.remove(&from);
         }
+
         self.reported_grants.entry(voter).or_default().merge(&heartbeat.grace.grants, cx.now());
         if let Some(witness) = &heartbeat.witness {
             self.reported_grants.entry(witness.voter).or_default().merge(&witness.grants, cx.now());
         }
+
         let echo = heartbeat
             .echo
             .filter(|(incarnation, sent)| *incarnation == cx.incarnation() && *sent <= cx.now());
-        if let Some((_, sent)) = echo.filter(|_| heartbeat.grace.is_grant && voter != cx.voter()) {
+        if let Some((_, sent)) = echo
+            && heartbeat.grace.is_grant
+            && voter != cx.voter()
+        {
             self.receive_grant(
                 contact,
                 is_eligible,
@@ -436,6 +461,7 @@ impl Grace {
         let previous = std::mem::replace(&mut self.device_requests, requests.to_vec());
         for request in requests.iter().filter(|request| !previous.contains(request)) {
             self.device_grants.record(request.node, latest_write_time(cx, peers, *request));
+
             let is_renewed =
                 request.node != cx.node() && previous.iter().any(|old| old.node == request.node);
             if is_renewed
@@ -462,10 +488,12 @@ impl Grace {
         let is_witness =
             cx.state().quorum.witness.as_ref().is_some_and(|witness| witness.voter == voter);
         let sabotage = cx.sabotage();
-        if is_witness && sabotage.ignore_device_grants || !is_witness && sabotage.ignore_node_grants
-        {
+        let is_ignored =
+            if is_witness { sabotage.ignore_device_grants } else { sabotage.ignore_node_grants };
+        if is_ignored {
             return Some(Time(0));
         }
+
         if voter == cx.voter() {
             return Some(self.own_grants.last_grant(node));
         }
@@ -485,20 +513,25 @@ impl Grace {
         last_lease_proof: Time,
     ) -> Option<Time> {
         let Contact { cx, replicas, .. } = contact;
+
+        // G3: the cut-off time must not be earlier than the node's confirmation of the last vote
+        // change.
+        let progressed_at = self.progressed_at.get(&node).copied().unwrap_or_default();
+        let mut earliest = last_lease_proof.max(progressed_at);
         // After force quorum the witness has no vote here, but it still has a vote in the view of
         // `node`.
-        let is_forced = cx.config().forced && !cx.sabotage().ignore_device_grants;
-        let requested = is_forced.then(|| self.device_grants.last_grant(node));
-        let earliest = last_lease_proof
-            .max(requested.max(self.progressed_at.get(&node).copied()).unwrap_or_default());
+        if cx.config().forced && !cx.sabotage().ignore_device_grants {
+            earliest = earliest.max(self.device_grants.last_grant(node));
+        }
+
         let voters = &replicas.leading()?.voters().voters;
         let report = |voter: &VoterId| {
-            Some((
-                self.last_grant_by(contact, *voter, node)?.max(earliest),
-                contact.voter_acked(*voter)?,
-            ))
+            let granted = self.last_grant_by(contact, *voter, node)?.max(earliest);
+            let reported_at = contact.voter_acked(*voter)?;
+            Some((granted, reported_at))
         };
         let reports: Vec<(Time, Time)> = voters.iter().filter_map(report).collect();
+
         // Half of the fence margin allows for clock drift; within the other half the reports
         // arrive.
         let timeout = cx.state().longest_grace_timeout();
@@ -525,7 +558,7 @@ impl Grace {
             .leading()
             .is_none_or(|leading| leading.voters().voters == replicas.own().voters().voters);
         cx.sabotage().votes_run_ahead
-            || is_applied_here && positions.all_have_applied(cx, self.vote_change_index)
+            || (is_applied_here && positions.all_have_applied(cx, self.vote_change_index))
     }
 }
 
@@ -537,19 +570,16 @@ fn wants_grace(contact: Contact<'_>, is_eligible: bool) -> bool {
 fn needed_witness(contact: Contact<'_>) -> Option<&WitnessState> {
     let Contact { cx, replicas, .. } = contact;
     let witness = cx.state().quorum.witness.as_ref()?;
-    (replicas.own().voters().voters.contains(&witness.voter) && contact.is_lease_older_than(2))
-        .then_some(witness)
+    let has_vote = replicas.own().voters().voters.contains(&witness.voter);
+    (has_vote && contact.is_lease_older_than(2)).then_some(witness)
 }
 
 /// The witness, if quorum was forced here and a node of the previous lineage may still be in grace.
 fn witness_of_forced_quorum(cx: &Context) -> Option<&WitnessState> {
     let is_unfenced =
         |node: &Node| node.id != cx.node() && node.state == NodeState::Down && !node.fenced;
-    cx.state()
-        .quorum
-        .witness
-        .as_ref()
-        .filter(|_| cx.config().forced && cx.state().nodes.values().any(is_unfenced))
+    let witness = cx.state().quorum.witness.as_ref()?;
+    (cx.config().forced && cx.state().nodes.values().any(is_unfenced)).then_some(witness)
 }
 
 /// The latest local time at which a record that was just read can have been written. The writer's
@@ -559,6 +589,7 @@ fn latest_write_time(cx: &Context, peers: &Peers, record: DeviceRecord) -> Time 
         let is_this_incarnation = record.incarnation == cx.incarnation();
         return if is_this_incarnation { record.stamp } else { peers.started() };
     }
+
     let Some((incarnation, sent, received_at)) = peers.last_heartbeat(record.node) else {
         return cx.now();
     };

@@ -12,7 +12,7 @@ use crate::event::Effect;
 use crate::membership::lease::Contact;
 use crate::outbox::Outbox;
 
-/// HangRecoveryAction values: do nothing, log an event. Higher values end the service, each with a
+/// HangRecoveryAction values: do nothing, log an event. Higher values stop the service, each with a
 /// different dump.
 const ACTION_NONE: u32 = 0;
 const ACTION_LOG: u32 = 1;
@@ -22,11 +22,13 @@ const ACTION_LOG: u32 = 1;
 pub(crate) fn detect_hang(contact: Contact<'_>, elapsed: Millis, out: &mut Outbox) -> bool {
     let cx = contact.cx;
     let config = &cx.state().config;
-    let (limit, action) = (config.hang_timeout, config.hang_recovery);
+    let limit = config.hang_timeout;
+    let action = config.hang_recovery;
     // A hang does not matter in a service that was never a member.
     if elapsed < limit || action == ACTION_NONE || contact.lease().is_none() {
         return false;
     }
+
     let must_exit = action > ACTION_LOG;
     let mut notice = cx.event_notice::<OPERATION_EXCEEDED_TIMEOUT>(&[
         &(elapsed.0 / 1000).to_string(),
@@ -35,6 +37,7 @@ pub(crate) fn detect_hang(contact: Contact<'_>, elapsed: Millis, out: &mut Outbo
     notice.reasons =
         vec![format!("ClusSvcHangTimeout is {} s, HangRecoveryAction is {action}", limit.0 / 1000)];
     out.notice(notice);
+
     if must_exit {
         out.push(Effect::Fatal(format!(
             "it was unresponsive for {} s (HangRecoveryAction)",

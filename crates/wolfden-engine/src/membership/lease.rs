@@ -13,7 +13,7 @@ use crate::consensus::replicas::Replicas;
 use crate::context::Context;
 use crate::membership::connectivity::Connectivity;
 use crate::membership::peers::Peers;
-use crate::replica::{Replica, VoterId};
+use crate::replica::VoterId;
 use crate::witness::hosted_voter::HostedWitness;
 
 /// T2 exceeds the grace timeout by this percentage, and by at least [`FENCE_MARGIN_MIN`], to allow
@@ -26,7 +26,7 @@ pub const FENCE_MARGIN_MIN: Millis = Millis(200);
 /// quorum resource takes less.
 const WITNESS_TIMEOUT_DETECTIONS: u64 = 2;
 
-/// A lease that has used up its length divided by this has missed a renewal.
+/// A lease has missed a renewal once `length / OLD_LEASE_DIVISOR` has passed.
 const OLD_LEASE_DIVISOR: u64 = 4;
 
 /// T1: how long a lease lasts after the last proof of majority contact.
@@ -66,7 +66,7 @@ pub fn majority_past_ack(mut acks: Vec<Time>, voters: usize) -> Option<Time> {
 }
 
 /// This node's contact with the voters: who leads, who is reachable, and whether there is a lease.
-/// It only reads the parts that know, so its answers are never out of date.
+/// It borrows the components that hold this information, so its answers are never out of date.
 #[derive(Clone, Copy)]
 pub(crate) struct Contact<'a> {
     pub(crate) cx: &'a Context,
@@ -166,9 +166,8 @@ impl<'a> Contact<'a> {
     /// the heartbeat settings by which leases are measured. When it leads through the witness, its
     /// own replica may be far behind what is committed.
     pub(crate) fn may_grant_leases(self) -> bool {
-        let Some((first, leading)) = self.term_start_index.zip(self.replicas.leading()) else {
-            return false;
-        };
+        let Some(first) = self.term_start_index else { return false };
+        let Some(leading) = self.replicas.leading() else { return false };
         leading.committed() >= first
             && (self.cx.state().applied >= first || self.cx.sabotage().lease_before_apply)
     }
@@ -176,7 +175,10 @@ impl<'a> Contact<'a> {
     /// The latest time at which a majority acknowledged this leader. `None` unless it leads and has
     /// applied an entry of its term.
     pub(super) fn majority_contact(self) -> Option<Time> {
-        let voters = &self.replicas.leading().filter(|_| self.may_grant_leases())?.voters().voters;
+        if !self.may_grant_leases() {
+            return None;
+        }
+        let voters = &self.replicas.leading()?.voters().voters;
         let mut acks = Vec::with_capacity(voters.len());
         acks.extend(voters.iter().filter_map(|voter| self.voter_acked(*voter)));
         majority_acknowledged(acks, voters.len())
@@ -188,10 +190,13 @@ impl<'a> Contact<'a> {
             return Some(self.cx.now());
         }
         if let Some(hosted) = self.replicas.witness_with_voter(voter) {
-            return hosted.checked_at().filter(|_| hosted.replica().term() == self.replicas.term());
+            let is_same_term = hosted.replica().term() == self.replicas.term();
+            return if is_same_term { hosted.checked_at() } else { None };
         }
-        let node = self.cx.node_with_voter(voter);
-        node.map_or_else(|| self.peers.witness_acked(voter), |node| self.peers.acked(node))
+        match self.cx.node_with_voter(voter) {
+            Some(node) => self.peers.acked(node),
+            None => self.peers.witness_acked(voter),
+        }
     }
 
     /// The local time after which no earlier leader can have had contact with a majority; `None`
@@ -202,7 +207,10 @@ impl<'a> Contact<'a> {
     /// before the last change that *preceded* this leadership counts as having lasted until this
     /// node saw that change.
     pub(crate) fn previous_leader_contact(self) -> Option<Time> {
-        let voters = &self.replicas.leading().filter(|_| self.may_grant_leases())?.voters().voters;
+        if !self.may_grant_leases() {
+            return None;
+        }
+        let voters = &self.replicas.leading()?.voters().voters;
         let acks = voters.iter().filter_map(|voter| self.voter_past_ack(*voter)).collect();
         majority_past_ack(acks, voters.len()).map(|at| at.max(self.peers.voters_changed_at()))
     }
@@ -216,24 +224,23 @@ impl<'a> Contact<'a> {
                 if self.cx.sabotage().forget_takeover { Time(0) } else { hosted.previous_ack() };
             return Some(self.peers.past_ack().max(previous_host_ack));
         }
-        let node = self.cx.node_with_voter(voter);
-        node.map_or_else(
-            || self.peers.witness_past_ack(voter),
-            |node| self.peers.peer_past_ack(node),
-        )
+
+        match self.cx.node_with_voter(voter) {
+            Some(node) => self.peers.peer_past_ack(node),
+            None => self.peers.witness_past_ack(voter),
+        }
     }
 
     /// Whether the log received from the witness shows that this node was evicted while it was
     /// down.
     pub(crate) fn log_shows_eviction(self) -> bool {
-        let is_current = |(first, leading): &(u64, &Replica)| leading.applied() >= *first;
-        let Some((_, leading)) =
-            self.term_start_index.zip(self.replicas.leading()).filter(is_current)
-        else {
+        let Some(first) = self.term_start_index else { return false };
+        let Some(leading) = self.replicas.leading() else { return false };
+        if leading.applied() < first {
             return false;
-        };
+        }
         !leading.voters().contains(self.cx.voter())
-            || self.may_grant_leases() && !self.cx.state().nodes.contains_key(&self.cx.node())
+            || (self.may_grant_leases() && !self.cx.state().nodes.contains_key(&self.cx.node()))
     }
 
     // ---- who is where ----
@@ -264,8 +271,8 @@ impl<'a> Contact<'a> {
     pub(crate) fn is_reachable(self, id: NodeId) -> bool {
         let is_recent = |at: Time| self.cx.now().since(at) < self.cx.detection_time();
         id == self.cx.node()
-            || self.peers.last_heard(id).is_some_and(is_recent)
-                && !self.connectivity.is_ignored(self.cx, id)
+            || (self.peers.last_heard(id).is_some_and(is_recent)
+                && !self.connectivity.is_ignored(self.cx, id))
     }
 
     /// This node and the reachable nodes that would vote in an election.
@@ -302,6 +309,7 @@ impl<'a> Contact<'a> {
         if self.voter_acked(witness.voter).is_some_and(is_recent) {
             return WitnessHealth::Healthy;
         }
+
         let hosted_since =
             self.replicas.witness_with_voter(witness.voter).map(HostedWitness::since);
         let last_heard = self

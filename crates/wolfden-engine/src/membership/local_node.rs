@@ -118,7 +118,7 @@ impl LocalMembership {
 
     /// When the lease ended, while nothing may run.
     pub(crate) fn lapsed_at(&self) -> Option<Time> {
-        self.lapsed_at.filter(|_| !self.may_run())
+        if self.may_run() { None } else { self.lapsed_at }
     }
 
     /// Whether the service is shutting down.
@@ -150,7 +150,7 @@ impl LocalMembership {
         runs_until: Option<Time>,
     ) -> Option<Time> {
         let period = isolation_period(cx, monitor);
-        let isolated_since = self.lapsed_at().filter(|_| period.0 > 0);
+        let isolated_since = if period.0 > 0 { self.lapsed_at() } else { None };
         Some(isolated_since.or(runs_until)? + period)
     }
 
@@ -193,22 +193,27 @@ impl LocalMembership {
         if self.lapsed_at().is_none() {
             self.lapsed_at = Some(runs_until.unwrap_or(cx.now()).min(cx.now()));
         }
+
         let spared = executor.resources_kept_running(cx.state(), &self.run_permit(cx));
-        let detail = match spared.is_empty() {
-            true => "Every resource on this node is terminated",
-            false => "Resources that may not run in isolation are terminated on this node",
+        let detail = if spared.is_empty() {
+            "Every resource on this node is terminated"
+        } else {
+            "Resources that may not run in isolation are terminated on this node"
         };
         let mut notice = cx.event_notice::<MM_EVENT_ARBITRATION_FAILED>(&[detail]);
         notice.change = Some(Change::Quorum(false));
         let span = cx.state().config.heartbeat_span;
-        notice.reasons = vec![match contact.connectivity.is_pruned(cx.node()) {
-            true => "members must all reach each other, and this node was excluded".to_owned(),
-            false => format!(
+        let reason = if contact.connectivity.is_pruned(cx.node()) {
+            "members must all reach each other, and this node was excluded".to_owned()
+        } else {
+            format!(
                 "the last proof of contact is older than {} ms ({span}Delay x {span}Threshold)",
                 cx.detection_time().0
-            ),
-        }];
+            )
+        };
+        notice.reasons = vec![reason];
         out.notice(notice);
+
         if executor.is_active() {
             self.has_lapsed = true;
             executor.terminate_all_except(&spared, out);
@@ -252,6 +257,7 @@ impl LocalMembership {
             return;
         }
         self.logged_unformed = true;
+
         if !cx.has_state() {
             return;
         }
@@ -260,12 +266,15 @@ impl LocalMembership {
         if contact.connectivity.is_kept_out(cx.node()) {
             return;
         }
+
         if links.is_unplugged(cx) {
             out.notice(cx.event_notice::<SERVICE_NO_NETWORK_CONNECTIVITY>(&[]));
         } else if state.nodes.len() > 1 && contact.reachable().len() == 1 {
             out.notice(cx.event_notice::<SERVICE_NO_CONNECTIVITY>(&[&state.node_name(cx.node())]));
         }
-        let (votes, partition) = (state.votes(), contact.electors());
+
+        let votes = state.votes();
+        let partition = contact.electors();
         let needed = quorum::votes_needed(&votes);
         let available = partition.iter().filter(|id| votes.has_vote(**id)).count();
         let voters: Vec<String> =
@@ -293,6 +302,7 @@ impl LocalMembership {
     ) {
         let cx = contact.cx;
         self.report_request.take_if(|sequence| !requests.is_pending(*sequence));
+
         // A node that leaves alone reports with NodeLeft. A shutdown of the whole cluster waits for
         // the lost resources.
         let is_awaited = self.leaving == ShutdownPhase::Draining
@@ -305,16 +315,20 @@ impl LocalMembership {
         {
             return;
         }
+
         let state = cx.state();
         if !state.nodes.contains_key(&cx.node()) {
             return;
         }
         if state.is_quarantined(cx.node()) {
             self.log_quarantine(contact, out);
-            return self.self_fence(cx, executor, requests, out);
+            self.self_fence(cx, executor, requests, out);
+            return;
         }
         self.logged_quarantine = false;
-        let (node, incarnation) = (cx.node(), cx.incarnation());
+
+        let node = cx.node();
+        let incarnation = cx.incarnation();
         let is_member = cx.is_member();
         if is_member && !self.has_lapsed {
             return;
@@ -323,6 +337,7 @@ impl LocalMembership {
         if !executor.active().all(|id| running.contains(&id)) {
             return;
         }
+
         let command = if !running.is_empty() {
             Command::Node(NodeCommand::NodeReturned { node, incarnation, running })
         } else if is_member {
@@ -370,10 +385,11 @@ impl LocalMembership {
         self.utc_offset_minutes = minutes;
     }
 
-    /// Proposes this node's offset from UTC while the state has another one.
+    /// Proposes this node's offset from UTC while it differs from the state.
     pub(super) fn report_utc_offset(&mut self, cx: &Context, requests: &mut PendingRequests) {
         self.utc_offset_request.take_if(|sequence| !requests.is_pending(*sequence));
-        let (node, minutes) = (cx.node(), self.utc_offset_minutes);
+        let node = cx.node();
+        let minutes = self.utc_offset_minutes;
         let is_outdated =
             cx.state().nodes.get(&node).is_some_and(|member| member.utc_offset_minutes != minutes);
         if is_outdated && self.may_run() && self.utc_offset_request.is_none() {
@@ -391,7 +407,8 @@ impl LocalMembership {
         }
         self.leaving = ShutdownPhase::Draining;
         let drain = cx.state().config.drain_on_shutdown;
-        let (node, incarnation) = (cx.node(), cx.incarnation());
+        let node = cx.node();
+        let incarnation = cx.incarnation();
         requests.add(Command::Node(NodeCommand::NodeLeaving { node, incarnation, drain }));
         true
     }
@@ -404,7 +421,7 @@ impl LocalMembership {
         }
     }
 
-    /// Takes the next step of a shutdown. Returns true once, when the service may end.
+    /// Takes the next step of a shutdown. Returns true once, when the service may exit.
     pub(super) fn advance_shutdown(
         &mut self,
         contact: Contact<'_>,
@@ -413,8 +430,10 @@ impl LocalMembership {
         out: &mut Outbox,
     ) -> bool {
         let cx = contact.cx;
-        let (node, incarnation) = (cx.node(), cx.incarnation());
-        // A node that was away reads the log to its end first: the shutdown may be long over.
+        let node = cx.node();
+        let incarnation = cx.incarnation();
+
+        // A node that was down reads the log to its end first: the shutdown may be long over.
         let is_current =
             |member: &Node| self.has_caught_up || member.state != NodeState::Down || !member.fenced;
         let is_marked_leaving = |member: &Node| {
@@ -426,6 +445,7 @@ impl LocalMembership {
             // The cluster stops as a whole.
             self.leaving = ShutdownPhase::Draining;
         }
+
         let has_finished = match self.leaving {
             ShutdownPhase::Running | ShutdownPhase::Done => false,
             // The others may have admitted this node already, and be giving it a vote.
@@ -448,6 +468,7 @@ impl LocalMembership {
                 !requests.is_pending(sequence) && !self.is_waiting_for_vote_removal(contact)
             }
         };
+
         if has_finished {
             self.leaving = ShutdownPhase::Done;
         }
@@ -456,7 +477,8 @@ impl LocalMembership {
 
     /// Whether the state shows this node as leaving by itself, and nothing runs here any more.
     fn is_drained(&self, cx: &Context, executor: &Executor) -> bool {
-        let (state, node) = (cx.state(), cx.node());
+        let state = cx.state();
+        let node = cx.node();
         let is_leaving = state.nodes.get(&node).is_some_and(|member| member.leaving);
         // Resources terminated by a lease lapse are not waited for: NodeLeft covers them.
         let is_local = |resource: &Resource| {
@@ -470,8 +492,8 @@ impl LocalMembership {
         is_leaving && !state.shutdown.stopping && !owns_active && !executor.is_active()
     }
 
-    /// Proposes `NodeLeft` once this node's vote is dealt with. Returns true if the service may end
-    /// without that.
+    /// Proposes `NodeLeft` once the wait for the removal of this node's vote is over. Returns true
+    /// if the service may exit without proposing it.
     fn leave(&mut self, contact: Contact<'_>, requests: &mut PendingRequests) -> bool {
         if self.is_waiting_for_vote_removal(contact) {
             return false;
@@ -481,7 +503,9 @@ impl LocalMembership {
             // quorum without it and declare it down.
             return true;
         }
-        let (node, incarnation) = (contact.cx.node(), contact.cx.incarnation());
+
+        let node = contact.cx.node();
+        let incarnation = contact.cx.incarnation();
         self.leaving = ShutdownPhase::Reporting(
             requests.add(Command::Node(NodeCommand::NodeLeft { node, incarnation })),
         );
@@ -498,17 +522,22 @@ impl LocalMembership {
         if is_evicted_with_vote(contact) {
             return cx.now() < until;
         }
+
         let has_peers = cx.state().up_nodes().iter().any(|node| *node != cx.node());
         let has_vote = replicas.own().voters().voters.contains(&cx.voter());
-        let is_sole = !cx.state().config.dynamic_quorum || !has_peers;
+        let is_vote_fixed = !cx.state().config.dynamic_quorum || !has_peers;
+
         // If this node is one of the last three voters, it keeps its vote. The other nodes then
         // need the witness, so one of them has to host the witness.
-        let (state, votes) = (cx.state(), cx.state().votes());
+        let state = cx.state();
+        let votes = cx.state().votes();
         let keeps_vote =
-            is_sole || quorum::rebalance(&votes, &state.up_nodes(), true).has_vote(cx.node());
-        if !(has_peers && votes.witness_has_vote() && keeps_vote) {
-            return has_vote && !is_sole && cx.now() < until;
+            is_vote_fixed || quorum::rebalance(&votes, &state.up_nodes(), true).has_vote(cx.node());
+        let peers_need_witness = has_peers && votes.witness_has_vote() && keeps_vote;
+        if !peers_need_witness {
+            return has_vote && !is_vote_fixed && cx.now() < until;
         }
+
         let recorded_host =
             state.quorum.witness.as_ref().and_then(|witness| witness.host).map(|host| host.node);
         let is_transferred = contact
@@ -536,12 +565,16 @@ pub(crate) fn isolation_period(cx: &Context, monitor: MonitorKey) -> Millis {
 /// `NodeStarted`, after `ClusterStarts` if this node is the first to run.
 fn start_report(contact: Contact<'_>) -> Command {
     let cx = contact.cx;
-    let (state, node, incarnation) = (cx.state(), cx.node(), cx.incarnation());
-    let (address, version) = (cx.config().address.clone(), cx.config().version.clone());
+    let state = cx.state();
+    let node = cx.node();
+    let incarnation = cx.incarnation();
+    let address = cx.config().address.clone();
+    let version = cx.config().version.clone();
     let started = Command::Node(NodeCommand::NodeStarted { node, incarnation, address, version });
     if is_any_member_reachable(contact) {
         return started;
     }
+
     let cluster_starts =
         Command::Node(NodeCommand::ClusterStarts { node, seen_index: state.applied });
     Command::batch(vec![cluster_starts, started])

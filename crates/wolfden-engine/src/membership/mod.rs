@@ -19,7 +19,7 @@
 //! 3. The leader sends each node the age that its contact had when that node was last heard. The
 //!    node's lease ends at (its echoed timestamp) - age + T1. That timestamp precedes the hearing,
 //!    so this lease never outlasts the leader's. T1 is the shorter of the leader's and the node's:
-//!    a node that was away may have missed that it was shortened.
+//!    a node that was unreachable may have missed that it was shortened.
 //! 4. A new leader cannot know what its predecessor granted, but nothing was granted after a
 //!    majority stopped acknowledging it. So each node also reports the age of the last heartbeat it
 //!    acknowledged from an earlier leader. The newest among a majority is the latest possible past
@@ -198,7 +198,8 @@ impl Membership {
         to: NodeId,
         bodies: Vec<PeerBody>,
     ) -> PeerMessage {
-        let (incarnation, voter) = (cx.incarnation(), cx.voter());
+        let incarnation = cx.incarnation();
+        let voter = cx.voter();
         let sender = Sender {
             incarnation,
             voter,
@@ -227,6 +228,7 @@ impl Membership {
         if !self.check_lineage(cx, replicas, from, message, out) {
             return Admission::Dropped;
         }
+
         if from != cx.node() {
             if message.bodies.contains(&PeerBody::RolledBack { incarnation: cx.incarnation() }) {
                 let is_first_detection = self.lineage.on_rollback_detected(cx, from, out);
@@ -236,6 +238,7 @@ impl Membership {
                 return Admission::Dropped;
             }
         }
+
         if let Some(network) = message.network {
             self.links.record_arrival(from, network, cx.now());
         }
@@ -246,6 +249,7 @@ impl Membership {
                 self.update_connectivity(cx, replicas, executor, out);
             }
         }
+
         if self.connectivity.is_ignored(cx, from) {
             return Admission::Dropped;
         }
@@ -293,6 +297,7 @@ impl Membership {
         if self.positions.applied(sender.voter) > applied {
             self.grace.record_progress(from, cx.now());
         }
+
         if !is_trusted {
             self.send(
                 cx,
@@ -331,6 +336,7 @@ impl Membership {
         if !to_all && reply_to.is_empty() {
             return;
         }
+
         self.enter_term(consensus);
         let contact = self.contact(cx, consensus);
         let round = HeartbeatRound {
@@ -343,6 +349,7 @@ impl Membership {
             own: self.own_status(cx, executor),
         };
         self.granted_contact = self.granted_contact.max(round.contact.unwrap_or_default());
+
         let is_broadcast_to =
             |node: &NodeId| to_all && *node != cx.node() && cx.state().nodes.contains_key(node);
         for to in reply_to.into_iter().filter(|to| !is_broadcast_to(to)) {
@@ -369,15 +376,18 @@ impl Membership {
         if is_to_leader {
             self.peers.record_ack(to);
         }
+
         // After a short partition or freeze the next renewal may come too late, so request one. The
         // leader's reply requests nothing.
-        let wants_reply = wants_reply || is_to_leader && round.is_lease_old;
+        let wants_reply = wants_reply || (is_to_leader && round.is_lease_old);
         let committed = replicas.leading().unwrap_or(replicas.own()).committed();
         let witness = replicas.witness().map(|hosted| self.witness_heartbeat(cx, hosted));
+
         let missed = self.links.silent_links(cx, &self.local);
         if !missed.is_empty() {
             self.send(cx, replicas, to, PeerBody::Missed(missed), out);
         }
+
         let heartbeat =
             self.peers.heartbeat(to, cx.now(), wants_reply, round.contact, committed, witness);
         let lease_length = if cx.sabotage().grant_without_length {
@@ -386,6 +396,7 @@ impl Membership {
             lease_length(cx.detection_time())
         };
         let grace = self.grace.heartbeat(cx, &self.peers, to, round.requests_grace);
+
         self.send(
             cx,
             replicas,
@@ -409,7 +420,7 @@ impl Membership {
         }
     }
 
-    /// Handles a heartbeat from this node and its voter.
+    /// Handles a heartbeat from node `from`, whose store has the id `voter`.
     pub(crate) fn on_heartbeat(
         &mut self,
         cx: &Context,
@@ -423,6 +434,7 @@ impl Membership {
         if self.local.keeps_running() {
             connectivity::log_reconnection(cx, &self.peers, from, heartbeat.incarnation, out);
         }
+
         let contact = Contact::new(cx, consensus, &self.peers, &self.connectivity);
         self.grace.on_heartbeat(
             contact,
@@ -431,6 +443,7 @@ impl Membership {
             voter,
             heartbeat,
         );
+
         let leader = contact.leader();
         // A node that is joining does not know the cluster's heartbeat settings yet.
         let max_lease =
@@ -439,6 +452,7 @@ impl Membership {
         if let Some(proof) = self.peers.on_heartbeat(from, heartbeat, leader, max_lease, cx.now()) {
             self.grace.extend_after_lease(proof, cx.grace_timeout().min(heartbeat.grace.timeout));
         }
+
         if heartbeat.wants_reply {
             out.reply_with_heartbeat(from);
         }
@@ -516,9 +530,10 @@ impl Membership {
         let is_eligible = !self.lineage.is_rejoining() && !is_pruned;
         let had_lease = self.local.has_lease();
         let has_lease =
-            is_eligible && (contact.is_quorate() || cx.sabotage().ignore_lease && had_lease);
+            is_eligible && (contact.is_quorate() || (cx.sabotage().ignore_lease && had_lease));
         let has_grace =
             || is_eligible && self.grace.runs_until(contact).is_some_and(|until| cx.now() < until);
+
         if !has_lease && self.local.keeps_running() && has_grace() {
             self.local.stay_in_grace(cx, out);
             self.connectivity.log_lost_members(cx, &self.peers, false, out);
@@ -537,6 +552,7 @@ impl Membership {
             self.renew_earned_lease(cx, consensus);
             self.local.gain_lease(cx, out);
         }
+
         if is_pruned {
             self.local.on_pruned();
         }

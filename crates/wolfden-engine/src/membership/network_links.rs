@@ -10,7 +10,7 @@
 //!    The leader learns of all such losses and records them in the state
 //!    (`state::nodes::network_health`).
 //! 4. A node whose state may be out of date also uses the network on which it has just heard the
-//!    other one: that may have been enabled while it was away.
+//!    peer: that network may have been enabled while the node was out of contact.
 //! 5. A node sees at once that one of its own cables is disconnected. It avoids that network, and
 //!    reports it.
 //!
@@ -95,14 +95,15 @@ impl Links {
         membership: &LocalMembership,
         to: NodeId,
     ) -> impl Iterator<Item = Route<'a>> + use<'a> {
-        let (local, networks) = (cx.node(), &cx.state().config.networks);
+        let local = cx.node();
+        let networks = &cx.state().config.networks;
         let may_be_stale = !membership.may_run();
         let is_used_by_peer = move |network: &Network| {
             let arrived = self.peers.get(&to).and_then(|peer| peer.arrived.get(&network.id));
             arrived.is_some_and(|at| cx.now().since(*at) < cx.detection_time())
         };
         let is_used = move |route: &Route<'_>| {
-            route.local.is_internal() || may_be_stale && is_used_by_peer(route.local)
+            route.local.is_internal() || (may_be_stale && is_used_by_peer(route.local))
         };
         cx.state()
             .routes(local, to)
@@ -121,6 +122,7 @@ impl Links {
         if cx.state().config.networks.len() < 2 {
             return None;
         }
+
         let is_silent = |route: &Route<'_>| {
             let reported = self.reported_silent.get(&to).into_iter().flatten();
             let mut reported = reported.filter(|missed| missed.node == cx.node());
@@ -129,6 +131,7 @@ impl Links {
                 || self.silence(to, route.local.id) >= link_timeout(cx)
                 || reported.any(|missed| missed.network == route.remote.id)
         };
+
         let working = self.routes(cx, membership, to).find(|route| !is_silent(route));
         working.or_else(|| self.routes(cx, membership, to).next()).map(|route| route.remote.id)
     }
@@ -136,7 +139,8 @@ impl Links {
     /// How long a node's heartbeats have arrived on other networks but not on this one.
     fn silence(&self, node: NodeId, network: Guid) -> Millis {
         let silence = |peer: &PeerLinks| {
-            Some(peer.last_heartbeat.as_ref()?.1.since(*peer.silent_since.get(&network)?))
+            let (_, last_arrival) = peer.last_heartbeat.as_ref()?;
+            Some(last_arrival.since(*peer.silent_since.get(&network)?))
         };
         self.peers.get(&node).and_then(silence).unwrap_or_default()
     }
@@ -174,19 +178,22 @@ impl Links {
         let heartbeat = message.bodies.iter().find_map(|body| {
             if let PeerBody::Heartbeat(heartbeat) = body { Some(heartbeat) } else { None }
         });
-        let Some((network, heartbeat)) =
-            message.network.zip(heartbeat).filter(|_| from != cx.node())
-        else {
+        let Some(heartbeat) = heartbeat else { return false };
+        let Some(network) = message.network else { return false };
+        if from == cx.node() {
             return false;
-        };
+        }
+
         let missed = message
             .bodies
             .iter()
             .find_map(|body| if let PeerBody::Missed(links) = body { Some(links) } else { None });
         self.reported_silent.insert(from, missed.cloned().unwrap_or_default());
+
         let networks: Vec<Guid> =
             self.routes(cx, membership, from).map(|route| route.local.id).collect();
-        let (now, detection) = (cx.now(), cx.detection_time());
+        let now = cx.now();
+        let detection = cx.detection_time();
         let peer = self.peers.entry(from).or_default();
         let is_duplicate = peer.last_heartbeat.as_ref().is_some_and(|(last, _)| last == heartbeat);
         if !is_duplicate {
@@ -214,12 +221,14 @@ impl Links {
         if cx.state().config.networks.len() < 2 {
             return;
         }
+
         let mut copies = Vec::new();
         for effect in out.effects() {
             let Effect::Send { to, message } = effect else { continue };
             if !message.bodies.iter().any(PeerBody::is_liveness_traffic) {
                 continue;
             }
+
             let networks = self.routes(cx, membership, *to).map(|route| route.remote);
             for network in networks.filter(|network| message.network != Some(network.id)) {
                 let bodies = message
@@ -244,7 +253,8 @@ impl Links {
         membership: &LocalMembership,
         requests: &mut PendingRequests,
     ) {
-        let (node, addresses) = (cx.node(), &cx.config().interfaces);
+        let node = cx.node();
+        let addresses = &cx.config().interfaces;
         if self.has_reported_interfaces || addresses.is_empty() || !membership.may_run() {
             return;
         }
@@ -311,7 +321,7 @@ impl Links {
         self.disconnected = disconnected;
     }
 
-    /// Proposes this node's disconnected cables while the state has others. A report that has
+    /// Proposes this node's disconnected cables while they differ from the state. A report that has
     /// become wrong before it was applied is withdrawn.
     pub(super) fn report_media(
         &mut self,
@@ -326,12 +336,15 @@ impl Links {
             requests.withdraw(*sequence);
             self.media_report = None;
         }
-        let (node, state) = (cx.node(), cx.state());
+
+        let node = cx.node();
+        let state = cx.state();
         let recorded = state
             .disconnected
             .iter()
             .filter(|(other, _)| *other == node)
             .map(|(_, network)| network);
+
         // With no network left, only a leader's report could be applied later, and nothing may
         // depend on who leads.
         let is_usable = |network: &Network| {
@@ -343,6 +356,7 @@ impl Links {
             || state.nodes.values().all(|other| other.id == node || other.state != NodeState::Up);
         let can_report =
             || membership.may_run() && (state.config.networks.iter().any(is_usable) || is_alone());
+
         if !recorded.eq(self.disconnected.iter()) && can_report() {
             let command =
                 NodeCommand::MediaChanged { node, disconnected: self.disconnected.clone() };
@@ -362,6 +376,7 @@ impl Links {
             self.candidate_lost = None;
             return None;
         }
+
         let wait = Millis(cx.state().heartbeat_delay().0 * REPORT_HEARTBEATS);
         let since = self
             .candidate_lost
@@ -376,10 +391,12 @@ impl Links {
     /// state.
     fn lost_links(&self, cx: &Context, membership: &LocalMembership) -> VecSet<LostLink> {
         let state = cx.state();
-        let (local, detection) = (cx.node(), cx.detection_time());
+        let local = cx.node();
+        let detection = cx.detection_time();
         if state.config.networks.len() < 2 {
             return VecSet::new();
         }
+
         let is_up =
             |id: NodeId| state.nodes.get(&id).is_some_and(|node| node.state == NodeState::Up);
         let has_reported = |id: NodeId| id == local || self.reported_silent.contains_key(&id);
@@ -392,6 +409,7 @@ impl Links {
         let lost = reports.filter(|(_, missed)| missed.span >= detection);
         let lost = lost
             .map(|(node, missed)| (node.min(missed.node), node.max(missed.node), missed.network));
+
         let previous = state
             .lost_links
             .iter()

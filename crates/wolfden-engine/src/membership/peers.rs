@@ -27,7 +27,7 @@ pub struct Heartbeat {
     /// From a leader: how much older its contact with a majority is than the arrival of the
     /// heartbeat that it echoes.
     pub contact_age: Option<Millis>,
-    /// T1 by the sender's settings: a lease that it grants is no longer.
+    /// T1 by the sender's settings: the maximum length of a lease that it grants.
     pub lease_length: Millis,
     /// The sender follows the receiver, and will report this heartbeat in `past_ack_age`. Only then
     /// is it an acknowledgement.
@@ -137,6 +137,7 @@ impl Peers {
         if term <= self.term {
             return;
         }
+
         self.term = term;
         if let Some((_, at)) = self.own_ack.filter(|(ack_term, _)| *ack_term < term) {
             self.own_past_ack = self.own_past_ack.max(at);
@@ -144,6 +145,7 @@ impl Peers {
         if was_leader {
             self.own_past_ack = self.own_past_ack.max(granted);
         }
+
         if let Some(witness) = &mut self.witness {
             witness.acked = None;
             witness.past_ack = None;
@@ -199,6 +201,7 @@ impl Peers {
         peer.last_heard = Some(now);
         peer.stamp = peer.stamp.max(Some(heartbeat.sent));
         peer.clock = heartbeat.clock;
+
         // An echo of a timestamp that this incarnation did not send proves nothing.
         let echo = heartbeat
             .echo
@@ -206,15 +209,20 @@ impl Peers {
             .map(|(_, sent)| sent);
         // A node that has given up on its leader still answers in the same term, but keeps no
         // record of that.
-        let acked = echo.filter(|_| heartbeat.is_ack);
+        let acked = if heartbeat.is_ack { echo } else { None };
         if heartbeat.term == self.term {
             peer.past_ack = Some(now - heartbeat.past_ack_age);
             peer.acked = peer.acked.max(acked);
         }
         self.update_witness(from, heartbeat, acked, now);
+
         // After a cut the grant can arrive before the replica knows who leads.
         let is_leader = leader == Some(from) || heartbeat.term >= self.term;
-        let (age, echo) = heartbeat.contact_age.zip(echo).filter(|_| is_leader)?;
+        if !is_leader {
+            return None;
+        }
+        let age = heartbeat.contact_age?;
+        let echo = echo?;
         self.granted_until =
             self.granted_until.max(Some(echo + max_lease.min(heartbeat.lease_length) - age));
         self.granted_index = self.granted_index.max(heartbeat.committed);
@@ -254,12 +262,14 @@ impl Peers {
             }
             return;
         };
+
         let previous = self
             .witness
             .filter(|witness| witness.voter == report.voter && witness.epoch >= report.epoch);
         if previous.is_some_and(|witness| witness.epoch > report.epoch || witness.host != from) {
             return;
         }
+
         let mut remote = previous.unwrap_or(RemoteWitness {
             host: from,
             epoch: report.epoch,
@@ -270,7 +280,8 @@ impl Peers {
         });
         remote.last_heard = now;
         if report.term == self.term && heartbeat.term == self.term {
-            // The echoed stamp lies before the moment at which the age of the check was measured.
+            // The echoed stamp is earlier than the moment at which the age of the check was
+            // measured.
             let acked = echo.zip(report.checked_age).map(|(echo, age)| echo - age);
             remote.acked = remote.acked.max(acked);
             remote.past_ack = Some(now - report.past_ack_age);

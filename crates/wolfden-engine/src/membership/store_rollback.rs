@@ -79,6 +79,7 @@ impl PeerPositions {
                 return SenderVerdict::RolledBack { recorded };
             }
         }
+
         let updated = PeerRecord {
             incarnation: sender.incarnation,
             position: previous.position.field_max(sender.position),
@@ -113,6 +114,7 @@ impl PeerPositions {
         if verdict == SenderVerdict::Trusted || cx.sabotage().trust_rolled_back_stores {
             return true;
         }
+
         if let SenderVerdict::RolledBack { recorded } = verdict
             && self.last_warned_incarnation != sender.incarnation
         {
@@ -138,6 +140,7 @@ impl PeerPositions {
         if !self.is_dirty || !cx.has_state() || cx.now().since(self.written_at) < WRITE_INTERVAL {
             return None;
         }
+
         // Forget stores that are neither Raft members nor assigned to a node.
         let mut members = replicas.own().voters().members();
         members.extend(cx.state().nodes.values().map(|node| node.voter));
@@ -150,7 +153,7 @@ impl PeerPositions {
     /// Has every other node that may be running something applied this log entry?
     pub(crate) fn all_have_applied(&self, cx: &Context, index: u64) -> bool {
         let may_run = |node: &&Node| {
-            node.state == NodeState::Up || node.state == NodeState::Down && !node.fenced
+            node.state == NodeState::Up || (node.state == NodeState::Down && !node.fenced)
         };
         let mut others =
             cx.state().nodes.values().filter(|node| node.id != cx.node()).filter(may_run);

@@ -139,7 +139,8 @@ impl Message {
     pub(crate) fn format(&self, parameters: &[String]) -> Option<String> {
         let mut sentence = String::new();
         for (index, part) in self.template.split(['{', '}']).enumerate() {
-            sentence += if index % 2 == 0 { part } else { self.value(part, parameters)? };
+            let is_literal = index % 2 == 0;
+            sentence += if is_literal { part } else { self.value(part, parameters)? };
         }
         Some(sentence)
     }

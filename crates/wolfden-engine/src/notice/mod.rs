@@ -197,9 +197,11 @@ impl Notice {
     /// What happened, as a sentence.
     #[must_use]
     pub fn text(&self) -> Cow<'_, str> {
-        let Some(id) = self.event.filter(|_| self.message.is_empty()) else {
+        if !self.message.is_empty() {
             return Cow::Borrowed(&self.message);
-        };
+        }
+        let Some(id) = self.event else { return Cow::Borrowed(&self.message) };
+
         let unknown = || {
             format!(
                 "Event {id}, which this version cannot describe: {}",

@@ -21,7 +21,7 @@ const MAX_SITES: usize = 6;
 /// The most combinations of votes per site that are all tried: enough for two sites of 8 nodes.
 const MAX_VOTE_COMBINATIONS: usize = 81;
 
-/// Of how many failures a cluster survives how many.
+/// The number of failure cases, and how many of them a cluster survives.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Score {
@@ -34,7 +34,7 @@ pub struct Score {
 #[serde(rename_all = "PascalCase")]
 pub struct Candidate {
     pub layout: Layout,
-    /// The cluster is configured so.
+    /// This is the cluster's current configuration.
     pub is_current: bool,
     /// One node fails, or the witness.
     pub single: Score,
@@ -63,7 +63,7 @@ pub struct Advice {
     pub recommendation: Vec<String>,
 }
 
-/// Tries the candidates on a cluster. Among those that survive alike, one with a witness comes
+/// Tries the candidates on a cluster. Among those with equal scores, one with a witness comes
 /// first (Microsoft, "Configure and manage quorum"), then the one with the fewest changes, then a
 /// file share if there are sites and a disk if not.
 ///
@@ -72,9 +72,10 @@ pub struct Advice {
 pub fn advise(current: &Layout) -> Result<Advice, VotesError> {
     let present = score(current.clone(), true)?;
     let mut candidates = vec![present.clone()];
-    // An alternative that leaves no node with a vote is none.
+    // An alternative that leaves no node with a vote is invalid, and is skipped.
     candidates
         .extend(alternatives(current).into_iter().filter_map(|layout| score(layout, false).ok()));
+
     let wants_witness = current.nodes.len() > 1 && current.dynamic_quorum;
     let usual = if current.sites().is_empty() { Witness::Disk } else { Witness::FileShare };
     let preference = |layout: &Layout| {
@@ -84,6 +85,7 @@ pub fn advise(current: &Layout) -> Result<Advice, VotesError> {
     candidates.sort_by(|a, b| {
         b.compare_survival(a).then_with(|| preference(&a.layout).cmp(&preference(&b.layout)))
     });
+
     Ok(Advice {
         warnings: warnings(&present),
         recommendation: recommendation(&present, &candidates[0]),
@@ -93,7 +95,8 @@ pub fn advise(current: &Layout) -> Result<Advice, VotesError> {
 
 impl Score {
     fn add(&mut self, survived: u32, cases: u32) {
-        (self.survived, self.cases) = (self.survived + survived, self.cases + cases);
+        self.survived += survived;
+        self.cases += cases;
     }
 
     /// Compares the shares of fatal cases; the smaller share is the greater score.
@@ -119,10 +122,15 @@ impl Candidate {
 
 fn score(layout: Layout, is_current: bool) -> Result<Candidate, VotesError> {
     let table = count_failures(&layout, 2)?;
-    let [mut single, mut sites, mut two_in_turn, mut two_at_once] = [Score::default(); 4];
+    let mut single = Score::default();
+    let mut sites = Score::default();
+    let mut two_in_turn = Score::default();
+    let mut two_at_once = Score::default();
     let mut fatal = Vec::new();
+
     for (in_turn, at_once) in table.one_by_one.iter().zip(&table.at_once) {
-        if at_once.nodes_lost + u32::from(at_once.witness_lost) == 1 {
+        let voters_lost = at_once.nodes_lost + u32::from(at_once.witness_lost);
+        if voters_lost == 1 {
             single.add(at_once.survived, at_once.cases);
             let name = |voter| {
                 if at_once.witness_lost {
@@ -139,6 +147,7 @@ fn score(layout: Layout, is_current: bool) -> Result<Candidate, VotesError> {
             two_at_once.add(at_once.survived, at_once.cases);
         }
     }
+
     let mut witness_site_loss = None;
     for failure in &table.sites {
         sites.add(u32::from(!failure.survivors.is_empty()), 1);
@@ -154,6 +163,7 @@ fn score(layout: Layout, is_current: bool) -> Result<Candidate, VotesError> {
             });
         }
     }
+
     Ok(Candidate {
         layout,
         is_current,
@@ -169,13 +179,14 @@ fn score(layout: Layout, is_current: bool) -> Result<Candidate, VotesError> {
 /// Every candidate but the current configuration.
 fn alternatives(current: &Layout) -> Vec<Layout> {
     let sites = Some(current.sites()).filter(|sites| sites.len() <= MAX_SITES).unwrap_or_default();
-    let apart = current.witness_site.clone().filter(|_| shared_site(current).is_none());
+    let apart = if shared_site(current).is_none() { current.witness_site.clone() } else { None };
     let places: Vec<Option<String>> =
         [apart].into_iter().chain(sites.iter().map(|site| Some((*site).to_owned()))).collect();
     let mut witnesses = vec![(Model::NodeMajority, None)];
     for model in [Model::NodeAndFileShareMajority, Model::NodeAndDiskMajority] {
         witnesses.extend(places.iter().map(|place| (model, place.clone())));
     }
+
     let mut weights: Vec<Vec<bool>> = vec![
         current.nodes.iter().map(|node| node.has_weight).collect(),
         vec![true; current.nodes.len()],
@@ -183,15 +194,14 @@ fn alternatives(current: &Layout) -> Vec<Layout> {
     weights.extend(
         votes_per_site(current, &sites).iter().map(|votes| weights_for(current, &sites, votes)),
     );
+
     let mut layouts: Vec<Layout> = Vec::new();
     for weights in &weights {
         for (model, witness_site) in witnesses.iter().cloned() {
             let mut layout = Layout { model, witness_site, ..current.clone() };
-            layout
-                .nodes
-                .iter_mut()
-                .zip(weights)
-                .for_each(|(node, weight)| node.has_weight = *weight);
+            for (node, weight) in layout.nodes.iter_mut().zip(weights) {
+                node.has_weight = *weight;
+            }
             if !changes(current, &layout).is_empty() && !layouts.contains(&layout) {
                 layouts.push(layout);
             }
@@ -216,6 +226,7 @@ fn votes_per_site(layout: &Layout, sites: &[&str]) -> Vec<Vec<usize>> {
         }
         return combinations;
     }
+
     // In a larger cluster, each site in turn has no votes, or is the limit for all others.
     let mut combinations = Vec::new();
     for (index, limit) in sizes.iter().enumerate() {
@@ -269,14 +280,15 @@ fn changes(from: &Layout, to: &Layout) -> Vec<String> {
     } else if shared_site(from) != shared_site(to) {
         changes.push(format!("Put the witness{place}."));
     }
+
     for (_, node) in from
         .nodes
         .iter()
         .zip(&to.nodes)
         .filter(|(before, after)| before.has_weight != after.has_weight)
     {
-        let (verb, name) =
-            (if node.has_weight { "Give a vote to" } else { "Remove the vote from" }, &node.name);
+        let verb = if node.has_weight { "Give a vote to" } else { "Remove the vote from" };
+        let name = &node.name;
         changes.push(format!(
             "{verb} {name}: cluster node properties {name} NodeWeight={}",
             u8::from(node.has_weight)
@@ -287,13 +299,14 @@ fn changes(from: &Layout, to: &Layout) -> Vec<String> {
 
 fn warnings(current: &Candidate) -> Vec<String> {
     let layout = &current.layout;
-    let sentence = |(index, fatal): (usize, &String)| match shared_site(layout)
-        .filter(|_| current.witness_site_loss == Some(index))
-    {
-        Some(site) => format!("The witness is at site {site}: losing {site} stops the cluster."),
-        None => format!("{}{} stops the cluster.", fatal[..1].to_uppercase(), &fatal[1..]),
+    let sentence = |(index, fatal): (usize, &String)| match shared_site(layout) {
+        Some(site) if current.witness_site_loss == Some(index) => {
+            format!("The witness is at site {site}: losing {site} stops the cluster.")
+        }
+        _ => format!("{}{} stops the cluster.", fatal[..1].to_uppercase(), &fatal[1..]),
     };
     let mut warnings: Vec<String> = current.fatal.iter().enumerate().map(sentence).collect();
+
     if layout.nodes.len() > 1 && !layout.dynamic_quorum && layout.model.has_node_votes() {
         warnings.push(
             "Dynamic quorum is off, so votes are not adjusted after failures. To turn it on, run: \

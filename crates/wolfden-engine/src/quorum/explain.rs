@@ -99,6 +99,7 @@ impl Explainer<'_> {
                 format!("{} ({reason})", (self.name)(*id))
             },
         );
+
         let witness = self.votes.witness.filter(|vote| !vote.dynamic).map(|vote| {
             let reason = if self.witness_healthy {
                 "not needed, because the number of node votes is odd"
@@ -107,12 +108,14 @@ impl Explainer<'_> {
             };
             format!("the {} ({reason})", vote.kind)
         });
+
         let entries: Vec<String> = nodes.chain(witness).collect();
         (!entries.is_empty()).then(|| format!("Not currently voting: {}.", entries.join(", ")))
     }
 
     fn describe_status(&self) -> String {
-        let (total, needed) = (self.votes.total(), votes_needed(self.votes));
+        let total = self.votes.total();
+        let needed = votes_needed(self.votes);
         let head = format!(
             "Quorum requires {needed} of {total} (more than half). Votes present: {}.",
             self.votes_present()
@@ -134,15 +137,13 @@ impl Explainer<'_> {
             .iter()
             .filter(|id| self.votes.nodes.contains_key(id))
             .map(|id| Voter::Node(*id));
-        let witness = self
-            .votes
-            .witness
-            .filter(|_| self.witness_healthy)
-            .map(|vote| Voter::Witness(vote.kind));
+        let witness = if self.witness_healthy { self.votes.witness } else { None };
+        let witness = witness.map(|vote| Voter::Witness(vote.kind));
         let mut by_outcome: VecMap<Option<(usize, usize)>, VecSet<Voter>> = VecMap::new();
         for voter in nodes.chain(witness) {
             by_outcome.entry(self.votes_after_failure(voter)).or_default().insert(voter);
         }
+
         let sentence = |(outcome, voters): (Option<(usize, usize)>, VecSet<Voter>)| {
             let names = self.join_names(voters, "or");
             match outcome {
@@ -169,6 +170,7 @@ impl Explainer<'_> {
             }
             Voter::Witness(_) => witness_healthy = false,
         }
+
         match quorum_status(self.votes, &up, witness_access(witness_healthy)) {
             QuorumStatus::Lost => None,
             QuorumStatus::Quorate | QuorumStatus::NeedsWitness => {

@@ -1,5 +1,5 @@
 //! Everything that decides which failures a cluster survives: the model, the weights, and where the
-//! voters stand.
+//! voters are located.
 
 use serde::Serialize;
 use wolfden_api::{NodeId, names};
@@ -7,14 +7,14 @@ use wolfden_api::{NodeId, names};
 use super::model::{Model, Voter};
 use crate::state::ClusterState;
 
-/// A cluster as far as its quorum goes, with all of its nodes up.
+/// A cluster's quorum configuration, with all of its nodes up.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Layout {
     pub model: Model,
     /// In the order of their ids.
     pub nodes: Vec<LayoutNode>,
-    /// `None`: there is no witness, or it stands apart from all nodes.
+    /// `None`: there is no witness, or it shares its site with no node.
     pub witness_site: Option<String>,
     pub dynamic_quorum: bool,
     /// `LowerQuorumPriorityNodeID`.
@@ -55,8 +55,8 @@ impl Layout {
         }
     }
 
-    /// The configuration of a cluster, with the sites that FaultDomainId names. No state says where
-    /// the witness stands.
+    /// The configuration of a cluster, with the sites that FaultDomainId names. The witness's site
+    /// is not part of the state.
     #[must_use]
     pub fn of(state: &ClusterState, witness_site: Option<&str>) -> Layout {
         let nodes = state.nodes.values().map(|node| LayoutNode {
@@ -68,9 +68,11 @@ impl Layout {
         Layout {
             model: state.quorum.model,
             nodes: nodes.collect(),
-            witness_site: witness_site
-                .filter(|_| state.quorum.witness.is_some())
-                .map(str::to_owned),
+            witness_site: if state.quorum.witness.is_some() {
+                witness_site.map(str::to_owned)
+            } else {
+                None
+            },
             dynamic_quorum: state.config.dynamic_quorum,
             lower_priority: state.config.lower_priority.filter(|id| state.nodes.contains_key(id)),
             preferred_site: Some(state.config.preferred_site.clone())
@@ -92,7 +94,7 @@ impl Layout {
         sites
     }
 
-    /// Whether the witness stands at this site.
+    /// Whether the witness is at this site.
     #[must_use]
     pub fn has_witness_at(&self, site: &str) -> bool {
         self.witness_site.as_deref().is_some_and(|own| names::same(own, site))

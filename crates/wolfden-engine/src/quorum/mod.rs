@@ -10,7 +10,7 @@
 //! |---|---|
 //! | `model` | the quorum models and [`Votes`]: the last agreed configuration |
 //! | `rules` | how many votes are needed, who keeps quorum, and how votes move with the membership |
-//! | `pruning` | who goes on when the nodes do not all hear each other |
+//! | `pruning` | which nodes continue when they cannot all reach each other |
 //! | `explain` | the same in prose |
 //! | `layout` | a whole configuration, with weights and sites |
 //! | `survival_table` | the failures of a layout: a table of survivors |

@@ -189,7 +189,10 @@ pub enum VotesError {
          use DiskOnly"
     )]
     NoNodeVote(Model),
-    #[error("{0} nodes exceed the limit of {max} per cluster; use fewer nodes", max = limits::NODES)]
+    #[error(
+        "{0} nodes exceed the limit of {max} per cluster; use fewer nodes",
+        max = limits::NODES
+    )]
     TooManyNodes(usize),
 }
 
@@ -214,6 +217,7 @@ impl Votes {
         if model.has_node_votes() && !weights.values().any(|weight| *weight) {
             return Err(VotesError::NoNodeVote(model));
         }
+
         let vote = |weight: bool| NodeVote { weight, dynamic: weight };
         Ok(Votes {
             nodes: weights

@@ -1,4 +1,4 @@
-//! Pruning: which nodes go on when they do not all hear each other (reference 7.3, stage 3).
+//! Pruning: which nodes continue when they cannot all reach each other (reference 7.3, stage 3).
 
 use std::ops::{BitAnd, BitOr, Sub};
 
@@ -45,6 +45,7 @@ impl NodeSet {
 
     /// In ascending order.
     pub fn iter(self) -> impl Iterator<Item = NodeId> {
+        // `rest & (rest - 1)` clears the lowest set bit.
         let rests = std::iter::successors(Some(self.0), |rest| Some(rest & rest.checked_sub(1)?));
         rests.take_while(|rest| *rest != 0).map(|rest| NodeId(rest.trailing_zeros() + 1))
     }
@@ -119,20 +120,25 @@ pub fn surviving_set(graph: &ConnectivityGraph, view: MembershipView) -> NodeSet
             (set & view.members).len(),
             set.len(),
             set & view.witness_owner,
+            // Reversed, so that the set with the lowest ids ranks highest.
             set.0.reverse_bits(),
         )
     };
+
     let mut unreachable = [NodeSet::EMPTY; 64];
     let slot = |node: NodeId| node.0.wrapping_sub(1) as usize % 64;
     for (a, b) in graph.lost_links.iter().flat_map(|(a, b)| [(*a, *b), (*b, *a)]) {
         unreachable[slot(a)] = unreachable[slot(a)] | NodeSet::single(b);
     }
-    let (mut best, mut stack) = (NodeSet::EMPTY, vec![graph.alive]);
+
+    let mut best = NodeSet::EMPTY;
+    let mut stack = vec![graph.alive];
     for _ in 0..MAX_STEPS {
         let Some(set) = stack.pop() else { break };
         if !has_quorum(set, view.witness_has_vote) || rank(set) <= rank(best) {
             continue;
         }
+
         let conflicts = set
             .iter()
             .map(|node| (node, unreachable[slot(node)] & set))

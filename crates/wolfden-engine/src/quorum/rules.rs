@@ -56,12 +56,14 @@ pub fn quorum_status(
     if !reachable.iter().any(|id| votes.nodes.contains_key(id)) {
         return QuorumStatus::Lost;
     }
+
     let node_votes = reachable.iter().filter(|id| votes.has_vote(**id)).count();
     let with_witness = node_votes + usize::from(votes.witness_has_vote());
     let needed = votes_needed(votes);
     if node_votes >= needed {
         return QuorumStatus::Quorate;
     }
+
     match witness {
         WitnessAccess::Owned if with_witness >= needed => QuorumStatus::Quorate,
         WitnessAccess::Reachable if with_witness >= needed => QuorumStatus::NeedsWitness,
@@ -101,6 +103,7 @@ pub fn rebalance(votes: &Votes, up: &VecSet<NodeId>, witness_healthy: bool) -> V
     if let Some(minimum) = minimum_votes(votes, &voting, witness_healthy) {
         return minimum;
     }
+
     let is_even = voting.len().is_multiple_of(2);
     let witness_votes = votes.witness.is_some() && witness_healthy && is_even;
     if is_even && !witness_votes {
@@ -108,6 +111,7 @@ pub fn rebalance(votes: &Votes, up: &VecSet<NodeId>, witness_healthy: bool) -> V
         let lowered = named.or_else(|| voting.first().copied());
         voting.retain(|id| Some(*id) != lowered);
     }
+
     let mut next = votes.clone();
     for (id, node) in &mut next.nodes {
         node.dynamic = voting.contains(id);
@@ -123,9 +127,13 @@ pub fn rebalance(votes: &Votes, up: &VecSet<NodeId>, witness_healthy: bool) -> V
 /// Witness on Windows Server 2012 R2 Failover Clustering"). Absent voters keep their votes, lowest
 /// ids first, but none is given one. `None`: the rule does not apply, or three votes cannot be had.
 fn minimum_votes(votes: &Votes, voting: &VecSet<NodeId>, witness_healthy: bool) -> Option<Votes> {
+    if voting.len() >= MIN_VOTES_WITH_WITNESS {
+        return None;
+    }
     let mut next = votes.clone();
-    let witness = next.witness.as_mut().filter(|_| voting.len() < MIN_VOTES_WITH_WITNESS)?;
+    let witness = next.witness.as_mut()?;
     witness.dynamic |= witness_healthy;
+
     let missing = MIN_VOTES_WITH_WITNESS - voting.len() - usize::from(witness.dynamic);
     let absent =
         votes.nodes.keys().copied().filter(|id| votes.has_vote(*id) && !voting.contains(id));
@@ -175,7 +183,8 @@ pub fn next_change(
     up: &VecSet<NodeId>,
     witness_healthy: bool,
 ) -> Option<Change> {
-    let (before, after) = (from.voters(), to.voters());
+    let before = from.voters();
+    let after = to.voters();
     let is_present = |voter: &Voter| match voter {
         Voter::Node(id) => up.contains(id),
         Voter::Witness(_) => witness_healthy,
@@ -186,6 +195,7 @@ pub fn next_change(
             to.witness_has_vote() && to.witness.is_some_and(|w| w.kind != *kind)
         }
     };
+
     let removed = || before.difference(&after).copied();
     let granted = || after.difference(&before).copied();
     let is_at_minimum = to.witness_has_vote() && before.len() <= MIN_VOTES_WITH_WITNESS;
@@ -197,6 +207,7 @@ pub fn next_change(
         .chain(granted().filter(is_present).map(Change::Give))
         .chain(removed().filter(|v| is_present(v) && !is_replaced(v)).map(Change::Take))
         .chain(granted().filter(|v| !is_present(v)).map(Change::Give));
+
     // The last vote stays until another one is there, and there are never two witnesses.
     steps.find(|step| match step {
         Change::Take(_) => before.len() > 1,

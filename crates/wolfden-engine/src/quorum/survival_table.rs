@@ -91,7 +91,7 @@ pub enum SiteFailureKind {
 pub struct SiteFailure {
     pub site: String,
     pub kind: SiteFailureKind,
-    /// The nodes that go on; empty: the cluster stops.
+    /// The nodes that keep running; empty: the cluster stops.
     pub survivors: VecSet<NodeId>,
 }
 
@@ -124,8 +124,8 @@ pub fn explore_layout(layout: &Layout) -> Result<SurvivalTable, VotesError> {
     if nodes > MAX_NODES_FOR_SPLITS {
         return count_failures(layout, 2);
     }
-    let table =
-        count_failures(layout, if nodes <= MAX_NODES_FOR_ALL_ORDERS { MAX_NODES } else { 4 })?;
+    let max_lost = if nodes <= MAX_NODES_FOR_ALL_ORDERS { MAX_NODES } else { 4 };
+    let table = count_failures(layout, max_lost)?;
     Ok(SurvivalTable { splits: splits(&RunningCluster::healthy(layout)?), ..table })
 }
 
@@ -216,20 +216,20 @@ fn row_key(lost: &[Voter]) -> (bool, u32) {
 /// The keys of all rows with 1 to `max_lost` failures and a surviving node.
 fn row_keys(healthy: &RunningCluster<'_>, max_lost: u32) -> Vec<(bool, u32)> {
     let nodes = u32::try_from(healthy.up.len()).expect("at most MAX_NODES");
-    let with_witness = (0..nodes).filter(|_| healthy.witness.is_some()).map(|lost| (true, lost));
-    (1..nodes)
-        .map(|lost| (false, lost))
-        .chain(with_witness)
-        .filter(|(witness, lost)| lost + u32::from(*witness) <= max_lost)
-        .collect()
+    let mut keys: Vec<(bool, u32)> = (1..nodes).map(|lost| (false, lost)).collect();
+    if healthy.witness.is_some() {
+        keys.extend((0..nodes).map(|lost| (true, lost)));
+    }
+    keys.retain(|(witness, lost)| lost + u32::from(*witness) <= max_lost);
+    keys
 }
 
 fn sequential_failures(healthy: &RunningCluster<'_>, max_lost: u32) -> Vec<SequentialFailures> {
     let nodes = u32::try_from(healthy.up.len()).expect("at most MAX_NODES");
     let empty = |(witness_lost, nodes_lost): (bool, u32)| {
         // The nodes in any order, and the witness before, between or after them.
-        let orders = (nodes - nodes_lost + 1..=nodes).product::<u32>()
-            * if witness_lost { nodes_lost + 1 } else { 1 };
+        let witness_positions = if witness_lost { nodes_lost + 1 } else { 1 };
+        let orders = (nodes - nodes_lost + 1..=nodes).product::<u32>() * witness_positions;
         SequentialFailures {
             nodes_lost,
             witness_lost,
@@ -239,6 +239,7 @@ fn sequential_failures(healthy: &RunningCluster<'_>, max_lost: u32) -> Vec<Seque
             fatal: Vec::new(),
         }
     };
+
     let mut table: VecMap<(bool, u32), SequentialFailures> =
         row_keys(healthy, max_lost).into_iter().map(|key| (key, empty(key))).collect();
     explore_orders(healthy, &mut Vec::new(), &mut table);
@@ -278,6 +279,7 @@ fn simultaneous_failures(healthy: &RunningCluster<'_>, max_lost: u32) -> Vec<Sim
     };
     let mut table: VecMap<(bool, u32), SimultaneousFailures> =
         row_keys(healthy, max_lost).into_iter().map(|key| (key, empty(key))).collect();
+
     for lost in subsets(&healthy.failure_candidates(), max_lost as usize) {
         if let Some(entry) = table.get_mut(&row_key(&lost)) {
             entry.cases += 1;
@@ -297,6 +299,7 @@ fn splits(healthy: &RunningCluster<'_>) -> Vec<Split> {
     if healthy.witness.is_some() {
         witness_sides = vec![Some(Side::Left), Some(Side::Right), None];
     }
+
     let mut splits = Vec::new();
     for with_first in subsets(others, others.len()) {
         let left: VecSet<NodeId> = with_first.iter().copied().chain([*first]).collect();
@@ -304,6 +307,7 @@ fn splits(healthy: &RunningCluster<'_>) -> Vec<Split> {
         if right.is_empty() {
             continue;
         }
+
         for witness in &witness_sides {
             let keeps = |side: Side, nodes: &VecSet<NodeId>| {
                 let access = if *witness == Some(side) {
@@ -332,12 +336,13 @@ fn splits(healthy: &RunningCluster<'_>) -> Vec<Split> {
             });
         }
     }
+
     splits.sort_by_key(|split| split.left.len());
     splits
 }
 
 /// Each site with nodes loses its power, and is cut off. The witness counts for the side on which
-/// it stands.
+/// it is located.
 fn site_failures(healthy: &RunningCluster<'_>) -> Vec<SiteFailure> {
     let layout = healthy.layout;
     let mut failures = Vec::new();
@@ -350,6 +355,7 @@ fn site_failures(healthy: &RunningCluster<'_>) -> Vec<SiteFailure> {
                 if has_witness { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
             (quorum_status(&healthy.votes, &side, access) == QuorumStatus::Quorate).then_some(side)
         };
+
         let outcomes = [
             (SiteFailureKind::Lost, survivors(false)),
             (SiteFailureKind::CutOff, survivors(false).or_else(|| survivors(true))),

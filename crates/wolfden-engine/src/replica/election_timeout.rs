@@ -40,6 +40,7 @@ pub(super) fn election_timeout(
     if config.sabotage.no_turns {
         return config.min_election_timeout();
     }
+
     let leaderless_terms =
         u32::try_from(term.saturating_sub(last.term)).unwrap_or(u32::MAX).min(MAX_DOUBLINGS);
     let spacing = (config.turn_ticks as usize) << leaderless_terms;
@@ -59,9 +60,9 @@ fn turn_index(
     term: u64,
 ) -> usize {
     let count = voters.len().max(1);
-    let first = match last.leader.filter(|_| last.term == term) {
-        Some(leader) => voters.partition_point(|id| *id <= leader),
-        None => (splitmix64(config.seed ^ splitmix64(term)) % count as u64) as usize,
+    let first = match last.leader {
+        Some(leader) if last.term == term => voters.partition_point(|id| *id <= leader),
+        _ => (splitmix64(config.seed ^ splitmix64(term)) % count as u64) as usize,
     };
     let own_index = voters.partition_point(|id| *id < config.id);
     (own_index + count - first % count) % count

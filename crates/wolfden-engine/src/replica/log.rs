@@ -110,6 +110,7 @@ impl Storage for Log {
         if high > self.last() + 1 {
             return Err(StorageError::Unavailable.into());
         }
+
         let offset = |index: u64| (index - self.floor.index - 1) as usize;
         let mut entries: Vec<Entry> =
             self.entries.range(offset(low)..offset(high.max(low))).cloned().collect();

@@ -91,7 +91,10 @@ pub enum Payload {
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum ReplicaRefusal {
     /// Only the leader does this.
-    #[error("this replica does not lead; ask {}", leader.map_or("again when a leader is known".into(), |l| l.to_string()))]
+    #[error(
+        "this replica does not lead; ask {}",
+        leader.map_or("again when a leader is known".into(), |l| l.to_string())
+    )]
     NotLeader {
         /// Whom to ask instead.
         leader: Option<VoterId>,

@@ -121,9 +121,10 @@ impl Replica {
     pub fn start(config: ReplicaConfig, stored: StoredState) -> Result<Replica, ReplicaError> {
         config.validate()?;
         stored.check()?;
+
         let snapshot = stored.snapshot.clone();
         let promised = (stored.hard_state.term, stored.hard_state.vote);
-        let last_led = LastLeader { term: stored.hard_state.term, leader: None };
+        let last_leader = LastLeader { term: stored.hard_state.term, leader: None };
         let raft_config = Config {
             id: config.id.0,
             election_tick: config.election_ticks as usize,
@@ -149,6 +150,7 @@ impl Replica {
         let logger = slog::Logger::root(slog::Discard, slog::o!());
         let raw = RawNode::new(&raft_config, log, &logger)
             .map_err(|error| ReplicaError::Raft(error.into()))?;
+
         let mut replica = Replica {
             config,
             raw,
@@ -174,11 +176,12 @@ impl Replica {
             snapshot_waits: VecMap::new(),
             resigning: None,
             acknowledged: (0, 0),
-            last_leader: last_led,
+            last_leader,
             election_timeout: 0,
             election_timeout_key: None,
             candidacy: None,
         };
+
         if snapshot.index > 0 {
             replica.out.push(ReplicaOutput::Restored(snapshot));
         }
@@ -192,14 +195,17 @@ impl Replica {
         if self.is_installing() {
             return false;
         }
+
         self.resign(true);
         self.report_lost_snapshots();
         self.flush_deferred_commit();
+
         // An election cannot end before this replica's vote has been sent, so its timeout does not
         // start until then.
         if self.is_flushing_vote() {
             return false;
         }
+
         self.track_candidacy();
         let raft = &mut self.raw.raft;
         let due = raft.election_elapsed + 1 >= raft.randomized_election_timeout();
@@ -223,6 +229,7 @@ impl Replica {
         {
             return 0;
         }
+
         if raft.state == StateRole::Leader {
             let until_heartbeat = raft.heartbeat_timeout().saturating_sub(raft.heartbeat_elapsed());
             let until_quorum_check = raft.election_timeout().saturating_sub(raft.election_elapsed);
@@ -233,11 +240,12 @@ impl Replica {
                 0
             };
         }
+
         let until_election =
             raft.randomized_election_timeout().saturating_sub(raft.election_elapsed + 1) as u64;
-        let until_commit_flush =
+        let commit_flush_at =
             self.deferred_commit.map(|(since, _)| since + u64::from(self.config.election_ticks));
-        until_commit_flush
+        commit_flush_at
             .map_or(until_election, |at| until_election.min(at.saturating_sub(self.ticks)))
             .saturating_sub(1)
     }
@@ -258,17 +266,21 @@ impl Replica {
             // vote elects.
             return Ok(());
         }
+
         self.track_candidacy();
         self.count_vote(&message);
+
         let from = message.from;
         let is_fresh = message.term >= self.term();
-        let (is_append, committed) = (message.kind == MessageKind::Append, self.committed());
+        let is_append = message.kind == MessageKind::Append;
+        let committed = self.committed();
         let stepped = self.raw.step(message.into_raft());
         self.track_candidacy();
         if is_append {
             self.drop_duplicate_ack(committed);
         }
         self.set_election_timeout();
+
         match stepped {
             Ok(()) => {
                 if is_fresh && self.voters.contains(from) {
@@ -357,9 +369,10 @@ impl Replica {
         else {
             return;
         };
-        if std::mem::replace(&mut self.acknowledged, position) == position
-            && self.committed() > committed_before
-        {
+
+        let is_duplicate = self.acknowledged == position;
+        self.acknowledged = position;
+        if is_duplicate && self.committed() > committed_before {
             self.raw.raft.msgs.pop();
         }
     }
@@ -507,8 +520,10 @@ impl Replica {
 
     /// Leader: the last index at which `id` is known to match this log.
     pub fn matched(&self, id: VoterId) -> Option<u64> {
-        let is_leader = self.raw.raft.state == StateRole::Leader;
-        self.raw.raft.prs().get(id.0).filter(|_| is_leader).map(|progress| progress.matched)
+        if self.raw.raft.state != StateRole::Leader {
+            return None;
+        }
+        self.raw.raft.prs().get(id.0).map(|progress| progress.matched)
     }
 
     /// How many emitted batches are not yet durable.
@@ -579,7 +594,12 @@ impl Replica {
             self.resigning = None;
             return;
         }
-        let waited = self.resigning.map_or(0, |waited| waited + u32::from(ticked));
+
+        let waited = match self.resigning {
+            Some(waited) if ticked => waited + 1,
+            Some(waited) => waited,
+            None => 0,
+        };
         let removed = self.raw.raft.prs().get(self.config.id.0).is_none();
         if removed || waited >= self.config.election_ticks {
             let term = self.raw.raft.term;
@@ -587,6 +607,7 @@ impl Replica {
             self.resigning = None;
             return;
         }
+
         self.resigning = Some(waited);
         let best = self
             .voters
@@ -607,6 +628,7 @@ impl Replica {
         if !is_leader && self.snapshot_waits.is_empty() {
             return;
         }
+
         let awaited: VecSet<u64> = self
             .raw
             .raft
@@ -616,6 +638,7 @@ impl Replica {
             .map(|(id, _)| *id)
             .collect();
         self.snapshot_waits.retain(|id, _| awaited.contains(id));
+
         for id in awaited {
             let waited = self.snapshot_waits.entry(id).or_insert(0);
             *waited += 1;
@@ -653,6 +676,7 @@ impl Replica {
         let log = &raft.raft_log;
         let last = log.last_index();
         let in_term = message.term == raft.term;
+
         match message.kind {
             MessageKind::Heartbeat if message.commit > last => {
                 Err(MessageError::BeyondLog { index: message.commit, last })

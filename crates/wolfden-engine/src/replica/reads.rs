@@ -85,6 +85,7 @@ impl Reads {
                 Vec::new()
             }
         };
+
         if leader_term.is_none() {
             lost.append(&mut self.queued);
         }

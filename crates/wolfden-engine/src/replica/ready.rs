@@ -29,12 +29,14 @@ impl Replica {
             self.handle_ready(ready);
             self.open_read_round();
         }
+
         if !self.reads.is_idle() {
             for (context, index) in self.reads.take_ready(self.applied) {
                 self.out.push(ReplicaOutput::ReadReady { context, index });
             }
             self.drop_lost_reads();
         }
+
         self.emit_role_change();
         self.set_election_timeout();
         std::mem::take(&mut self.out)
@@ -63,6 +65,7 @@ impl Replica {
         } else {
             self.raw.on_persist_ready(number);
         }
+
         let leader_barrier = self.leader_message_barrier();
         self.send(leader_messages, leader_barrier);
         if wrote {
@@ -71,6 +74,7 @@ impl Replica {
         let follower_barrier =
             if self.config.sabotage.ack_before_persist { 0 } else { self.issued };
         self.send(persisted_messages, follower_barrier);
+
         self.apply(committed);
         for state in read_states {
             if self.has_vote() || self.config.sabotage.serve_as_non_voter {
@@ -93,14 +97,17 @@ impl Replica {
             let hard_state = hard_state_from_raft(hard_state);
             vote_changed = (hard_state.term, hard_state.vote) != self.written_term_vote;
             self.written_term_vote = (hard_state.term, hard_state.vote);
-            self.deferred_commit.get_or_insert((self.ticks, hard_state)).1 = hard_state;
+            let since = self.deferred_commit.map_or(self.ticks, |(since, _)| since);
+            self.deferred_commit = Some((since, hard_state));
         }
         if vote_changed {
             self.vote_write = next;
         }
+
         if !vote_changed && ready.snapshot().is_empty() && ready.entries().is_empty() {
             return writes;
         }
+
         writes.extend(self.take_deferred_commit());
         if !ready.snapshot().is_empty() {
             let snapshot = snapshot_from_raft(ready.snapshot().clone());
@@ -116,6 +123,7 @@ impl Replica {
                 ready.entries().iter().cloned().map(entry_from_raft).collect(),
             ));
         }
+
         self.issued = next;
         writes
     }
@@ -159,6 +167,7 @@ impl Replica {
             messages.sort_by_cached_key(|message| message.to);
         }
         self.out.reserve(messages.len() + 1);
+
         for message in messages.into_iter().filter_map(RaftMessage::from_raft) {
             let waits_for_log =
                 self.metadata_voter == Some(message.to) && !message.entries.is_empty();
@@ -173,6 +182,7 @@ impl Replica {
             } else {
                 batch
             };
+
             if batch <= self.durable {
                 self.out.push(ReplicaOutput::Send { to: message.to, message });
             } else if self.deferred_messages.len() < MAX_HELD_MESSAGES {
@@ -212,6 +222,7 @@ impl Replica {
         let Some(last) = committed.last().map(|entry| entry.index) else {
             return;
         };
+
         for entry in committed.into_iter().map(entry_from_raft) {
             assert_eq!(entry.index, self.applied + 1, "committed entries come without gaps");
             self.applied = entry.index;
@@ -226,6 +237,7 @@ impl Replica {
                 payload,
             });
         }
+
         self.raw.advance_apply_to(last);
         self.resign(false);
     }
@@ -241,6 +253,7 @@ impl Replica {
             self.history.insert(self.applied, self.voters.clone());
             self.update_has_new_member();
         }
+
         // A removed leader has no progress entry for itself, which raft-rs cannot handle.
         let removed = !self.voters.contains(self.config.id);
         if removed && self.raw.raft.state == StateRole::Leader {

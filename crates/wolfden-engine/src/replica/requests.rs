@@ -33,6 +33,7 @@ impl Replica {
         if self.unpersisted() >= MAX_UNPERSISTED {
             return Err(ReplicaRefusal::Full);
         }
+
         let proposed = self.raw.propose(Vec::new(), data);
         self.set_election_timeout();
         match proposed {
@@ -67,6 +68,7 @@ impl Replica {
         if raft.has_pending_conf() {
             return Err(ReplicaRefusal::ChangePending);
         }
+
         change.apply_to(&self.voters)?;
         match change {
             VoterChange::Promote(id) => self.check_caught_up(id)?,
@@ -77,6 +79,7 @@ impl Replica {
             }
             VoterChange::AddLearner(_) | VoterChange::Demote(_) | VoterChange::Remove(_) => {}
         }
+
         let proposed = self.raw.propose_conf_change(change_bytes(change), change_to_raft(change));
         self.set_election_timeout();
         match proposed {
@@ -140,6 +143,7 @@ impl Replica {
         if data.len() > MAX_SNAPSHOT_BYTES {
             return Err(ReplicaRefusal::TooLarge { size: data.len(), limit: MAX_SNAPSHOT_BYTES });
         }
+
         let term = self
             .raw
             .store()
@@ -150,9 +154,11 @@ impl Replica {
         let voters = voters.clone();
         self.history = self.history.split_off(&index);
         self.history.insert(index, voters.clone());
+
         let snapshot = RaftSnapshot { index, term, voters, data };
         self.raw.mut_store().compact(snapshot.clone(), self.config.tail_entries.into());
         self.update_has_new_member();
+
         let writes =
             self.take_deferred_commit().into_iter().chain([Write::Compact(snapshot)]).collect();
         self.issued += 1;
@@ -194,6 +200,7 @@ impl Replica {
             progress.is_some_and(|progress| progress.state == ProgressState::Snapshot);
         let is_silent =
             self.silent_for(id).is_none_or(|ticks| ticks > self.config.election_ticks.into());
+
         if is_receiving_snapshot
             || is_silent
             || matched == 0

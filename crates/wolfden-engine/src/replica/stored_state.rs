@@ -279,6 +279,7 @@ impl StoredState {
             let fault = |fault| StoredStateError::Voters { index: snapshot.index, fault };
             snapshot.voters.check().map_err(fault)?;
         }
+
         let mut previous = Position { index: snapshot.index, term: snapshot.term };
         for entry in &self.entries {
             if entry.index > MAX_POSITION || entry.term > MAX_POSITION {
@@ -298,6 +299,7 @@ impl StoredState {
             }
             previous = Position { index: entry.index, term: entry.term };
         }
+
         if self.hard_state.term < previous.term {
             return Err(StoredStateError::StaleHardState {
                 hard: self.hard_state.term,
@@ -333,6 +335,7 @@ impl StoredState {
             return Err(StoredStateError::IdZero);
         }
         self.check()?;
+
         self.snapshot.voters = Voters { voters: [voter].into(), learners: Default::default() };
         for entry in &mut self.entries {
             match entry.body {

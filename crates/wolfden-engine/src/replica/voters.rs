@@ -186,6 +186,7 @@ impl VoterChange {
                 }
             }
         }
+
         if next.voters.is_empty() {
             return Err(VoterChangeError::LastVoter(id));
         }

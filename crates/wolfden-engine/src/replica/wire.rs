@@ -166,6 +166,7 @@ impl RaftMessage {
             return Err(MessageError::BadSender(self.from));
         }
         self.check_ranges()?;
+
         let malformed = |fault| Err(MessageError::Malformed { kind: self.kind, fault });
         if !self.entries.is_empty() && self.kind != MessageKind::Append {
             return malformed("entries");
@@ -182,6 +183,7 @@ impl RaftMessage {
             return malformed("an index without a term");
         }
         self.check_entries()?;
+
         match &self.snapshot {
             Some(snapshot)
                 if snapshot.index == 0 || snapshot.term == 0 || snapshot.term > self.term =>
@@ -212,6 +214,7 @@ impl RaftMessage {
         if self.term == 0 {
             return out_of_range("term", 0);
         }
+
         let sizes = [
             ("entries", self.entries.len(), MAX_ENTRIES_PER_MESSAGE),
             ("context", self.context.len(), MAX_CONTEXT_BYTES),

@@ -87,6 +87,7 @@ impl ClusterState {
                 let update = with_updates.then(|| {
                     Arc::new(Update::new(before, self.clone_without_outcomes(), &notices))
                 });
+
                 let notices = notices.into_iter().map(Arc::new).collect();
                 Applied {
                     outcomes: Vec::new(),
@@ -99,7 +100,8 @@ impl ClusterState {
             }
             Payload::Data(bytes) => {
                 let batch = LogBatch::from_bytes(bytes).ok()?;
-                let (groups, resources) = (self.groups.clone(), self.resources.clone());
+                let groups = self.groups.clone();
+                let resources = self.resources.clone();
                 let applied = self.apply_entry(index, &batch, with_updates);
                 let affects_only_owners = !groups.diff(&self.groups).iter().any(is_moved)
                     && !resources.diff(&self.resources).iter().any(is_reconfigured);
@@ -138,22 +140,24 @@ impl ClusterState {
         let is_local = self.volume_groups.is_empty()
             && batch.proposals.iter().all(|proposal| is_group_local(&proposal.command));
         let before = (!is_local).then(|| self.clone_without_outcomes());
+
         let corrected = self.advance_time(batch.at);
         let mut effects = Effects::new(self.applied, self.at);
         if let Some(ahead) = corrected {
             ClusterState::log_time_correction(ahead, &mut effects);
         }
+
         let mut outcomes = Vec::with_capacity(batch.proposals.len());
-        let (mut last, mut updates) =
-            (with_updates.then(|| self.clone_without_outcomes()), Vec::new());
+        let mut last = with_updates.then(|| self.clone_without_outcomes());
+        let mut updates = Vec::new();
         for (position, proposal) in batch.proposals.iter().enumerate() {
             let notice_count = effects.notices.len();
             attempt.current = Some(position);
-            outcomes.push((
-                proposal.id,
-                self.apply_once(proposal, attempt.refused.contains(&position), &mut effects),
-            ));
+            let has_panicked = attempt.refused.contains(&position);
+            let outcome = self.apply_once(proposal, has_panicked, &mut effects);
+            outcomes.push((proposal.id, outcome));
             attempt.current = None;
+
             if let Some(last) = &mut last {
                 let before = std::mem::replace(last, self.clone_without_outcomes());
                 updates.push(Arc::new(Update::new(
@@ -163,6 +167,7 @@ impl ClusterState {
                 )));
             }
         }
+
         self.recent_notices.record(&effects.notices);
         let touched = match before {
             None => Some(effects.settled),
@@ -180,16 +185,18 @@ impl ClusterState {
 
     /// A copy without the outcomes of requests, which are many and concern only their proposers.
     fn clone_without_outcomes(&mut self) -> Arc<ClusterState> {
-        let requests = (std::mem::take(&mut self.outcomes), std::mem::take(&mut self.done_below));
+        let outcomes = std::mem::take(&mut self.outcomes);
+        let done_below = std::mem::take(&mut self.done_below);
         let copy = Arc::new(self.clone());
-        (self.outcomes, self.done_below) = requests;
+        self.outcomes = outcomes;
+        self.done_below = done_below;
         copy
     }
 
     /// The groups that differ from `before`; `None` if a setting that affects all groups has
     /// changed.
     fn touched_since(&self, before: &ClusterState) -> Option<VecSet<Guid>> {
-        // What decides the monitor of a resource, beside its group and type.
+        // The settings that determine a resource's monitor, apart from its group and type.
         let rules = |state: &ClusterState| {
             let quorum =
                 (state.quorum.witness.as_ref().map(|w| w.resource), state.quorum.successor);
@@ -198,6 +205,7 @@ impl ClusterState {
         if rules(self) != rules(before) || self.types != before.types {
             return None;
         }
+
         let mut touched = VecSet::new();
         for (_, resource) in before.resources.diff(&self.resources) {
             touched.insert(resource?.group);
@@ -222,12 +230,14 @@ impl ClusterState {
         if sequence < *done_below {
             return Ok(CommandOutput::Done);
         }
+
         let low = *done_below;
         let outcomes = Arc::make_mut(self.outcomes.entry(proposer).or_default());
         outcomes.remove_before(&low);
         if let Some(outcome) = outcomes.get(&sequence) {
             return outcome.clone();
         }
+
         let outcome = if has_panicked {
             panic_containment::refuse_panicked(&proposal.command, effects)
         } else {
@@ -240,6 +250,7 @@ impl ClusterState {
             self.reconcile_volumes(&volumes, effects);
             outcome
         };
+
         Arc::make_mut(self.outcomes.entry(proposer).or_default()).insert(sequence, outcome.clone());
         outcome
     }
@@ -263,12 +274,14 @@ impl ClusterState {
             effects.log_resource(Level::Debug, &name, text);
             return;
         }
+
         let name = resource.config.name.clone();
         let state = resource.state;
         let is_starting =
             matches!(state, ResourceState::OnlineCallIssued | ResourceState::OnlinePending);
         let is_stopping =
             matches!(state, ResourceState::OfflineCallIssued | ResourceState::OfflinePending);
+
         match status {
             Status::OnlinePending { checkpoint } if is_starting => {
                 resource.checkpoint = checkpoint;

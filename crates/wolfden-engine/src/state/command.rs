@@ -50,7 +50,7 @@ pub enum Command {
 pub enum NodeCommand {
     // ---- joining and leaving ----
     /// A new node, or a known one that comes with an empty store: gives it an id and a voter id.
-    /// Only for a node that is known to be what it says; others come with
+    /// Only for a node whose identity is already established; other nodes use
     /// [`NodeCommand::JoinNode`].
     AddNode { name: String, address: String },
     /// A cold start: the starting node found no live member after applying everything up to
@@ -114,8 +114,9 @@ pub enum NodeCommand {
     ExpirePreviousTimeouts { index: u64 },
     /// The local time of this node is UTC plus this much from now on.
     SetUtcOffset { node: NodeId, minutes: i16 },
-    // ---- what libraries tell ----
-    /// What the library of a resource tells on the proposer. Counts only if that is the owner node.
+    // ---- reports from libraries ----
+    /// The status details that a resource's library reports on the proposer. Ignored unless the
+    /// proposer is the owner node.
     SetStatusDetails { resource: Guid, details: StatusDetails },
     /// RaiseResTypeNotification.
     RaiseTypeNotification { type_name: String, payload: Vec<u8> },

@@ -151,8 +151,12 @@ impl ClusterState {
     }
 
     fn check_references(&self) -> Result<(), Inconsistency> {
-        self.groups.values().try_for_each(|group| self.check_group(group))?;
-        self.resources.values().try_for_each(|resource| self.check_resource(resource))?;
+        for group in self.groups.values() {
+            self.check_group(group)?;
+        }
+        for resource in self.resources.values() {
+            self.check_resource(resource)?;
+        }
         if let Some(witness) =
             self.quorum.witness.as_ref().filter(|w| !self.resources.contains_key(&w.resource))
         {
@@ -175,6 +179,7 @@ impl ClusterState {
         if let Some(resource) = group.resources.iter().find(is_foreign) {
             return Err(Inconsistency::GroupMembership { resource: *resource, group: group.id });
         }
+
         self.check_nodes(group.id, "the owner", [&group.owner])?;
         self.check_nodes(
             group.id,
@@ -200,6 +205,7 @@ impl ClusterState {
         {
             return Err(Inconsistency::UnknownProvider { dependent: resource.id, provider });
         }
+
         self.check_nodes(
             resource.id,
             "a node without the library",
@@ -245,6 +251,7 @@ impl ClusterState {
     fn check_caches(&self) -> Result<(), Inconsistency> {
         let mut rebuilt = self.clone();
         rebuilt.rebuild_derived_data();
+
         let stale = if self.config != rebuilt.config {
             CachedItem::ClusterConfig
         } else if let Some(id) = first_difference(&self.nodes, &rebuilt.nodes) {

@@ -97,9 +97,12 @@ impl Update {
     /// deleted objects last.
     #[must_use]
     pub fn deltas(&self) -> Vec<(Object, Delta)> {
-        let (mut added, mut changed, mut deleted) = (Vec::new(), Vec::new(), Vec::new());
+        let mut added = Vec::new();
+        let mut changed = Vec::new();
+        let mut deleted = Vec::new();
         self.push_state_deltas(&mut changed);
         self.push_object_deltas(&mut changed);
+
         for difference in self.before.hive.diff(&self.after.hive) {
             let (Difference::Put { path } | Difference::Removed { path }) = &difference;
             let Some((object, delta)) = classify_key(path) else { continue };
@@ -113,6 +116,7 @@ impl Update {
                 _ => {}
             }
         }
+
         added.append(&mut changed);
         added.append(&mut deleted);
         added
@@ -120,7 +124,8 @@ impl Update {
 
     /// The states of resources, each followed by the state that it gives their group.
     fn push_state_deltas(&self, deltas: &mut Deltas) {
-        let (before, after) = (&*self.before, &*self.after);
+        let before = &*self.before;
+        let after = &*self.after;
         let mut resources: VecMap<Guid, ResourceState> = VecMap::new();
         let mut groups: VecMap<Guid, GroupState> = VecMap::new();
         let mut enter_group = |id: Guid, state: GroupState, deltas: &mut Deltas| {
@@ -131,6 +136,7 @@ impl Update {
         let initial_state = |id: &Guid| {
             before.resources.get(id).map_or(ResourceState::Offline, |resource| resource.state)
         };
+
         // A snapshot has no transitions, only their results.
         let final_states = before
             .resources
@@ -142,7 +148,11 @@ impl Update {
             let group = [after, before].into_iter().find_map(|state| {
                 Some((state, state.groups.get(&state.resources.get(&id)?.group)?))
             });
-            let Some((state, group)) = group.filter(|_| from != to) else { continue };
+            let Some((state, group)) = group else { continue };
+            if from == to {
+                continue;
+            }
+
             deltas.push((Object::Resource(id), Delta::ResourceState(from, to)));
             if !self.transitions.is_empty() {
                 let current =
@@ -155,6 +165,7 @@ impl Update {
                 enter_group(group.id, after.group_state(group.id), deltas);
             }
         }
+
         let changed =
             before.groups.diff(&after.groups).into_iter().filter_map(|(_, new)| Some(new?.id));
         // Dependencies decide which resources are top-level.
@@ -170,26 +181,28 @@ impl Update {
 
     /// Adds the deltas of existing objects that mean more than a changed property.
     fn push_object_deltas(&self, deltas: &mut Deltas) {
-        let (before, after) = (&*self.before, &*self.after);
+        let before = &*self.before;
+        let after = &*self.after;
         let mut push = |object: Object, candidates: &[(Delta, bool)]| {
-            deltas.extend(
-                candidates
-                    .iter()
-                    .filter(|(_, has_changed)| *has_changed)
-                    .map(|(delta, _)| (object.clone(), *delta)),
-            );
+            for (delta, has_changed) in candidates {
+                if *has_changed {
+                    deltas.push((object.clone(), *delta));
+                }
+            }
         };
-        let mut links =
+
+        let mut links_changed =
             before.lost_links != after.lost_links || before.disconnected != after.disconnected;
         for pair in before.nodes.diff(&after.nodes) {
             let (Some(old), Some(new)) = pair else { continue };
-            links |= old.state != new.state;
+            links_changed |= old.state != new.state;
             let candidates = [
                 (Delta::NodeState, (old.state, old.paused) != (new.state, new.paused)),
                 (Delta::Drained, old.drain != new.drain && new.drain == DrainStatus::Completed),
             ];
             push(Object::Node(new.id), &candidates);
         }
+
         for pair in before.groups.diff(&after.groups) {
             let (Some(old), Some(new)) = pair else { continue };
             let candidates = [
@@ -198,6 +211,7 @@ impl Update {
             ];
             push(Object::Group(new.id), &candidates);
         }
+
         for pair in before.resources.diff(&after.resources) {
             let (Some(old), Some(new)) = pair else { continue };
             let candidates = [
@@ -209,6 +223,7 @@ impl Update {
             ];
             push(Object::Resource(new.id), &candidates);
         }
+
         if let Some(raised) = &after.type_notification {
             let is_new =
                 before.type_notification.as_ref().is_none_or(|old| old.number != raised.number);
@@ -217,16 +232,17 @@ impl Update {
                 &[(Delta::TypeNotification, is_new)],
             );
         }
+
         let level = |state: &ClusterState| state.hive.dword("", "ClusterFunctionalLevel");
-        let (old, new) = (level(before), level(after));
+        let old = level(before);
+        let new = level(after);
+        let networks_changed = || {
+            !Arc::ptr_eq(&before.config, &after.config)
+                && before.config.networks != after.config.networks
+        };
         let candidates = [
             (Delta::Renamed, before.config.name != after.config.name),
-            (
-                Delta::Links,
-                links
-                    || !Arc::ptr_eq(&before.config, &after.config)
-                        && before.config.networks != after.config.networks,
-            ),
+            (Delta::Links, links_changed || networks_changed()),
             (Delta::Level(new > old), old != new),
         ];
         push(Object::Cluster, &candidates);
@@ -237,7 +253,9 @@ impl Update {
 fn classify_key(path: &str) -> Option<(Object, Delta)> {
     let same = names::same;
     let mut names = path.splitn(3, '\\');
-    let (top, id, subpath) = (names.next()?, names.next(), names.next());
+    let top = names.next()?;
+    let id = names.next();
+    let subpath = names.next();
     let Some(id) = id else {
         let cluster_keys = [
             ("", Delta::Properties),
@@ -249,9 +267,12 @@ fn classify_key(path: &str) -> Option<(Object, Delta)> {
             .find(|(name, _)| same(top, name))
             .map(|(_, delta)| (Object::Cluster, delta));
     };
+
     let kind = KINDS.into_iter().find(|kind| same(top, folder(*kind)))?;
-    let delta = subpath.map_or(Some(Delta::Properties), |name| {
-        same(name, "Parameters").then_some(Delta::PrivateProperties)
-    });
-    Object::from_id(kind, id).zip(delta)
+    let delta = match subpath {
+        None => Delta::Properties,
+        Some(name) if same(name, "Parameters") => Delta::PrivateProperties,
+        Some(_) => return None,
+    };
+    Some((Object::from_id(kind, id)?, delta))
 }

@@ -98,8 +98,8 @@ impl ClusterState {
                 self.set_preferred_owners(group, &nodes, effects)
             }
             Operation::OnlineGroup { group, node, options } => {
-                let (group, node) =
-                    (self.resolve_group(group)?, self.resolve_target(node.as_ref())?);
+                let group = self.resolve_group(group)?;
+                let node = self.resolve_target(node.as_ref())?;
                 if !options.ignore_locks {
                     self.check_online_group_locks(group, node, effects)?;
                 }
@@ -144,8 +144,8 @@ impl ClusterState {
             }
 
             Operation::CreateResource { id, group, name, type_name, separate_monitor } => {
-                let (group, type_name) =
-                    (self.resolve_group(group)?, self.resolve_type(type_name)?);
+                let group = self.resolve_group(group)?;
+                let type_name = self.resolve_type(type_name)?;
                 self.create_resource(*id, group, name, &type_name, *separate_monitor, effects)
             }
             Operation::DeleteResource { resource } => {
@@ -173,10 +173,11 @@ impl ClusterState {
                 self.fail_resource(self.resolve_resource(resource)?, effects)
             }
             Operation::ChangeResourceGroup { resource, group } => {
-                let (resource, group) =
-                    (self.resolve_resource(resource)?, self.resolve_group(group)?);
+                let resource = self.resolve_resource(resource)?;
+                let group = self.resolve_group(group)?;
                 self.check_group_locks(self.resource(resource)?.group, effects)?;
                 self.check_group_locks(group, effects)?;
+
                 if self.group(group)?.is_shared_volume() {
                     return self.share_disk_in(resource, group, effects);
                 }
@@ -351,13 +352,19 @@ impl ClusterState {
         effects: &mut Effects,
         change: impl FnOnce(&mut ClusterState, &mut Effects) -> Result<CommandOutput, Refusal>,
     ) -> Result<CommandOutput, Refusal> {
+        // The notices are set aside so that they are not cloned. Their count is enough to roll
+        // back.
         let notices = std::mem::take(&mut effects.notices);
-        let (before, mut saved_effects, count) = (self.clone(), effects.clone(), notices.len());
+        let before = self.clone();
+        let mut saved_effects = effects.clone();
+        let count = notices.len();
         effects.notices = notices;
+
         let result = change(self, effects);
         if result.is_err() {
             saved_effects.notices = effects.notices.drain(..count).collect();
-            (*self, *effects) = (before, saved_effects);
+            *self = before;
+            *effects = saved_effects;
         }
         result
     }

@@ -1,8 +1,8 @@
 //! Contains a panic in the state machine to the command that caused it.
 //!
-//! Applying an entry is deterministic, so an uncaught panic would end every node, and again at each
-//! start: the entry is in their journals. Instead the entry is rolled back and applied again with
-//! that command refused. Every node hits the same panic, and so refuses the same command.
+//! Applying an entry is deterministic, so an uncaught panic would crash every node, and again at
+//! each start: the entry is in their journals. Instead the entry is rolled back and applied again
+//! with that command refused. Every node hits the same panic, and so refuses the same command.
 //!
 //! A panic is still a bug. It is reported in [`Applied::panics`], and tests and storms fail on it.
 
@@ -42,16 +42,22 @@ impl ClusterState {
     ) -> Applied {
         assert!(index > self.applied, "entry {index} was applied before (now at {})", self.applied);
         self.applied = index;
-        let (mut attempt, mut panics) = (ApplyAttempt::default(), Vec::new());
+
+        let mut attempt = ApplyAttempt::default();
+        let mut panics = Vec::new();
         let applied = loop {
-            match self.catch_and_roll_back(|state| {
+            let result = self.catch_and_roll_back(|state| {
                 state.apply_proposals(batch, with_updates, &mut attempt)
-            }) {
+            });
+            match result {
                 Ok(applied) => break applied,
                 Err(PanicMessage(message)) => panics.push(message),
             }
+
             // A panic outside any command would recur, so refuse the whole entry.
-            if !attempt.current.take().is_some_and(|position| attempt.refused.insert(position)) {
+            let is_newly_refused =
+                attempt.current.take().is_some_and(|position| attempt.refused.insert(position));
+            if !is_newly_refused {
                 break self.refuse_entry(batch);
             }
         };
@@ -68,7 +74,8 @@ impl ClusterState {
         match self.catch_and_roll_back(|state| state.on_voters_changed(index, voters)) {
             Ok(notices) => (notices, Vec::new()),
             Err(PanicMessage(message)) => {
-                (self.applied, self.quorum.voters) = (index, voters.clone());
+                self.applied = index;
+                self.quorum.voters = voters.clone();
                 (Vec::new(), vec![message])
             }
         }

@@ -51,18 +51,17 @@ impl RecentNotices {
         if notices.is_empty() {
             return;
         }
+
         // Encode newest first: of a very long list, the oldest would be dropped at once.
         let mut buffer = [0; MAX_NOTICE_BYTES];
         let encode = |notice: &Notice| {
-            Some((
-                notice.position,
-                Bytes::copy_from_slice(postcard::to_slice(notice, &mut buffer).ok()?),
-            ))
+            let bytes = postcard::to_slice(notice, &mut buffer).ok()?;
+            Some((notice.position, Bytes::copy_from_slice(bytes)))
         };
         let newest_first = notices.iter().rev().filter(|notice| notice.level > Level::Debug);
-        for (position, bytes) in
-            newest_first.filter_map(encode).take(MAX_NOTICES).collect::<Vec<_>>().into_iter().rev()
-        {
+        let encoded: Vec<_> = newest_first.filter_map(encode).take(MAX_NOTICES).collect();
+
+        for (position, bytes) in encoded.into_iter().rev() {
             let number = self.notices.last().map_or(0, |(last, _)| last + 1);
             self.notices.insert(number, bytes);
             if let Some(first) = number.checked_sub(MAX_NOTICES as u64) {

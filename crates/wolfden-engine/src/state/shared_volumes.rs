@@ -120,6 +120,7 @@ impl ClusterState {
         {
             return VolumeState::Unavailable;
         }
+
         if disk.state == ResourceState::Online
             && self.owner_is_up(group.id)
             && self.has_disk_connectivity(group.owner)
@@ -130,6 +131,7 @@ impl ClusterState {
                 (false, true) => VolumeState::Direct,
             };
         }
+
         // The roles of a cluster that is stopping need the volume to close their files.
         let is_stopping = self.shutdown.stopping
             || self.nodes.get(&group.owner).is_some_and(|owner| owner.leaving);
@@ -169,10 +171,12 @@ impl ClusterState {
         if self.volume_groups.is_empty() {
             return Ok(());
         }
+
         let of_group = |group: &GroupRef| self.shared_volume(self.resolve_group(group).ok()?);
         let of_disk = |disk: &ResourceRef| {
             self.shared_volume(self.resources.get(&self.resolve_resource(disk).ok()?)?.group)
         };
+
         let (volume, code, advice) = match operation {
             Operation::OnlineGroup { group, .. } | Operation::OfflineGroup { group, .. } => (
                 of_group(group),
@@ -204,6 +208,7 @@ impl ClusterState {
             }
             _ => return Ok(()),
         };
+
         let Some(SharedVolume { group, disk }) = volume else { return Ok(()) };
         Err(Refusal::new(
             code,
@@ -221,10 +226,9 @@ impl ClusterState {
         values: &[(String, Option<Value>)],
     ) -> Result<(), Refusal> {
         let switch = values.iter().find(|(name, _)| names::same(name, REDIRECTED_ACCESS));
-        let Some((SharedVolume { disk, .. }, (_, value))) = self.shared_volume(group).zip(switch)
-        else {
-            return Ok(());
-        };
+        let Some(SharedVolume { disk, .. }) = self.shared_volume(group) else { return Ok(()) };
+        let Some((_, value)) = switch else { return Ok(()) };
+
         let (code, reason) = if value.as_ref().is_some_and(|value| parse_switch(value).is_none()) {
             (win32::ERROR_INVALID_PARAMETER, "the value must be 0 or 1")
         } else if disk.state != ResourceState::Online {
@@ -234,6 +238,7 @@ impl ClusterState {
         } else {
             return Ok(());
         };
+
         Err(Refusal::new(
             code,
             format!("Redirected access to '{}' cannot be changed: {reason}.", disk.config.name),
@@ -252,6 +257,7 @@ impl ClusterState {
         let name = name
             .map(str::to_owned)
             .or_else(|| default_names.find(|name| self.find_group(name).is_none()));
+
         let group = Guid(id.0 ^ GROUP_ID_MASK);
         let owner = self.group(self.resource(id)?.group)?.owner;
         self.atomically(effects, |state, effects| {
@@ -260,8 +266,8 @@ impl ClusterState {
         })
     }
 
-    /// The same for a volume whose empty group exists already, as it does while a configuration is
-    /// applied.
+    /// Like `share_disk`, for a volume whose empty group exists already, as it does while a
+    /// configuration is applied.
     pub(super) fn share_disk_in(
         &mut self,
         id: Guid,
@@ -304,6 +310,7 @@ impl ClusterState {
         } else {
             return Ok(());
         };
+
         let name = &disk.config.name;
         Err(Refusal::new(code, format!("'{name}' cannot become a shared volume: {reason}."))
             .with_fact("Resource", name))
@@ -322,6 +329,7 @@ impl ClusterState {
             let text = format!("'{}' is not a shared volume.", disk.config.name);
             return Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_REQUEST, text));
         }
+
         match self.return_to_available_storage(id, group, effects) {
             Err(refusal) if refusal.code == win32::ERROR_RESOURCE_ONLINE => {
                 self.move_group(group, Some(self.available_storage()?.owner), effects)?;
@@ -392,6 +400,7 @@ impl ClusterState {
         if self.volume_groups.is_empty() {
             return VolumesBefore::default();
         }
+
         let mut states = Vec::new();
         for volume in self.shared_volumes() {
             states.extend(
@@ -400,6 +409,7 @@ impl ClusterState {
                     .map(|node| (volume.group.id, *node, self.volume_state(volume, *node))),
             );
         }
+
         VolumesBefore {
             count: self.shared_volumes().count(),
             candidates: self.coordinator_candidates(),
@@ -411,6 +421,7 @@ impl ClusterState {
         if self.volume_groups.is_empty() {
             return;
         }
+
         // Balancing after every command would undo an administrator's move at once.
         let has_changed = self.shared_volumes().count() > before.count
             || self.coordinator_candidates() != before.candidates;
@@ -420,6 +431,7 @@ impl ClusterState {
             self.move_coordinator(group, balances, effects);
         }
         self.reconcile_groups(effects);
+
         for (group, node, state) in &before.states {
             self.log_volume_change(*group, *node, *state, effects);
         }
@@ -430,6 +442,7 @@ impl ClusterState {
         if group.moving.is_some() || !group.is_unsharing {
             return;
         }
+
         let name = disk.config.name.clone();
         if let Err(refusal) = self.return_to_available_storage(disk.id, id, effects) {
             self.set_unsharing(id, false);
@@ -457,6 +470,7 @@ impl ClusterState {
         {
             return;
         }
+
         let decision = choose_node(self, group, MoveKind::Manual);
         let Some(target) = decision.chosen else { return };
         let owner = self.node_name(group.owner);
@@ -468,6 +482,7 @@ impl ClusterState {
         } else {
             return;
         };
+
         // A handover is not a failover, so FailoverThreshold neither counts nor prevents it.
         self.begin_move(
             id,
@@ -487,15 +502,18 @@ impl ClusterState {
     ) {
         let Some(volume @ SharedVolume { group, disk }) = self.shared_volume(id) else { return };
         let state = self.volume_state(volume, node);
-        let Some(member) =
-            self.nodes.get(&node).filter(|member| member.state == NodeState::Up && state != before)
-        else {
+        let Some(member) = self.nodes.get(&node) else { return };
+        if member.state != NodeState::Up || state == before {
             return;
-        };
-        let (name, resource, node) = (&group.config.name, &disk.config.name, &member.config.name);
+        }
+
+        let name = &group.config.name;
+        let resource = &disk.config.name;
+        let node = &member.config.name;
         let has_disk_failed = !self.has_disk_connectivity(group.owner)
             || disk.failing.is_some()
             || disk.last_cause.is_some();
+
         match state {
             VolumeState::Paused if before != VolumeState::Unavailable && !self.owner_is_up(id) => {
                 let reason = "STATUS_CONNECTION_DISCONNECTED(c000020c)";

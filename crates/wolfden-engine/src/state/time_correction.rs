@@ -26,6 +26,7 @@ impl ClusterState {
             self.at = self.at.max(stamp);
             return None;
         }
+
         self.at = stamp;
         for node in self.nodes.values_mut() {
             correct_node(node, ahead);
@@ -36,6 +37,7 @@ impl ClusterState {
         for resource in self.resources.values_mut() {
             correct_resource(resource, ahead);
         }
+
         if let Some(WitnessHost { since, .. }) =
             self.quorum.witness.as_mut().and_then(|w| w.host.as_mut())
         {
@@ -44,11 +46,9 @@ impl ClusterState {
         let ColdStart { wait_until, last_start: _, kept_offline: _, waiting: _, started: _ } =
             &mut self.cold_start;
         let Capacity { balance_at, preempted: _ } = &mut self.capacity;
-        for at in
-            [wait_until, balance_at, &mut self.shutdown.wait_until, &mut self.last_eviction_at]
-                .into_iter()
-                .flatten()
-        {
+        let times =
+            [wait_until, balance_at, &mut self.shutdown.wait_until, &mut self.last_eviction_at];
+        for at in times.into_iter().flatten() {
             *at = *at - ahead;
         }
         Some(ahead)
@@ -89,11 +89,10 @@ fn correct_node(node: &mut Node, ahead: Millis) {
         program_version: _,
         utc_offset_minutes: _,
     } = node;
-    departures
-        .iter_mut()
-        .chain(leaving_until)
-        .chain(isolated_since)
-        .for_each(|at| *at = *at - ahead);
+
+    for at in departures.iter_mut().chain(leaving_until).chain(isolated_since) {
+        *at = *at - ahead;
+    }
     if let Some(until) = quarantined_until.as_mut().filter(|until| **until != UNTIL_CLEARED) {
         *until = *until - ahead;
     }
@@ -118,7 +117,10 @@ fn correct_group(group: &mut Group, ahead: Millis, now: Time) {
         drain: _,
         source_node: _,
     } = group;
-    failovers.iter_mut().chain(start_at).chain(starting_since).for_each(|at| *at = *at - ahead);
+
+    for at in failovers.iter_mut().chain(start_at).chain(starting_since) {
+        *at = *at - ahead;
+    }
     // The failback time came from a wrong clock, so evaluate the window again.
     *failback_at = failback_at.map(|_| now);
 }
@@ -148,9 +150,12 @@ fn correct_resource(resource: &mut Resource, ahead: Millis) {
         options: _,
         details: _,
     } = resource;
+
     let times = failures
         .iter_mut()
         .chain([since])
         .chain([restart_at, retry_at, declined_since, offline_retry_at].into_iter().flatten());
-    times.for_each(|at| *at = *at - ahead);
+    for at in times {
+        *at = *at - ahead;
+    }
 }

@@ -27,6 +27,7 @@ impl Timers {
         if self.applied.replace(state.applied) == Some(state.applied) {
             return;
         }
+
         let resources = self.resources.refresh(&state.resources, |r| {
             (r.id, [r.restart_at.or(r.offline_retry_at), r.retry_at])
         });
@@ -57,6 +58,7 @@ impl<T> TimerIndex<T> {
                 self.due.insert(id, due);
             }
         }
+
         self.last_objects = objects.clone();
         self.due.values().copied().min()
     }
@@ -82,7 +84,7 @@ impl ClusterState {
     #[must_use]
     pub fn has_delayed_start(&self) -> bool {
         self.shutdown.wait_until.is_some()
-            || self.cold_start.wait_until.is_some() && !self.cold_start.waiting.is_empty()
+            || (self.cold_start.wait_until.is_some() && !self.cold_start.waiting.is_empty())
             || self.groups.values().any(|group| group.start_at.is_some())
             || self.group_order_deadlines().next().is_some()
     }

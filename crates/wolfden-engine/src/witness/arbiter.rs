@@ -213,19 +213,18 @@ impl Arbiter {
             return;
         }
         self.handle_quorum_resource_change(env);
+
         let was_needed = self.needed_since.is_some();
         self.needed_since =
             is_witness_needed(env.contact()).then(|| self.needed_since.unwrap_or(cx.now()));
-        if !was_needed
-            && self.needed_since.is_some()
-            && self.hosting_timeouts == 0
-            && !cx.sabotage().keep_backoff
-        {
+        let has_become_needed = !was_needed && self.needed_since.is_some();
+        if has_become_needed && self.hosting_timeouts == 0 && !cx.sabotage().keep_backoff {
             // Back-off up to WitnessRestartInterval is for a witness that quorum does not depend
             // on.
             let latest = cx.now() + Millis(cx.detection_time().0 * NO_QUORUM_BACKOFF_DETECTIONS);
             self.backoff_until.take_if(|until| *until > latest);
         }
+
         self.is_evicted |= env.hosted().is_some() && env.contact().log_shows_eviction();
         let inputs = HostingInputs {
             arbiter: self,
@@ -241,6 +240,7 @@ impl Arbiter {
             WitnessIntent::ReleaseDevice => self.release(env),
             WitnessIntent::Relinquish(reason) => self.relinquish(env, reason),
         }
+
         self.arbitrate_when_open(env);
         self.check_arbitration_timeout(env);
         self.check_hosting_timeout(env);
@@ -265,6 +265,7 @@ impl Arbiter {
                 voter != Some(id) && (resource.is_some() || !env.replica().voters().contains(id))
             }),
         };
+
         if is_obsolete {
             self.relinquish(env, "another quorum was chosen");
         }
@@ -282,16 +283,19 @@ impl Arbiter {
         if self.renew_request.is_some_and(|sequence| env.requests.is_pending(sequence)) {
             return;
         }
+
         if !env.contact().is_quorate() && !self.logged_witness_needed {
             self.logged_witness_needed = true;
             let text =
                 "Only the witness's vote is missing for a majority (one off quorum).".to_owned();
             env.log_step(Level::Warning, ArbitrationStep::Needed, text, reasons.clone());
         }
+
         let name = cx.state().resource_name(witness.resource);
         self.round += 1;
         self.attempts += 1;
         self.phase = Phase::Arbitrating { resource: witness.resource, since: cx.now() };
+
         let limit = cx.state().config.arbitration_max;
         let text = format!(
             "Arbitration {} for quorum resource '{name}' begins (QuorumArbitrationTimeMax {} s).",
@@ -305,12 +309,15 @@ impl Arbiter {
     fn arbitrate_when_open(&mut self, env: &mut Environment<'_>) {
         let cx = env.cx;
         let Phase::Arbitrating { resource, .. } = &self.phase else { return };
-        let (resource, round) = (*resource, self.round);
+        let resource = *resource;
+        let round = self.round;
         if self.owned == Some(resource) {
             // This node won the device earlier and never released it: only the witness's store has
             // yet to be taken over.
-            return self.on_arbitrated(env, resource, round, win32::ERROR_SUCCESS);
+            self.on_arbitrated(env, resource, round, win32::ERROR_SUCCESS);
+            return;
         }
+
         let may_run = env.membership.local().keeps_running();
         match env.executor.arbitrate(cx.state(), resource, round, may_run) {
             ArbitrateAttempt::Wait => {}
@@ -364,7 +371,10 @@ impl Arbiter {
     fn on_arbitrated(&mut self, env: &mut Environment<'_>, resource: Guid, round: u64, code: u32) {
         let cx = env.cx;
         let is_current = round == self.round
-            && matches!(&self.phase, Phase::Arbitrating { resource: current, .. } if *current == resource);
+            && matches!(
+                &self.phase,
+                Phase::Arbitrating { resource: current, .. } if *current == resource
+            );
         if code == win32::ERROR_SUCCESS {
             self.owned = Some(resource);
         }
@@ -375,6 +385,7 @@ impl Arbiter {
             }
             return;
         }
+
         let name = cx.state().resource_name(resource);
         if code != win32::ERROR_SUCCESS {
             let is_forming = env.membership.local().phase(cx) == MembershipPhase::Starting;
@@ -387,12 +398,15 @@ impl Arbiter {
             }
             let text =
                 format!("Arbitration {round} for '{name}' was lost: Arbitrate returned {code}.");
-            return self.on_arbitration_failed(env, text, describe_arbitrate_error(code));
+            self.on_arbitration_failed(env, text, describe_arbitrate_error(code));
+            return;
         }
+
         let Some(witness) = cx.state().quorum.witness.clone() else { return };
         let text =
             format!("Arbitration {round} for '{name}' was won; the witness's store is taken over.");
         env.log_step(Level::Information, ArbitrationStep::Won, text, Vec::new());
+
         self.phase = Phase::TakingOver { voter: witness.voter };
         let may_create = !env.replica().voters().voters.contains(&witness.voter);
         env.out.push(Effect::WitnessTake { round, resource, voter: witness.voter, may_create });
@@ -416,7 +430,9 @@ impl Arbiter {
         let Some(kind) = cx.state().quorum.witness.as_ref().map(|witness| witness.kind) else {
             return;
         };
-        let (grace, peers) = (env.membership.grace(), env.membership.peers());
+
+        let grace = env.membership.grace();
+        let peers = env.membership.peers();
         let previous_ack =
             previous.map_or(cx.now(), |heartbeat| grace.host_heartbeat_time(cx, peers, heartbeat));
         match HostedWitness::start(cx, voter, kind, epoch, stored, previous_ack) {
@@ -426,17 +442,19 @@ impl Arbiter {
                      fenced."
                 );
                 env.log_step(Level::Information, ArbitrationStep::TakenOver, text, Vec::new());
+
                 let has_vote = env.replica().voters().voters.contains(&cx.voter());
-                let is_newer = hosted.has_newer_log_than(env.replica()) || !has_vote;
+                let witness_campaigns = hosted.has_newer_log_than(env.replica()) || !has_vote;
                 self.phase = Phase::Hosting;
                 env.consensus.replicas_mut().set_witness(Some(hosted));
                 self.attempts = 0;
+
                 if !env.contact().is_quorate() {
                     // The replica with the newer log campaigns at once, since the other could not
                     // win. The witness also campaigns if this node has no vote.
                     let replicas = env.consensus.replicas_mut();
                     match replicas.witness_mut() {
-                        Some(hosted) if is_newer => hosted.replica_mut().campaign(),
+                        Some(hosted) if witness_campaigns => hosted.replica_mut().campaign(),
                         Some(_) | None => replicas.own_mut().campaign(),
                     }
                 }
@@ -464,15 +482,18 @@ impl Arbiter {
                 return;
             }
         };
-        let mut notice = match env.contact().is_quorate() {
-            true => cx.event_notice::<SERVICE_WITNESS_ATTACH_FAILED>(&[text]),
-            false => cx.event_notice::<SERVICE_FORM_WITNESS_FAILED>(&[
+
+        let mut notice = if env.contact().is_quorate() {
+            cx.event_notice::<SERVICE_WITNESS_ATTACH_FAILED>(&[text])
+        } else {
+            cx.event_notice::<SERVICE_FORM_WITNESS_FAILED>(&[
                 &cx.state().node_name(cx.node()),
                 text,
-            ]),
+            ])
         };
         notice.step = Some(ArbitrationStep::Refused);
         env.out.notice(notice);
+
         self.phase = Phase::Idle;
         self.back_off_arbitration(env);
         if missing && env.contact().is_quorate() {
@@ -494,7 +515,7 @@ impl Arbiter {
         }
     }
 
-    /// The ownership was lost: the witness ends here at once (docs/internals/witness.md R6).
+    /// The ownership was lost: the witness stops here at once (docs/internals/witness.md R6).
     pub(crate) fn on_witness_lost(&mut self, env: &mut Environment<'_>, epoch: u64, text: &str) {
         let cx = env.cx;
         if env.hosted().is_some_and(|hosted| hosted.epoch() == epoch) {
@@ -513,6 +534,7 @@ impl Arbiter {
         if !is_ours || !cx.state().is_quorum_resource(resource) {
             return;
         }
+
         let name = cx.state().resource_name(resource);
         self.owned = None;
         let was_busy = self.is_busy();
@@ -521,7 +543,8 @@ impl Arbiter {
         if was_busy {
             env.out.push(Effect::WitnessEnd);
         }
-        // A share's own failure has the event that says why it was lost.
+
+        // A share gets no event here: the resource's own failure event explains why it was lost.
         let mut notice = match cx.state().quorum.witness.as_ref().map(|witness| witness.kind) {
             Some(Witness::Disk) => cx.event_notice::<RES_DISK_RESERVATION_LOST>(&[&name]),
             Some(Witness::FileShare | Witness::Cloud) | None => cx.notice(
@@ -533,6 +556,7 @@ impl Arbiter {
         notice.subject = Some(Subject::Resource(name));
         notice.step = Some(ArbitrationStep::Ended);
         env.out.notice(notice);
+
         self.back_off_arbitration(env);
     }
 
@@ -601,6 +625,7 @@ impl Arbiter {
         notice.step = Some(ArbitrationStep::Lost);
         notice.reasons.extend(reason.map(str::to_owned));
         env.out.notice(notice);
+
         self.phase = Phase::Idle;
         self.back_off_arbitration(env);
         self.release(env);
@@ -613,6 +638,7 @@ impl Arbiter {
             // The library and the store both report the same loss.
             return;
         }
+
         // The exponential backoff applies only while quorum does not depend on the witness.
         let backoff = if env.contact().is_quorate() && !quorum_depends_on_witness(env.contact()) {
             let max_backoff = cx.state().config.witness_restart;
@@ -638,6 +664,7 @@ impl Arbiter {
             }
             self.logged_witness_needed = false;
         }
+
         let Phase::Arbitrating { since, .. } = self.phase else { return };
         let limit = cx.state().config.arbitration_max;
         if cx.now().since(since) >= limit {
@@ -678,13 +705,18 @@ impl Arbiter {
     /// host.
     fn report_witness_host(&mut self, env: &mut Environment<'_>) {
         let cx = env.cx;
-        let Some(hosted) = env.hosted() else { return self.report_witness_left(env) };
-        let (epoch, voter) = (hosted.epoch(), hosted.replica().id());
+        let Some(hosted) = env.hosted() else {
+            self.report_witness_left(env);
+            return;
+        };
+        let epoch = hosted.epoch();
+        let voter = hosted.replica().id();
         let Some(witness) =
             cx.state().quorum.witness.as_ref().filter(|config| config.voter == voter)
         else {
             return;
         };
+
         let is_recorded = witness.host.is_some_and(|host| host.epoch >= epoch);
         let is_proposed = self.host_report.is_some_and(|(reported_epoch, sequence)| {
             reported_epoch == epoch && env.requests.is_pending(sequence)
@@ -693,7 +725,9 @@ impl Arbiter {
         if is_recorded || is_proposed || !is_member || !env.contact().is_quorate() {
             return;
         }
-        let (node, incarnation) = (cx.node(), cx.incarnation());
+
+        let node = cx.node();
+        let incarnation = cx.incarnation();
         let command = Command::Node(NodeCommand::WitnessHosted { node, incarnation, voter, epoch });
         self.host_report = Some((epoch, env.requests.add(command)));
     }
@@ -709,12 +743,15 @@ impl Arbiter {
             .as_ref()
             .and_then(|witness| witness.host)
             .filter(|hosted| hosted.node == me);
-        let Some(host) = host.filter(|_| env.membership.local().may_run()) else { return };
-        if self.host_report.is_some_and(|(reported_epoch, sequence)| {
+        let Some(host) = host else { return };
+
+        let is_proposed = self.host_report.is_some_and(|(reported_epoch, sequence)| {
             reported_epoch == host.epoch && env.requests.is_pending(sequence)
-        }) {
+        });
+        if is_proposed || !env.membership.local().may_run() {
             return;
         }
+
         let command = Command::Node(NodeCommand::WitnessLeft { node: me, epoch: host.epoch });
         self.host_report = Some((host.epoch, env.requests.add(command)));
     }
@@ -728,16 +765,18 @@ impl Arbiter {
         if env.contact().is_quorate() {
             return;
         }
-        if cx.now().since(hosted.since().max(env.contact().lease().unwrap_or(hosted.since())))
-            < timeout
-        {
+        let without_quorum_since =
+            hosted.since().max(env.contact().lease().unwrap_or(hosted.since()));
+        if cx.now().since(without_quorum_since) < timeout {
             return;
         }
+
         self.relinquish(
             env,
             "there is no quorum with it; the newest configuration gives votes to others",
         );
         env.out.notice(cx.event_notice::<SERVICE_NONSTORAGE_WITNESS_BETTER_TAG>(&[]));
+
         self.hosting_timeouts = (self.hosting_timeouts + 1).min(MAX_BACKOFF_DOUBLINGS);
         let backoff =
             Millis((cx.detection_time().0 * HOSTING_BACKOFF_DETECTIONS) << self.hosting_timeouts);

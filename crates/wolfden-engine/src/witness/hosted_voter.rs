@@ -76,6 +76,7 @@ impl HostedWitness {
         let replica = Replica::start(config, stored)?;
         // The witness never resumes leading in its previous term (docs/internals/witness.md R4).
         assert!(!replica.is_leader(), "a voter always starts as a follower");
+
         Ok(HostedWitness {
             epoch,
             kind,
@@ -133,13 +134,14 @@ impl HostedWitness {
     /// Delivers the queued messages, emits the replica's writes, and returns the rest of its
     /// output.
     pub(crate) fn drain(&mut self, out: &mut Outbox) -> WitnessOutput {
-        let (epoch, kind) = (self.epoch, self.kind);
+        let epoch = self.epoch;
+        let kind = self.kind;
         while let Some(message) = self.incoming.pop_front() {
             // A rejected message is resent by its sender.
             let _ = self.replica.receive(message);
         }
-        let mut rest = WitnessOutput::default();
 
+        let mut rest = WitnessOutput::default();
         for output in self.replica.drain() {
             match output {
                 ReplicaOutput::Persist { n, writes } => {
@@ -194,6 +196,7 @@ impl HostedWitness {
             // The last check is still in progress: retry only when it is certain to be lost.
             return requested_at + cx.detection_time();
         }
+
         let interval = Millis((cx.detection_time().0 / CHECKS_PER_DETECTION).max(1));
         // Readers need a check that starts after their request.
         let for_readers =

@@ -56,6 +56,7 @@ impl HostingInputs<'_> {
         if self.membership.local().is_leaving() && self.contact.replicas.witness().is_none() {
             return WitnessIntent::Relinquish("the service stops");
         }
+
         if self.contact.is_quorate() {
             return self.intent_with_quorum(state, witness.resource);
         }
@@ -70,6 +71,7 @@ impl HostingInputs<'_> {
         let Some(resource) = state.resources.get(&resource) else {
             return WitnessIntent::Relinquish("there is no quorum resource");
         };
+
         let owner = state.quorum_owner();
         // While the arbiter is idle, `Relinquish` and `ReleaseDevice` are equivalent.
         let may_leave = || self.arbiter.is_busy() && !quorum_depends_on_witness(self.contact);
@@ -80,15 +82,17 @@ impl HostingInputs<'_> {
                 WitnessIntent::ReleaseDevice
             }
         };
+
         if owner == Some(cx.node()) {
             let is_member = cx.is_member();
             return match resource.state {
                 ResourceState::Online if is_member && !self.membership.local().is_leaving() => {
-                    match self.arbiter.is_busy() {
-                        true => WitnessIntent::Keep,
-                        false => WitnessIntent::Host(vec![
+                    if self.arbiter.is_busy() {
+                        WitnessIntent::Keep
+                    } else {
+                        WitnessIntent::Host(vec![
                             "this node owns the quorum resource, which is online".to_owned(),
-                        ]),
+                        ])
                     }
                 }
                 ResourceState::OfflineCallIssued
@@ -112,6 +116,7 @@ impl HostingInputs<'_> {
                 | ResourceState::DelayRestartingResource => WitnessIntent::Keep,
             };
         }
+
         // An owner that has fallen silent has no claim, whether or not it was declared down yet.
         let is_up = |node: NodeId| {
             state.nodes.get(&node).is_some_and(|node| node.state == NodeState::Up && !node.leaving)
@@ -139,12 +144,12 @@ impl HostingInputs<'_> {
         } else {
             WitnessAccess::Reachable
         };
+
         match quorum_status(&votes, &partition, access) {
             QuorumStatus::Quorate if self.is_blocking_quorum_device(state) => {
-                WitnessIntent::Host(vec![
-                "no leader was elected, so the votes may have changed; the quorum resource runs \
-                 here".to_owned(),
-            ])
+                let reason = "no leader was elected, so the votes may have changed; the quorum \
+                    resource runs here";
+                WitnessIntent::Host(vec![reason.to_owned()])
             }
             QuorumStatus::Quorate => WitnessIntent::Keep,
             QuorumStatus::Lost => {
@@ -165,12 +170,14 @@ impl HostingInputs<'_> {
                 if !self.is_arbitration_candidate(state, &partition) {
                     return WitnessIntent::Keep;
                 }
+
                 let total = votes.total();
+                let available = partition.iter().filter(|node| votes.has_vote(**node)).count();
                 WitnessIntent::Host(vec![
                     format!(
                         "{} of {total} votes are available, and the witness's vote would make a \
                          majority",
-                        { partition.iter().filter(|node| votes.has_vote(**node)).count() }
+                        available
                     ),
                     "this node arbitrates for it: it owned the quorum resource, or has the lowest \
                      id here"
@@ -204,6 +211,7 @@ impl HostingInputs<'_> {
         if owner.or_else(|| partition.first().copied()) == Some(cx.node()) {
             return true;
         }
+
         let rank = partition.iter().take_while(|node| **node != cx.node()).count() as u64;
         let delay = Millis(
             cx.detection_time().0

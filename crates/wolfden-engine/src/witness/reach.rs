@@ -3,7 +3,7 @@
 //!
 //! A path that is called shared may lead to another folder on each machine. Such a witness is safe,
 //! but of no use: a survivor cannot take it over. So each node's driver looks at the device, the
-//! drivers tell each other what they saw, and the leader gives the witness a vote only when every
+//! drivers exchange their results, and the leader gives the witness a vote only when every
 //! voting node that is up has seen it at work. The simulator has one device for all nodes and
 //! reports nothing.
 
@@ -30,7 +30,7 @@ pub enum Reach {
 /// What one node has seen of the witness.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReachReport {
-    /// The witness's voter id. A report about another one counts for nothing.
+    /// The witness's voter id. A report about another voter is ignored.
     pub voter: VoterId,
     /// The host to which `reach` refers. Each new one has to be confirmed anew, or two nodes would
     /// each confirm a folder of their own.
@@ -49,32 +49,27 @@ impl ClusterState {
     #[must_use]
     pub fn witness_reach(&self, reports: &ReachReports) -> Vec<(NodeId, ReachReport)> {
         let Some(witness) = &self.quorum.witness else { return Vec::new() };
-        let (voter, host) = (witness.voter, witness.host.map(|host| host.node));
+        let voter = witness.voter;
+        let host = witness.host.map(|host| host.node);
         let may_need_it = |id: &NodeId| {
             self.quorum.model == Model::DiskOnly
                 || self.nodes.get(id).is_some_and(|node| node.config.weight == 1)
         };
+
         let with_report = |id: NodeId| {
             let report = reports.get(&id).filter(|report| report.voter == voter);
             let reach = report
                 .filter(|report| report.host == host)
                 .map_or(Reach::Unconfirmed, |report| report.reach);
-            (
-                id,
-                ReachReport {
-                    voter,
-                    host,
-                    reach,
-                    problem: report.and_then(|report| report.problem.clone()),
-                },
-            )
+            let problem = report.and_then(|report| report.problem.clone());
+            (id, ReachReport { voter, host, reach, problem })
         };
         self.up_nodes().iter().copied().filter(may_need_it).map(with_report).collect()
     }
 }
 
-/// A witness that some voter has not confirmed gets no vote, and one that is another device for
-/// some voter is lost.
+/// A witness gets no vote until every voter has confirmed it, and counts as lost if any voter
+/// reaches a different device.
 pub(crate) fn limit_health(
     health: WitnessHealth,
     state: &ClusterState,

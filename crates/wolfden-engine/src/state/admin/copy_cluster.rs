@@ -50,6 +50,7 @@ impl ClusterCopy {
         if copied.snapshot.index == 0 {
             return Err(StoredStateError::Empty);
         }
+
         let mut state: ClusterState = decode(&copied.snapshot.data, copied.snapshot.index)?;
         for entry in &copied.entries {
             match &entry.body {
@@ -61,6 +62,7 @@ impl ClusterCopy {
             }
         }
         self.rewrite_state(&mut state);
+
         let index = copied.last_index();
         let term = copied.hard_state.term + 1;
         let data = state.to_bytes();
@@ -81,19 +83,25 @@ impl ClusterCopy {
         // As after force quorum: the others are down, the witness has another store, and votes come
         // back with the nodes.
         let _ = state.on_quorum_forced(self.node, self.lineage, &mut effects);
+
         // No client is waiting for the outcomes of the original's requests.
         state.outcomes.clear();
         state.done_below.clear();
         if state.hive.key(READ_ONLY_TOKENS_KEY).is_some() {
             state.write_hive(Batch::at("").delete_tree(READ_ONLY_TOKENS_KEY), &mut effects);
         }
+
         if let Some(id) = self.id {
             // Groups isolated on the original's nodes do not concern the copy.
-            state.nodes.values_mut().for_each(|node| node.isolated_since = None);
+            for node in state.nodes.values_mut() {
+                node.isolated_since = None;
+            }
+
             let batch = Batch::at("").set_value("ClusterInstanceID", Value::sz(&id.to_string()));
             let batch = network::rekey_for_cluster(batch, &state.hive, state.config.id, id);
             state.write_hive(batch, &mut effects);
         }
+
         if let Some((from, to)) = &self.relocation {
             for batch in relocation_batches(state, from, to) {
                 // A path that has become too long for the registry stays as it was.
@@ -114,6 +122,7 @@ fn relocation_batches(state: &ClusterState, from: &str, to: &str) -> Vec<Batch> 
         KEYS_WITH_PATHS.iter().filter_map(|path| state.hive.key(path)).collect();
     while let Some(key) = keys.pop() {
         keys.extend(key.subkeys());
+
         let relocated =
             key.values().filter_map(|(name, value)| Some((name, relocate_value(value, from, to)?)));
         let mut batch = Batch::at(key.path());
@@ -145,11 +154,15 @@ fn relocate_value(value: &Value, from: &str, to: &str) -> Option<Value> {
 fn relocate_text(text: &str, from: &str, to: &str) -> String {
     let mut relocated = String::new();
     let mut rest = text;
-    while let Some(index) = rest.find(from).filter(|_| !from.is_empty()) {
-        let (before, after) = (&rest[..index], &rest[index + from.len()..]);
+    while !from.is_empty()
+        && let Some(index) = rest.find(from)
+    {
+        let before = &rest[..index];
+        let after = &rest[index + from.len()..];
         let is_name_char = |ch: char| ch.is_alphanumeric() || matches!(ch, '-' | '_' | '.');
         // `/a/lab` is neither in `/a/lab-2` nor in `/b/a/lab`.
         let is_full_match = !after.starts_with(is_name_char) && !before.ends_with(is_name_char);
+
         relocated.push_str(before);
         relocated.push_str(if is_full_match { to } else { from });
         rest = after;

@@ -70,6 +70,7 @@ impl ClusterState {
             self.create_resource(id, group, title, type_name, false, &mut effects)
                 .expect("names, ids and types are those of a new cluster");
         }
+
         let parameters = |id: Guid| format!("Resources\\{id}\\Parameters");
         let batch = Batch::at("")
             .set_value(NAME_RESOURCE, Value::sz(&name.to_string()))
@@ -78,8 +79,11 @@ impl ClusterState {
             .set_value("SubnetMask", Value::sz(&core.subnet_mask))
             .create_key(parameters(name));
         self.write_hive(set_network_names(batch, &self.config.name), &mut effects);
+
         self.add_dependency(name, address, &mut effects).expect("neither depends on anything yet");
-        core.ids.into_iter().for_each(|id| self.set_persistent(id, Some(true), &mut effects));
+        for id in core.ids {
+            self.set_persistent(id, Some(true), &mut effects);
+        }
     }
 
     /// Sets the Network Name resource's name after the cluster was renamed. It takes effect at the
@@ -116,10 +120,14 @@ impl ClusterState {
         let current = self.resources.get(&disk).and_then(|disk| self.groups.get(&disk.group));
         let Some(current) = current.filter(|group| has_type(group, from)) else { return };
         let Some(next) = self.groups.values().find(|group| has_type(group, to)) else { return };
-        let (next, owner, is_empty) = (next.id, current.owner, next.resources.is_empty());
+
+        let owner = current.owner;
+        let is_empty = next.resources.is_empty();
+        let next = next.id;
         if is_empty && let Some(next) = self.groups.get_mut(&next) {
             next.owner = owner;
         }
+
         // Refused if the two groups are on different nodes or one is moving. The disk then stays in
         // its group, which does no harm.
         let _ = self.change_resource_group(disk, next, effects);

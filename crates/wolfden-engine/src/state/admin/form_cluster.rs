@@ -80,10 +80,12 @@ impl FormSpec {
         ] {
             batch = batch.create_key(key);
         }
+
         batch = batch
             .create_key(format!("Nodes\\{node}"))
             .set_value(common::node::NODE_NAME, Value::sz(&self.node_name))
             .set_value("Address", Value::sz(&self.address));
+
         let role = self
             .properties
             .iter()
@@ -92,6 +94,7 @@ impl FormSpec {
         batch = network::create_network(batch, self.cluster_id, role);
         batch =
             network::create_interface(batch, self.cluster_id, node, &self.node_name, &self.address);
+
         let groups = [("Cluster Group", CORE_GROUP), ("Available Storage", AVAILABLE_STORAGE)];
         for (id, (name, group_type)) in self.group_ids.iter().zip(groups) {
             batch = batch
@@ -100,6 +103,7 @@ impl FormSpec {
                 .set_value(common::group::GROUP_TYPE, Value::dword(group_type))
                 .set_value(common::group::PERSISTENT_STATE, Value::dword(1));
         }
+
         for resource_type in &self.types {
             batch = batch
                 .create_key(format!("ResourceTypes\\{}", resource_type.name))
@@ -121,6 +125,7 @@ impl FormSpec {
                     .set_value(characteristics::VALUE, Value::dword(resource_type.characteristics));
             }
         }
+
         hive.apply(&batch, FileTime::from_unix_ms(self.at.0))
             .expect("the first batch is made of fixed names and applies");
 
@@ -146,6 +151,7 @@ impl FormSpec {
             ..ClusterState::empty()
         };
         state.rebuild_derived_data();
+
         if let Some(core) = &self.core {
             state.create_core_resources(self.group_ids[0], core);
         }

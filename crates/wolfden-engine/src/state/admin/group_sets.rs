@@ -47,6 +47,7 @@ impl ClusterState {
             ));
         }
         check_name(label, name)?;
+
         let existing = self.objects(kind);
         if let Some((_, taken)) = existing.iter().find(|(_, other)| names::same(other, name)) {
             let text = format!("There is already a {label} '{taken}'. Choose another name.");
@@ -62,13 +63,13 @@ impl ClusterState {
                 Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_SETS)
             );
         }
-        let is_invalid_rule_type =
-            |(name, value): &&(String, u32)| name == "RuleType" && *value > MAX_RULE_TYPE;
-        if settings.iter().any(|setting| is_invalid_rule_type(&setting)) {
+
+        if settings.iter().any(|(name, value)| name == "RuleType" && *value > MAX_RULE_TYPE) {
             let text = "The affinity rule type must be SameFaultDomain (1), SameNode (2), \
                 DifferentFaultDomain (3) or DifferentNode (4).";
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
+
         let batch = Batch::at("")
             .create_key(set.key())
             .set_value("Name", Value::sz(name))
@@ -107,6 +108,7 @@ impl ClusterState {
                 Refusal::new(win32::ERROR_DIR_NOT_EMPTY, text).with_fact("Dependent", dependent)
             );
         }
+
         self.write_hive(Batch::at("").delete_tree(set.key()), effects);
         self.touch_all(effects);
         effects.log(
@@ -127,7 +129,8 @@ impl ClusterState {
         domains: Option<(u32, u32)>,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        let (set_name, group_name) = (self.name_of(set)?, self.group(group)?.config.name.clone());
+        let set_name = self.name_of(set)?;
+        let group_name = self.group(group)?.config.name.clone();
         let current = match set.kind() {
             // A group belongs to one set at most.
             Kind::GroupSet => self.group_set_of(group),
@@ -141,6 +144,7 @@ impl ClusterState {
                 if is_same_set { win32::ERROR_ALREADY_EXISTS } else { win32::ERROR_OBJECT_IN_LIST };
             return Err(Refusal::new(code, text).with_fact("Group", group_name));
         }
+
         let mut groups = self.read_list(set, GROUPS);
         groups.push(group.to_string());
         let mut batch =
@@ -153,6 +157,7 @@ impl ClusterState {
         }
         self.try_write_hive(&batch, effects)?;
         self.touch_all(effects);
+
         let text = format!("Group '{group_name}' belongs to '{set_name}' now.");
         effects.log_group(Level::Information, &group_name, text);
         Ok(CommandOutput::Done)
@@ -175,6 +180,7 @@ impl ClusterState {
             Some(set) => set.clone(),
             None => self.group_set_of(group).ok_or_else(not_in_set)?,
         };
+
         let set_name = self.name_of(&set)?;
         let mut groups = self.read_list(&set, GROUPS);
         let count = groups.len();
@@ -183,6 +189,7 @@ impl ClusterState {
             let text = format!("Group '{group_name}' is not in '{set_name}'.");
             return Err(Refusal::new(win32::ERROR_NOT_FOUND, text).with_fact("Group", &group_name));
         }
+
         self.write_hive(Batch::at(set.key()).set_value(GROUPS, Value::multi_sz(groups)), effects);
         self.touch_all(effects);
         let text = format!("Group '{group_name}' no longer belongs to '{set_name}'.");
@@ -221,6 +228,7 @@ impl ClusterState {
             }
             _ => missing,
         })?;
+
         let mut providers = self.read_list(dependent, PROVIDERS);
         match change {
             ProviderChange::Add(provider) => {
@@ -248,6 +256,7 @@ impl ClusterState {
             }
         }
         self.check_no_cycle(dependent, &name, &providers)?;
+
         self.try_write_hive(
             &Batch::at(dependent.key()).set_value(PROVIDERS, Value::multi_sz(providers)),
             effects,
@@ -290,6 +299,7 @@ impl ClusterState {
                 _ => Err(self.not_found(Kind::GroupSet, name)),
             }
         };
+
         let mut is_in_name = false;
         let blank_parenthesis = |c: char| {
             is_in_name = c == '[' || (is_in_name && c != ']');
@@ -297,6 +307,7 @@ impl ClusterState {
         };
         let expression =
             Expression::parse(&text.chars().map(blank_parenthesis).collect::<String>(), find)?;
+
         if expression.sets().iter().any(|set| set.len() > 1) {
             let text = "A group or group set waits for all of its providers. Join them with 'and', \
                 not 'or'.";
@@ -312,6 +323,7 @@ impl ClusterState {
             );
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
+
         Ok(expression.providers().map(|id| id.to_string()).collect())
     }
 
@@ -326,7 +338,9 @@ impl ClusterState {
             let text = format!("'{name}' cannot depend on itself.");
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
-        let (mut visited, mut stack) = (VecSet::new(), providers.to_vec());
+
+        let mut visited = VecSet::new();
+        let mut stack = providers.to_vec();
         while let Some(id) = stack.pop() {
             if id == dependent.id() {
                 let text = format!(
@@ -337,6 +351,7 @@ impl ClusterState {
                     Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Dependent", name)
                 );
             }
+
             if visited.insert(id.clone()) {
                 let objects =
                     [Object::from_id(Kind::Group, &id), Object::from_id(Kind::GroupSet, &id)];
@@ -389,6 +404,8 @@ impl ClusterState {
 
     /// Touches every group, because its dependencies may have changed.
     fn touch_all(&self, effects: &mut Effects) {
-        self.groups.keys().for_each(|group| effects.touch(*group));
+        for group in self.groups.keys() {
+            effects.touch(*group);
+        }
     }
 }

@@ -31,15 +31,22 @@ pub(in crate::state) const ORDINARY_GROUP: u32 = 9999;
 /// # Errors
 /// `ERROR_INVALID_NAME` with the reason.
 pub fn check_name(kind: &str, name: &str) -> Result<(), Refusal> {
-    let problem = match () {
-        () if matches!(name, "." | "..") => "has a special meaning in a URL",
-        () if name.trim().is_empty() => "is empty",
-        () if name.trim() != name => "begins or ends with whitespace",
-        () if name.chars().count() > limits::NAME_CHARS => "is too long",
-        () if name.chars().any(char::is_control) => "has control characters",
-        () if name.contains(['\\', '[', ']']) => "has a backslash or square brackets",
-        () => return Ok(()),
+    let problem = if matches!(name, "." | "..") {
+        "has a special meaning in a URL"
+    } else if name.trim().is_empty() {
+        "is empty"
+    } else if name.trim() != name {
+        "begins or ends with whitespace"
+    } else if name.chars().count() > limits::NAME_CHARS {
+        "is too long"
+    } else if name.chars().any(char::is_control) {
+        "has control characters"
+    } else if name.contains(['\\', '[', ']']) {
+        "has a backslash or square brackets"
+    } else {
+        return Ok(());
     };
+
     Err(Refusal::new(
         win32::ERROR_INVALID_NAME,
         format!("The name of a {kind} cannot be '{name}': it {problem}."),
@@ -60,7 +67,8 @@ impl ClusterState {
 
     /// Reloads the configuration of every object whose key changed. Returns whether there was any.
     pub(super) fn reload_changed_config(&mut self, changes: &[Change]) -> bool {
-        let (mut is_read, mut is_cluster_read) = (false, false);
+        let mut has_reloaded = false;
+        let mut is_cluster_read = false;
         let mut visited = clusreg::VecSet::new();
         let windows = self.config.windows;
         for change in changes {
@@ -69,6 +77,7 @@ impl ClusterState {
             if !visited.insert(object) {
                 continue;
             }
+
             let mut reload_cluster_config = || {
                 if !std::mem::replace(&mut is_cluster_read, true) {
                     self.reload_cluster_config();
@@ -81,7 +90,8 @@ impl ClusterState {
                     else {
                         continue;
                     };
-                    let (id, before) = (group.id, self.resilience_periods(std::iter::once(group)));
+                    let id = group.id;
+                    let before = self.resilience_periods(std::iter::once(group));
                     self.reload_group_config(id);
                     self.record_shortened_periods(before);
                 }
@@ -117,13 +127,14 @@ impl ClusterState {
                 (kind, _) if names::same(kind, SETS) => {}
                 (_, _) => continue,
             }
-            is_read = true;
+            has_reloaded = true;
         }
+
         if self.config.windows != windows {
             // Every object has the defaults of the new version.
             self.rebuild_derived_data();
         }
-        is_read
+        has_reloaded
     }
 
     // ---- groups ----
@@ -150,6 +161,7 @@ impl ClusterState {
                 format!("The id {id} is taken."),
             ));
         }
+
         let batch = Batch::at("")
             .create_key(format!("Groups\\{id}"))
             .set_value("Name", Value::sz(name))
@@ -158,6 +170,7 @@ impl ClusterState {
             .set_value("Contains", Value::multi_sz(Vec::<String>::new()));
         self.try_write_hive(&batch, effects)?;
         self.add_group(Group::new(id, GroupConfig::read(&self.hive, id), proposer));
+
         let text = format!("Group '{name}' was created on node '{}'.", self.node_name(proposer));
         effects.log_group(Level::Information, name, text);
         Ok(CommandOutput::Done)
@@ -184,6 +197,7 @@ impl ClusterState {
                 "deleted with its group",
             )?;
         }
+
         let resources: Vec<String> = self.resources_of(id).map(|r| r.config.name.clone()).collect();
         if !resources.is_empty() && !force {
             return Err(Refusal::new(
@@ -199,6 +213,7 @@ impl ClusterState {
         for resource in self.resources_of(id) {
             self.check_all_nodes_up_for_deletion(resource)?;
         }
+
         if let Some(group) = self.groups.get_mut(&id) {
             group.deleting = true;
             group.moving = None;
@@ -224,6 +239,7 @@ impl ClusterState {
         if !is_due || self.has_active_resource(id) {
             return;
         }
+
         let name = self.groups.get(&id).map(|g| g.config.name.clone()).unwrap_or_default();
         let resources: Vec<Guid> = self.resources_of(id).map(|r| r.id).collect();
         let mut batch = Batch::at("");
@@ -234,6 +250,7 @@ impl ClusterState {
             );
         }
         self.write_hive(batch.delete_tree(format!("Groups\\{id}")), effects);
+
         for resource in resources {
             self.remove_resource(resource);
         }
@@ -241,6 +258,7 @@ impl ClusterState {
         self.cold_start.release(id);
         self.capacity.preempted.remove(&id);
         self.previous_timeouts.resilience.remove(&id);
+
         effects
             .log_group(Level::Information, &name, format!("Group '{name}' was deleted."))
             .change = Some(crate::Change::Deleted);
@@ -273,7 +291,10 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         self.group(id)?;
-        nodes.iter().try_for_each(|node| self.node(*node).map(drop))?;
+        for node in nodes {
+            self.node(*node)?;
+        }
+
         // Any list of nodes is accepted (MS-CMRP 3.1.4.2.55). A node that is named twice keeps its
         // first place.
         let mut listed = clusreg::VecSet::new();
@@ -338,6 +359,7 @@ impl ClusterState {
             )
             .with_fact("ResourceType", name));
         }
+
         let looks_alive = Value::dword(looks_alive_ms);
         let is_alive = Value::dword(is_alive_ms);
         properties::check(
@@ -350,6 +372,7 @@ impl ClusterState {
             common::resource_type::IS_ALIVE_POLL_INTERVAL,
             Some(&is_alive),
         )?;
+
         let display_name = if display_name.is_empty() { name } else { display_name };
         let batch = Batch::at("")
             .create_key(format!("ResourceTypes\\{name}"))
@@ -361,6 +384,7 @@ impl ClusterState {
         let config = TypeConfig::read(&self.hive, name);
         self.types.insert(names::fold(name), ResourceType { config });
         self.on_types_changed();
+
         let subject = Some(Subject::ResourceType(name.to_owned()));
         effects.log(
             Level::Information,
@@ -394,9 +418,11 @@ impl ClusterState {
             )
             .with_fact("ResourceType", &name));
         }
+
         self.write_hive(Batch::at("").delete_tree(format!("ResourceTypes\\{name}")), effects);
         self.types.remove(&names::fold(&name));
         self.on_types_changed();
+
         let subject = Some(Subject::ResourceType(name.clone()));
         effects.log(
             Level::Information,

@@ -33,7 +33,9 @@ impl ClusterState {
     /// Refuses unless resources can be started on the group's owner now.
     fn check_owner_can_start(&self, group: &Group) -> Result<(), Refusal> {
         let owner = self.node(group.owner)?;
-        let (name, node) = (&group.config.name, &owner.config.name);
+        let name = &group.config.name;
+        let node = &owner.config.name;
+
         if owner.state != NodeState::Up {
             return Err(Refusal::new(
                 win32::ERROR_HOST_NODE_NOT_AVAILABLE,
@@ -73,6 +75,7 @@ impl ClusterState {
                 .with_fact("Node", name)
                 .with_fact("Group", &group.config.name))
         };
+
         if node.state != NodeState::Up || node.leaving {
             return refuse(
                 win32::ERROR_HOST_NODE_NOT_AVAILABLE,
@@ -85,6 +88,7 @@ impl ClusterState {
                 format!("Node '{name}' is paused. Resume it first."),
             );
         }
+
         if let Some(resource) = self.resource_excluding_node(group.id, to) {
             return refuse(
                 win32::ERROR_HOST_NODE_NOT_GROUP_OWNER,
@@ -98,10 +102,12 @@ impl ClusterState {
                 format!("Node '{name}' {reason}."),
             );
         }
-        let violation = AffinityConstraints::for_group(self, group)
-            .anti_affinity_violation(self, to)
-            .filter(|_| self.config.enforced_anti_affinity);
-        if let Some(violation) = violation {
+
+        let violation =
+            AffinityConstraints::for_group(self, group).anti_affinity_violation(self, to);
+        if self.config.enforced_anti_affinity
+            && let Some(violation) = violation
+        {
             return refuse(
                 win32::ERROR_NODE_CANT_HOST_RESOURCE,
                 format!(
@@ -110,6 +116,7 @@ impl ClusterState {
                 ),
             );
         }
+
         if let MemoryFit::Insufficient(verdict) = self.memory_fit(group, to) {
             return refuse(
                 win32::ERROR_NODE_CANT_HOST_RESOURCE,
@@ -135,6 +142,7 @@ impl ClusterState {
             self.check_no_pending_resource(group)?;
         }
         self.check_group_not_busy(group)?;
+
         let target = node.filter(|n| *n != group.owner);
         match target {
             Some(to) => self.check_move_target(group, to)?,
@@ -143,6 +151,7 @@ impl ClusterState {
                 self.check_enforced_anti_affinity(group)?;
             }
         }
+
         self.write_hive(
             Batch::at(format!("Groups\\{id}"))
                 .set_value(common::group::PERSISTENT_STATE, Value::dword(1)),
@@ -154,6 +163,7 @@ impl ClusterState {
             self.reset_failures(*resource, effects);
             self.forget_library_error_of_owner(*resource);
         }
+
         self.cold_start.release(id);
         if let Some(group) = self.groups.get_mut(&id) {
             group.held = false;
@@ -161,6 +171,7 @@ impl ClusterState {
             group.start_at = None;
         }
         effects.touch(id);
+
         if let Some(to) = target {
             self.begin_move(
                 id,
@@ -170,6 +181,7 @@ impl ClusterState {
                 effects,
             );
         }
+
         let unused = self.unused_alternatives(id);
         let done = self
             .resources_of(id)
@@ -185,13 +197,17 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         let group = self.group(id)?;
         self.check_group_not_busy(group)?;
-        self.resources_of(id).try_for_each(|resource| self.check_not_only_voter(resource.id))?;
+        for resource in self.resources_of(id) {
+            self.check_not_only_voter(resource.id)?;
+        }
+
         self.write_hive(
             Batch::at(format!("Groups\\{id}"))
                 .set_value(common::group::PERSISTENT_STATE, Value::dword(0)),
             effects,
         );
         self.cold_start.release(id);
+
         let resources: Vec<Guid> = self.resources_of(id).map(|r| r.id).collect();
         let is_active = self.has_active_resource(id);
         for resource in resources {
@@ -200,6 +216,7 @@ impl ClusterState {
             }
             self.reset_failures(resource, effects);
         }
+
         effects.touch(id);
         Ok(if is_active { CommandOutput::Pending } else { CommandOutput::Done })
     }
@@ -213,14 +230,15 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         let group = self.group(id)?;
         self.check_group_not_busy(group)?;
-        // MS-CMRP 3.1.4.2.52; 3.1.4.2.53 has no such rule for a named node. Where nothing can
-        // start, resources would wait for ever, and the move is what ends that.
+        // MS-CMRP 3.1.4.2.52; 3.1.4.2.53 has no such rule for a named node. If the owner cannot
+        // start anything, the resources would stay pending for ever, so the move is allowed.
         if to.is_none() && self.can_start_on_owner(group) {
             self.check_no_pending_resource(group)?;
         }
         if to == Some(group.owner) {
             return Ok(CommandOutput::Done);
         }
+
         let name = group.config.name.clone();
         // On an isolated node the group may go on running.
         let is_stopped =
@@ -236,6 +254,7 @@ impl ClusterState {
             )
             .with_fact("Group", &name));
         }
+
         let (to, reasons) = match to {
             Some(to) => {
                 self.check_move_target(group, to)?;
@@ -259,6 +278,7 @@ impl ClusterState {
                 (to, decision.reasons())
             }
         };
+
         if is_waiting_for_owner {
             self.change_owner(id, to, MoveKind::Manual, reasons, effects);
         } else {
@@ -276,13 +296,14 @@ impl ClusterState {
         let resource = self.resource(id)?;
         let group = self.group(resource.group)?;
         self.check_group_not_busy(group)?;
+
         let name = resource.config.name.clone();
         match resource.state {
             ResourceState::Online => return Ok(CommandOutput::Done),
             ResourceState::Offline
             | ResourceState::Failed
             | ResourceState::DelayRestartingResource => {}
-            // Why the owner cannot start it is the more useful refusal.
+            // Refused below with a more useful message: why the owner cannot start the resource.
             ResourceState::WaitingToComeOnline if !self.can_start_on_owner(group) => {}
             ResourceState::WaitingToComeOnline
             | ResourceState::OnlineCallIssued
@@ -301,11 +322,13 @@ impl ClusterState {
                 .with_fact("State", resource.state.client_name()));
             }
         }
+
         if !self.can_start_resource(id, group) {
             self.check_owner_can_start(group)?;
         }
         self.check_enforced_anti_affinity(group)?;
         self.check_not_unused_alternative(resource)?;
+
         let group_id = group.id;
         let unused = self.unused_alternatives(group_id);
         self.cold_start.release(group_id);
@@ -314,6 +337,7 @@ impl ClusterState {
             group.awaits_host = false;
             group.start_at = None;
         }
+
         // The resource, and every provider without which it cannot be online.
         let mut wanted = vec![id];
         let mut next = 0;
@@ -323,6 +347,7 @@ impl ClusterState {
             self.set_persistent(current, if group_wants { None } else { Some(true) }, effects);
             self.reset_failures(current, effects);
             self.forget_library_error_of_owner(current);
+
             let Some(resource) = self.resources.get(&current) else { continue };
             for set in resource.config.dependencies.sets() {
                 let has_wanted_provider =
@@ -338,6 +363,7 @@ impl ClusterState {
                 }
             }
         }
+
         effects.touch(group_id);
         Ok(CommandOutput::Pending)
     }
@@ -354,8 +380,11 @@ impl ClusterState {
         let resource = self.resource(id)?;
         self.check_group_not_busy(self.group(resource.group)?)?;
         let can_start = self.can_start_resource(id, self.group(resource.group)?);
-        let (name, state, group) = (resource.config.name.clone(), resource.state, resource.group);
+        let name = resource.config.name.clone();
+        let state = resource.state;
+        let group = resource.group;
         self.check_not_only_voter(id)?;
+
         let is_only_scheduled = state == ResourceState::DelayRestartingResource
             || (state == ResourceState::WaitingToComeOnline && !can_start);
         if state.is_pending() && !is_only_scheduled && !force {
@@ -368,12 +397,14 @@ impl ClusterState {
             )
             .with_fact("State", state.client_name()));
         }
+
         if !options.keep_persistent_state {
             for dependent in self.dependents_stopped_by(id, group) {
                 self.set_persistent(dependent, Some(false), effects);
             }
         }
         self.set_persistent(id, Some(false), effects);
+
         if state == ResourceState::Failed {
             self.reset_failures(id, effects);
         }
@@ -389,6 +420,7 @@ impl ClusterState {
         let is_stopped = |id: &Guid| {
             self.resources.get(id).is_none_or(|r| r.state.is_stopped() || !self.is_wanted(r))
         };
+
         let mut stopping = vec![provider];
         loop {
             let loses_last_provider = |resource: &Resource| {
@@ -397,6 +429,7 @@ impl ClusterState {
                         && set.iter().all(|id| stopping.contains(id) || is_stopped(id))
                 })
             };
+
             let mut running = self
                 .resources_of(group)
                 .filter(|r| !stopping.contains(&r.id) && !is_stopped(&r.id));
@@ -422,7 +455,7 @@ impl ClusterState {
         )
     }
 
-    /// FailClusterResource: the resource is terminated, and then policy takes its course.
+    /// FailClusterResource: the resource is terminated, and then its failure policy applies.
     pub(in crate::state) fn fail_resource(
         &mut self,
         id: Guid,
@@ -432,16 +465,19 @@ impl ClusterState {
         self.check_group_not_busy(self.group(resource.group)?)?;
         let state = resource.state;
         if state.is_stopped() {
-            let (name, state) = (&resource.config.name, state.client_name());
+            let name = &resource.config.name;
+            let state = state.client_name();
             let text = format!(
                 "Resource '{name}' is {state}; only an online or pending resource can be failed."
             );
             return Err(Refusal::new(win32::ERROR_INVALID_STATE, text).with_fact("State", state));
         }
+
         if !state.is_active() {
             self.on_resource_failed(id, Cause::Simulated, effects);
             return Ok(CommandOutput::Pending);
         }
+
         if let Some(resource) = self.resources.get_mut(&id) {
             resource.failing.get_or_insert(Cause::Simulated);
         }
@@ -455,8 +491,10 @@ impl ClusterState {
         let Some(pending) = self.resources_of(group.id).find(|r| r.state.is_pending()) else {
             return Ok(());
         };
-        let (group, name, state) =
-            (&group.config.name, &pending.config.name, pending.state.client_name());
+
+        let group = &group.config.name;
+        let name = &pending.config.name;
+        let state = pending.state.client_name();
         let text = format!(
             "Resource '{name}' of group '{group}' is {state}; wait until it is no longer pending."
         );
@@ -485,6 +523,7 @@ impl ClusterState {
         if self.resources.get(&id).is_none_or(|r| r.config.persistent == wanted) {
             return;
         }
+
         let batch = Batch::at(format!("Resources\\{id}"));
         let batch = match wanted {
             Some(wanted) => {
@@ -506,11 +545,13 @@ impl ClusterState {
             resource.offline_retry_at = None;
             effects.touch(resource.group);
         }
+
         let retries =
             self.in_call_order(self.resources.values().filter(|r| due(r.retry_at)).map(|r| r.id));
         for id in retries {
             self.retry_failed(id, effects);
         }
+
         self.expire_quarantines(effects);
         self.expire_owner_wait(effects);
         self.end_cold_start(effects);
@@ -521,6 +562,7 @@ impl ClusterState {
             self.schedule_balancing(at);
         }
         self.touch_dependents(None, effects);
+
         let has_timer = |group: &&Group| group.start_at.is_some() || group.failback_at.is_some();
         let groups =
             self.in_placement_order(self.groups.values().filter(has_timer).map(|group| group.id));
@@ -536,6 +578,7 @@ impl ClusterState {
                     format!("GroupStartDelay of '{name}' is over."),
                 );
             }
+
             if due(self.groups.get(&id).and_then(|g| g.failback_at)) {
                 if let Some(group) = self.groups.get_mut(&id) {
                     group.failback_at = None;

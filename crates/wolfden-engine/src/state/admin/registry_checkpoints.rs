@@ -34,10 +34,12 @@ impl ClusterState {
             let text = format!("Resource '{name}' already has a checkpoint of '{key}'.");
             return Err(Refusal::new(win32::ERROR_ALREADY_EXISTS, text).with_fact("Key", key));
         }
+
         let is_free =
             |number: &String| !existing.iter().any(|(path, _)| path.ends_with(number.as_str()));
         let number = (1..=existing.len() + 1).map(|number| format!("{number:08}")).find(is_free);
         let number = number.expect("n + 1 candidates for n checkpoints leave one free");
+
         let batch = Batch::at("")
             .create_key(format!("{}\\{number}", path(&resource.to_string())))
             .set_value(KEY_VALUE, Value::sz(key))
@@ -60,6 +62,7 @@ impl ClusterState {
             let text = format!("Resource '{name}' has no checkpoint of '{key}'.");
             return Err(Refusal::new(win32::ERROR_FILE_NOT_FOUND, text).with_fact("Key", key));
         };
+
         self.write_hive(Batch::at("").delete_tree(path), effects);
         Ok(CommandOutput::Done)
     }

@@ -113,13 +113,16 @@ impl ClusterState {
             self.hive = before;
             return Err(refusal);
         }
+
         let resources = self.resources.clone();
         if self.reload_changed_config(&changes) {
-            // Values of a resource that policy does not read concern its own group at most.
+            // A change to resource values that policy does not read affects only that resource's
+            // group.
             let own_group = |change: &Change| {
                 let id: Guid =
                     change.path.strip_prefix("Resources\\")?.split('\\').next()?.parse().ok()?;
-                let (old, new) = (resources.get(&id)?, self.resources.get(&id)?);
+                let old = resources.get(&id)?;
+                let new = self.resources.get(&id)?;
                 (old.config == new.config).then_some(new.group)
             };
             let affected: Option<Vec<Guid>> = changes.iter().map(own_group).collect();
@@ -150,6 +153,7 @@ impl ClusterState {
             self.hive.apply(batch, FileTime::from_unix_ms(effects.at.0)).map_err(|e| {
                 Refusal::new(e.error.win32(), e.error.to_string()).with_failed_command(e.index)
             })?;
+
         let max_bytes = limits::MAX_HIVE_BYTES - RESERVE_BYTES;
         if self.hive.bytes() > max_bytes && self.hive.bytes() > before.bytes() {
             self.hive = before;
@@ -166,13 +170,14 @@ impl ClusterState {
 
     fn check_objects(&self, before: &Hive, changes: &[Change]) -> Result<(), Refusal> {
         let is_deletion = |change: &Change| matches!(change.kind, ChangeKind::KeyDeleted);
-        if let Some(lost) =
-            changes.iter().any(is_deletion).then(|| self.find_object_without_key()).flatten()
+        if changes.iter().any(is_deletion)
+            && let Some(lost) = self.find_object_without_key()
         {
             let text =
                 format!("The key '{lost}' belongs to a cluster object. Delete the object instead.");
             return Err(Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Key", lost));
         }
+
         for Change { path, kind } in changes {
             let (ChangeKind::ValueSet { name } | ChangeKind::ValueDeleted { name }) = kind else {
                 continue;
@@ -183,6 +188,7 @@ impl ClusterState {
                     && names::same(name, value)
                     && self.hive.value(path, name) != before.value(path, name)
             };
+
             if is_change_of("", "ClusterInstanceID")
                 || is_change_of("Nodes", common::node::NODE_NAME)
                 || is_change_of("Nodes", "Address")
@@ -193,6 +199,7 @@ impl ClusterState {
                 );
                 return Err(Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Value", name));
             }
+
             let Ok(id) = id.parse::<Guid>() else { continue };
             let new_name = self.hive.sz(path, "Name").unwrap_or_default();
             if is_change_of("Groups", "Name") && self.groups.contains_key(&id) {
@@ -230,12 +237,14 @@ fn check_not_structural_change(
 ) -> Result<(), Refusal> {
     let same = names::same;
     let mut names = path.split('\\');
-    let (top, depth) = (names.next().unwrap_or_default(), names.count());
+    let top = names.next().unwrap_or_default();
+    let depth = names.count();
     let references = OBJECT_FOLDERS
         .iter()
         .find(|(folder, _)| same(folder, top))
         .map(|(_, references)| *references);
     let is_quorum = same(top, "Quorum") && depth == 0;
+
     let text = match kind {
         // A network or an interface consists only of its key, and has no command.
         ChangeKind::KeyCreated
@@ -246,21 +255,27 @@ fn check_not_structural_change(
                  instead."
             )
         }
-        ChangeKind::KeyDeleted if is_quorum || references.is_some() && depth <= 1 => {
+        ChangeKind::KeyDeleted if is_quorum || (references.is_some() && depth <= 1) => {
             format!("The key '{path}' belongs to a cluster object. Delete the object instead.")
         }
         ChangeKind::KeyCreated | ChangeKind::KeyDeleted => return Ok(()),
         ChangeKind::ValueSet { name } | ChangeKind::ValueDeleted { name } => {
-            let reference = references.filter(|_| depth == 1).and_then(|entries| {
+            let reference = references.and_then(|entries| {
                 entries.iter().find(|(reference_name, _)| same(reference_name, name))
             });
-            let command =
-                if is_quorum { Some("quorum set") } else { reference.map(|(_, command)| *command) };
-            let Some(command) =
-                command.filter(|_| before.value(path, name) != after.value(path, name))
-            else {
+            let command = if is_quorum {
+                "quorum set"
+            } else if depth == 1
+                && let Some((_, command)) = reference
+            {
+                *command
+            } else {
                 return Ok(());
             };
+            if before.value(path, name) == after.value(path, name) {
+                return Ok(());
+            }
+
             format!(
                 "Only the Cluster service can write '{name}' of '{path}'. See `cluster {command} \
                  --help`."

@@ -45,6 +45,7 @@ impl ClusterState {
             let text = format!("A cluster holds at most {} resources.", limits::RESOURCES);
             return Err(Refusal::new(win32::ERROR_CLUSTER_MAXNUM_OF_RESOURCES_EXCEEDED, text));
         }
+
         let path = format!("Resources\\{id}");
         let mut batch = Batch::at("")
             .create_key(&path)
@@ -60,11 +61,13 @@ impl ClusterState {
             &set_group_members(batch.create_key(format!("{path}\\Parameters")), group, &members),
             effects,
         )?;
+
         let config = ResourceConfig::read(&self.hive, id);
         self.add_resource(Resource::new(id, group, config, effects.at));
         if let Some(group) = self.groups.get_mut(&group) {
             group.resources.insert(id);
         }
+
         let group_name = &self.group(group)?.config.name;
         let text =
             format!("Resource '{name}' of type '{type_name}' was created in group '{group_name}'.");
@@ -78,7 +81,10 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         let resource = self.resource(id)?;
-        let (name, group, state) = (resource.config.name.clone(), resource.group, resource.state);
+        let name = resource.config.name.clone();
+        let group = resource.group;
+        let state = resource.state;
+
         self.check_not_quorum_resource(id, win32::ERROR_CORE_RESOURCE, "deleted")?;
         if self.is_core_resource(id) {
             let text = format!(
@@ -106,6 +112,7 @@ impl ClusterState {
             .with_fact("State", state.client_name()));
         }
         self.check_all_nodes_up_for_deletion(resource)?;
+
         self.write_hive(
             self.with_checkpoints_deleted(
                 Batch::at("").delete_tree(format!("Resources\\{id}")),
@@ -119,6 +126,7 @@ impl ClusterState {
         }
         self.write_group_members(group, effects);
         effects.touch(group);
+
         effects
             .log_resource(Level::Information, &name, format!("Resource '{name}' was deleted."))
             .change = Some(Change::Deleted);
@@ -159,19 +167,22 @@ impl ClusterState {
             );
             return Err(Refusal::new(win32::ERROR_ALREADY_EXISTS, text));
         }
+
         self.check_not_quorum_resource(
             id,
             win32::ERROR_QUORUM_NOT_ALLOWED_IN_THIS_GROUP,
             "moved to another group",
         )?;
         self.check_group_not_deleting(to)?;
-        let (old, new) = (self.group(from)?, self.group(to)?);
+        let old = self.group(from)?;
+        let new = self.group(to)?;
         if old.moving.is_some() || new.moving.is_some() {
             return Err(Refusal::new(
                 win32::ERROR_CLUSTER_GROUP_MOVING,
                 "One of the groups is moving. Wait for the move to finish.",
             ));
         }
+
         let tree = self.dependency_tree(id, from);
         if old.owner != new.owner {
             self.check_can_change_node(&tree, old, new)?;
@@ -180,6 +191,7 @@ impl ClusterState {
             let type_name = &self.resource(*member)?.config.type_name;
             self.check_single_instance(type_name, to, Some(*member))?;
         }
+
         // The owner may be cut off already, and then keeps running these resources for the
         // resiliency period of the old group.
         let is_active = tree
@@ -196,6 +208,7 @@ impl ClusterState {
             return Err(Refusal::new(win32::ERROR_RESOURCE_ONLINE, text));
         }
         self.record_shortened_periods(vec![(to, period)]);
+
         for member in &tree {
             let wanted = self.resources.get(member).map(|r| self.is_wanted(r));
             if let Some(resource) = self.resources.get_mut(member) {
@@ -210,6 +223,7 @@ impl ClusterState {
         if let Some(new) = self.groups.get_mut(&to) {
             new.resources.extend(tree);
         }
+
         self.write_group_members(from, effects);
         self.write_group_members(to, effects);
         effects.touch(from);
@@ -246,7 +260,9 @@ impl ClusterState {
         old: &Group,
         new: &Group,
     ) -> Result<(), Refusal> {
-        let (group, node) = (&new.config.name, self.node_name(new.owner));
+        let group = &new.config.name;
+        let node = self.node_name(new.owner);
+
         // Only a node that is up is known to run what the state says, and nothing more.
         if !self.owner_is_up(old.id) {
             let text = format!(
@@ -255,9 +271,11 @@ impl ClusterState {
             );
             return Err(Refusal::new(win32::ERROR_HOST_NODE_NOT_AVAILABLE, text));
         }
+
         let members = || tree.iter().filter_map(|id| self.resources.get(id));
         if let Some(running) = members().find(|r| !r.state.is_stopped()) {
-            let (name, state) = (&running.config.name, running.state.client_name());
+            let name = &running.config.name;
+            let state = running.state.client_name();
             let text = format!(
                 "'{name}' is {state}, and group '{group}' is on another node. Take it offline, or \
                  move one of the groups."
@@ -266,6 +284,7 @@ impl ClusterState {
                 Refusal::new(win32::ERROR_RESOURCE_ONLINE, text).with_fact("Resource", name)
             );
         }
+
         if let Some(excluded) = members().find(|r| !r.can_run_on(new.owner)) {
             let name = &excluded.config.name;
             let reason = if excluded.has_possible_owner(new.owner) {
@@ -311,6 +330,7 @@ impl ClusterState {
                 ),
             ));
         }
+
         self.check_expression(resource, &current.with(provider))?;
         self.check_can_gain_providers(resource, &Expression::default().with(provider))
     }
@@ -321,8 +341,8 @@ impl ClusterState {
         provider: Guid,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        let (resource, provider_state) =
-            (self.resource(dependent)?, self.resource(provider)?.state);
+        let resource = self.resource(dependent)?;
+        let provider_state = self.resource(provider)?.state;
         let current = &resource.config.dependencies;
         if !current.contains(provider) {
             return Err(Refusal::new(
@@ -334,6 +354,7 @@ impl ClusterState {
                 ),
             ));
         }
+
         // MS-CMRP 3.1.4.2.21: the others of the set may all be offline.
         let has_alternatives =
             current.sets().iter().any(|set| set.len() > 1 && set.contains(&provider));
@@ -341,7 +362,8 @@ impl ClusterState {
             && provider_state == ResourceState::Online
             && !resource.state.is_stopped()
         {
-            let (name, provider) = (&resource.config.name, self.resource_name(provider));
+            let name = &resource.config.name;
+            let provider = self.resource_name(provider);
             let text = format!(
                 "'{name}' is running with '{provider}' as one of several providers. Take one of \
                  them offline."
@@ -350,6 +372,7 @@ impl ClusterState {
                 Refusal::new(win32::ERROR_RESOURCE_ONLINE, text).with_fact("Resource", name)
             );
         }
+
         let expression = current.without(provider);
         self.replace_dependencies(dependent, expression, effects)
     }
@@ -369,6 +392,7 @@ impl ClusterState {
                 .with_fact("Resource", name)
             })
         })?;
+
         let resource = self.resource(dependent)?;
         self.check_expression(resource, &expression)?;
         if !expression.sets().is_empty() {
@@ -399,6 +423,7 @@ impl ClusterState {
             win32::ERROR_DEPENDENCY_NOT_ALLOWED,
             "made dependent",
         )?;
+
         let is_online =
             |id: Guid| self.resources.get(&id).is_some_and(|r| r.state == ResourceState::Online);
         let advice = if resource.state.is_online_pending() {
@@ -408,7 +433,9 @@ impl ClusterState {
         } else {
             return Ok(());
         };
-        let (name, state) = (&resource.config.name, resource.state.client_name());
+
+        let name = &resource.config.name;
+        let state = resource.state.client_name();
         let text = format!("Resource '{name}' is {state}. {advice}");
         Err(Refusal::new(win32::ERROR_RESOURCE_ONLINE, text)
             .with_fact("Resource", name)
@@ -421,7 +448,8 @@ impl ClusterState {
         resource: &Resource,
         expression: &Expression,
     ) -> Result<(), Refusal> {
-        let (dependent, group) = (resource.id, resource.group);
+        let dependent = resource.id;
+        let group = resource.group;
         for provider in expression.providers() {
             self.check_not_quorum_resource(
                 provider,
@@ -440,6 +468,7 @@ impl ClusterState {
                 ));
             }
         }
+
         let existing: VecMap<Guid, Expression> =
             self.resources_of(group).map(|r| (r.id, r.config.dependencies.clone())).collect();
         dependency::check_dependency_graph(dependent, expression, &existing)
@@ -482,6 +511,7 @@ impl ClusterState {
                 ),
             ));
         }
+
         let mut list = resource.config.possible_owners.clone().unwrap_or_default();
         list.push(node);
         self.check_type_library(&resource.config.type_name, node)?;
@@ -501,6 +531,7 @@ impl ClusterState {
             win32::ERROR_INVALID_OPERATION_ON_QUORUM,
             "excluded from a node",
         )?;
+
         let list = resource
             .config
             .possible_owners
@@ -516,6 +547,7 @@ impl ClusterState {
                 ),
             ));
         }
+
         let owner = self.group(resource.group)?.owner;
         if owner == node && !resource.state.is_stopped() {
             return Err(Refusal::new(
@@ -527,6 +559,7 @@ impl ClusterState {
                 ),
             ));
         }
+
         let list: Vec<NodeId> = list.into_iter().filter(|n| *n != node).collect();
         self.write_possible_owners(id, &list, effects)
     }
@@ -540,20 +573,21 @@ impl ClusterState {
         let path = format!("Resources\\{id}");
         let has_all_nodes = self.nodes.keys().all(|n| list.contains(n));
         let is_stored = self.hive.value(&path, "PossibleOwners").is_some();
-        let batch = match has_all_nodes {
-            true if !is_stored => return Ok(CommandOutput::Done),
-            true => Batch::at(&path).delete_value("PossibleOwners"),
-            false => {
-                let list = list.iter().map(ToString::to_string);
-                Batch::at(&path).set_value("PossibleOwners", Value::multi_sz(list))
-            }
+        let batch = if !has_all_nodes {
+            let list = list.iter().map(ToString::to_string);
+            Batch::at(&path).set_value("PossibleOwners", Value::multi_sz(list))
+        } else if is_stored {
+            Batch::at(&path).delete_value("PossibleOwners")
+        } else {
+            return Ok(CommandOutput::Done);
         };
+
         self.try_write_hive(&batch, effects)?;
         effects.touch(self.resource(id)?.group);
         Ok(CommandOutput::Done)
     }
 
-    /// An evicted node vanishes from every owner list.
+    /// Removes an evicted node from every owner list.
     pub(in crate::state) fn remove_node_from_owner_lists(
         &mut self,
         node: NodeId,
@@ -571,6 +605,7 @@ impl ClusterState {
                 .set_value("PossibleOwners", Value::multi_sz(list));
             self.write_hive(batch, effects);
         }
+
         let groups: Vec<(Guid, Vec<NodeId>)> = self
             .groups
             .values()

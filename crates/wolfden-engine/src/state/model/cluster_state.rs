@@ -68,7 +68,8 @@ pub struct ClusterState {
     /// Previous values of timeouts that were recently shortened.
     pub previous_timeouts: PreviousTimeouts,
     pub recent_notices: RecentNotices,
-    /// The latest one, from which an [`Update`](crate::state::Update) tells notification ports.
+    /// The latest type notification, which an [`Update`](crate::state::Update) reports to
+    /// notification ports.
     pub type_notification: Option<Arc<TypeNotification>>,
     /// Groups by name.
     #[serde(skip)]
@@ -291,7 +292,7 @@ pub struct Resource {
     pub offline_retry_at: Option<Time>,
     /// The options of the client's request that it is carrying out; `None` for the default.
     pub options: Option<Arc<ChangeOptions>>,
-    /// What its library on the owner node has last told; `None` if nothing.
+    /// What its library on the owner node last reported; `None` if nothing.
     pub details: Option<Arc<StatusDetails>>,
 }
 

@@ -67,6 +67,7 @@ impl Expression {
                 sets.push(parser.parse_set(&resolve)?);
             }
         }
+
         let mut seen = VecSet::new();
         if let Some(duplicate) = sets.iter().flatten().find(|p| !seen.insert(**p)) {
             return Err(Refusal::new(
@@ -123,6 +124,7 @@ pub fn check_dependency_graph(
             existing.get(&id).map(|e| e.providers().collect()).unwrap_or_default()
         }
     };
+
     // Depth of each resource, providers first, without recursion: a resource is finished when all
     // its providers are.
     let mut depth: VecMap<Guid, usize> = VecMap::new();
@@ -133,6 +135,7 @@ pub fn check_dependency_graph(
             stack.pop();
             continue;
         }
+
         in_progress.insert(id);
         let waiting: Vec<Guid> =
             providers(id).into_iter().filter(|p| !depth.contains_key(p)).collect();
@@ -144,6 +147,7 @@ pub fn check_dependency_graph(
             )
             .with_fact("Resource", dependent));
         }
+
         if waiting.is_empty() {
             let level =
                 1 + providers(id).iter().filter_map(|p| depth.get(p)).max().copied().unwrap_or(0);
@@ -247,6 +251,7 @@ impl Parser<'_> {
         if self.rest().trim_start().starts_with('(') {
             return self.parse_set(resolve);
         }
+
         let mut set = vec![self.parse_reference(resolve)?];
         while self.eat_keyword("or") {
             set.push(self.parse_reference(resolve)?);

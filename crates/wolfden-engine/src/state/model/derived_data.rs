@@ -31,7 +31,9 @@ impl ClusterState {
         for resource_type in self.types.values_mut() {
             resource_type.config = TypeConfig::read(&self.hive, &resource_type.config.name);
         }
-        (self.group_names, self.resource_names) = (NameIndex::default(), NameIndex::default());
+
+        self.group_names = NameIndex::default();
+        self.resource_names = NameIndex::default();
         for group in self.groups.values_mut() {
             group.config = GroupConfig::read(&self.hive, group.id).into();
             self.group_names.rename(group.id, None, Some(&group.config.name));
@@ -41,6 +43,7 @@ impl ClusterState {
             resource.inherit_from_type(&self.types);
             self.resource_names.rename(resource.id, None, Some(&resource.config.name));
         }
+
         self.dependent_groups =
             self.groups.values().filter(|g| !g.config.providers.is_empty()).map(|g| g.id).collect();
         self.volume_groups =
@@ -65,6 +68,7 @@ impl ClusterState {
                 .into_iter()
                 .all(|pair| matches!(pair, (Some(old), Some(new)) if is_kept(old, new)))
         }
+
         Arc::ptr_eq(&self.config, &earlier.config)
             && self.types == earlier.types
             && all_kept(&earlier.nodes, &self.nodes, |old, new| {
@@ -90,15 +94,18 @@ impl ClusterState {
         let Some(group) = self.groups.get_mut(&id) else { return };
         let config = GroupConfig::read(&self.hive, id);
         self.group_names.rename(id, Some(&group.config.name), Some(&config.name));
-        match config.providers.is_empty() {
-            true => self.dependent_groups.remove(&id),
-            false => self.dependent_groups.insert(id),
-        };
+        if config.providers.is_empty() {
+            self.dependent_groups.remove(&id);
+        } else {
+            self.dependent_groups.insert(id);
+        }
+
         group.config = config.into();
-        match group.is_shared_volume() {
-            true => self.volume_groups.insert(id),
-            false => self.volume_groups.remove(&id),
-        };
+        if group.is_shared_volume() {
+            self.volume_groups.insert(id);
+        } else {
+            self.volume_groups.remove(&id);
+        }
     }
 
     pub(in crate::state) fn reload_resource_config(&mut self, id: Guid) {
@@ -107,10 +114,12 @@ impl ClusterState {
         self.resource_names.rename(id, Some(&resource.config.name), Some(&config.name));
         resource.config = config.into();
         resource.inherit_from_type(&self.types);
-        match resource.has_characteristic(characteristics::SINGLE) {
-            true => self.single_instance_resources.insert(id),
-            false => self.single_instance_resources.remove(&id),
-        };
+
+        if resource.has_characteristic(characteristics::SINGLE) {
+            self.single_instance_resources.insert(id);
+        } else {
+            self.single_instance_resources.remove(&id);
+        }
     }
 
     /// Refreshes what resources inherit, after a type was added, changed or deleted.
@@ -131,13 +140,15 @@ impl ClusterState {
     pub(crate) fn monitor_in(&self, resource: &Resource, group: Option<&Group>) -> MonitorKey {
         let is_resilient = || group.is_some_and(|group| self.resilience_period(group).0 > 0);
         let is_core = resource.is_storage || group.is_some_and(Group::is_core);
-        match () {
-            // A resource that may run without a lease needs a monitor of its own that may too.
-            () if resource.config.separate_monitor || is_resilient() => {
-                MonitorKey::Separate(resource.id)
-            }
-            () if is_core || self.is_quorum_resource(resource.id) => MonitorKey::Core,
-            () => MonitorKey::Shared,
+
+        if resource.config.separate_monitor || is_resilient() {
+            // A resource that may run without a lease needs its own monitor, which may outlive the
+            // lease.
+            MonitorKey::Separate(resource.id)
+        } else if is_core || self.is_quorum_resource(resource.id) {
+            MonitorKey::Core
+        } else {
+            MonitorKey::Shared
         }
     }
 
@@ -186,6 +197,7 @@ impl Resource {
         self.is_storage = type_config.is_some_and(|resource_type| {
             resource_type.characteristics & characteristics::QUORUM != 0
         });
+
         let spec = type_config.map(|resource_type| open_spec(&self.config, resource_type));
         // Keep the same `Arc` if nothing changed, so that comparing with an open instance is cheap.
         if self.spec.as_deref() != spec.as_ref() {

@@ -36,19 +36,24 @@ impl GroupState {
     }
 
     /// The state of a group with these resources, each given by its state and by whether it is
-    /// top-level. Any failed resource makes it failed, and else any pending one pending; beyond
-    /// that only the top-level ones count.
+    /// top-level. The group is failed if any resource is failed, and otherwise pending if any is
+    /// pending. For the other states, only the top-level resources count.
     #[must_use]
     pub fn from_resources(
         resources: impl IntoIterator<Item = (ResourceState, bool)>,
     ) -> GroupState {
-        let (mut total, mut online, mut failed, mut pending) = (0, 0, 0, 0);
+        let mut total = 0;
+        let mut online = 0;
+        let mut failed = 0;
+        let mut pending = 0;
         for (state, is_top_level) in resources {
-            total += u32::from(is_top_level);
+            if is_top_level {
+                total += 1;
+            }
             match state {
-                ResourceState::Online => online += u32::from(is_top_level),
+                ResourceState::Online if is_top_level => online += 1,
                 ResourceState::Failed => failed += 1,
-                ResourceState::Offline => {}
+                ResourceState::Online | ResourceState::Offline => {}
                 ResourceState::WaitingToComeOnline
                 | ResourceState::OnlineCallIssued
                 | ResourceState::OnlinePending
@@ -59,12 +64,17 @@ impl GroupState {
                 | ResourceState::DelayRestartingResource => pending += 1,
             }
         }
-        match () {
-            () if failed > 0 => GroupState::Failed,
-            () if pending > 0 => GroupState::Pending,
-            () if online == 0 => GroupState::Offline,
-            () if online < total => GroupState::PartialOnline,
-            () => GroupState::Online,
+
+        if failed > 0 {
+            GroupState::Failed
+        } else if pending > 0 {
+            GroupState::Pending
+        } else if online == 0 {
+            GroupState::Offline
+        } else if online < total {
+            GroupState::PartialOnline
+        } else {
+            GroupState::Online
         }
     }
 }

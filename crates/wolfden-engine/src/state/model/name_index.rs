@@ -16,6 +16,7 @@ impl NameIndex {
         if from == to {
             return;
         }
+
         for (name, is_new) in [(from, false), (to, true)] {
             let Some(folded) = name.map(wolfden_api::names::fold) else { continue };
             let mut ids = self.0.remove(folded.as_str()).unwrap_or_default();

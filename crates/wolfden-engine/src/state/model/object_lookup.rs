@@ -106,7 +106,7 @@ impl ClusterState {
                     || names::find(self.types.values(), name, |t| &t.config.display_name);
                 by_name
                     .or_else(by_display_name)
-                    .map(|object_name| Object::ResourceType(object_name.config.name.clone()))
+                    .map(|found| Object::ResourceType(found.config.name.clone()))
             }
             Kind::Network | Kind::NetInterface | Kind::GroupSet | Kind::AffinityRule => {
                 let objects = self.objects(kind);
@@ -182,6 +182,7 @@ impl ClusterState {
         names.sort_unstable();
         let more = names.len().saturating_sub(MAX_SUGGESTIONS);
         names.truncate(MAX_SUGGESTIONS);
+
         let listed = match (names.is_empty(), more) {
             (true, _) => format!("There is no {label} yet."),
             (false, 0) => format!("There are: {}.", names.join(", ")),

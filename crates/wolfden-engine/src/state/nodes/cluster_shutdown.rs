@@ -1,7 +1,7 @@
 //! Cluster-wide stop and restart (Stop-Cluster; reference 2.6, ClusterGroupWaitDelay).
 //!
 //! A node that stops alone hands its groups to the others. If all nodes did that, the groups would
-//! pile up on the last one. So the stop order is part of the state:
+//! pile up on the last one. So the request to stop is part of the state:
 //!
 //! 1. Every group goes offline on its owner, and no node leaves until all groups have, so quorum
 //!    holds to the end. The quorum resource runs until then. Persistent states, owners and votes
@@ -11,8 +11,8 @@
 //! 3. After the first node restarts, each group waits up to ClusterGroupWaitDelay for its previous
 //!    owner. Then another node takes it.
 //!
-//! Starting a service while the others are stopping cancels the order: they leave individually, and
-//! it takes over.
+//! Starting a service while the others are stopping cancels the request: they leave individually,
+//! and it takes over.
 
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
@@ -44,6 +44,7 @@ impl ClusterState {
         if self.shutdown.stopping || !is_up {
             return if is_up { CommandOutput::Pending } else { CommandOutput::Done };
         }
+
         self.shutdown.stopping = true;
         // Every known incarnation must stop, including one that is cut off and reconnects before
         // the cluster has stopped.
@@ -51,6 +52,7 @@ impl ClusterState {
             node.leaving = true;
             node.leaving_until = Some(effects.at + self.config.shutdown_timeout);
         }
+
         let text =
             "The cluster is shutting down: every group goes offline on the node that owns it.";
         effects.log(Level::Information, Component::Cs, None, text);
@@ -61,6 +63,7 @@ impl ClusterState {
             );
             effects.log_node(Level::Warning, Component::Cs, &node, text);
         }
+
         let groups = self.in_placement_order(self.groups.keys().copied());
         for id in groups {
             let Some(group) = self.groups.get_mut(&id) else { continue };
@@ -75,7 +78,7 @@ impl ClusterState {
         CommandOutput::Pending
     }
 
-    /// The quorum resource runs until everything else has ended: its vote may be needed.
+    /// The quorum resource runs until everything else has stopped: its vote may be needed.
     pub(in crate::state) fn runs_until_cluster_stops(
         &self,
         resource: &Resource,
@@ -89,6 +92,7 @@ impl ClusterState {
         if !self.shutdown.stopping {
             return;
         }
+
         let is_running = |r: &Resource| {
             r.state.is_active()
                 && self
@@ -101,9 +105,13 @@ impl ClusterState {
         {
             return;
         }
+
         self.shutdown.stopping = false;
         self.shutdown.wait_until = None;
-        self.nodes.values_mut().for_each(|node| node.leaving_until = None);
+        for node in self.nodes.values_mut() {
+            node.leaving_until = None;
+        }
+
         // A node that is still cut off learns of the shutdown only after the next start, and should
         // join then.
         for node in self.nodes.select_mut(|n| n.state == NodeState::Down && n.leaving) {
@@ -111,11 +119,12 @@ impl ClusterState {
         }
         for node in self.nodes.select_mut(|n| n.state == NodeState::Up) {
             node.state = NodeState::Down;
-            // The node is not fenced yet: its service ends a moment later.
+            // The node is not fenced yet: its service exits a moment later.
             node.fenced = false;
             node.down_at = effects.index;
             self.shutdown.awaited.insert(node.id);
         }
+
         let remaining: Vec<Guid> =
             self.resources.values().filter(|r| r.state.is_active()).map(|r| r.id).collect();
         for id in remaining {
@@ -124,6 +133,7 @@ impl ClusterState {
         if let Some(witness) = &mut self.quorum.witness {
             witness.host = None;
         }
+
         effects.log(Level::Information, Component::Cs, None, "The cluster has stopped.").change =
             Some(Change::ClusterStopped);
     }
@@ -172,8 +182,11 @@ impl ClusterState {
             effects.log(Level::Warning, Component::Cs, None, text);
             // Groups that were to stop in place may move now, including that of the quorum
             // resource.
-            self.groups.keys().for_each(|group| effects.touch(*group));
+            for group in self.groups.keys() {
+                effects.touch(*group);
+            }
         }
+
         if self.shutdown.awaited.is_empty() {
             self.shutdown.wait_until = None;
         } else {
@@ -197,6 +210,7 @@ impl ClusterState {
         if self.shutdown.wait_until.is_none_or(|until| until > effects.at) {
             return;
         }
+
         self.shutdown.wait_until = None;
         for node in std::mem::take(&mut self.shutdown.awaited) {
             let name = self.node_name(node);
@@ -228,14 +242,10 @@ impl ClusterState {
         };
         let stranded =
             self.in_placement_order(self.groups.values().filter(is_stranded).map(|g| g.id));
+
         for id in stranded {
-            let Some(decision) = self
-                .groups
-                .get(&id)
-                .map(|group| placement::choose_node(self, group, MoveKind::Drain))
-            else {
-                continue;
-            };
+            let Some(group) = self.groups.get(&id) else { continue };
+            let decision = placement::choose_node(self, group, MoveKind::Drain);
             if let Some(to) = decision.chosen {
                 let mut reasons = vec![
                     "its node is paused, and none of its resources is running there".to_owned(),

@@ -62,6 +62,7 @@ impl ClusterState {
         if self.cold_start.last_start > seen_index {
             return CommandOutput::Done;
         }
+
         let is_system_group =
             |group: &&Group| matches!(group.config.group_type, CORE_GROUP | AVAILABLE_STORAGE);
         let quorum = self.quorum_resource().map(|r| r.group);
@@ -69,7 +70,9 @@ impl ClusterState {
             .groups
             .values()
             .filter(|group| !is_system_group(group) && Some(group.id) != quorum);
-        let (mut kept_offline, mut waiting) = (VecSet::new(), VecSet::new());
+
+        let mut kept_offline = VecSet::new();
+        let mut waiting = VecSet::new();
         for group in groups.filter(|group| self.resources_of(group.id).any(|r| self.is_wanted(r))) {
             let preferred = self.cold_start_nodes(group);
             let is_eligible = |node: &NodeId| {
@@ -85,15 +88,18 @@ impl ClusterState {
                 waiting.insert(group.id);
             }
         }
+
         let until = (!waiting.is_empty()).then(|| effects.at + self.config.group_wait_delay);
         if !kept_offline.is_empty() {
             let names = self.quoted_group_names(&kept_offline);
             let text = format!("The cluster starts without these groups: {names}.");
+            let reason = if self.config.ignores_persistent_state {
+                "IgnorePersistentStateOnStartup is 1"
+            } else {
+                "their ColdStartSetting is 1"
+            };
             effects.log(Level::Warning, Component::Rcm, None, text).reasons =
-                vec![match self.config.ignores_persistent_state {
-                    true => "IgnorePersistentStateOnStartup is 1".to_owned(),
-                    false => "their ColdStartSetting is 1".to_owned(),
-                }];
+                vec![reason.to_owned()];
         }
         if !waiting.is_empty() {
             let text = format!(
@@ -104,7 +110,9 @@ impl ClusterState {
             effects.log(Level::Information, Component::Rcm, None, text).reasons =
                 vec![format!("the cluster starts, and ClusterGroupWaitDelay is {seconds} s")];
         }
-        let (last_start, started) = (self.cold_start.last_start, VecSet::new());
+
+        let last_start = self.cold_start.last_start;
+        let started = VecSet::new();
         self.cold_start =
             ColdStart { last_start, kept_offline, waiting, wait_until: until, started };
         CommandOutput::Done
@@ -133,14 +141,20 @@ impl ClusterState {
         };
         let mut waiting = self.cold_start.waiting.clone();
         waiting.extend(self.groups.values().filter(waits_for_another).map(|group| group.id));
+
         for id in self.in_placement_order(waiting) {
             let Some(group) = self.groups.get(&id) else { continue };
             let is_available = |node: &NodeId| {
                 self.cold_start.started.contains(node)
                     && self.cannot_host_reason(group, *node).is_none()
             };
-            let node = self.cold_start_nodes(group).into_iter().find(is_available);
-            let Some(node) = node.filter(|_| !self.has_active_resource(id)) else { continue };
+            let Some(node) = self.cold_start_nodes(group).into_iter().find(is_available) else {
+                continue;
+            };
+            if self.has_active_resource(id) {
+                continue;
+            }
+
             let owner = group.owner;
             self.cold_start.release(id);
             if owner == node {
@@ -157,6 +171,7 @@ impl ClusterState {
         if self.cold_start.wait_until.is_none_or(|until| until > effects.at) {
             return;
         }
+
         self.cold_start.wait_until = None;
         let waiting = std::mem::take(&mut self.cold_start.waiting);
         for id in self.in_placement_order(waiting) {

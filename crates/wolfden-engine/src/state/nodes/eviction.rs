@@ -48,10 +48,12 @@ impl ClusterState {
             );
             return Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NODE_WEIGHT, text));
         }
-        let (is_up, incarnation) = (node.state == NodeState::Up, node.incarnation);
+
+        let is_up = node.state == NodeState::Up;
+        let incarnation = node.incarnation;
         // Groups that wait for this node to restart may be placed elsewhere now.
         let is_free =
-            |group: &Group| is_up || self.waits_for_owner(group) && !self.is_unmonitored(group);
+            |group: &Group| is_up || (self.waits_for_owner(group) && !self.is_unmonitored(group));
         let can_move = |group: &Group| {
             is_free(group)
                 && (group.awaits_host
@@ -68,10 +70,12 @@ impl ClusterState {
                 ),
             ));
         }
+
         if !is_up {
             self.remove_node(id, effects);
             return Ok(CommandOutput::Done);
         }
+
         if let Some(node) = self.nodes.get_mut(&id).filter(|node| !node.evicting) {
             node.evicting = true;
             let text = format!("Node '{name}' is to be evicted: its service stops first.");
@@ -108,22 +112,26 @@ impl ClusterState {
         if self.shutdown.awaited.remove(&id) {
             self.fail_over_groups_of(id, effects);
         }
+
         let is_moving_here =
             |group: &&Group| group.moving.as_ref().is_some_and(|moving| moving.to == id);
-        for group in self
-            .in_placement_order(self.groups.values().filter(is_moving_here).map(|group| group.id))
-        {
+        let incoming = self.groups.values().filter(is_moving_here).map(|group| group.id);
+        for group in self.in_placement_order(incoming) {
             let Some(group) = self.groups.get(&group) else { continue };
             let kind = group.moving.as_ref().map_or(MoveKind::Manual, |moving| moving.kind);
-            let (group, next) = (
-                group.id,
-                placement::choose_node(self, group, kind).chosen.filter(|next| *next != id),
-            );
-            match next.zip(self.groups.get_mut(&group).and_then(|group| group.moving.as_mut())) {
-                Some((next, moving)) => moving.to = next,
-                None => drop(self.cancel_move(group, effects)),
+            let next = placement::choose_node(self, group, kind).chosen.filter(|next| *next != id);
+
+            let group = group.id;
+            let moving = self.groups.get_mut(&group).and_then(|group| group.moving.as_mut());
+            if let Some(next) = next
+                && let Some(moving) = moving
+            {
+                moving.to = next;
+            } else {
+                let _ = self.cancel_move(group, effects);
             }
         }
+
         let batch = Batch::at("").delete_tree(format!("Nodes\\{id}"));
         self.write_hive(network::delete_interfaces(batch, &self.hive, id), effects);
         self.nodes.remove(&id);
@@ -135,6 +143,7 @@ impl ClusterState {
         self.last_eviction_at = Some(effects.at);
         self.remove_node_from_owner_lists(id, effects);
         self.forget_library_errors_of_node(id);
+
         effects.log_event::<NM_NODE_EVICTED>(&[&name]).change = Some(Change::Deleted);
     }
 
@@ -145,13 +154,13 @@ impl ClusterState {
         name: &str,
         effects: &Effects,
     ) -> Result<(), Refusal> {
-        let (Some(delay), Some(at)) = (self.config.add_evict_delay, self.last_eviction_at) else {
-            return Ok(());
-        };
+        let Some(delay) = self.config.add_evict_delay else { return Ok(()) };
+        let Some(at) = self.last_eviction_at else { return Ok(()) };
         let remaining = Millis(delay.0.saturating_sub(effects.at.since(at).0));
         if remaining.0 == 0 {
             return Ok(());
         }
+
         let seconds = remaining.0.div_ceil(1000);
         let text = format!(
             "Node '{name}' cannot join yet: another node was recently evicted. Try again in \

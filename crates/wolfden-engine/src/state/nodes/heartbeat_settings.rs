@@ -20,7 +20,7 @@ pub enum HeartbeatSpan {
     CrossSite,
 }
 
-/// Writes how the names of the two properties begin.
+/// Writes the prefix of the two property names.
 impl fmt::Display for HeartbeatSpan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
@@ -98,12 +98,13 @@ impl HeartbeatSettings {
     /// `heartbeats` leader heartbeats and two ticks for a retry and its reply. Never less than the
     /// detection time.
     fn tolerated_outage_plus(self, heartbeats: u64) -> Millis {
-        let (detection, delay) = (self.detection_time().0, self.delay.0);
-        Millis(detection.max(
-            detection.saturating_sub(delay)
-                + heartbeats * delay.min(detection / 10)
-                + detection / 20,
-        ))
+        let detection = self.detection_time().0;
+        let delay = self.delay.0;
+
+        let tolerated_outage = detection.saturating_sub(delay);
+        let leader_heartbeat = delay.min(detection / 10);
+        let two_ticks = detection / 20;
+        Millis(detection.max(tolerated_outage + heartbeats * leader_heartbeat + two_ticks))
     }
 }
 
@@ -112,11 +113,10 @@ impl ClusterState {
     #[must_use]
     pub fn heartbeat_delay(&self) -> Millis {
         let config = &self.config;
-        match config.is_stretched() {
-            true => {
-                config.heartbeat_delay.min(config.same_subnet.delay).min(config.cross_subnet.delay)
-            }
-            false => config.heartbeat_delay,
+        if config.is_stretched() {
+            config.heartbeat_delay.min(config.same_subnet.delay).min(config.cross_subnet.delay)
+        } else {
+            config.heartbeat_delay
         }
     }
 
@@ -128,6 +128,7 @@ impl ClusterState {
         if !self.config.is_stretched() || self.are_at_different_sites(a, b) {
             return widest;
         }
+
         let is_common = |network: &crate::state::Network| {
             network.interfaces.contains_key(&a) && network.interfaces.contains_key(&b)
         };
@@ -144,12 +145,14 @@ impl ClusterState {
         if is_pruned {
             return "it is alive, but members must all reach each other".to_owned();
         }
+
         let neighbours = self.up_nodes().into_iter().filter(|other| *other != node);
         let nearest = neighbours
             .map(|other| self.heartbeats_between(other, node))
             .min_by_key(|settings| settings.detection_time());
         let widest = self.config.heartbeats();
         let nearest = nearest.unwrap_or(widest);
+
         let describe = |settings: HeartbeatSettings| {
             let HeartbeatSettings { span, delay, threshold } = settings;
             format!(
@@ -161,6 +164,7 @@ impl ClusterState {
         if nearest.detection_time() == widest.detection_time() {
             return format!("no heartbeat for {}", describe(nearest));
         }
+
         // The state does not record who noticed the loss. If a whole site fails, only the other
         // sites can.
         format!(

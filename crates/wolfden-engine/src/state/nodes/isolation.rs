@@ -36,9 +36,12 @@ impl ClusterState {
         let is_virtual = group.config.group_type == VIRTUAL_MACHINE;
         let period =
             group.config.resiliency.or(is_virtual.then_some(self.config.resiliency_default));
-        period
-            .filter(|_| self.config.isolates_silent_nodes && self.can_be_isolated(group))
-            .unwrap_or_default()
+        match period {
+            Some(period) if self.config.isolates_silent_nodes && self.can_be_isolated(group) => {
+                period
+            }
+            _ => Millis::default(),
+        }
     }
 
     /// False for the core group and for the group of the quorum resource or its successor: they
@@ -83,6 +86,8 @@ impl ClusterState {
         let is_fenced = |group: &Group| {
             self.nodes.get(&group.owner).is_none_or(|n| n.state != NodeState::Up && n.fenced)
         };
+
+        // `take_while` skips the scan of all groups when no node is isolated.
         let groups = self
             .groups
             .values()
@@ -104,6 +109,7 @@ impl ClusterState {
             self.set_isolated_since(id, None);
             return;
         }
+
         let node = self.node_name(id);
         effects.log_event::<CLUSTER_NODE_ENTERED_ISOLATED_STATE>(&[&node]).reasons = vec![
             "ResiliencyLevel is 2, and it runs groups that may keep running in isolation"
@@ -129,6 +135,7 @@ impl ClusterState {
             is_fenced && self.groups.values().any(|g| g.owner == *id && is_expired(g))
         };
         let expired: Vec<NodeId> = self.isolated_nodes().filter(has_expired_group).collect();
+
         for id in expired {
             self.fail_over_groups_of(id, effects);
             if !self.groups.values().any(|g| g.owner == id && self.is_unmonitored(g)) {
@@ -156,14 +163,17 @@ impl ClusterState {
         if node.incarnation != incarnation {
             return Ok(CommandOutput::Done);
         }
-        let (name, address, was_down) =
-            (node.config.name.clone(), node.config.address.clone(), node.state != NodeState::Up);
+
+        let name = node.config.name.clone();
+        let address = node.config.address.clone();
+        let was_down = node.state != NodeState::Up;
         if was_down {
             self.admit_node(id, incarnation, &address, running, effects)?;
         } else {
             self.mark_node_resources_lost(id, running, effects);
             self.move_stranded_groups_off_paused_nodes(effects);
         }
+
         let stayed = self
             .groups
             .values()

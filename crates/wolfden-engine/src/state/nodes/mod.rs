@@ -85,20 +85,22 @@ impl ClusterState {
                 free
             }
         };
+
         let path = format!("Nodes\\{id}");
-        let batch = Batch::at("")
+        let mut batch = Batch::at("")
             .create_key(&path)
             .set_value(common::node::NODE_NAME, Value::sz(name))
             .set_value("Address", Value::sz(address));
         // A known node keeps the interfaces that it has reported: it may have none on the first
         // network.
         let networks = &self.config.networks;
-        let batch = match networks.len() > 1 && networks.iter().any(|network| network.has_node(id))
-        {
-            true => batch,
-            false => network::create_interface(batch, self.config.id, id, name, address),
-        };
+        let keeps_interfaces =
+            networks.len() > 1 && networks.iter().any(|network| network.has_node(id));
+        if !keeps_interfaces {
+            batch = network::create_interface(batch, self.config.id, id, name, address);
+        }
         self.try_write_hive(&batch, effects)?;
+
         self.next_voter += 1;
         let config = NodeConfig::read(&self.hive, id);
         match self.nodes.get_mut(&id) {
@@ -113,6 +115,7 @@ impl ClusterState {
                 self.nodes.insert(id, Node::new(id, config, voter));
             }
         }
+
         effects.log_node(
             Level::Information,
             Component::Node,
@@ -131,7 +134,9 @@ impl ClusterState {
         version: &str,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        if let Some(node) = self.nodes.get_mut(&id).filter(|_| !version.is_empty()) {
+        if let Some(node) = self.nodes.get_mut(&id)
+            && !version.is_empty()
+        {
             node.program_version = Some(version.to_owned());
         }
         self.admit_node(id, incarnation, address, &[], effects)
@@ -153,6 +158,7 @@ impl ClusterState {
         if node.incarnation == incarnation && (node.state == NodeState::Up || node.leaving) {
             return Ok(CommandOutput::Done);
         }
+
         let name = node.config.name.clone();
         if node.quarantined_until.is_some() {
             let text =
@@ -161,6 +167,7 @@ impl ClusterState {
                 Refusal::new(win32::ERROR_CLUSTER_NODE_QUARANTINED, text).with_fact("Node", &name)
             );
         }
+
         if node.config.address != address {
             self.write_hive(
                 Batch::at(format!("Nodes\\{id}")).set_value("Address", Value::sz(address)),
@@ -168,10 +175,12 @@ impl ClusterState {
             );
             self.readdress_interface(id, address, effects);
         }
+
         self.mark_node_resources_lost(id, running, effects);
         self.leave_isolation(id, effects);
         self.cold_start.last_start = effects.index;
         self.cold_start.started.insert(id);
+
         // A failed resource is tried again when its node restarts (reference 2.2, PersistentState).
         let owned = self.groups.values().filter(|group| group.owner == id);
         let resources: clusreg::VecSet<Guid> =
@@ -179,6 +188,7 @@ impl ClusterState {
         for resource in resources {
             self.reset_failures(resource, effects);
         }
+
         let resources = &self.resources;
         let is_stopped = |g: &super::Group| {
             !g.resources.iter().any(|r| resources.get(r).is_some_and(|r| r.state.is_active()))
@@ -190,6 +200,7 @@ impl ClusterState {
             group.start_at =
                 (group.config.start_delay.0 > 0).then(|| effects.at + group.config.start_delay);
         }
+
         let config = NodeConfig::read(&self.hive, id);
         if let Some(node) = self.nodes.get_mut(&id) {
             node.config = config;
@@ -202,11 +213,13 @@ impl ClusterState {
                 node.drain = DrainStatus::NotInitiated;
             }
         }
+
         let text = format!("Node '{name}' is up (Join Succeeded).");
         effects.log_node(Level::Information, Component::Node, &name, text).change =
             Some(Change::Member(true));
         self.end_forced_quorum(effects);
         self.on_node_restarted(id, effects);
+
         let is_alone = !self.nodes.values().any(|n| n.id != id && n.state == NodeState::Up);
         if let Some(node) = self.nodes.get_mut(&id).filter(|node| is_alone && node.evicting) {
             node.evicting = false;
@@ -220,6 +233,7 @@ impl ClusterState {
             self.on_node_leaving(id, incarnation, true, effects)?;
             return Ok(CommandOutput::Done);
         }
+
         self.move_waiting_groups_to_preferred(effects);
         self.place_orphans(effects);
         self.move_stranded_groups_off_paused_nodes(effects);
@@ -243,21 +257,20 @@ impl ClusterState {
         else {
             return Ok(CommandOutput::Done);
         };
+
         let was_member = node.state == NodeState::Up;
         node.state = NodeState::Down;
         node.fenced = !was_member;
         node.down_at = effects.index;
         node.leaving_until = None;
+
         let name = node.config.name.clone();
         if was_member {
-            let notice = match removal.is_logged {
-                true => effects.log_node(
-                    Level::Warning,
-                    Component::Rgp,
-                    &name,
-                    format!("The new membership is without node '{name}'."),
-                ),
-                false => effects.log_event::<EVENT_NODE_DOWN>(&[&name]),
+            let notice = if removal.is_logged {
+                let text = format!("The new membership is without node '{name}'.");
+                effects.log_node(Level::Warning, Component::Rgp, &name, text)
+            } else {
+                effects.log_event::<EVENT_NODE_DOWN>(&[&name])
             };
             notice.change = Some(Change::Member(false));
             notice.reasons = vec![
@@ -291,6 +304,7 @@ impl ClusterState {
         let Some(node) = self.nodes.get_mut(&id).filter(is_same_outage) else {
             return Ok(CommandOutput::Done);
         };
+
         node.fenced = true;
         let name = node.config.name.clone();
         if self.is_awaited(id) {
@@ -299,6 +313,7 @@ impl ClusterState {
             let text = format!("Node '{name}' is fenced; its groups may move.");
             effects.log_node(Level::Information, Component::Rgp, &name, text);
         }
+
         self.restart_isolation_period(id, effects.at);
         self.fail_over_groups_of(id, effects);
         self.update_drain_status(id, effects);
@@ -324,6 +339,7 @@ impl ClusterState {
         if node.leaving {
             return Ok(CommandOutput::Done);
         }
+
         node.leaving = true;
         node.leaving_until = Some(effects.at + self.config.shutdown_timeout);
         let name = node.config.name.clone();
@@ -333,6 +349,7 @@ impl ClusterState {
             notice.reasons = vec!["DrainOnShutdown is 1: its groups move away first".to_owned()];
             self.drain_groups(id, None, effects);
         }
+
         for group in self.groups.values().filter(|g| g.owner == id) {
             effects.touch(group.id);
         }
@@ -353,6 +370,7 @@ impl ClusterState {
         else {
             return Ok(CommandOutput::Done);
         };
+
         node.state = NodeState::Down;
         node.fenced = true;
         node.leaving = false;
@@ -362,6 +380,7 @@ impl ClusterState {
         let text = format!("Node '{name}' has left the cluster.");
         effects.log_node(Level::Information, Component::Node, &name, text).change =
             Some(Change::Left);
+
         self.mark_awaited_if_cluster_stops(id);
         self.fail_over_groups_of(id, effects);
         self.finish_evictions(effects);
@@ -383,6 +402,7 @@ impl ClusterState {
             // The node was declared down meanwhile; the report of its start will follow.
             return Ok(CommandOutput::Done);
         }
+
         let text = format!(
             "Node '{name}' had lost contact and stopped its resources; they are started again."
         );
@@ -402,6 +422,7 @@ impl ClusterState {
             node.leaving_until = None;
             due.push(node.id);
         }
+
         for id in due {
             let is_on_node =
                 |r: &&super::Resource| self.groups.get(&r.group).is_some_and(|g| g.owner == id);
@@ -415,6 +436,7 @@ impl ClusterState {
                 .filter(is_still_running)
                 .map(|r| (r.id, r.config.name.clone()))
                 .collect();
+
             for (resource, name) in overdue {
                 let text =
                     format!("Resource '{name}' has not gone offline in time and is terminated.");
@@ -438,14 +460,25 @@ impl ClusterState {
             |group: &super::Group| running.iter().any(|id| group.resources.contains(id));
         let (surviving, stopped): (Vec<_>, Vec<_>) =
             self.groups.values().filter(|g| g.owner == node).partition(|g| has_survivor(g));
-        // Operations requested while the node was away can begin now.
-        surviving.iter().for_each(|group| effects.touch(group.id));
-        let ended =
-            surviving.iter().flat_map(|g| &g.resources).copied().filter(|id| !running.contains(id));
-        let (ended, groups): (Vec<Guid>, Vec<Guid>) =
-            (ended.collect(), stopped.iter().map(|g| g.id).collect());
-        ended.into_iter().for_each(|id| self.mark_resource_lost(id, effects));
-        groups.into_iter().for_each(|group| self.mark_group_lost(group, effects));
+
+        // Operations requested while the node was unavailable can begin now.
+        for group in &surviving {
+            effects.touch(group.id);
+        }
+
+        let lost_resources: Vec<Guid> = surviving
+            .iter()
+            .flat_map(|g| &g.resources)
+            .copied()
+            .filter(|id| !running.contains(id))
+            .collect();
+        let lost_groups: Vec<Guid> = stopped.iter().map(|g| g.id).collect();
+        for id in lost_resources {
+            self.mark_resource_lost(id, effects);
+        }
+        for group in lost_groups {
+            self.mark_group_lost(group, effects);
+        }
     }
 
     /// Update-ClusterFunctionalLevel. Every node emulates the cluster's version of Windows, so the
@@ -485,7 +518,6 @@ impl Node {
             is_drain_forced: false,
             departures: std::collections::VecDeque::new(),
             quarantined_until: None,
-            // A node that supports any other level reports that when it starts.
             has_disk_connectivity: true,
             program_version: None,
             utc_offset_minutes: 0,

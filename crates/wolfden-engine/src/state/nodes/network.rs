@@ -2,7 +2,7 @@
 //! `Networks`, `NetworkInterfaces`).
 //!
 //! A cluster begins with one network. A node with several addresses reports them at startup; each
-//! belongs to its subnet's network, which is created if needed. Nodes may lie in different subnets,
+//! belongs to its subnet's network, which is created if needed. Nodes may be in different subnets,
 //! and then reach each other by cross-subnet routes. Administrators set each network's name, `Role`
 //! and order (by priority, then `Metric`). Ids are derived from the cluster id, so every replica
 //! generates the same ones. For connectivity, see `network_health`.
@@ -32,9 +32,10 @@ const INTERNAL_AND_CLIENT: u32 = 3;
 const INTERNAL: u32 = 1;
 /// The bit of the role by which clients use a network.
 const CLIENT: u32 = 2;
-/// Automatic metrics: for a cluster-only network, which is preferred, and for one that clients use
-/// too.
-const AUTO_METRICS: [u32; 2] = [1_000, 10_000];
+/// The automatic metric of a cluster-only network, which is preferred.
+const CLUSTER_ONLY_METRIC: u32 = 1_000;
+/// The automatic metric of a network that clients use too.
+const CLIENT_METRIC: u32 = 10_000;
 
 /// A network, as the nodes use it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -138,7 +139,7 @@ impl Subnet {
     }
 }
 
-/// A text is no subnet.
+/// The text is not a valid subnet.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("specify an IPv4 address and prefix length, such as 10.0.1.0/24")]
 pub struct ParseSubnetError;
@@ -175,6 +176,7 @@ pub(in crate::state) fn read_networks(hive: &Hive) -> Vec<Network> {
             .into_iter()
             .flat_map(|key: clusreg::Key<'_>| key.subkeys().collect::<Vec<_>>())
     };
+
     let mut interfaces: VecMap<Guid, VecMap<NodeId, Interface>> = VecMap::new();
     for key in folder("NetworkInterfaces") {
         let text = |name: &str| key.value(name).and_then(Value::as_sz);
@@ -188,8 +190,10 @@ pub(in crate::state) fn read_networks(hive: &Hive) -> Vec<Network> {
             interfaces.entry(network).or_default().insert(node, interface);
         }
     }
+
     let network = |key: clusreg::Key<'_>| {
-        let (id, values): (Guid, _) = (key.name().parse().ok()?, key.values_by_name());
+        let id: Guid = key.name().parse().ok()?;
+        let values = key.values_by_name();
         let text = |name: &str| values.sz(name);
         let address_value = |name: &str| parse_ipv4(&text(name)?);
         let role = properties::dword(
@@ -198,17 +202,22 @@ pub(in crate::state) fn read_networks(hive: &Hive) -> Vec<Network> {
             Kind::Network,
             common::network::ROLE,
         );
+
         let is_automatic = values.value(common::network::METRIC).is_none()
             || values.dword(common::network::AUTO_METRIC) == Some(1);
-        let metric = match is_automatic {
-            true => AUTO_METRICS[usize::from(role & CLIENT != 0)],
-            false => properties::dword(
+        let metric = if !is_automatic {
+            properties::dword(
                 properties::windows_version(hive),
                 values,
                 Kind::Network,
                 common::network::METRIC,
-            ),
+            )
+        } else if role & CLIENT != 0 {
+            CLIENT_METRIC
+        } else {
+            CLUSTER_ONLY_METRIC
         };
+
         let network = Network {
             id,
             name: text("Name").unwrap_or_else(|| key.name().to_owned()),
@@ -220,6 +229,7 @@ pub(in crate::state) fn read_networks(hive: &Hive) -> Vec<Network> {
         };
         Some(((values.dword("Priority").unwrap_or(u32::MAX), metric), network))
     };
+
     let mut networks: Vec<_> = folder("Networks").filter_map(network).collect();
     networks.sort_by_key(|(order, network)| (*order, network.name.clone()));
     networks.into_iter().map(|(_, network)| network).collect()
@@ -298,12 +308,13 @@ pub(in crate::state) fn rekey_for_cluster(
         // Derived ids differ from the cluster id only in the low 50 bits.
         ((id.0 ^ old.0) >> 50 == 0).then(|| Guid(id.0 ^ old.0 ^ new.0).to_string())
     };
+
     for folder in ["Networks", "NetworkInterfaces"] {
         for key in hive.key(folder).into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>()) {
             let Some(id) = rekey(key.name()) else { continue };
             batch = batch.create_key(format!("{folder}\\{id}"));
             for (name, value) in key.values() {
-                let network = value.as_sz().filter(|_| names::same(name, "Network"));
+                let network = if names::same(name, "Network") { value.as_sz() } else { None };
                 let moved =
                     network.and_then(|network| rekey(&network)).map(|network| Value::sz(&network));
                 batch = batch.set_value(name, moved.unwrap_or_else(|| value.clone()));
@@ -319,7 +330,7 @@ pub(super) fn delete_interfaces(batch: Batch, hive: &Hive, node: NodeId) -> Batc
     delete_interfaces_except(batch, hive, node, &[])
 }
 
-/// Deletes the keys of a node's interfaces, but for those with these ids.
+/// Deletes the keys of a node's interfaces, except those with these ids.
 fn delete_interfaces_except(mut batch: Batch, hive: &Hive, node: NodeId, kept: &[Guid]) -> Batch {
     for key in
         hive.key("NetworkInterfaces").into_iter().flat_map(|key| key.subkeys().collect::<Vec<_>>())
@@ -337,12 +348,13 @@ fn delete_interfaces_except(mut batch: Batch, hive: &Hive, node: NodeId, kept: &
 impl ClusterState {
     /// The routes from one node to another, best first: one on each network that both have,
     /// whatever its role. Then the cross-subnet ones: the networks that only one of the two has are
-    /// paired in order, those for the cluster alone and those for clients too each among
-    /// themselves. So a network is part of one route at most.
+    /// paired in order, separately for cluster-only networks and for those that clients use too.
+    /// So a network is part of one route at most.
     pub fn routes(&self, from: NodeId, to: NodeId) -> impl Iterator<Item = Route<'_>> {
         let networks = &self.config.networks;
         let common =
             networks.iter().filter(move |network| network.has_node(from) && network.has_node(to));
+
         let only_of = move |node: NodeId, other: NodeId, role: u32| {
             networks.iter().filter(move |network| {
                 network.role == role && network.has_node(node) && !network.has_node(other)
@@ -350,6 +362,7 @@ impl ClusterState {
         };
         let pairs = move |role| only_of(from, to, role).zip(only_of(to, from, role));
         let crossing = [INTERNAL, INTERNAL_AND_CLIENT].into_iter().flat_map(pairs);
+
         common
             .map(|network| (network, network))
             .chain(crossing)
@@ -362,12 +375,14 @@ impl ClusterState {
     /// # Errors
     /// When the registry cannot hold them.
     pub fn describe_networks(&mut self, networks: &[NetworkSpec]) -> Result<(), Refusal> {
-        let (cluster, effects) = (self.config.id, Effects::new(self.applied, self.at));
+        let cluster = self.config.id;
+        let effects = Effects::new(self.applied, self.at);
         let without_interfaces = self
             .nodes
             .keys()
             .fold(Batch::at(""), |batch, node| delete_interfaces(batch, &self.hive, *node));
         self.try_write_hive(&without_interfaces, &effects)?;
+
         for (number, network) in (0..).zip(networks) {
             let key = Object::Network(network_id(cluster, number)).key();
             let mut batch =
@@ -404,10 +419,8 @@ impl ClusterState {
         effects: &mut Effects,
     ) {
         let [network] = &self.config.networks[..] else { return };
-        let (host, key) = (
-            host_of(address),
-            format!("NetworkInterfaces\\{}", interface_id(self.config.id, node, 0)),
-        );
+        let host = host_of(address);
+        let key = format!("NetworkInterfaces\\{}", interface_id(self.config.id, node, 0));
         if network.subnet.is_none()
             && self.hive.sz(&key, "Address").is_some_and(|recorded| recorded != host)
         {
@@ -443,6 +456,7 @@ impl ClusterState {
             let text = format!("Node '{name}' cannot have the address '{text}': {reason}.");
             Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Node", &name)
         };
+
         let mut parsed: Vec<(Subnet, &str)> = Vec::new();
         for text in addresses {
             let entry = Subnet::parse_cidr(text)
@@ -452,6 +466,7 @@ impl ClusterState {
             }
             parsed.push(entry);
         }
+
         let mut kept = Vec::new();
         for (subnet, address) in parsed {
             let number = self.network_number_for(subnet).ok_or_else(|| {
@@ -460,6 +475,7 @@ impl ClusterState {
                     &format!("the cluster has {} networks, which is the limit", limits::NETWORKS),
                 )
             })?;
+
             let cluster = self.config.id;
             let key = Object::Network(network_id(cluster, number)).key();
             let mut batch = Batch::at("");
@@ -478,10 +494,12 @@ impl ClusterState {
                 let text = format!("'{network}' was found: {subnet}.");
                 effects.log(Level::Information, Component::Node, None, text);
             }
+
             batch = set_subnet(batch.create_key(&key), subnet);
             self.write_hive(add_interface_key(batch, cluster, id, number, &name, address), effects);
             kept.push(interface_id(cluster, id, number));
         }
+
         self.write_hive(delete_interfaces_except(Batch::at(""), &self.hive, id, &kept), effects);
         self.on_usable_networks_changed(effects);
         Ok(CommandOutput::Done)
@@ -495,6 +513,7 @@ impl ClusterState {
             self.config.networks.iter().find(|network| network.id == id)
         };
         let numbers = || 0..limits::NETWORKS;
+
         let existing = numbers()
             .find(|number| find(number).is_some_and(|network| network.subnet == Some(subnet)));
         existing.or_else(|| {

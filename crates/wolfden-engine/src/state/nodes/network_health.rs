@@ -102,6 +102,7 @@ impl ClusterState {
         if self.has_interface_failed(network, node) {
             return InterfaceState::Failed;
         }
+
         let is_unreachable = |other: &NodeId| {
             self.is_link_lost(network, node, *other) && !self.has_interface_failed(network, *other)
         };
@@ -119,6 +120,7 @@ impl ClusterState {
         if nodes.is_empty() {
             return NetworkState::Unavailable;
         }
+
         nodes.retain(|node| !self.has_interface_failed(network, *node));
         let pairs = || {
             nodes
@@ -126,23 +128,27 @@ impl ClusterState {
                 .flat_map(|a| nodes.iter().take_while(move |b| *b < a).map(move |b| (*a, *b)))
         };
         let is_connected = |(a, b): (NodeId, NodeId)| !self.is_link_lost(network, a, b);
-        match () {
-            () if nodes.len() != 1 && !pairs().any(is_connected) => NetworkState::Down,
-            () if nodes.iter().any(|node| {
-                self.interface_state(network, *node) == InterfaceState::Unreachable
-            }) =>
-            {
-                NetworkState::Partitioned
-            }
-            () => NetworkState::Up,
+        let is_unreachable =
+            |node: &NodeId| self.interface_state(network, *node) == InterfaceState::Unreachable;
+
+        if nodes.len() != 1 && !pairs().any(is_connected) {
+            NetworkState::Down
+        } else if nodes.iter().any(is_unreachable) {
+            NetworkState::Partitioned
+        } else {
+            NetworkState::Up
         }
     }
 
     /// The nodes that can use a network now.
     fn active_nodes(&self, network: &Network) -> VecSet<NodeId> {
+        if network.role == 0 {
+            return VecSet::new();
+        }
+
         let is_up =
             |id: &&NodeId| self.nodes.get(id).is_some_and(|node| node.state == NodeState::Up);
-        network.interfaces.keys().filter(|_| network.role != 0).filter(is_up).copied().collect()
+        network.interfaces.keys().filter(is_up).copied().collect()
     }
 
     fn is_link_lost(&self, network: &Network, a: NodeId, b: NodeId) -> bool {
@@ -169,15 +175,17 @@ impl ClusterState {
         if self.is_disconnected(network, node) {
             return true;
         }
-        let is_all_well = self.lost_links.is_empty() && self.disconnected.is_empty();
-        if is_all_well || self.has_working_route(network, node) {
+        let is_healthy = self.lost_links.is_empty() && self.disconnected.is_empty();
+        if is_healthy || self.has_working_route(network, node) {
             return false;
         }
+
         let mut neighbours = self.active_nodes(network);
         neighbours.remove(&node);
-        match neighbours.is_empty() {
-            true => self.routes_of_interface(network, node).next().is_some(),
-            false => neighbours.iter().any(|other| self.has_working_route(network, *other)),
+        if neighbours.is_empty() {
+            self.routes_of_interface(network, node).next().is_some()
+        } else {
+            neighbours.iter().any(|other| self.has_working_route(network, *other))
         }
     }
 
@@ -223,12 +231,13 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         self.node(node)?;
-        // The links that a cable has taken with it return with it. Any that stays silent is
+
+        // Reconnecting a cable restores the links that use it. A link that stays silent is
         // reported again.
         let is_reconnected = |network: Guid| {
             self.disconnected.contains(&(node, network)) && !disconnected.contains(&network)
         };
-        let returns = |(a, b, network): &LostLink| {
+        let is_restored = |(a, b, network): &LostLink| {
             let mut routes = [(*a, *b), (*b, *a)]
                 .into_iter()
                 .filter(|(from, _)| *from == node)
@@ -238,7 +247,9 @@ impl ClusterState {
                     && [route.local.id, route.remote.id].contains(network)
             })
         };
-        let lost_links = self.lost_links.iter().filter(|link| !returns(link)).copied().collect();
+        let lost_links =
+            self.lost_links.iter().filter(|link| !is_restored(link)).copied().collect();
+
         self.change_connectivity(effects, |state| {
             state.lost_links = lost_links;
             state.disconnected.retain(|(other, _)| *other != node);
@@ -256,20 +267,25 @@ impl ClusterState {
     ) {
         let before = self.network_states();
         change(self);
+
         let networks = self.config.networks.clone();
         for ((network, before), after) in networks.iter().zip(before).zip(self.network_states()) {
-            let interfaces = network.interfaces.iter().zip(before.1.iter().zip(&after.1));
-            for ((node, interface), (_, state)) in
-                interfaces.filter(|(_, (before, after))| before != after)
-            {
-                let node_name = self.node_name(*node);
-                let names = [interface.name.as_str(), &node_name, &network.name];
-                log_interface_state(names, *state, self.is_disconnected(network, *node), effects);
+            let (old_state, old_interfaces) = before;
+            let (new_state, new_interfaces) = after;
+
+            let states = old_interfaces.iter().zip(&new_interfaces);
+            for ((node, interface), (old, new)) in network.interfaces.iter().zip(states) {
+                if old != new {
+                    let node_name = self.node_name(*node);
+                    let names = [interface.name.as_str(), &node_name, &network.name];
+                    log_interface_state(names, *new, self.is_disconnected(network, *node), effects);
+                }
             }
-            if before.0 != after.0 {
-                log_network_state(&network.name, after.0, effects);
+            if old_state != new_state {
+                log_network_state(&network.name, new_state, effects);
             }
         }
+
         self.on_usable_networks_changed(effects);
     }
 

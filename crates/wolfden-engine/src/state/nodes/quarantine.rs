@@ -30,6 +30,7 @@ impl ClusterState {
         let duration = self.config.quarantine_duration;
         let in_quarantine = self.nodes.values().filter(|n| n.quarantined_until.is_some()).count();
         let is_below_limit = in_quarantine < (self.nodes.len() / NODES_PER_QUARANTINED).max(1);
+
         let Some(node) = self.nodes.get_mut(&id) else { return };
         node.departures.push_back(at);
         while node.departures.front().is_some_and(|first| at.since(*first) >= DEPARTURE_WINDOW) {
@@ -39,6 +40,7 @@ impl ClusterState {
         while node.departures.len() > threshold.max(1) {
             node.departures.pop_front();
         }
+
         if threshold == 0
             || node.departures.len() < threshold
             || !is_below_limit
@@ -46,6 +48,7 @@ impl ClusterState {
         {
             return;
         }
+
         let until = duration.map_or(UNTIL_CLEARED, |d| at + d);
         node.quarantined_until = Some(until);
         let name = node.config.name.clone();
@@ -84,6 +87,7 @@ impl ClusterState {
         if self.unfenced_outage_index(id) != Some(down_at) {
             return Ok(CommandOutput::Done);
         }
+
         self.leave_isolation(id, effects);
         let Some(node) = self.nodes.get_mut(&id) else { return Ok(CommandOutput::Done) };
         // Fencing the node again moves the groups that were isolated.

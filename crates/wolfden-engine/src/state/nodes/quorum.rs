@@ -70,7 +70,8 @@ impl Quorum {
     /// The quorum state of a new cluster: node majority.
     #[must_use]
     pub fn new(voters: Voters) -> Quorum {
-        let (model, lineage) = (Model::NodeMajority, Lineage::default());
+        let model = Model::NodeMajority;
+        let lineage = Lineage::default();
         Quorum { model, voters, lineage, forced_by: None, witness: None, successor: None }
     }
 }
@@ -175,19 +176,19 @@ impl ClusterState {
     pub fn on_voters_changed(&mut self, index: u64, voters: &Voters) -> Vec<crate::Notice> {
         self.applied = self.applied.max(index);
         let before = std::mem::replace(&mut self.quorum.voters, voters.clone());
+
         let mut effects = Effects::new(index, self.at);
-        for (voter, has_vote) in before
-            .voters
-            .difference(&voters.voters)
-            .map(|v| (*v, false))
-            .chain(voters.voters.difference(&before.voters).map(|v| (*v, true)))
-        {
-            let (name, total) = (self.voter_name(voter), voters.voters.len());
+        let removed = before.voters.difference(&voters.voters).map(|v| (*v, false));
+        let added = voters.voters.difference(&before.voters).map(|v| (*v, true));
+        for (voter, has_vote) in removed.chain(added) {
+            let name = self.voter_name(voter);
+            let total = voters.voters.len();
             let status = if has_vote { "has a vote now" } else { "has no vote now" };
             let text = format!("{name} {status}; total votes: {total}, needed: {}.", total / 2 + 1);
             effects.log(Level::Information, Component::Quorum, None, text).change =
                 self.vote_change(voter, has_vote);
         }
+
         self.retire_leaving_witness(&mut effects);
         self.recent_notices.record(&effects.notices);
         effects.notices
@@ -240,6 +241,7 @@ impl ClusterState {
                 format!("The quorum log path is limited to {} characters.", limits::NAME_CHARS);
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
+
         let Some((id, kind)) = witness else {
             if self.quorum.model == Model::NodeMajority {
                 return Ok(CommandOutput::Done);
@@ -247,11 +249,13 @@ impl ClusterState {
             self.quorum.model = Model::NodeMajority;
             self.replace_witness(None, effects);
             self.write_quorum("", NODE_MAJORITY_SIZE, "", effects);
+
             let text = "Quorum is node majority now, without a witness.";
             effects.log(Level::Information, Component::Quorum, None, text).change =
                 Some(Change::Model(Model::NodeMajority));
             return Ok(CommandOutput::Done);
         };
+
         let model = match Model::from_size(size, kind) {
             Some(Model::NodeMajority) => return self.set_quorum(None, size, path, effects),
             Some(model) => model,
@@ -266,6 +270,7 @@ impl ClusterState {
             None if kind != Witness::Disk => Model::NodeAndFileShareMajority,
             None => Model::NodeAndDiskMajority,
         };
+
         let name = self.check_quorum_resource(id)?;
         // A library says only whether it is a disk.
         let is_cloud =
@@ -277,6 +282,7 @@ impl ClusterState {
         if let Err(error) = Votes::new(model, &weights, self.config.dynamic_quorum, None) {
             return Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NODE_WEIGHT, error.to_string()));
         }
+
         if kind == Witness::Disk {
             self.move_disk_to_core_group(id, effects);
         }
@@ -289,6 +295,7 @@ impl ClusterState {
         }
         self.quorum.model = model;
         self.write_quorum(&id.to_string(), size, path, effects);
+
         let text = format!("Quorum is {model} now, with '{name}' as the witness.");
         effects
             .log(Level::Information, Component::Quorum, Some(Subject::Resource(name)), text)
@@ -308,6 +315,7 @@ impl ClusterState {
                 Refusal::new(win32::ERROR_RESOURCE_NOT_ONLINE, text).with_fact("Resource", &name)
             );
         }
+
         self.check_group_not_deleting(resource.group)?;
         let group = self.group(resource.group)?;
         if self.longest_resilience(group).0 > 0 {
@@ -319,6 +327,7 @@ impl ClusterState {
             return Err(Refusal::new(win32::ERROR_QUORUM_NOT_ALLOWED_IN_THIS_GROUP, text)
                 .with_fact("Resource", &name));
         }
+
         let dependent =
             self.resources.values().find(|r| r.config.dependencies.providers().any(|p| p == id));
         if let Some(dependent) = dependent {
@@ -329,20 +338,15 @@ impl ClusterState {
             return Err(Refusal::new(win32::ERROR_DEPENDENCY_NOT_ALLOWED, text)
                 .with_fact("Dependent", &dependent.config.name));
         }
-        if self
-            .hive
-            .dword(&format!("Resources\\{id}\\Parameters"), "MaintenanceMode")
-            .is_some_and(|mode| mode != 0)
-        {
+
+        let mode = self.hive.dword(&format!("Resources\\{id}\\Parameters"), "MaintenanceMode");
+        if mode.is_some_and(|mode| mode != 0) {
             let text = format!("'{name}' is in maintenance mode; turn maintenance mode off first.");
             return Err(Refusal::new(win32::ERROR_INVALID_STATE, text));
         }
-        if resource
-            .config
-            .possible_owners
-            .as_ref()
-            .is_some_and(|list| self.nodes.keys().any(|n| !list.contains(n)))
-        {
+
+        let possible_owners = resource.config.possible_owners.as_ref();
+        if possible_owners.is_some_and(|list| self.nodes.keys().any(|n| !list.contains(n))) {
             let text = format!(
                 "Not every node is a possible owner of '{name}'; the quorum resource must be able \
                  to run on any node."
@@ -429,10 +433,12 @@ impl ClusterState {
         if !is_current || witness.host.is_some_and(|h| h.epoch >= epoch) {
             return Ok(CommandOutput::Done);
         }
+
         witness.host = Some(WitnessHost { node, epoch, since: at });
         let text = format!("The {} votes on node '{name}', epoch {epoch}.", witness.kind);
         let notice = effects.log_node(Level::Information, Component::Quorum, &name, text);
         notice.step = Some(ArbitrationStep::Hosted);
+
         // Groups without an owner may be placed now, above all that of the quorum resource.
         self.place_orphans(effects);
         Ok(CommandOutput::Done)
@@ -458,11 +464,13 @@ impl ClusterState {
         let Some(witness) = self.quorum.witness.as_mut().filter(|w| w.voter == voter) else {
             return Ok(CommandOutput::Done);
         };
+
         witness.voter = next;
         witness.host = None;
         self.next_voter += 1;
         let kind = witness.kind;
         self.retire_leaving_witness(effects);
+
         let text = format!("The store of the {} is gone; it is created again as {next}.", kind);
         effects.log(Level::Warning, Component::Quorum, None, text).step =
             Some(ArbitrationStep::Refused);
@@ -480,6 +488,7 @@ impl ClusterState {
         if self.quorum.lineage >= lineage {
             return Ok(CommandOutput::Done);
         }
+
         self.quorum.lineage = lineage;
         self.quorum.forced_by = Some(node);
         // No other node can become a member before this node does, so this node must not stay
@@ -487,12 +496,14 @@ impl ClusterState {
         if self.is_quarantined(node) {
             self.clear_quarantine(node, effects)?;
         }
+
         if let Some(witness) = self.quorum.witness.as_mut() {
             witness.voter = VoterId(self.next_voter);
             witness.host = None;
             self.next_voter += 1;
             self.retire_leaving_witness(effects);
         }
+
         let name = self.node_name(node);
         let text = format!(
             "Quorum was forced on node '{name}': its database is authoritative (FixQuorum 1)."
@@ -503,6 +514,7 @@ impl ClusterState {
             "quorum settings are ignored until the normal vote count is restored".to_owned(),
             "other nodes rejoin with an empty store".to_owned(),
         ];
+
         for id in others {
             let Some(other) = self.nodes.get_mut(&id) else { continue };
             if other.state == NodeState::Up {
@@ -523,6 +535,7 @@ impl ClusterState {
         for vote in votes.nodes.values_mut() {
             vote.dynamic = vote.weight;
         }
+
         let total = votes.total().max(votes.nodes.len());
         let up = self.up_nodes();
         let present = votes
@@ -530,6 +543,7 @@ impl ClusterState {
             .iter()
             .filter(|(id, v)| (v.weight || !self.quorum.model.has_node_votes()) && up.contains(id))
             .count();
+
         if present > total / 2 {
             self.quorum.forced_by = None;
             let name = self.node_name(node);

@@ -4,9 +4,9 @@
 //!
 //! 1. A member's place goes to its own machine, or to one that an administrator has named as its
 //!    replacement.
-//! 2. A node that starts is taken to run nothing. That holds for the member's own folder, whose
-//!    lock ends what an earlier service has left. Anyone else waits until the member is fenced and
-//!    the isolation of its groups is over.
+//! 2. A node that starts is assumed to run nothing. That holds for the member's own folder, because
+//!    locking it stops what an earlier service left running. Any other machine waits until the
+//!    member is fenced and the isolation of its groups is over.
 
 use std::net::SocketAddr;
 
@@ -22,7 +22,7 @@ use crate::state::model::cluster_state::{ClusterState, Node, NodeState};
 /// The fact of a refusal that says in how many seconds a node can join, or replace a member.
 pub const WAIT_SECONDS_FACT: &str = "WaitSeconds";
 
-/// What a joining machine says that it is.
+/// The identity that a joining machine claims.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum JoinClaim {
     /// A new node.
@@ -72,6 +72,7 @@ impl ClusterState {
         if names::same(own_name, name) {
             return Ok(Some(member));
         }
+
         let text = format!(
             "{name} is already the number of node '{own_name}'. Choose another name with --name; \
              to take the place of that node, use --name {own_name} --replace."
@@ -96,7 +97,9 @@ impl ClusterState {
         if is_entitled {
             return self.check_runs_nothing(member);
         }
-        let (name, address) = (&member.config.name, &member.config.address);
+
+        let name = &member.config.name;
+        let address = &member.config.address;
         let text = format!(
             "Node '{name}' is already a member, at {address}. Choose another name with --name; or, \
              if this machine is to take its place, add --replace."
@@ -118,6 +121,7 @@ impl ClusterState {
                 "Node '{name}' went down a moment ago and is not fenced yet."
             )));
         }
+
         let Some((group, seconds)) = self.longest_unmonitored_group(member.id) else {
             return Ok(());
         };
@@ -144,5 +148,5 @@ fn is_same_host(one: &str, other: &str) -> bool {
     let [one, other] =
         [one, other].map(|address| address.parse::<SocketAddr>().ok().map(|address| address.ip()));
     one.zip(other)
-        .is_some_and(|(one, other)| one == other || one.is_loopback() && other.is_loopback())
+        .is_some_and(|(one, other)| one == other || (one.is_loopback() && other.is_loopback()))
 }

@@ -79,6 +79,7 @@ impl AffinityConstraints {
                 rule: None,
             }));
         }
+
         for (rule, name) in state.objects(Kind::AffinityRule) {
             let number = |value: &str| state.hive.dword(&rule.key(), value);
             let kind = match number("RuleType") {
@@ -88,6 +89,7 @@ impl AffinityConstraints {
                 Some(DIFFERENT_NODE) => ConstraintKind::DifferentNodes,
                 Some(_) | None => continue,
             };
+
             let groups = state.groups_in(&rule);
             if number("Enabled") != Some(0) && groups.contains(&group.id) {
                 let others = groups.into_iter().filter(|id| *id != group.id);
@@ -98,6 +100,7 @@ impl AffinityConstraints {
                 }));
             }
         }
+
         if group.config.fault_domain.is_some() || group.config.update_domain.is_some() {
             constraints.extend(availability_set_constraints(state, group));
         }
@@ -112,14 +115,19 @@ impl AffinityConstraints {
     ) -> Option<AffinityViolation> {
         self.constraints.iter().find_map(|constraint| {
             let other = state.groups.get(&constraint.other)?;
-            let (location, name) = (other.effective_owner(), &other.config.name);
+            let location = other.effective_owner();
+            let name = &other.config.name;
             let is_violated = match constraint.kind {
                 ConstraintKind::DifferentNodes => location == node,
                 ConstraintKind::DifferentDomains => state.in_same_fault_domain(location, node),
                 ConstraintKind::SameNode | ConstraintKind::SameDomain => false,
             };
-            let Some(rule) = constraint.rule.as_deref().filter(|_| is_violated) else {
-                return is_violated.then(|| AffinityViolation {
+            if !is_violated {
+                return None;
+            }
+
+            let Some(rule) = constraint.rule.as_deref() else {
+                return Some(AffinityViolation {
                     caveat: format!("'{name}' of the same anti-affinity class is there"),
                     rejection: format!("hosts '{name}' of the same anti-affinity class"),
                 });
@@ -143,6 +151,7 @@ impl AffinityConstraints {
             ConstraintKind::SameDomain => state.in_same_fault_domain(location, node),
             ConstraintKind::DifferentNodes | ConstraintKind::DifferentDomains => true,
         };
+
         self.constraints.iter().find_map(|constraint| {
             let other = state
                 .groups
@@ -176,19 +185,18 @@ fn availability_set_constraints(state: &ClusterState, group: &Group) -> Vec<Cons
         .into_iter()
         .filter_map(|id| state.groups.get(&id))
         .filter(|g| g.id != group.id);
-    let constraints = others.flat_map(|other| {
-        let (config, other_config) = (&group.config, &other.config);
-        let domain = differ(config.fault_domain, other_config.fault_domain)
-            .then_some(ConstraintKind::DifferentDomains);
-        let node = differ(config.update_domain, other_config.update_domain)
-            .then_some(ConstraintKind::DifferentNodes);
-        domain.into_iter().chain(node).map(|kind| Constraint {
-            other: other.id,
-            kind,
-            rule: rule.clone(),
-        })
-    });
-    constraints.collect()
+
+    let mut constraints = Vec::new();
+    for other in others {
+        let constraint = |kind| Constraint { other: other.id, kind, rule: rule.clone() };
+        if differ(group.config.fault_domain, other.config.fault_domain) {
+            constraints.push(constraint(ConstraintKind::DifferentDomains));
+        }
+        if differ(group.config.update_domain, other.config.update_domain) {
+            constraints.push(constraint(ConstraintKind::DifferentNodes));
+        }
+    }
+    constraints
 }
 
 impl ClusterState {
@@ -201,6 +209,7 @@ impl ClusterState {
         if !self.config.enforced_anti_affinity {
             return None;
         }
+
         let is_running = |id: &Guid| self.has_active_resource(*id);
         let mut constraints = AffinityConstraints::for_group(self, group);
         constraints.constraints.retain(|constraint| is_running(&constraint.other));
@@ -218,7 +227,9 @@ impl ClusterState {
         let Some(conflict) = self.enforced_anti_affinity_conflict(group, group.owner) else {
             return Ok(());
         };
-        let (name, node) = (&group.config.name, self.node_name(group.owner));
+
+        let name = &group.config.name;
+        let node = self.node_name(group.owner);
         let text = format!(
             "Group '{name}' cannot be brought online on '{node}': that node {conflict}, and \
              ClusterEnforcedAntiAffinity is 1. Move one of them."
@@ -240,6 +251,7 @@ impl ClusterState {
         let name = group.config.name.clone();
         let colocated: Vec<Guid> =
             AffinityConstraints::for_group(self, group).colocated_groups().collect();
+
         for other_id in colocated {
             let Some(other) = self
                 .groups

@@ -1,4 +1,5 @@
-//! What Online and Offline are told about the change that they are part of (reference 01.3).
+//! The arguments of Online and Offline, which describe the change that the call is part of
+//! (reference 01.3).
 //!
 //! The options of a client's request stay with the resources that carry it out: through a move, and
 //! until the resource is online, has failed, or nothing of its group is pending any more. Calls
@@ -81,11 +82,13 @@ impl ClusterState {
         options: &ChangeOptions,
         change: impl FnOnce(&mut ClusterState) -> Result<CommandOutput, Refusal>,
     ) -> Result<CommandOutput, Refusal> {
-        let (size, limit) = (options.input.len(), ChangeOptions::MAX_INPUT_BYTES);
+        let size = options.input.len();
+        let limit = ChangeOptions::MAX_INPUT_BYTES;
         if size > limit {
             let text = format!("The input buffer has {size} bytes; pass at most {limit}.");
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
+
         let output = change(self)?;
         if output == CommandOutput::Pending {
             self.set_options(
@@ -100,12 +103,13 @@ impl ClusterState {
         let resources = match scope {
             Scope::Group(group) => self.resources_of(group).collect(),
             Scope::WithProviders(id) => {
-                // One that is online already is not called.
+                // A provider that is already online is not called.
                 let providers = self.with_providers(id).into_iter();
                 providers.filter(|provider| provider.state != ResourceState::Online).collect()
             }
             Scope::WithDependents(id) => self.with_dependents(id),
         };
+
         let changed: Vec<Guid> =
             resources.into_iter().filter(|r| r.options != options).map(|r| r.id).collect();
         for id in changed {
@@ -115,7 +119,7 @@ impl ClusterState {
         }
     }
 
-    /// Forgets the request of a group that has come to rest.
+    /// Forgets a group's request once the group is neither moving nor pending.
     pub(super) fn finish_request(&mut self, id: Guid) {
         let Some(group) = self.groups.get(&id).filter(|group| group.moving.is_none()) else {
             return;
@@ -126,6 +130,7 @@ impl ClusterState {
         if !has_request || self.resources_of(id).any(|resource| resource.state.is_pending()) {
             return;
         }
+
         self.set_options(Scope::Group(id), None);
         if has_source_node && let Some(group) = self.groups.get_mut(&id) {
             group.source_node = None;

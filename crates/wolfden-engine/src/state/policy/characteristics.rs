@@ -55,6 +55,7 @@ impl ClusterState {
                 .filter(is_other)
                 .filter(|r| names::same(&r.config.type_name, type_name))
         };
+
         let flagged = self
             .single_instance_resources
             .iter()
@@ -63,6 +64,7 @@ impl ClusterState {
         let flags = flagged
             .filter(|r| names::same(&r.config.type_name, type_name))
             .fold(type_flags, |flags, other| flags | other.config.characteristics);
+
         if flags & SINGLE_CLUSTER_INSTANCE != 0
             && except.is_none()
             && let Some(other) = others().next()
@@ -75,6 +77,7 @@ impl ClusterState {
             return Err(Refusal::new(win32::ERROR_CLUSTER_SINGLETON_RESOURCE, text)
                 .with_fact("Resource", &other.config.name));
         }
+
         if flags & SINGLE_GROUP_INSTANCE != 0
             && let Some(other) = others().find(|r| r.group == group)
         {
@@ -100,7 +103,9 @@ impl ClusterState {
         let Some(absent) = self.nodes.values().find(|node| node.state != NodeState::Up) else {
             return Ok(());
         };
-        let (name, node) = (&resource.config.name, &absent.config.name);
+
+        let name = &resource.config.name;
+        let node = &absent.config.name;
         let text = format!(
             "Resource '{name}' can be deleted only while all nodes are up, and '{node}' is not. \
              Start it, or evict it."

@@ -86,12 +86,14 @@ impl ClusterState {
             if effects.touched.is_empty() {
                 break;
             }
+
             let groups = self.in_placement_order(std::mem::take(&mut effects.touched));
             effects.settled.extend(&groups);
             for group in groups {
                 self.reconcile_group(group, effects);
             }
         }
+
         self.finish_cluster_stop(effects);
     }
 
@@ -140,18 +142,20 @@ impl ClusterState {
             if self.nodes.get(&group.owner).is_none_or(|n| n.state != NodeState::Up) {
                 return;
             }
+
             let mut members = Vec::with_capacity(group.resources.len());
             members.extend(self.resources_of(id));
             let goals = self.online_goals(group, &members);
-            let action: Vec<(Guid, NextAction)> = members
+            let actions: Vec<(Guid, NextAction)> = members
                 .into_iter()
                 .map(|r| (r.id, self.next_action(r, group, &goals, effects)))
                 .filter(|(_, action)| *action != NextAction::Wait)
                 .collect();
-            if action.is_empty() {
+            if actions.is_empty() {
                 break;
             }
-            for (resource, action) in action {
+
+            for (resource, action) in actions {
                 match action {
                     NextAction::Wait => {}
                     NextAction::Enter(state) => self.transition(resource, state, effects),
@@ -159,6 +163,7 @@ impl ClusterState {
                 }
             }
         }
+
         self.finish_request(id);
         self.finish_move(id, effects);
         self.finish_drain_check(id, effects);
@@ -210,18 +215,14 @@ impl ClusterState {
         };
         let mut goals: VecSet<Guid> =
             members.iter().filter(is_wanted).map(|resource| resource.id).collect();
+
         // Drop the online goal of each resource that has lost all providers of a dependency set,
         // until nothing changes.
         loop {
             let before = goals.len();
             for resource in members {
-                if resource
-                    .config
-                    .dependencies
-                    .sets()
-                    .iter()
-                    .any(|set| !set.iter().any(|p| goals.contains(p)))
-                {
+                let sets = resource.config.dependencies.sets();
+                if sets.iter().any(|set| !set.iter().any(|p| goals.contains(p))) {
                     goals.remove(&resource.id);
                 }
             }
@@ -241,15 +242,15 @@ impl ClusterState {
         let goal = goals.contains(&resource.id);
         match resource.state {
             ResourceState::Offline | ResourceState::WaitingToComeOnline => {
-                let next = match () {
-                    () if !goal => ResourceState::Offline,
-                    () if self.are_providers_ready(resource, goals)
-                        && self.can_start_resource(resource.id, group)
-                        && !self.waits_for_provider_groups(group, effects) =>
-                    {
-                        return NextAction::Call(ResourceState::OnlineCallIssued);
-                    }
-                    () => ResourceState::WaitingToComeOnline,
+                let next = if !goal {
+                    ResourceState::Offline
+                } else if self.are_providers_ready(resource, goals)
+                    && self.can_start_resource(resource.id, group)
+                    && !self.waits_for_provider_groups(group, effects)
+                {
+                    return NextAction::Call(ResourceState::OnlineCallIssued);
+                } else {
+                    ResourceState::WaitingToComeOnline
                 };
                 if next == resource.state { NextAction::Wait } else { NextAction::Enter(next) }
             }
@@ -261,13 +262,14 @@ impl ClusterState {
                 }
             }
             ResourceState::Online | ResourceState::WaitingToGoOffline => {
-                let next = match () {
-                    () if goal && self.has_online_providers(resource) => ResourceState::Online,
-                    () if self.is_needed_by_dependent(resource.id) => {
-                        ResourceState::WaitingToGoOffline
-                    }
-                    () if resource.offline_retry_at.is_some() => ResourceState::WaitingToGoOffline,
-                    () => return NextAction::Call(ResourceState::OfflineCallIssued),
+                let next = if goal && self.has_online_providers(resource) {
+                    ResourceState::Online
+                } else if self.is_needed_by_dependent(resource.id)
+                    || resource.offline_retry_at.is_some()
+                {
+                    ResourceState::WaitingToGoOffline
+                } else {
+                    return NextAction::Call(ResourceState::OfflineCallIssued);
                 };
                 if next == resource.state { NextAction::Wait } else { NextAction::Enter(next) }
             }
@@ -354,27 +356,27 @@ impl ClusterState {
         if before == state {
             return;
         }
+
         resource.since = at;
-        // Offline is told of it.
-        resource.has_embedded_failure &= matches!(
+        let is_going_offline = matches!(
             state,
             ResourceState::WaitingToGoOffline
                 | ResourceState::OfflineCallIssued
                 | ResourceState::OfflinePending
-                | ResourceState::Online
         );
+        // An embedded failure is kept while the resource goes offline, because Offline receives it
+        // as a flag.
+        if !is_going_offline && state != ResourceState::Online {
+            resource.has_embedded_failure = false;
+        }
         if state != ResourceState::DelayRestartingResource {
             resource.restart_at = None;
         }
         resource.offline_retry_at = None;
-        if !matches!(
-            state,
-            ResourceState::WaitingToGoOffline
-                | ResourceState::OfflineCallIssued
-                | ResourceState::OfflinePending
-        ) {
+        if !is_going_offline {
             resource.declined_since = None;
         }
+
         let text = [
             "TransitionToState(",
             &resource.config.name,
@@ -389,6 +391,7 @@ impl ClusterState {
         effects.touch(group);
         let change = Some(Change::Resource { resource: id, from: before, to: state });
         effects.log_resource(Level::Information, &resource.config.name, text).change = change;
+
         if state == ResourceState::Online {
             self.touch_dependents(Some(group), effects);
         } else if before.is_active() && !state.is_active() {
@@ -406,9 +409,11 @@ impl ClusterState {
         if state == ResourceState::OnlineCallIssued {
             self.record_group_start(id, effects.at);
             if let Some(cause) = self.network_failure_at_start(id, effects) {
-                return self.on_resource_failed(id, cause, effects);
+                self.on_resource_failed(id, cause, effects);
+                return;
             }
         }
+
         if let Some(resource) = self.resources.get_mut(&id) {
             resource.generation += 1;
             resource.checkpoint = 0;

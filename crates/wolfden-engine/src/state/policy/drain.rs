@@ -9,7 +9,7 @@
 //! Failed (event 1677). A node whose service is stopping skips this, since nothing can keep running
 //! there.
 //!
-//! A forced drain heeds neither vetoes nor locks, and moves even a group that no other node can
+//! A forced drain ignores vetoes and locks, and moves even a group that no other node can
 //! host (`host_search`).
 
 use clusreg::VecSet;
@@ -44,6 +44,7 @@ impl ClusterState {
         } else if node.paused {
             return Ok(CommandOutput::Done);
         }
+
         self.write_hive(
             Batch::at(format!("Nodes\\{id}")).set_value("Paused", Value::dword(1)),
             effects,
@@ -62,12 +63,14 @@ impl ClusterState {
             };
             node.is_drain_forced = drain == DrainMode::Forced;
         }
+
         let text = format!("Node '{name}' is paused.");
         effects.log_node(Level::Information, Component::Rcm, &name, text).change =
             Some(Change::Paused(true));
         if drain == DrainMode::None {
             return Ok(CommandOutput::Done);
         }
+
         self.drain_groups(id, target, effects);
         self.update_drain_status(id, effects);
         // Also if there was nothing to move (MS-CMRP 3.1.4.2.125).
@@ -80,6 +83,7 @@ impl ClusterState {
         let refuse = |code, text: String| Err(Refusal::new(code, text).with_fact("Node", name));
         let can_take_groups =
             |other: &Node| other.id != node.id && other.state == NodeState::Up && !other.paused;
+
         if node.drain == DrainStatus::InProgress {
             let text = format!(
                 "Node '{name}' is already being drained. Wait for the drain to finish, or resume \
@@ -87,8 +91,10 @@ impl ClusterState {
             );
             return refuse(win32::ERROR_CLUSTER_NODE_DRAIN_IN_PROGRESS, text);
         }
-        if let Some(target) =
-            target.map(|id| self.node(id)).transpose()?.filter(|target| !can_take_groups(target))
+
+        let target = target.map(|id| self.node(id)).transpose()?;
+        if let Some(target) = target
+            && !can_take_groups(target)
         {
             let is_itself = target.id == node.id;
             let code = if is_itself {
@@ -103,6 +109,7 @@ impl ClusterState {
             );
             return refuse(code, text);
         }
+
         if !self.nodes.values().any(can_take_groups) {
             let text = format!(
                 "No other node is up to take the groups of '{name}'. Start or resume one first."
@@ -133,6 +140,7 @@ impl ClusterState {
                 self.drain_group(group_id, target, effects);
                 continue;
             }
+
             if group.config.locked_from_moving {
                 self.log_drain_blocked(group_id, "LockedFromMoving is 1".to_owned(), effects);
                 continue;
@@ -142,6 +150,7 @@ impl ClusterState {
                 self.log_drain_blocked(group_id, reason, effects);
                 continue;
             }
+
             let may_veto = |r: &&Resource| r.has_characteristic(VETO_DRAIN) && r.state.is_active();
             let waiting: VecSet<Guid> =
                 self.resources_of(group_id).filter(may_veto).map(|r| r.id).collect();
@@ -163,7 +172,8 @@ impl ClusterState {
         effects: &mut Effects,
     ) {
         let Some(group) = self.groups.get(&group_id) else { return };
-        let (from, decision) = (group.owner, placement::choose_node(self, group, MoveKind::Drain));
+        let from = group.owner;
+        let decision = placement::choose_node(self, group, MoveKind::Drain);
         let mut reasons = decision.reasons();
         let (chosen, failure) = match target {
             None => (decision.chosen, "no node can take it"),
@@ -171,11 +181,12 @@ impl ClusterState {
                 reasons.insert(0, "the drain names this node as its target".to_owned());
                 (target, "")
             }
-            Some(_) => (
-                decision.chosen.filter(|_| self.must_leave_owner(group)),
-                "the target of the drain cannot take it",
-            ),
+            Some(_) => {
+                let chosen = if self.must_leave_owner(group) { decision.chosen } else { None };
+                (chosen, "the target of the drain cannot take it")
+            }
         };
+
         match chosen.or_else(|| self.fallback_owner_for_drain(group, target)) {
             Some(to) => {
                 self.record_drained_group(from, group_id);
@@ -235,12 +246,14 @@ impl ClusterState {
         effects: &mut Effects,
     ) {
         let Some(resource) = self.resources.get(&id) else { return };
-        let (group_id, name) = (resource.group, resource.config.name.clone());
+        let group_id = resource.group;
+        let name = resource.config.name.clone();
         let Some(group) = self.groups.get_mut(&group_id) else { return };
         let Some(check) = group.drain.as_mut().filter(|check| check.round == round) else { return };
         if !check.waiting.remove(&id) {
             return;
         }
+
         // A library that does not implement the drain check does not veto.
         if !matches!(code, win32::ERROR_SUCCESS | win32::ERROR_INVALID_FUNCTION) {
             let owner = group.owner;
@@ -265,6 +278,7 @@ impl ClusterState {
         if check.waiting.iter().any(|resource| is_still_in_group(self, resource)) {
             return;
         }
+
         let owner = group.owner;
         if let Some(group) = self.groups.get_mut(&id) {
             group.drain = None;
@@ -288,6 +302,7 @@ impl ClusterState {
         if node.drain != DrainStatus::InProgress {
             return;
         }
+
         let remaining: Vec<&str> = self
             .groups
             .values()
@@ -301,6 +316,7 @@ impl ClusterState {
         if is_moving {
             return;
         }
+
         let name = node.config.name.clone();
         let status = if remaining.is_empty() {
             effects.log_node(
@@ -335,6 +351,7 @@ impl ClusterState {
                 format!("Node '{name}' is not paused."),
             ));
         }
+
         self.write_hive(Batch::at(format!("Nodes\\{id}")).delete_value("Paused"), effects);
         let mut drained = Vec::new();
         if let Some(node) = self.nodes.get_mut(&id) {
@@ -343,6 +360,7 @@ impl ClusterState {
             node.drain_target = None;
             drained = std::mem::take(&mut node.drained);
         }
+
         let text = format!("Node '{name}' is resumed.");
         effects.log_node(Level::Information, Component::Rcm, &name, text).change =
             Some(Change::Paused(false));
@@ -350,6 +368,7 @@ impl ClusterState {
             group.drain = None;
             effects.touch(group.id);
         }
+
         match failback {
             Failback::None => {}
             Failback::Immediate => {
@@ -368,6 +387,7 @@ impl ClusterState {
             }
             Failback::Policy => self.fail_back_to_resumed_node(id, effects),
         }
+
         self.place_orphans(effects);
         self.move_stranded_groups_off_paused_nodes(effects);
         Ok(CommandOutput::Done)

@@ -39,6 +39,7 @@ impl ClusterState {
     ) {
         let Some(node) = self.nodes.get_mut(&id) else { return };
         node.utc_offset_minutes = minutes;
+
         let mut waiting = Vec::new();
         for group in
             self.groups.select_mut(|group| group.owner == id && group.failback_at.is_some())
@@ -60,8 +61,10 @@ impl ClusterState {
         if !group.config.auto_failback || is_blocked {
             return;
         }
+
         let Some(target) = self.more_preferred_owner(group) else { return };
-        let (name, target_name) = (group.config.name.clone(), self.node_name(target));
+        let name = group.config.name.clone();
+        let target_name = self.node_name(target);
         let mut reasons = vec![
             "AutoFailbackType is 1".to_owned(),
             format!(
@@ -69,6 +72,7 @@ impl ClusterState {
                 self.node_name(group.owner)
             ),
         ];
+
         let time_of_day = effects
             .at
             .time_of_day(self.nodes.get(&group.owner).map_or(0, |node| node.utc_offset_minutes));
@@ -80,6 +84,7 @@ impl ClusterState {
             }
             Some(window) => Some((window, effects.at + until_hour(window.0, time_of_day))),
         };
+
         match due {
             None => self.begin_move(id, target, MoveKind::Failback, reasons, effects),
             Some((window, at)) => {
@@ -111,6 +116,7 @@ impl ClusterState {
             {
                 continue;
             }
+
             let fails_back = group.config.auto_failback && !group.failback_suspended;
             let reason = if fails_back && self.more_preferred_owner(group) == Some(node) {
                 "AutoFailbackType is 1, and the resumed node comes first in the preferred owners"

@@ -65,11 +65,13 @@ impl ClusterState {
             reasons.push("LockedFromMoving is 1".to_owned());
             return FailoverResult::Refused(reasons);
         }
+
         let threshold = group.config.failover_threshold.unwrap_or_else(|| nodes.saturating_sub(1));
         let period = group.config.failover_period;
         while group.failovers.front().is_some_and(|first| effects.at.since(*first) >= period) {
             group.failovers.pop_front();
         }
+
         let failover_count = group.failovers.len();
         let budget = format!(
             "FailoverThreshold is {threshold}, and the group has failed over {} within its \
@@ -81,10 +83,12 @@ impl ClusterState {
         if failover_count >= usize::try_from(threshold).unwrap_or(usize::MAX) {
             return FailoverResult::Refused(reasons);
         }
+
         let Some(group) = self.groups.get(&id) else { return FailoverResult::Refused(reasons) };
         let decision = placement::choose_node(self, group, kind);
         reasons.extend(decision.reasons());
         let Some(to) = decision.chosen else { return FailoverResult::Refused(reasons) };
+
         if let Some(group) = self.groups.get_mut(&id) {
             group.failovers.push_back(effects.at);
         }
@@ -108,6 +112,7 @@ impl ClusterState {
         group.source_node = None;
         group.drain = None;
         group.failback_at = None;
+
         let name = group.config.name.clone();
         let level = if kind == MoveKind::Manual { Level::Information } else { Level::Warning };
         let text = format!(
@@ -116,7 +121,8 @@ impl ClusterState {
             kind.name()
         );
         let notice = effects.log_group(level, &name, text);
-        (notice.reasons, notice.change) = (reasons, Some(Change::MoveStarted(kind)));
+        notice.reasons = reasons;
+        notice.change = Some(Change::MoveStarted(kind));
         effects.touch(id);
     }
 
@@ -128,21 +134,24 @@ impl ClusterState {
         id: Guid,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        let (name, owner) = {
-            let group = self.group(id)?;
-            (group.config.name.clone(), group.owner)
-        };
+        let group = self.group(id)?;
+        let name = group.config.name.clone();
+        let owner = group.owner;
         let Some(group) = self.groups.get_mut(&id).filter(|group| group.moving.is_some()) else {
             let text = format!("Group '{name}' is not moving, so there is nothing to cancel.");
             return Err(Refusal::new(win32::ERROR_INVALID_STATE, text).with_fact("Group", name));
         };
-        (group.moving, group.source_node) = (None, None);
+
+        group.moving = None;
+        group.source_node = None;
         self.set_options(Scope::Group(id), None);
+
         let text = format!(
             "The move of group '{name}' is cancelled; it stays on '{}'.",
             self.node_name(owner)
         );
         effects.log_group(Level::Information, &name, text);
+
         let is_stopping = |r: &Resource| {
             matches!(r.state, ResourceState::OfflineCallIssued | ResourceState::OfflinePending)
         };
@@ -151,6 +160,7 @@ impl ClusterState {
             resource.cancelled = resource.generation;
             is_cancelling = true;
         }
+
         effects.touch(id);
         self.update_drain_status(owner, effects);
         Ok(if is_cancelling { CommandOutput::Pending } else { CommandOutput::Done })
@@ -164,9 +174,13 @@ impl ClusterState {
             return;
         }
         let Some(reason) = self.cannot_host_reason(group, to) else {
-            return self.change_owner(id, to, kind, Vec::new(), effects);
+            self.change_owner(id, to, kind, Vec::new(), effects);
+            return;
         };
-        let (name, owner, to_name) = (group.config.name.clone(), group.owner, self.node_name(to));
+
+        let name = group.config.name.clone();
+        let owner = group.owner;
+        let to_name = self.node_name(to);
         let decision = placement::choose_node(self, group, kind);
         let mut reasons = vec![format!("{to_name}: {reason}")];
         if let Some(other) = decision.chosen {
@@ -205,9 +219,12 @@ impl ClusterState {
             !self.has_active_resource(id),
             "ownership of group {id} changes while a resource is active"
         );
+
         let from = group.owner;
-        let (from_name, to_name) = (self.node_name(from), self.node_name(to));
+        let from_name = self.node_name(from);
+        let to_name = self.node_name(to);
         let start_delay = group.config.start_delay;
+
         let Some(group) = self.groups.get_mut(&id) else { return };
         group.owner = to;
         group.awaits_host = false;
@@ -218,6 +235,7 @@ impl ClusterState {
         group.failback_suspended =
             kind == MoveKind::Manual || (kind != MoveKind::Failback && group.failback_suspended);
         group.held |= kind == MoveKind::NodeDown && group.config.priority == 0;
+
         let name = group.config.name.clone();
         let level = if kind == MoveKind::Manual { Level::Information } else { Level::Warning };
         let text = format!(
@@ -227,8 +245,9 @@ impl ClusterState {
             group.failovers.len()
         );
         let notice = effects.log_group(level, &name, text);
-        (notice.reasons, notice.change) =
-            (reasons, Some(Change::Owner { from: from_name, to: to_name }));
+        notice.reasons = reasons;
+        notice.change = Some(Change::Owner { from: from_name, to: to_name });
+
         let resources: Vec<Guid> = self.resources_of(id).map(|r| r.id).collect();
         for resource in resources {
             self.reset_failures(resource, effects);
@@ -236,12 +255,14 @@ impl ClusterState {
         self.clear_locks(id);
         self.clear_status_details(id);
         self.cold_start.release(id);
+
         if kind == MoveKind::Manual {
             // DefaultOwner is the target of the last manual move.
             let batch = Batch::at(format!("Groups\\{id}"))
                 .set_value(common::group::DEFAULT_OWNER, Value::dword(to.0));
             self.write_hive(batch, effects);
         }
+
         effects.touch(id);
         self.update_drain_status(from, effects);
         self.move_colocated_groups(id, to, kind, effects);
@@ -260,6 +281,7 @@ impl ClusterState {
             else {
                 continue;
             };
+
             let target = group
                 .moving
                 .as_ref()
@@ -274,6 +296,7 @@ impl ClusterState {
                 }
                 None => placement::choose_node(self, group, MoveKind::NodeDown),
             };
+
             if let Some(to) = decision.chosen {
                 self.change_owner(id, to, MoveKind::NodeDown, decision.reasons(), effects);
                 continue;
@@ -316,7 +339,7 @@ impl ClusterState {
         self.touch_groups_needing_another_host(effects);
     }
 
-    /// Marks all resources of a group as stopped, because their process has ended.
+    /// Marks all resources of a group as stopped, because their process has exited.
     pub(in crate::state) fn mark_group_lost(&mut self, group: Guid, effects: &mut Effects) {
         let resources: Vec<Guid> = self.resources_of(group).map(|r| r.id).collect();
         for id in resources {

@@ -24,10 +24,12 @@ const LEVELS: [&str; 3] = ["Site", "Rack", "Chassis"];
 
 /// Which heartbeat properties apply to the two nodes that are farthest apart.
 pub(in crate::state) fn widest_heartbeat_span(hive: &Hive) -> HeartbeatSpan {
-    match () {
-        () if sites(hive).len() > 1 => HeartbeatSpan::CrossSite,
-        () if has_disjoint_subnets(hive) => HeartbeatSpan::CrossSubnet,
-        () => HeartbeatSpan::SameSubnet,
+    if sites(hive).len() > 1 {
+        HeartbeatSpan::CrossSite
+    } else if has_disjoint_subnets(hive) {
+        HeartbeatSpan::CrossSubnet
+    } else {
+        HeartbeatSpan::SameSubnet
     }
 }
 
@@ -70,6 +72,7 @@ fn has_disjoint_subnets(hive: &Hive) -> bool {
             networks.entry(node).or_default().insert(network);
         }
     }
+
     let mut per_node = networks.values();
     let Some(first) = per_node.next() else { return false };
     // Fast path: nearly always, all nodes share a network.
@@ -113,11 +116,14 @@ impl ClusterState {
     pub(super) fn site_rank(&self, group: &Group, node: NodeId) -> u8 {
         let Some(site) = self.site(node) else { return 3 };
         let is_site = |other: &str| names::same(other, site);
-        match () {
-            () if group.config.preferred_site.iter().any(|wanted| is_site(wanted)) => 0,
-            () if self.site(group.owner).is_some_and(is_site) => 1,
-            () if is_site(&self.config.preferred_site) => 2,
-            () => 3,
+        if group.config.preferred_site.iter().any(|wanted| is_site(wanted)) {
+            0
+        } else if self.site(group.owner).is_some_and(is_site) {
+            1
+        } else if is_site(&self.config.preferred_site) {
+            2
+        } else {
+            3
         }
     }
 
@@ -129,6 +135,7 @@ impl ClusterState {
                 |id: &NodeId| self.site(*id).is_some_and(|site| names::same(site, wanted));
             self.nodes.keys().copied().filter(is_at_site).collect()
         };
+
         if let Some(first) = group.config.preferred_owners.first() {
             return vec![*first];
         }

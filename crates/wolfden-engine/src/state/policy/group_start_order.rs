@@ -123,7 +123,10 @@ impl ClusterState {
 
     /// What a group waits for, by name; empty when it waits for nothing.
     pub(super) fn awaited_providers(&self, group: &Group) -> Vec<String> {
-        let is_awaited = |id: &Guid| !matches!(self.provider_availability(*id), Availability::Since(at) if at <= self.at);
+        let is_awaited = |id: &Guid| match self.provider_availability(*id) {
+            Availability::Since(at) => at > self.at,
+            Availability::Unavailable => true,
+        };
         let name = |id: Guid| match self.groups.get(&id) {
             Some(group) => format!("group '{}'", group.config.name),
             None => {
@@ -135,6 +138,8 @@ impl ClusterState {
 
     /// The groups that can have providers. Most clusters have none.
     fn groups_with_possible_providers(&self) -> impl Iterator<Item = &Group> {
+        // With group sets, any group can inherit providers. Without them, only the groups that name
+        // their own have any.
         let has_sets = self.hive.has_key(SETS);
         let direct = self
             .dependent_groups
@@ -166,6 +171,7 @@ impl ClusterState {
                 }
             }
         }
+
         providers.retain(|id| {
             *id != group.id
                 && (self.groups.contains_key(id) || self.hive.key(&set_key(*id)).is_some())
@@ -194,6 +200,7 @@ impl ClusterState {
         if self.groups.contains_key(&id) {
             return self.online_since(id);
         }
+
         let key = set_key(id);
         let has_ready_condition = [READY.setting, READY.count, READY.delay]
             .iter()
@@ -217,16 +224,18 @@ impl ClusterState {
                 self.online_since(group)
             }
         };
+
         let mut availability: Vec<Availability> =
             read_id_list(self, key, "Groups").into_iter().map(since).collect();
         availability.sort_unstable();
+
         let required = match number(condition.count) {
             ALL => availability.len(),
             count => usize::try_from(count).unwrap_or(usize::MAX).min(availability.len()),
         };
         match required.checked_sub(1).and_then(|index| availability.get(index)) {
-            Some(Availability::Since(index)) => {
-                Availability::Since(*index + Millis::seconds(u64::from(number(condition.delay))))
+            Some(Availability::Since(at)) => {
+                Availability::Since(*at + Millis::seconds(u64::from(number(condition.delay))))
             }
             Some(Availability::Unavailable) => Availability::Unavailable,
             None => Availability::Since(Time(0)),
@@ -241,10 +250,13 @@ impl ClusterState {
             !groups.is_empty()
                 && groups.iter().all(|g| availability_of(*g) != Availability::Unavailable)
         };
-        match () {
-            () if all(&|group| self.online_since(group)) => GROUPS_ONLINE,
-            () if all(&|group| self.starting_since(group)) => GROUPS_PENDING,
-            () => 0,
+
+        if all(&|group| self.online_since(group)) {
+            GROUPS_ONLINE
+        } else if all(&|group| self.starting_since(group)) {
+            GROUPS_PENDING
+        } else {
+            0
         }
     }
 

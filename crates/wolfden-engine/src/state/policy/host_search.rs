@@ -47,6 +47,7 @@ impl ClusterState {
         if self.quorum_resource().is_some_and(|resource| resource.group == id) {
             return;
         }
+
         let to_name = self.node_name(to);
         let Some(group) = self.groups.get_mut(&id) else { return };
         group.awaits_host = true;
@@ -70,12 +71,14 @@ impl ClusterState {
         {
             group.awaits_host = false;
         }
+
         let Some(group) = self.groups.get(&id).filter(|group| self.needs_another_host(group))
         else {
             return;
         };
         let decision = placement::choose_node(self, group, MoveKind::Drain);
         let Some(to) = decision.chosen else { return };
+
         let owner = self.node_name(group.owner);
         let obstacle =
             self.cannot_take_reason(group, group.owner).map(|reason| format!("{owner}: {reason}"));
@@ -88,6 +91,7 @@ impl ClusterState {
             let is_busy = group.moving.is_some() || group.deleting || self.shutdown.stopping;
             return !is_busy && self.owner_is_up(group.id) && !self.is_held_by_cold_start(group.id);
         }
+
         let wanted = || self.resources_of(group.id).filter(|resource| self.is_wanted(resource));
         let has_barred_resource = || {
             wanted().any(|resource| !resource.can_run_on(group.owner))
@@ -100,26 +104,25 @@ impl ClusterState {
                 && wanted().next().is_some()
                 && self.enforced_anti_affinity_conflict(group, group.owner).is_some()
         };
+
         !group.config.locked_from_moving
             && self.may_start(group)
             && (has_barred_resource() || has_conflict())
     }
 
-    /// Has the groups on fallback owners reconciled. Cheap enough to follow every change of the
-    /// configuration.
+    /// Marks the groups on fallback owners for reconciliation. Cheap enough to follow every change
+    /// of the configuration.
     pub(in crate::state) fn touch_groups_awaiting_host(&self, effects: &mut Effects) {
-        self.groups
-            .values()
-            .filter(|group| group.awaits_host)
-            .for_each(|group| effects.touch(group.id));
+        for group in self.groups.values().filter(|group| group.awaits_host) {
+            effects.touch(group.id);
+        }
     }
 
-    /// Has every group reconciled that its owner cannot run, after another node has become
-    /// available.
+    /// Marks every group that its owner cannot run for reconciliation, after another node has
+    /// become available.
     pub(super) fn touch_groups_needing_another_host(&self, effects: &mut Effects) {
-        self.groups
-            .values()
-            .filter(|group| self.needs_another_host(group))
-            .for_each(|group| effects.touch(group.id));
+        for group in self.groups.values().filter(|group| self.needs_another_host(group)) {
+            effects.touch(group.id);
+        }
     }
 }

@@ -1,4 +1,4 @@
-//! What libraries tell the cluster without changing a state (reference 01.6): details of a
+//! What libraries report to the cluster without changing a state (reference 01.6): details of a
 //! resource, which clients read as common properties, and notifications of a type, which go to
 //! notification ports.
 
@@ -11,8 +11,8 @@ use crate::state::command::CommandOutput;
 use crate::state::model::cluster_state::{ClusterState, TypeNotification};
 
 impl ClusterState {
-    /// Records what the library on the owner node tells. The instances on other nodes repeat theirs
-    /// when they are brought online.
+    /// Records the details that the library on the owner node reports. The instances on other nodes
+    /// repeat theirs when they are brought online.
     pub(in crate::state) fn set_status_details(
         &mut self,
         id: Guid,
@@ -28,7 +28,7 @@ impl ClusterState {
         Ok(CommandOutput::Done)
     }
 
-    /// Forgets the details of a group's resources, because the instances that told them are no
+    /// Forgets the details of a group's resources, because the instances that reported them are no
     /// longer the owner's.
     pub(super) fn clear_status_details(&mut self, group: Guid) {
         let described: Vec<Guid> =

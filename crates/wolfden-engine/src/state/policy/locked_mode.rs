@@ -47,6 +47,7 @@ impl ClusterState {
         if resource.locked == reason {
             return Ok(CommandOutput::Done);
         }
+
         let text = match reason {
             Some(reason) => format!("Resource '{name}' is locked by its library, reason {reason}."),
             None => format!("Resource '{name}' is no longer locked."),
@@ -136,6 +137,7 @@ impl ClusterState {
             &role,
             &locked.config.type_name,
         ]);
+
         let text = format!(
             "Resource '{name}' is locked by its library. Wait until the lock is released, or \
              ignore the lock."

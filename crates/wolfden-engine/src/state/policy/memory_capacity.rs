@@ -85,16 +85,20 @@ impl ClusterState {
 
     pub(in crate::state) fn memory_fit(&self, group: &Group, node: NodeId) -> MemoryFit {
         let required = if self.is_memory_tracked() { self.required_memory(group) } else { 0 };
-        let Some(total) = self.usable_memory(node).filter(|_| required > 0) else {
+        let Some(total) = self.usable_memory(node) else { return MemoryFit::Fits };
+        if required == 0 {
             return MemoryFit::Fits;
-        };
+        }
+
         let used: u64 =
             self.memory_consumers(node, group.id).map(|g| self.required_memory(g)).sum();
         let free = total.saturating_sub(used);
         if required <= free {
             return MemoryFit::Fits;
         }
-        let (priority, config) = (group.config.priority, &self.config);
+
+        let priority = group.config.priority;
+        let config = &self.config;
         let is_preemptible = |g: &&Group| {
             g.config.priority < priority && g.config.priority < config.min_never_preempt_priority
         };
@@ -106,7 +110,9 @@ impl ClusterState {
         lower.sort_by_key(|g| {
             (g.config.priority, std::cmp::Reverse(self.required_memory(g)), &g.config.name)
         });
-        let (mut missing, mut victims) = (required - free, Vec::new());
+
+        let mut missing = required - free;
+        let mut victims = Vec::new();
         for victim in lower {
             if missing == 0 {
                 break;
@@ -114,6 +120,7 @@ impl ClusterState {
             missing = missing.saturating_sub(self.required_memory(victim));
             victims.push(victim.id);
         }
+
         if missing == 0 && priority >= config.min_preemptor_priority {
             return MemoryFit::AfterPreempting(victims);
         }
@@ -134,9 +141,10 @@ impl ClusterState {
         if !self.is_memory_tracked() && self.capacity.preempted.is_empty() {
             return;
         }
+
         let Some(group) = self.groups.get(&id) else { return };
-        let (name, is_wanted) =
-            (group.config.name.clone(), self.resources_of(id).any(|r| self.is_wanted(r)));
+        let name = group.config.name.clone();
+        let is_wanted = self.resources_of(id).any(|r| self.is_wanted(r));
         let is_running = self.has_active_resource(id);
         if self.can_end_preemption(group) {
             self.capacity.preempted.remove(&id);
@@ -146,6 +154,7 @@ impl ClusterState {
                 format!("There is room for group '{name}' again."),
             );
         }
+
         let Some(group) = self.groups.get(&id) else { return };
         if !is_wanted || is_running || !self.may_start(group) {
             return;
@@ -153,6 +162,7 @@ impl ClusterState {
         let MemoryFit::AfterPreempting(victims) = self.memory_fit(group, group.owner) else {
             return;
         };
+
         for victim in victims {
             let Some(lower) = self.groups.get(&victim).map(|g| g.config.name.clone()) else {
                 continue;
@@ -191,6 +201,7 @@ impl ClusterState {
         {
             return;
         }
+
         let is_stopped = |group: &&Group| !self.has_active_resource(group.id);
         let stopped =
             self.in_placement_order(self.groups.values().filter(is_stopped).map(|group| group.id));
@@ -199,6 +210,7 @@ impl ClusterState {
             let Some(group) = self.groups.get(&id).filter(|group| self.is_displaced(group)) else {
                 continue;
             };
+
             let decision = placement::choose_node(self, group, MoveKind::Drain);
             if let Some(to) =
                 decision.chosen.filter(|to| self.memory_fit(group, *to) == MemoryFit::Fits)
@@ -237,6 +249,7 @@ impl ClusterState {
         if !self.is_memory_tracked() {
             return;
         }
+
         let limit = 90 - 10 * u64::from(self.config.balancer_level.clamp(1, 3));
         for node in self.up_nodes() {
             while self.memory_load_percent(node) > limit {
@@ -264,8 +277,8 @@ impl ClusterState {
             / total
     }
 
-    /// The smallest group that can leave a node, and the emptiest node for it, which must not be
-    /// fuller than this one then.
+    /// The smallest group that can leave `from`, and the emptiest node for it. That node's load
+    /// after the move must be below the current load of `from`.
     fn pick_group_to_rebalance(&self, from: NodeId) -> Option<(Guid, NodeId)> {
         let is_movable = |g: &&Group| {
             let is_idle = g.moving.is_none() && g.drain.is_none() && !g.deleting && !g.is_core();
@@ -278,6 +291,7 @@ impl ClusterState {
         let mut groups: Vec<&Group> =
             self.memory_consumers(from, Guid(0)).filter(is_movable).collect();
         groups.sort_by_key(|g| (self.required_memory(g), &g.config.name));
+
         groups.into_iter().find_map(|group| {
             let constraints = AffinityConstraints::for_group(self, group);
             let load_after_move = |to: NodeId| {
@@ -294,6 +308,7 @@ impl ClusterState {
                     && load_after_move(*id)
                         .is_some_and(|load| load < self.memory_load_percent(from))
             };
+
             self.nodes
                 .keys()
                 .copied()

@@ -31,19 +31,23 @@ impl ClusterState {
     ) {
         let Some(resource) = self.resources.get(&id) else { return };
         let Some(group) = self.groups.get(&resource.group) else { return };
-        let (name, group_id, is_moving) =
-            (resource.config.name.clone(), group.id, group.moving.is_some());
+        let name = resource.config.name.clone();
+        let group_id = group.id;
+        let is_moving = group.moving.is_some();
         let answer = match reason {
             Decline::Busy => format!("'{name}' is busy"),
             Decline::DestinationRejected => format!("'{name}' rejects the destination"),
         };
         let answer = if message.is_empty() { answer } else { format!("{answer}: {message}") };
+
         if let Some(must_stop) = self.must_stop_reason(resource, group) {
             effects
                 .log_resource(Level::Warning, &name, format!("'{name}' is terminated."))
                 .reasons = vec![answer, must_stop.to_owned()];
-            return self.issue_call(id, ResourceState::Terminating, effects);
+            self.issue_call(id, ResourceState::Terminating, effects);
+            return;
         }
+
         let since = resource.declined_since.unwrap_or(effects.at);
         let limit = resource.spec.as_ref().map_or(Millis(0), |spec| spec.timing.pending_timeout);
         let is_queued =
@@ -51,6 +55,7 @@ impl ClusterState {
         let is_final = reason == Decline::DestinationRejected
             || (effects.at.since(since) >= limit && !is_queued);
         let is_wanted_again = self.is_wanted(resource) && self.may_run(group);
+
         if is_final && is_moving {
             self.give_up_move(group_id, answer, effects);
         } else if is_final && !is_wanted_again {
@@ -61,7 +66,8 @@ impl ClusterState {
             if let Some(resource) = self.resources.get_mut(&id) {
                 resource.failing = Some(Cause::Explained { message: answer, event: None, cause });
             }
-            return self.issue_call(id, ResourceState::Terminating, effects);
+            self.issue_call(id, ResourceState::Terminating, effects);
+            return;
         } else if resource.declined_since.is_none() && !is_wanted_again {
             let text = format!(
                 "'{name}' stays online for now; Offline is called again every {} ms.",
@@ -72,6 +78,7 @@ impl ClusterState {
                 format!("PendingTimeout is {} ms: the cluster waits that long", limit.0),
             ];
         }
+
         // A resource that is wanted again is Online as soon as its providers are, which wait for it
         // now.
         self.transition(id, ResourceState::WaitingToGoOffline, effects);
@@ -85,21 +92,22 @@ impl ClusterState {
     fn must_stop_reason(&self, resource: &Resource, group: &Group) -> Option<&'static str> {
         let is_met = |set: &[Guid]| set.iter().any(|provider| self.is_resource_running(*provider));
         let kind = group.moving.as_ref().map(|moving| moving.kind);
-        Some(match () {
-            () if !resource.config.dependencies.sets().iter().all(|set| is_met(set)) => {
-                "what it depends on has stopped"
-            }
-            () if matches!(kind, Some(MoveKind::Failure | MoveKind::NodeDown)) => {
-                "its group is failing over"
-            }
-            () if self.capacity.preempted.contains_key(&group.id) => "its group is preempted",
-            () if group.deleting => "its group is being deleted",
-            () if self.nodes.get(&group.owner).is_none_or(|node| node.leaving) => {
-                "its node is stopping"
-            }
-            () if self.is_drained_by_force(group.owner) => "its node is drained by force",
-            () => return None,
-        })
+
+        if !resource.config.dependencies.sets().iter().all(|set| is_met(set)) {
+            Some("what it depends on has stopped")
+        } else if matches!(kind, Some(MoveKind::Failure | MoveKind::NodeDown)) {
+            Some("its group is failing over")
+        } else if self.capacity.preempted.contains_key(&group.id) {
+            Some("its group is preempted")
+        } else if group.deleting {
+            Some("its group is being deleted")
+        } else if self.nodes.get(&group.owner).is_none_or(|node| node.leaving) {
+            Some("its node is stopping")
+        } else if self.is_drained_by_force(group.owner) {
+            Some("its node is drained by force")
+        } else {
+            None
+        }
     }
 
     /// Unlike a cancellation this interrupts no Offline: the other resources stop, and then start
@@ -107,11 +115,15 @@ impl ClusterState {
     fn give_up_move(&mut self, id: Guid, reason: String, effects: &mut Effects) {
         let Some(group) = self.groups.get_mut(&id) else { return };
         let Some(moving) = group.moving.take() else { return };
-        let (name, owner) = (group.config.name.clone(), group.owner);
-        let (from, to) = (self.node_name(owner), self.node_name(moving.to));
+
+        let name = group.config.name.clone();
+        let owner = group.owner;
+        let from = self.node_name(owner);
+        let to = self.node_name(moving.to);
         let text =
             format!("The move of group '{name}' to '{to}' was abandoned; it stays on '{from}'.");
         effects.log_group(Level::Warning, &name, text).reasons = vec![reason.clone()];
+
         if moving.kind == MoveKind::Drain {
             self.log_drain_blocked(id, reason, effects);
         }

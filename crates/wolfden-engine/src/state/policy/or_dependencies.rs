@@ -36,14 +36,16 @@ impl ClusterState {
     /// there (rule 2).
     #[must_use]
     pub fn unused_alternatives(&self, group: Guid) -> VecSet<Guid> {
-        let owner = self
-            .groups
-            .get(&group)
-            .map(|group| group.owner)
-            .filter(|_| self.has_or_dependency(group));
-        let Some(owner) = owner else { return VecSet::new() };
+        let Some(owner) = self.groups.get(&group).map(|group| group.owner) else {
+            return VecSet::new();
+        };
+        if !self.has_or_dependency(group) {
+            return VecSet::new();
+        }
+
         let unable = self.unable_to_run(group, owner);
         let mut attempted = self.indispensable(group, unable.clone());
+
         // If the node can run no provider of a set, a failure must move the group. One is enough.
         let has_failed = |id: &Guid| {
             self.resources
@@ -60,12 +62,13 @@ impl ClusterState {
     /// group; `None` if it is not.
     pub(super) fn unused_alternative_reason(&self, resource: &Resource) -> Option<String> {
         let owner = self.groups.get(&resource.group)?.owner;
-        self.unused_alternatives(resource.group).contains(&resource.id).then(|| {
-            let reason = self.missing_network_reason(resource, owner);
-            let reason =
-                reason.unwrap_or_else(|| format!("cannot host '{}'", resource.config.name));
-            format!("node '{}' {reason}", self.node_name(owner))
-        })
+        if !self.unused_alternatives(resource.group).contains(&resource.id) {
+            return None;
+        }
+
+        let reason = self.missing_network_reason(resource, owner);
+        let reason = reason.unwrap_or_else(|| format!("cannot host '{}'", resource.config.name));
+        Some(format!("node '{}' {reason}", self.node_name(owner)))
     }
 
     /// Refuses to bring a resource online that stays offline on the owner of its group.
@@ -115,12 +118,12 @@ impl ClusterState {
             .collect()
     }
 
-    /// Those of the `missing` resources for lack of which a top-level resource of the group cannot
-    /// be online.
+    /// The `missing` resources without which a top-level resource of the group cannot be online.
     fn indispensable(&self, group: Guid, missing: VecSet<Guid>) -> VecSet<Guid> {
         if missing.is_empty() || !self.has_or_dependency(group) {
             return missing;
         }
+
         // Upwards: a resource is unavailable if all providers of one of its sets are.
         let mut unavailable = missing.clone();
         loop {
@@ -134,6 +137,7 @@ impl ClusterState {
                 break;
             }
         }
+
         // Downwards: from the top-level resources, through the sets that have no provider left.
         let top_level = self.top_level_resources(group).map(|resource| resource.id);
         let mut pending: Vec<Guid> = top_level.filter(|id| unavailable.contains(id)).collect();

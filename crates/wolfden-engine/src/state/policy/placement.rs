@@ -6,10 +6,10 @@
 //! 1. Candidates are nodes that are up, not paused, not stopping, and able to run every resource
 //!    that the group needs (`or_dependencies`).
 //! 2. After the failure of a resource the group goes down its node list, from its owner on and
-//!    around again. So it does after the loss of its node, if it has preferred owners.
+//!    around again. The same applies after the loss of its node, if it has preferred owners.
 //! 3. Otherwise it goes to the best possible node: the first of its preferred owners, else a random
-//!    one. For chance, which the nodes could not agree on, the node with the fewest groups stands
-//!    in; with DisableGroupPreferredOwnerRandomization 1, the one with the lowest id.
+//!    one. The nodes could not agree on a random choice, so the node with the fewest groups is used
+//!    instead; with DisableGroupPreferredOwnerRandomization 1, the node with the lowest id.
 //! 4. Apart from the preferred owners whose turn it is, nodes at the site where the group belongs
 //!    come first (`fault_domains`). A group with the quorum resource goes to the node that hosts
 //!    the witness before all others.
@@ -76,10 +76,8 @@ impl EligibleNode {
 
     fn verdict(&self, is_chosen: bool) -> String {
         let preference = &self.preference;
-        match (
-            self.anti_affinity_violation.as_ref().or(self.affinity_violation.as_ref()),
-            is_chosen,
-        ) {
+        let violation = self.anti_affinity_violation.as_ref().or(self.affinity_violation.as_ref());
+        match (violation, is_chosen) {
             (None, true) => format!("chosen, {preference}"),
             (None, false) => format!("possible, {preference}"),
             (Some(violation), true) => {
@@ -116,7 +114,9 @@ impl NodeOrder {
 pub fn choose_node(state: &ClusterState, group: &Group, kind: MoveKind) -> PlacementDecision {
     let order = NodeOrder::for_move(group, kind);
     let constraints = AffinityConstraints::for_group(state, group);
-    let (mut eligible, mut excluded) = (Vec::new(), Vec::new());
+
+    let mut eligible = Vec::new();
+    let mut excluded = Vec::new();
     for id in preference_order(state, group, order) {
         let Some(node) = state.nodes.get(&id) else { continue };
         let mut exclude = |verdict| {
@@ -134,6 +134,7 @@ pub fn choose_node(state: &ClusterState, group: &Group, kind: MoveKind) -> Place
                 continue;
             }
         };
+
         eligible.push(EligibleNode {
             node: id,
             preference: describe_preference(state, group, id, order),
@@ -142,12 +143,14 @@ pub fn choose_node(state: &ClusterState, group: &Group, kind: MoveKind) -> Place
             needs_preemption,
         });
     }
+
     let is_allowed = |node: &EligibleNode| {
         node.anti_affinity_violation.is_none() || !state.config.enforced_anti_affinity
     };
     let allowed = eligible.iter().enumerate().filter(|(_, node)| is_allowed(node));
     // Ties go to the more preferred node.
     let chosen = allowed.min_by_key(|(index, node)| (node.rank(), *index)).map(|(index, _)| index);
+
     if let Some(index) = chosen
         && let Some(runner_up) =
             eligible[index + 1..].iter().find(|node| node.rank() == eligible[index].rank())
@@ -155,6 +158,7 @@ pub fn choose_node(state: &ClusterState, group: &Group, kind: MoveKind) -> Place
     {
         eligible[index].preference += &rule;
     }
+
     let candidate = |(index, node): (usize, &EligibleNode)| Candidate {
         node: node.node,
         name: state.node_name(node.node),
@@ -196,18 +200,17 @@ fn preference_order(state: &ClusterState, group: &Group, rule: NodeOrder) -> Vec
         NodeOrder::BestPossible => 0,
     };
     order.rotate_left(first);
+
     let by_group_count = rule == NodeOrder::BestPossible && !state.config.orders_by_id;
     let preferred_ahead = group.config.preferred_owners.len().saturating_sub(first);
     // The sort is stable, so ties keep the order of the list.
     order[preferred_ahead..].sort_by_cached_key(|n| {
         let volumes = if group.is_shared_volume() { state.coordinated_volumes(*n) } else { 0 };
-        (
-            state.site_rank(group, *n),
-            volumes,
-            if by_group_count { hosted_group_count(state, *n) } else { 0 },
-        )
+        let groups = if by_group_count { hosted_group_count(state, *n) } else { 0 };
+        (state.site_rank(group, *n), volumes, groups)
     });
     order.retain(|n| *n != group.owner);
+
     // The quorum resource goes to where the witness votes already.
     if let Some(host) = quorum_host(state, group)
         && let Some(index) = order.iter().position(|n| *n == host)
@@ -237,6 +240,7 @@ fn describe_preference(
     if group.is_shared_volume() {
         return format!("coordinates {} of the shared volumes", state.coordinated_volumes(id));
     }
+
     match (group.config.preferred_owners.iter().position(|n| *n == id), order) {
         (Some(index), _) => format!("number {} of the preferred owners", index + 1),
         (None, NodeOrder::NextInList) => {
@@ -267,6 +271,7 @@ fn describe_tie_break(
     {
         return None;
     }
+
     let rule = if state.site_rank(group, chosen.node) < state.site_rank(group, runner_up.node) {
         "its site is preferred"
     } else if order == NodeOrder::NextInList {
@@ -301,6 +306,7 @@ impl ClusterState {
             NodeState::Joining => return Some("has not joined yet".to_owned()),
             NodeState::Up => {}
         }
+
         // When the whole cluster stops, a group that is on its way still arrives: the next start
         // begins there.
         if node.leaving && !self.shutdown.stopping {
@@ -312,6 +318,7 @@ impl ClusterState {
         if group.is_shared_volume() && !self.has_disk_connectivity(id) {
             return Some("has no path to the disk".to_owned());
         }
+
         let not_possible = self.resource_excluding_node(group.id, id);
         let not_possible = not_possible.map(|name| format!("is not a possible owner of '{name}'"));
         not_possible
@@ -322,19 +329,22 @@ impl ClusterState {
     /// Like [`ClusterState::cannot_host_reason`], and also counts the other groups on the node:
     /// enforced anti-affinity and memory.
     pub(super) fn cannot_take_reason(&self, group: &Group, id: NodeId) -> Option<String> {
-        let conflict = || {
-            let violation =
-                AffinityConstraints::for_group(self, group).anti_affinity_violation(self, id);
-            violation
-                .filter(|_| self.config.enforced_anti_affinity)
-                .map(|violation| violation.rejection)
-        };
-        self.cannot_host_reason(group, id).or_else(conflict).or_else(|| {
-            match self.memory_fit(group, id) {
-                MemoryFit::Insufficient(reason) => Some(reason),
-                MemoryFit::Fits | MemoryFit::AfterPreempting(_) => None,
-            }
-        })
+        if let Some(reason) = self.cannot_host_reason(group, id) {
+            return Some(reason);
+        }
+
+        let violation =
+            AffinityConstraints::for_group(self, group).anti_affinity_violation(self, id);
+        if self.config.enforced_anti_affinity
+            && let Some(violation) = violation
+        {
+            return Some(violation.rejection);
+        }
+
+        match self.memory_fit(group, id) {
+            MemoryFit::Insufficient(reason) => Some(reason),
+            MemoryFit::Fits | MemoryFit::AfterPreempting(_) => None,
+        }
     }
 
     /// The name of a resource of the group that the node may not own, and that the group cannot do

@@ -33,10 +33,11 @@ impl ClusterState {
         error: Option<&str>,
         effects: &mut Effects,
     ) {
-        let Some(resource) = self.resources.get(&id).filter(|_| self.nodes.contains_key(&node))
-        else {
+        let Some(resource) = self.resources.get(&id) else { return };
+        if !self.nodes.contains_key(&node) {
             return;
-        };
+        }
+
         let is_owner = self.groups.get(&resource.group).is_some_and(|group| group.owner == node);
         // A call that is under way opens the resource anew, so its outcome is more recent than this
         // report.
@@ -74,13 +75,11 @@ impl ClusterState {
         error: Option<&str>,
         effects: &mut Effects,
     ) {
-        if self
-            .resources
-            .get(&id)
-            .is_none_or(|r| r.library_errors.get(&node).map(String::as_str) == error)
-        {
+        let Some(resource) = self.resources.get(&id) else { return };
+        if resource.library_errors.get(&node).map(String::as_str) == error {
             return;
         }
+
         let node_name = self.node_name(node);
         let Some(resource) = self.resources.get_mut(&id) else { return };
         let name = &resource.config.name;

@@ -46,14 +46,17 @@ impl ClusterState {
         let networks = &self.config.networks;
         if networks.len() < 2 {
             let is_address = || parameter("Network").or_else(|| parameter("Address")).is_some();
-            return networks.first().filter(|_| !self.disconnected.is_empty() && is_address());
+            let only = networks.first()?;
+            return (!self.disconnected.is_empty() && is_address()).then_some(only);
         }
+
         if let Some(named) = parameter("Network").filter(|name| !name.is_empty()) {
             let is_named = |name: &str| names::same(name, &named);
             return networks
                 .iter()
                 .find(|network| is_named(&network.name) || is_named(&network.id.to_string()));
         }
+
         let address = parameter("Address")?;
         networks
             .iter()
@@ -75,6 +78,7 @@ impl ClusterState {
         {
             return Ok(());
         }
+
         let network = self.network_named_by(|name| match given(name) {
             Some((_, value)) => value.as_ref()?.as_sz(),
             None => self.hive.sz(&object.parameters_key(), name),
@@ -82,6 +86,7 @@ impl ClusterState {
         let Some(network) = network.filter(|network| !network.is_open_to_clients()) else {
             return Ok(());
         };
+
         let text = format!(
             "Network '{}' has Role {}, which does not allow client access. Choose an address on \
              another network, or set its Role to 3.",
@@ -104,6 +109,7 @@ impl ClusterState {
         else {
             return self.network_failure(id);
         };
+
         effects
             .log_event::<RES_IPADDR_INVALID_NETWORK_ROLE>(&[&resource.config.name, &closed.name]);
         Some(Cause::Explained {
@@ -120,7 +126,8 @@ impl ClusterState {
         node: NodeId,
     ) -> Option<String> {
         let network = self.required_network(resource)?;
-        let (name, network_name) = (&resource.config.name, &network.name);
+        let name = &resource.config.name;
+        let network_name = &network.name;
         match network.interfaces.get(&node) {
             None => Some(format!("has no interface on '{network_name}', which '{name}' needs")),
             Some(interface) if self.interface_state(network, node) == InterfaceState::Failed => {
@@ -177,6 +184,7 @@ impl ClusterState {
             }
             self.issue_call(id, ResourceState::Terminating, effects);
         }
+
         self.touch_groups_with_or_dependencies(effects);
     }
 }

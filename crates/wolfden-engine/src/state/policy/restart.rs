@@ -15,18 +15,20 @@ use wolfden_api::codes::events::{
     SERVICE_WITNESS_FAILOVER_ATTEMPT,
 };
 use wolfden_api::failure_event::FailureEvent;
-use wolfden_api::{Guid, Level, NodeId, Refusal};
+use wolfden_api::{Guid, Level, NodeId, Refusal, Time};
 
 use super::failover::FailoverResult;
 use crate::Change;
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
 use crate::state::limits;
-use crate::state::model::cluster_state::{ClusterState, MoveKind, NodeState, ResourceState};
+use crate::state::model::cluster_state::{
+    ClusterState, MoveKind, NodeState, Resource, ResourceState,
+};
 use crate::wording::times;
 
-/// RestartAction: ClusterResourceDontRestart. 1, RestartNoNotify, lies between: restart, but never
-/// fail over.
+/// RestartAction: ClusterResourceDontRestart. The value 1, RestartNoNotify, means to restart but
+/// never fail over.
 const DONT_RESTART: u32 = 0;
 /// RestartAction: ClusterResourceRestartNotify.
 const RESTART_NOTIFY: u32 = 2;
@@ -55,6 +57,22 @@ impl RuledOut {
     }
 }
 
+impl Resource {
+    /// Records a failure, and returns the number of failures within RestartPeriod.
+    fn record_failure(&mut self, at: Time) -> usize {
+        let window = self.config.restart_period;
+        let is_expired = |failure: &Time| at.since(*failure) >= window && window.0 > 0;
+
+        self.failures.push_back(at);
+        while self.failures.front().is_some_and(is_expired)
+            || self.failures.len() > limits::FAILURE_HISTORY
+        {
+            self.failures.pop_front();
+        }
+        self.failures.len()
+    }
+}
+
 impl ClusterState {
     /// Logs the event of the resource's own type for a failure, if there is one, and then
     /// event 1069.
@@ -68,6 +86,7 @@ impl ClusterState {
         let Some(resource) = self.resources.get(&id) else { return };
         let name = &resource.config.name;
         let error = cause.to_string();
+
         if let Cause::Explained { event: Some(event), .. } = cause
             && let Some(parameters) = event_parameters(event, name)
         {
@@ -76,9 +95,11 @@ impl ClusterState {
             // this failure is committed.
             let is_logged = event.id == RES_DISK_RESERVATION_LOST && self.is_quorum_resource(id);
             if !is_logged {
-                (notice.event, notice.parameters) = (Some(event.id), parameters);
+                notice.event = Some(event.id);
+                notice.parameters = parameters;
             }
         }
+
         let code = cause.code().map(|code| code.to_string()).unwrap_or_default();
         effects.log_event::<RCM_RESOURCE_FAILURE>(&[
             name,
@@ -98,7 +119,9 @@ impl ClusterState {
     ) {
         let Some(resource) = self.resources.get(&id) else { return };
         let Some(group) = self.groups.get(&resource.group) else { return };
-        let (name, group_name) = (resource.config.name.clone(), group.config.name.clone());
+        let name = resource.config.name.clone();
+        let group_name = group.config.name.clone();
+
         let wanted = self.is_wanted(resource) && self.may_run(group);
         let shortage =
             cause.shortage().map(|shortage| format!("lacks {shortage}, says the library"));
@@ -106,32 +129,27 @@ impl ClusterState {
         let can_start = node_problem.is_none() && self.can_start_resource(id, group);
         let is_moving = group.moving.is_some();
         let ruled_out = RuledOut::by(&cause);
-        let (group_id, at) = (group.id, effects.at);
+        let group_id = group.id;
+        let at = effects.at;
         self.log_resource_failure(id, &group_name, &cause, effects);
 
         let Some(resource) = self.resources.get_mut(&id) else { return };
         resource.last_cause = Some(cause);
         resource.failing = None;
-        resource.options.take_if(|_| !is_moving);
-        let config = &resource.config;
-        let window = config.restart_period;
-        resource.failures.push_back(at);
-        while resource
-            .failures
-            .front()
-            .is_some_and(|first| at.since(*first) >= window && window.0 > 0)
-            || resource.failures.len() > limits::FAILURE_HISTORY
-        {
-            resource.failures.pop_front();
+        if !is_moving {
+            resource.options = None;
         }
-        let count = resource.failures.len();
+        let recent_failures = resource.record_failure(at);
+
+        let config = &resource.config;
         let count_text = format!(
             "'{name}' has failed {} within its RestartPeriod of {}",
-            times(count),
-            window.to_text()
+            times(recent_failures),
+            config.restart_period.to_text()
         );
         let threshold = usize::try_from(config.restart_threshold).unwrap_or(usize::MAX);
-        let (action, delay) = (config.restart_action, config.restart_delay);
+        let action = config.restart_action;
+        let delay = config.restart_delay;
 
         self.transition(id, ResourceState::Failed, effects);
         if !wanted || self.return_to_source_node(group_id, &name, effects) {
@@ -143,7 +161,10 @@ impl ClusterState {
                 .reasons = vec!["RestartAction is 0, so the resource is not restarted".to_owned()];
             return;
         }
-        if count <= threshold && can_start && ruled_out.is_none() {
+
+        // A restart is pointless where the library has said that it cannot come online.
+        let can_restart_here = can_start && ruled_out.is_none();
+        if can_restart_here && recent_failures <= threshold {
             self.transition(id, ResourceState::DelayRestartingResource, effects);
             if let Some(resource) = self.resources.get_mut(&id) {
                 resource.restart_at = Some(at + delay);
@@ -160,32 +181,31 @@ impl ClusterState {
             notice.change = Some(Change::RestartScheduled);
             return;
         }
+
         let no_restart_reason = if let Some(ruled_out) = ruled_out {
             ruled_out.reason().to_owned()
         } else if can_start {
             format!("RestartThreshold is {threshold}, so it is not restarted on this node")
+        } else if let Some(reason) = node_problem {
+            format!("this node {reason}")
         } else {
-            node_problem.map_or(
-                "nothing can be started on this node: it is paused or stopping".to_owned(),
-                |reason| format!("this node {reason}"),
-            )
+            "nothing can be started on this node: it is paused or stopping".to_owned()
         };
+
         if self.has_working_alternative(id, group_id) {
             let alternative =
                 "its dependents have another provider, so the group does not fail over".to_owned();
             effects
                 .log_resource(Level::Warning, &name, format!("'{name}' stays failed."))
                 .reasons = vec![count_text, no_restart_reason, alternative];
-            return self.schedule_retry(id, effects);
+            self.schedule_retry(id, effects);
+            return;
         }
+
         let mut refused_failover = None;
         if action == RESTART_NOTIFY && ruled_out != Some(RuledOut::AllNodes) {
-            match self.try_failover(
-                group_id,
-                MoveKind::Failure,
-                vec![count_text.clone(), no_restart_reason.clone()],
-                effects,
-            ) {
+            let reasons = vec![count_text.clone(), no_restart_reason.clone()];
+            match self.try_failover(group_id, MoveKind::Failure, reasons, effects) {
                 FailoverResult::Moving => {
                     if self.quorum.witness.as_ref().is_some_and(|witness| witness.resource == id) {
                         effects.log_event::<SERVICE_WITNESS_FAILOVER_ATTEMPT>(&[&name]);
@@ -195,6 +215,7 @@ impl ClusterState {
                 FailoverResult::Refused(reasons) => refused_failover = Some(reasons),
             }
         }
+
         let mut reasons = vec![count_text, no_restart_reason];
         if action != RESTART_NOTIFY {
             reasons.push(format!("RestartAction is {action}, so the group does not fail over"));
@@ -225,10 +246,13 @@ impl ClusterState {
         {
             return Ok(CommandOutput::Done);
         }
-        let (name, group_name) = (resource.config.name.clone(), group.config.name.clone());
+
+        let name = resource.config.name.clone();
+        let group_name = group.config.name.clone();
         effects
             .log_event::<RCM_RESOURCE_EMBEDDED_FAILURE>(&[&name, &group_name, &code.to_string()])
             .reasons = vec![format!("EmbeddedFailureAction is {action}")];
+
         if action == EMBEDDED_LOG_ONLY {
             if let Some(resource) = self.resources.get_mut(&id) {
                 resource.has_embedded_failure = true;
@@ -261,6 +285,7 @@ impl ClusterState {
         if resource.state != ResourceState::Failed {
             return;
         }
+
         resource.failures.clear();
         let name = resource.config.name.clone();
         effects.log_resource(Level::Warning, &name, format!("Trying '{name}' again.")).reasons =

@@ -1,5 +1,5 @@
 //! Moves that are undone if the group fails before it is online on the destination (reference 2.7,
-//! RETURN_TO_SOURCE_NODE_ON_ERROR). The way back is no failover, and is tried once.
+//! RETURN_TO_SOURCE_NODE_ON_ERROR). The move back does not count as a failover, and is tried once.
 
 use wolfden_api::{ChangeOptions, Guid, NodeId, Refusal};
 
@@ -20,6 +20,7 @@ impl ClusterState {
         if !options.ignore_locks {
             self.check_move_locks(id, to, effects)?;
         }
+
         let output = self
             .with_options(Scope::Group(id), options, |state| state.move_group(id, to, effects))?;
         if options.return_on_error
@@ -43,6 +44,7 @@ impl ClusterState {
             *source != group.owner && self.cannot_take_reason(group, *source).is_none()
         };
         let Some(source) = group.source_node.filter(can_return) else { return false };
+
         let reasons = vec![format!(
             "'{failed}' has failed on the destination; RETURN_TO_SOURCE_NODE_ON_ERROR"
         )];

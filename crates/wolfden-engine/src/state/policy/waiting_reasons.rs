@@ -47,6 +47,7 @@ impl ClusterState {
             }
             ResourceState::Offline | ResourceState::WaitingToComeOnline => {}
         }
+
         if matches!(resource.state, ResourceState::Offline | ResourceState::WaitingToComeOnline) {
             if !self.is_wanted(resource) {
                 let source = if resource.config.persistent == Some(false) {
@@ -60,6 +61,7 @@ impl ClusterState {
                 self.unused_alternative_reason(resource)
                     .or_else(|| self.cannot_run_reason(resource)),
             );
+
             for set in resource.config.dependencies.sets() {
                 let is_online = |p: &Guid| {
                     self.resources.get(p).is_some_and(|r| r.state == ResourceState::Online)
@@ -78,7 +80,8 @@ impl ClusterState {
     /// Why a resource may not come online on the owner of its group.
     fn cannot_run_reason(&self, resource: &Resource) -> Option<String> {
         let owner = self.groups.get(&resource.group)?.owner;
-        let (name, node) = (&resource.config.name, self.node_name(owner));
+        let name = &resource.config.name;
+        let node = self.node_name(owner);
         if !resource.has_possible_owner(owner) {
             return Some(format!("'{node}' is not a possible owner of '{name}'"));
         }
@@ -109,6 +112,7 @@ impl ClusterState {
         if self.has_active_resource(group.id) {
             return None;
         }
+
         let owner = self.node_name(group.owner);
         if let Some(preemptor) =
             self.capacity.preempted.get(&group.id).and_then(|id| self.groups.get(id))
@@ -133,6 +137,7 @@ impl ClusterState {
         let mut reasons = Vec::new();
         let Some(group) = self.groups.get(&id) else { return reasons };
         let owner = self.node_name(group.owner);
+
         match self.nodes.get(&group.owner) {
             Some(node) if node.state != NodeState::Up && self.waits_for_owner(group) => reasons
                 .push(format!(
@@ -156,6 +161,7 @@ impl ClusterState {
             Some(_) => {}
             None => reasons.push("its owner was evicted".to_owned()),
         }
+
         let awaited = self.awaited_providers(group);
         if !awaited.is_empty() {
             reasons.push(format!("it depends on {}", awaited.join(", ")));
@@ -167,6 +173,7 @@ impl ClusterState {
                 moving.kind.name()
             ));
         }
+
         if self.cold_start.waiting.contains(&id) {
             reasons.push(
                 "the cluster has started, and it waits for its preferred node \
@@ -175,11 +182,14 @@ impl ClusterState {
             );
         }
         if self.cold_start.kept_offline.contains(&id) {
-            reasons.push(match self.config.ignores_persistent_state {
-                true => "the cluster has started with IgnorePersistentStateOnStartup 1".to_owned(),
-                false => "its ColdStartSetting is 1: it is not started with the cluster".to_owned(),
-            });
+            let reason = if self.config.ignores_persistent_state {
+                "the cluster has started with IgnorePersistentStateOnStartup 1"
+            } else {
+                "its ColdStartSetting is 1: it is not started with the cluster"
+            };
+            reasons.push(reason.to_owned());
         }
+
         reasons.extend(self.conflict_reason(group));
         if group.awaits_host {
             reasons.push("no node can host it; it moves as soon as one can".to_owned());

@@ -54,6 +54,7 @@ impl ClusterState {
             })
         };
         let text = |text: &str| Some(Value::sz(text));
+
         match (object, property.name) {
             (Object::Cluster, common::cluster::FIX_QUORUM) => {
                 number(u32::from(self.quorum.forced_by.is_some()))
@@ -122,6 +123,7 @@ impl ClusterState {
                 .any(|interface| Subnet::LOOPBACK.contains(&interface.address))
         };
         let subnet = network.subnet.or_else(|| is_loopback().then_some(Subnet::LOOPBACK))?;
+
         Some(match name {
             common::network::ADDRESS => Value::sz(&subnet.address()),
             common::network::ADDRESS_MASK => Value::sz(&subnet.mask()),
@@ -155,6 +157,7 @@ impl ClusterState {
     fn node_property(&self, node: &Node, name: &str) -> Option<Value> {
         let owns_core = |group: &Group| group.is_core() && group.owner == node.id;
         let (major, minor, build) = self.config.windows.os_version();
+
         Some(match name {
             common::node::MAJOR_VERSION => Value::dword(major.into()),
             common::node::MINOR_VERSION => Value::dword(minor.into()),
@@ -205,9 +208,13 @@ impl ClusterState {
         let Some(resource) = self.resources.get(&id) else { return 0 };
         let is_unmonitored =
             self.groups.get(&resource.group).is_some_and(|group| self.is_unmonitored(group));
-        let cause =
-            resource.last_cause.as_ref().filter(|_| resource.state == ResourceState::Failed);
+        let cause = if resource.state == ResourceState::Failed {
+            resource.last_cause.as_ref()
+        } else {
+            None
+        };
         let shortage = cause.and_then(Cause::shortage);
+
         let bits = [
             (LOCKED_MODE, resource.locked.is_some()),
             (INSUFFICIENT_CPU, shortage == Some(Shortage::Processor)),
@@ -217,6 +224,7 @@ impl ClusterState {
             (RESOURCE_EMBEDDED_FAILURE, resource.has_embedded_failure),
             (RESOURCE_UNMONITORED, is_unmonitored && resource.state.is_active()),
         ];
+
         let of_library = resource.details.as_ref().map_or(0, |details| details.information);
         bits.into_iter()
             .filter(|(_, is_set)| *is_set)
@@ -230,6 +238,7 @@ impl ClusterState {
         let is_waiting = |r: &Resource| r.state == ResourceState::WaitingToComeOnline;
         let is_running = self.has_active_resource(id);
         let is_blocked = !is_running && self.resources_of(id).any(|r| self.is_wanted(r));
+
         let bits = [
             (LOCKED_MODE, self.locked_resource_in(id).is_some()),
             (PREEMPTED, self.capacity.preempted.contains_key(&id)),

@@ -4,9 +4,9 @@
 //! docs/reference/data/common-properties.csv, which also says what each property does here
 //! (docs/reference/properties.md), and which versions of Windows have it, with which default.
 //!
-//! A cluster's version stands in its registry as `ClusterFunctionalLevel`; without that value it is
-//! the default. A property that came later than that version is refused. One that the version has
-//! dropped is in no list, but can still be set, so that older configurations apply.
+//! A cluster's version is stored in its registry as `ClusterFunctionalLevel`; without that value it
+//! is the default. A property that came later than that version is refused. One that the version
+//! has dropped is in no list, but can still be set, so that older configurations apply.
 
 #[rustfmt::skip]
 pub mod common;
@@ -31,7 +31,7 @@ pub use self::table::TABLE;
 use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
 
-/// Properties that the cmdlets call otherwise than the cluster does, each after that other name.
+/// Properties that have another name in the cmdlets: the cmdlet name, then the cluster's name.
 const CMDLET_NAMES: [(&str, &str); 1] =
     [("DynamicQuorum", common::cluster::DYNAMIC_QUORUM_ENABLED)];
 
@@ -140,6 +140,7 @@ pub fn check_in(
     let Some(first) = property.versions.first().filter(|first| **first > version) else {
         return Ok(property);
     };
+
     let text = format!(
         "{version} has no property '{}'; it was introduced in {first}. To use this feature, form a \
          cluster of that version or later.",
@@ -182,6 +183,7 @@ pub fn check(
         )
         .with_fact("Property", property.name));
     }
+
     let Some(value) = value else { return Ok(property) };
     if value.kind != property.kind {
         return Err(Refusal::new(
@@ -195,6 +197,7 @@ pub fn check(
         )
         .with_fact("Property", property.name));
     }
+
     let number = match property.kind {
         ValueType::DWORD => value.as_dword().map(u64::from),
         ValueType::QWORD => value.as_qword(),
@@ -210,7 +213,9 @@ pub fn check(
     if property.allows(number) {
         return Ok(property);
     }
-    let (min, max) = (property.min.unwrap_or(0), property.max.unwrap_or(u64::from(u32::MAX)));
+
+    let min = property.min.unwrap_or(0);
+    let max = property.max.unwrap_or(u64::from(u32::MAX));
     Err(Refusal::new(
         win32::ERROR_INVALID_PARAMETER,
         format!(

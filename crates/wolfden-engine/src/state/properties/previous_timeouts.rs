@@ -45,15 +45,14 @@ impl ClusterState {
 
     /// Reloads the cluster configuration, recording any timeout that was shortened.
     pub(in crate::state) fn reload_cluster_config(&mut self) {
-        let (timeout, periods) = (
-            self.config.heartbeats().grace_timeout(),
-            self.resilience_periods(self.groups.values()),
-        );
+        let timeout = self.config.heartbeats().grace_timeout();
+        let periods = self.resilience_periods(self.groups.values());
+
         self.config = ClusterConfig::read(&self.hive).into();
         if self.config.heartbeats().grace_timeout() < timeout {
             let previous = &mut self.previous_timeouts;
-            (previous.grace_timeout, previous.index) =
-                (previous.grace_timeout.max(Some(timeout)), self.applied);
+            previous.grace_timeout = previous.grace_timeout.max(Some(timeout));
+            previous.index = self.applied;
         }
         self.record_shortened_periods(periods);
     }
@@ -86,9 +85,9 @@ impl ClusterState {
     #[must_use]
     pub fn expirable_timeouts_index(&self) -> Option<u64> {
         let PreviousTimeouts { grace_timeout, resilience, index } = &self.previous_timeouts;
-        (grace_timeout.is_some()
-            || resilience.keys().any(|group| self.is_owner_up_or_missing(*group)))
-        .then_some(*index)
+        let has_expirable = grace_timeout.is_some()
+            || resilience.keys().any(|group| self.is_owner_up_or_missing(*group));
+        has_expirable.then_some(*index)
     }
 
     /// Drops the previous timeouts, unless one was shortened after `index`. Periods of groups whose

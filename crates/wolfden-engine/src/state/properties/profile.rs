@@ -1,5 +1,5 @@
-//! What a scenario or a lab asks a new cluster to be: which version of Windows, and whether with
-//! its real times.
+//! The profile that a scenario or a lab requests for a new cluster: the version of Windows, and
+//! whether to use its real timing.
 
 use std::str::FromStr;
 
@@ -66,10 +66,9 @@ impl Profile {
             ],
             Timing::Real => Vec::new(),
         };
-        properties.extend(
-            self.windows
-                .map(|version| (cluster::CLUSTER_FUNCTIONAL_LEVEL, version.functional_level())),
-        );
+        if let Some(version) = self.windows {
+            properties.push((cluster::CLUSTER_FUNCTIONAL_LEVEL, version.functional_level()));
+        }
         properties.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
     }
 }

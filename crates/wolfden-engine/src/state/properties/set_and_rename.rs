@@ -64,6 +64,7 @@ impl ClusterState {
                 "Name"
             }
         };
+
         self.try_write_hive(&Batch::at(object.key()).set_value(value, Value::sz(name)), effects)?;
         if *object == Object::Cluster {
             self.rename_core_network_name(name, effects);
@@ -86,7 +87,9 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         self.name_of(object)?;
         self.check_not_last_vote(object, values)?;
-        let (kind, path) = (object.kind(), object.key());
+
+        let kind = object.kind();
+        let path = object.key();
         let mut batch = Batch::at(&path);
         for (name, value) in values {
             let property = properties::check_in(self.config.windows, kind, name, value.as_ref())?;
@@ -99,16 +102,22 @@ impl ClusterState {
             check_retry_period(values, &self.hive, &path)?;
             self.check_new_type(*id, values)?;
         }
-        let ignored = self.config.ignores_persistent_state;
+
+        let ignored_persistent_state = self.config.ignores_persistent_state;
         self.try_write_hive(&batch, effects)?;
-        if ignored && !self.config.ignores_persistent_state {
+        if ignored_persistent_state && !self.config.ignores_persistent_state {
             self.restore_persistent_states(effects);
         }
+
         match object {
             Object::Group(id) => effects.touch(*id),
             Object::Resource(id) => effects.touch(self.resource(*id)?.group),
             // A group set's properties determine how long its dependent groups wait.
-            Object::GroupSet(_) => self.groups.keys().for_each(|group| effects.touch(*group)),
+            Object::GroupSet(_) => {
+                for group in self.groups.keys() {
+                    effects.touch(*group);
+                }
+            }
             // Enforced anti-affinity or the capacity settings may have changed, so waiting groups
             // may start.
             Object::Cluster => {
@@ -131,6 +140,7 @@ impl ClusterState {
         else {
             return Ok(());
         };
+
         let resource = self.resource(id)?;
         let wanted = value.as_ref().and_then(Value::as_sz).unwrap_or_default();
         self.find_type(&wanted)?;
@@ -157,12 +167,14 @@ impl ClusterState {
         self.name_of(object)?;
         self.check_maintenance_mode(object, values)?;
         self.check_address_network(object, values)?;
+
         let batch = Batch::at("").create_key(object.parameters_key());
         let batch = values.iter().fold(batch, |batch, (name, value)| match value {
             Some(value) => batch.set_value(name, value.clone()),
             None => batch.delete_value(name),
         });
         self.try_write_hive(&batch, effects)?;
+
         // The network of an address is a private property, and decides whether it stays offline on
         // its node.
         if let Object::Resource(id) = object {
@@ -187,6 +199,7 @@ impl ClusterState {
         if !self.is_quorum_resource(*id) || !values.iter().any(begins_maintenance) {
             return Ok(());
         }
+
         let name = self.name_of(object)?;
         let text = format!(
             "'{name}' is the quorum resource, which has no maintenance mode. Choose another \
@@ -214,6 +227,7 @@ impl ClusterState {
             }
             batch = batch.create_key(object.key()).set_value("Priority", Value::dword(priority));
         }
+
         self.try_write_hive(&batch, effects)?;
         Ok(CommandOutput::Done)
     }
@@ -234,6 +248,7 @@ fn check_cluster_name(name: &str) -> Result<(), Refusal> {
     const MAX_CHARS: usize = 15;
     /// The longest DNS label. A name beyond it has a code of its own (MS-CMRP 3.1.4.2.3).
     const MAX_LABEL_CHARS: usize = 63;
+
     let is_valid = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     if name.is_empty() || name.len() > MAX_CHARS || !name.chars().all(is_valid) {
         let text = format!(
@@ -267,10 +282,9 @@ fn check_retry_period(
         }
     };
     let is_set = |name: &str| values.iter().any(|(n, _)| names::same(n, name));
-    let (retry, restart) = (
-        number(common::resource::RETRY_PERIOD_ON_FAILURE),
-        number(common::resource::RESTART_PERIOD),
-    );
+
+    let retry = number(common::resource::RETRY_PERIOD_ON_FAILURE);
+    let restart = number(common::resource::RESTART_PERIOD);
     if is_set(common::resource::RETRY_PERIOD_ON_FAILURE) && retry < restart {
         return Err(Refusal::new(
             win32::ERROR_INVALID_PARAMETER,

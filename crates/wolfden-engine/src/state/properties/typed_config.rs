@@ -102,7 +102,7 @@ pub struct ClusterConfig {
     /// `ClusSvcHangTimeout`.
     #[serde(skip)]
     pub hang_timeout: Millis,
-    /// `HangRecoveryAction`: 0 nothing, 1 an event, more: the service ends.
+    /// `HangRecoveryAction`: 0 nothing, 1 an event, more: the service exits.
     #[serde(skip)]
     pub hang_recovery: u32,
     /// RequestReplyTimeout, in seconds like the other timeouts (the documentation of Windows says
@@ -162,6 +162,7 @@ impl ClusterConfig {
             delay: heartbeat_delay,
             threshold: heartbeat_threshold,
         } = HeartbeatSettings::read(hive, fault_domains::widest_heartbeat_span(hive));
+
         ClusterConfig {
             name: values.sz("ClusterName").unwrap_or_default(),
             id: values.sz("ClusterInstanceID").and_then(|t| t.parse().ok()).unwrap_or(Guid(0)),
@@ -316,6 +317,7 @@ impl GroupConfig {
         let windows = properties::windows_version(hive);
         let number = |name| properties::dword(windows, values, Kind::Group, name);
         let window = (number(group::FAILBACK_WINDOW_START), number(group::FAILBACK_WINDOW_END));
+
         GroupConfig {
             name: values.sz(group::NAME).unwrap_or_default(),
             group_type: number(group::GROUP_TYPE),
@@ -404,6 +406,7 @@ impl ResourceConfig {
             |name| values.dword(name).filter(|n| *n != u32::MAX).map(|n| Millis(u64::from(n)));
         let parameters = values.subkey_values("Parameters");
         let private = |name| parameters.dword(name).map_or(0, u64::from);
+
         ResourceConfig {
             name: values.sz(resource::NAME).unwrap_or_default(),
             type_name: values.sz(resource::TYPE).unwrap_or_default(),

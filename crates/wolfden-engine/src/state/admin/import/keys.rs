@@ -19,6 +19,7 @@ impl Importer<'_> {
             if self.state.hive.key(&path).is_none() {
                 continue;
             }
+
             let item = ImportItem::Key(path.clone());
             match self.protected_key_reason(&path) {
                 Some(reason) => self.skip(item, reason),
@@ -41,6 +42,7 @@ impl Importer<'_> {
                 self.merge_tree(&top, top.name(), &item, &mut edits);
                 continue;
             }
+
             self.merge_values_only(text, top.name(), &item, &mut edits);
             for key in top.subkeys() {
                 if let Some((local, item)) = self.resolve_object_key(top.name(), &key) {
@@ -48,6 +50,7 @@ impl Importer<'_> {
                 }
             }
         }
+
         self.delete_values(&mut edits);
         self.state.write_imported(&edits, self.effects).map(drop)
     }
@@ -66,6 +69,7 @@ impl Importer<'_> {
         for (path, name) in std::mem::take(&mut self.source.unset) {
             let local = self.source.local_path(&path);
             let Some(value) = self.state.hive.value(&local, &name) else { continue };
+
             let item =
                 if local.is_empty() { ImportItem::Cluster } else { ImportItem::Key(local.clone()) };
             let reason = self.protected_key_reason(&local).map(ValueAction::Skip);
@@ -88,12 +92,13 @@ impl Importer<'_> {
         if names::same(top, "Nodes") {
             let name = text(key, common::node::NODE_NAME).unwrap_or_else(|| key.name().to_owned());
             let item = ImportItem::object(Kind::Node, &name);
-            let local = self.source.local_node(self.state, key.name());
-            if local.is_none() {
-                self.skip(item.clone(), "this cluster has no such node");
-            }
-            return Some((format!("Nodes\\{}", local?), item));
+            let Some(local) = self.source.local_node(self.state, key.name()) else {
+                self.skip(item, "this cluster has no such node");
+                return None;
+            };
+            return Some((format!("Nodes\\{local}"), item));
         }
+
         if names::same(top, "ResourceTypes") {
             let local = self.state.find_type(key.name()).ok()?.config.name.clone();
             return Some((
@@ -101,6 +106,7 @@ impl Importer<'_> {
                 ImportItem::object(Kind::ResourceType, &local),
             ));
         }
+
         let Ok(id) = key.name().parse::<Guid>() else {
             // Wolfden stores an affinity rule under its name.
             if names::same(top, "AffinityRules") {
@@ -113,6 +119,7 @@ impl Importer<'_> {
             }
             return Some((key.path(), item));
         };
+
         let local = self.source.local_id(id)?;
         let group = |id: &Guid| {
             self.state.groups.get(id).map(|g| ImportItem::object(Kind::Group, &g.config.name))
@@ -146,6 +153,7 @@ impl Importer<'_> {
             }
             return;
         }
+
         let mut differences = Differences::default();
         differences.is_new = self.state.hive.key(to).is_none();
         let mut stack = vec![(from.clone(), String::new())];
@@ -158,6 +166,7 @@ impl Importer<'_> {
                 from.subkeys().map(|key| (key.clone(), format!("{relative_path}{}\\", key.name()))),
             );
         }
+
         let is_reported = to
             .rsplit('\\')
             .next()
@@ -181,6 +190,7 @@ impl Importer<'_> {
             if current == Some(imported) {
                 continue;
             }
+
             let (value, reason) = match self.value_action(role, name, Some(imported)) {
                 ValueAction::Write(value) => (value, None),
                 ValueAction::WritePartial(value, reason) => (value, Some(reason)),
@@ -193,6 +203,7 @@ impl Importer<'_> {
             if let Some(reason) = reason {
                 differences.skip(reason, format!("{relative_path}{name}"));
             }
+
             if value.as_ref() != current {
                 differences.changed.push(report::format_difference(
                     &format!("{relative_path}{name}"),
@@ -205,12 +216,15 @@ impl Importer<'_> {
                 };
             }
         }
+
         if role == (KeyRole::Resource { is_new: true })
             && from.value(common::resource::PERSISTENT_STATE).is_none()
         {
             // Without its own PersistentState, a new resource follows its group.
             changes = changes.delete_value(common::resource::PERSISTENT_STATE);
         }
+
+        // The first command only creates the key.
         if changes.commands.len() > 1 || self.state.hive.key(to).is_none() {
             edits.commands.extend(changes.commands);
         }
@@ -259,7 +273,8 @@ impl Importer<'_> {
 
     /// The local key, if the import is exact and names this key explicitly.
     fn key_to_prune(&self, from: &Key<'_>, to: &str) -> Option<Key<'_>> {
-        self.state.hive.key(to).filter(|_| self.exact && self.source.is_explicit(from))
+        let local = self.state.hive.key(to)?;
+        (self.exact && self.source.is_explicit(from)).then_some(local)
     }
 }
 

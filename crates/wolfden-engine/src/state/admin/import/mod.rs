@@ -99,6 +99,7 @@ impl Importer<'_> {
             created: VecSet::new(),
             report: ImportReport::default(),
         };
+
         import.delete_keys()?;
         import.import_types(&text);
         import.import_groups(&text)?;
@@ -107,6 +108,7 @@ impl Importer<'_> {
         import.write_keys(&text)?;
         import.import_dependencies(&text)?;
         import.place_groups();
+
         let Importer { effects, report, .. } = import;
         let ImportReport { created, changed, skipped, .. } = report;
         if created + changed > 0 {

@@ -26,9 +26,10 @@ impl Importer<'_> {
             if self.state.find_type(name).is_ok() {
                 continue;
             }
+
             let string = |value: &str| key.value(value).and_then(Value::as_sz).unwrap_or_default();
-            let (dll_name, display_name) =
-                (string(common::resource_type::DLL_NAME), string("Name"));
+            let dll_name = string(common::resource_type::DLL_NAME);
+            let display_name = string("Name");
             let windows = self.state.config.windows;
             let interval = |value: &str| {
                 let default = || {
@@ -39,10 +40,9 @@ impl Importer<'_> {
                 };
                 key.value(value).and_then(Value::as_dword).or_else(default).unwrap_or_default()
             };
-            let (looks_alive, is_alive) = (
-                interval(common::resource_type::LOOKS_ALIVE_POLL_INTERVAL),
-                interval(common::resource_type::IS_ALIVE_POLL_INTERVAL),
-            );
+            let looks_alive = interval(common::resource_type::LOOKS_ALIVE_POLL_INTERVAL);
+            let is_alive = interval(common::resource_type::IS_ALIVE_POLL_INTERVAL);
+
             let item = ImportItem::object(Kind::ResourceType, name);
             match self.state.create_type(
                 name,
@@ -76,6 +76,7 @@ impl Importer<'_> {
                 );
                 continue;
             }
+
             let groups = &self.state.groups;
             let existing = match self.state.groups.get(&id) {
                 None if matches!(group_type, CORE_GROUP | AVAILABLE_STORAGE) => {
@@ -91,13 +92,16 @@ impl Importer<'_> {
                 }
                 continue;
             };
-            let (local, current) = (group.id, group.config.name.clone());
+
+            let local = group.id;
+            let current = group.config.name.clone();
             if group.deleting {
                 let text =
                     format!("Group '{current}' is being deleted. Import again when it is gone.");
                 return Err(Refusal::new(win32::ERROR_GROUP_NOT_AVAILABLE, text)
                     .with_fact("Group", current));
             }
+
             if !self.source.map_id(id, local, "Groups") {
                 self.skip_object(
                     id,
@@ -116,6 +120,7 @@ impl Importer<'_> {
         let witness = text.sz("Quorum", "Resource").and_then(|id| id.parse::<Guid>().ok());
         let taken: VecSet<String> =
             self.state.resources.values().map(|r| names::fold(&r.config.name)).collect();
+
         for key in subkeys(text, "Resources") {
             let Ok(id) = key.name().parse::<Guid>() else { continue };
             let group_id = self.source.group_of(id);
@@ -123,10 +128,12 @@ impl Importer<'_> {
                 self.source.skipped.insert(id);
                 continue;
             }
+
             let current = self.state.resources.get(&id).map(|r| r.config.name.clone());
             let Some(name) = self.object_name(&key, id, current) else { continue };
             let group_id = group_id.and_then(|group_id| self.source.local_id(group_id));
             let type_name = key.value("Type").and_then(Value::as_sz).unwrap_or_default();
+
             let is_taken = taken.contains(&names::fold(&name));
             let by_name = || names::find(self.state.resources.values(), &name, |r| &r.config.name);
             let existing =
@@ -135,6 +142,7 @@ impl Importer<'_> {
                 self.match_existing_resource(id, local, &name, &type_name, group_id);
                 continue;
             }
+
             let item = ImportItem::object(Kind::Resource, &name);
             if self.source.is_foreign && witness == Some(id) {
                 self.skip_object(id, item, "it is the source cluster's witness");
@@ -144,6 +152,7 @@ impl Importer<'_> {
                 self.skip_object(id, item, "it does not belong to any group in the file");
                 continue;
             };
+
             match self.state.create_resource(id, group_id, &name, &type_name, false, self.effects) {
                 Ok(_) => {
                     let group = self
@@ -170,22 +179,22 @@ impl Importer<'_> {
         group_id: Option<Guid>,
     ) {
         let Some(resource) = self.state.resources.get(&local) else { return };
-        let (current, existing) = (resource.config.name.clone(), resource.config.type_name.clone());
-        let (group, item) = (resource.group, ImportItem::object(Kind::Resource, name));
+        let current = resource.config.name.clone();
+        let existing = resource.config.type_name.clone();
+        let group = resource.group;
+        let item = ImportItem::object(Kind::Resource, name);
+
         if !type_name.is_empty() && !names::same(&existing, type_name) {
-            return self.skip_object(
-                id,
-                item,
-                format!("'{current}' already exists with the type '{existing}'"),
-            );
+            let reason = format!("'{current}' already exists with the type '{existing}'");
+            self.skip_object(id, item, reason);
+            return;
         }
         if !self.source.map_id(id, local, "Resources") {
-            return self.skip_object(
-                id,
-                item,
-                format!("'{current}' already matches another resource in the file"),
-            );
+            let reason = format!("'{current}' already matches another resource in the file");
+            self.skip_object(id, item, reason);
+            return;
         }
+
         if local == id && current != name && !self.state.is_quorum_resource(local) {
             let renamed = self.state.rename_resource(id, name, self.effects);
             self.record_rename(ImportItem::object(Kind::Resource, &current), name, renamed);
@@ -206,16 +215,16 @@ impl Importer<'_> {
                 .filter_map(|key| Some((key.name().parse().ok()?, name(&key))))
                 .collect()
         };
+
         for kind in [SETS, "AffinityRules", "Networks"] {
-            let (local, imported) = (named(&self.state.hive, kind), named(text, kind));
+            let local = named(&self.state.hive, kind);
+            let imported = named(text, kind);
+            let is_only_network = kind == "Networks" && local.len() == 1 && imported.len() == 1;
             for (id, name) in &imported {
                 let by_id = local.iter().find(|(existing, _)| existing == id);
                 let by_name = || names::find(local.iter(), name, |(_, existing)| existing);
-                let only = || {
-                    local
-                        .first()
-                        .filter(|_| kind == "Networks" && local.len() == 1 && imported.len() == 1)
-                };
+                let only = || if is_only_network { local.first() } else { None };
+
                 let existing =
                     by_id.or_else(by_name).or_else(only).map_or(*id, |(existing, _)| *existing);
                 if !self.source.map_id(*id, existing, kind) {
@@ -272,9 +281,10 @@ impl Importer<'_> {
                 continue;
             };
             let Some(resource) = self.state.resources.get(&local) else { continue };
-            let (item, group) =
-                (ImportItem::object(Kind::Resource, &resource.config.name), resource.group);
+            let item = ImportItem::object(Kind::Resource, &resource.config.name);
+            let group = resource.group;
             let current = resource.config.dependencies.clone();
+
             let imported = match self.source.dependencies(&key) {
                 Some(Ok(imported)) => imported,
                 Some(Err(refusal)) => {
@@ -284,6 +294,7 @@ impl Importer<'_> {
                 None if self.exact => Expression::default(),
                 None => continue,
             };
+
             let mut expression = imported.clone();
             for provider in imported.providers() {
                 let found = self
@@ -306,10 +317,11 @@ impl Importer<'_> {
                 changes.push((local, item, current, expression));
             }
         }
-        for (id, _, _, _) in
-            changes.iter().filter(|(_, _, current, _)| *current != Expression::default())
-        {
-            self.state.replace_dependencies(*id, Expression::default(), self.effects)?;
+
+        for (id, _, current, _) in &changes {
+            if *current != Expression::default() {
+                self.state.replace_dependencies(*id, Expression::default(), self.effects)?;
+            }
         }
         for (id, item, current, expression) in changes {
             self.state.replace_dependencies(id, expression.clone(), self.effects)?;

@@ -45,7 +45,9 @@ impl ImportSource {
         };
         let mut text = Hive::new();
         text.apply(batch, FileTime::default()).map_err(|error| refuse(&error))?;
-        let (mut deleted, mut unset) = (Vec::new(), Vec::new());
+
+        let mut deleted = Vec::new();
+        let mut unset = Vec::new();
         let mut current = batch.base.clone();
         let mut named = VecSet::new();
         for command in &batch.commands {
@@ -64,9 +66,11 @@ impl ImportSource {
                 }
             }
         }
+
         // A value that is set again later is not deleted.
         unset.retain(|(path, name)| text.value(path, name).is_none());
         check_unique_ids(&text)?;
+
         let cluster = text.sz("", "ClusterInstanceID").and_then(|id| id.parse::<Guid>().ok());
         let mut resource_groups = VecMap::new();
         for group in subkeys(&text, "Groups") {
@@ -77,15 +81,15 @@ impl ImportSource {
                 .extend(resources.iter().filter_map(|resource| Some((resource.parse().ok()?, id))));
         }
         let is_foreign = cluster.is_some_and(|cluster| cluster != cluster_id);
-        let (skipped, ids, has_other_ids) = (VecSet::new(), VecMap::new(), false);
+
         Ok(ImportSource {
             text,
             deleted,
             unset,
             is_foreign,
-            skipped,
-            ids,
-            has_remapped_ids: has_other_ids,
+            skipped: VecSet::new(),
+            ids: VecMap::new(),
+            has_remapped_ids: false,
             explicit_keys: named,
             resource_groups,
         })
@@ -94,8 +98,8 @@ impl ImportSource {
     /// Maps the imported `id` to the object `local`. Returns false if another imported object has
     /// that id or was mapped to it first. `kind` is the parent key of such objects.
     pub(super) fn map_id(&mut self, id: Guid, local: Guid, kind: &str) -> bool {
-        let has_its_id = id != local && self.text.key(&format!("{kind}\\{local}")).is_some();
-        if has_its_id || self.ids.values().any(|mapped| *mapped == local) {
+        let is_id_taken = id != local && self.text.key(&format!("{kind}\\{local}")).is_some();
+        if is_id_taken || self.ids.values().any(|mapped| *mapped == local) {
             return false;
         }
         self.ids.insert(id, local);
@@ -105,7 +109,10 @@ impl ImportSource {
 
     /// The local id of an imported object; `None` if it was skipped or is unknown.
     pub(super) fn local_id(&self, id: Guid) -> Option<Guid> {
-        self.ids.get(&id).copied().filter(|_| !self.skipped.contains(&id))
+        if self.skipped.contains(&id) {
+            return None;
+        }
+        self.ids.get(&id).copied()
     }
 
     /// Whether the text names this key itself, and not only a subkey.
@@ -143,6 +150,7 @@ impl ImportSource {
             let ids = resource.value("DependsOn")?.as_multi_sz()?;
             Some(ids.iter().map(|id| format!("([{id}])")).collect::<Vec<_>>().join(" and "))
         };
+
         let text = resource.value("DependencyExpression").and_then(Value::as_sz).or_else(listed)?;
         Some(Expression::parse(&text, |id| {
             let id = id.parse::<Guid>().map_err(|_| {
@@ -181,13 +189,12 @@ impl ImportSource {
         while !rest.is_empty() {
             let end = rest.find(|ch| !is_guid_char(ch)).unwrap_or(rest.len());
             let (word, after) = rest.split_at(end);
-            let id = Some(word)
-                .filter(|word| word.len() == ID_CHARS)
-                .and_then(|word| word.parse::<Guid>().ok());
+            let id = if word.len() == ID_CHARS { word.parse::<Guid>().ok() } else { None };
             match id.and_then(|id| self.ids.get(&id)) {
                 Some(local) => translated.push_str(&local.to_string()),
                 None => translated.push_str(word),
             }
+
             let next = after.find(is_guid_char).unwrap_or(after.len());
             translated.push_str(&after[..next]);
             rest = &after[next..];
@@ -196,7 +203,7 @@ impl ImportSource {
     }
 }
 
-/// Ids are translated wherever they stand, so one id cannot mean two objects.
+/// Ids are translated wherever they occur, so one id cannot mean two objects.
 fn check_unique_ids(text: &Hive) -> Result<(), Refusal> {
     let mut kinds: VecMap<Guid, &str> = VecMap::new();
     for kind in ["Groups", "Resources", SETS, "AffinityRules", "Networks"] {

@@ -86,40 +86,43 @@ impl Importer<'_> {
         else {
             return KeyRole::Plain;
         };
+
         let is_new = name.parse().is_ok_and(|id: Guid| self.created.contains(&id));
-        match () {
-            () if names::same(top, "Nodes") => KeyRole::Node,
-            () if names::same(top, "Groups") => KeyRole::Group { is_new },
-            () if names::same(top, "Resources") => KeyRole::Resource { is_new },
-            () if names::same(top, "ResourceTypes") => KeyRole::Type,
-            () if names::same(top, "Networks") => KeyRole::Network,
-            () if names::same(top, SETS) || names::same(top, "AffinityRules") => KeyRole::Set,
-            () => KeyRole::Plain,
+        if names::same(top, "Nodes") {
+            KeyRole::Node
+        } else if names::same(top, "Groups") {
+            KeyRole::Group { is_new }
+        } else if names::same(top, "Resources") {
+            KeyRole::Resource { is_new }
+        } else if names::same(top, "ResourceTypes") {
+            KeyRole::Type
+        } else if names::same(top, "Networks") {
+            KeyRole::Network
+        } else if names::same(top, SETS) || names::same(top, "AffinityRules") {
+            KeyRole::Set
+        } else {
+            KeyRole::Plain
         }
     }
 
     /// Why a key and its subtree are never imported; `None` if they may be.
     pub(super) fn protected_key_reason(&self, path: &str) -> Option<&'static str> {
         let mut names = path.split('\\');
-        let (top, name) = (names.next().unwrap_or_default(), names.next().unwrap_or_default());
+        let top = names.next().unwrap_or_default();
+        let name = names.next().unwrap_or_default();
         let is_witness = || name.parse().is_ok_and(|id: Guid| self.state.is_quorum_resource(id));
-        match () {
-            () if names::same(top, "Quorum") => {
-                Some("votes are specific to this cluster (cluster quorum set)")
-            }
-            () if names::same(top, crate::state::READ_ONLY_TOKENS_KEY)
-                || names::same(top, "Secret") =>
-            {
-                Some(
-                    "credentials are specific to this cluster (cluster token, cluster \
-                     rotate-secret)",
-                )
-            }
-            () if names::same(top, "NetworkInterfaces") => Some("interfaces belong to the nodes"),
-            () if names::same(top, "Resources") && is_witness() => {
-                Some("it is the witness of this cluster")
-            }
-            () => None,
+
+        if names::same(top, "Quorum") {
+            Some("votes are specific to this cluster (cluster quorum set)")
+        } else if names::same(top, crate::state::READ_ONLY_TOKENS_KEY) || names::same(top, "Secret")
+        {
+            Some("credentials are specific to this cluster (cluster token, cluster rotate-secret)")
+        } else if names::same(top, "NetworkInterfaces") {
+            Some("interfaces belong to the nodes")
+        } else if names::same(top, "Resources") && is_witness() {
+            Some("it is the witness of this cluster")
+        } else {
+            None
         }
     }
 
@@ -135,23 +138,22 @@ impl Importer<'_> {
             KeyRole::Plain => {
                 ValueAction::Write(imported.map(|value| self.source.local_value(value)))
             }
-            KeyRole::Root => match () {
-                () if IDENTITY.iter().any(&is_named) => {
+            KeyRole::Root => {
+                let property = properties::find(Kind::Cluster, name);
+                if IDENTITY.iter().any(&is_named) {
                     ValueAction::Skip("it identifies the cluster")
-                }
-                () if properties::find(Kind::Cluster, name)
-                    .is_some_and(|known| VOTES.contains(&known.name)) =>
-                {
+                } else if property.is_some_and(|known| VOTES.contains(&known.name)) {
                     ValueAction::Skip("votes are specific to this cluster")
-                }
-                () if HEARTBEATS.iter().any(&is_named) => ValueAction::Skip(
-                    "it controls when a node is declared down (cluster properties)",
-                ),
-                () if self.source.is_foreign && properties::find(Kind::Cluster, name).is_none() => {
+                } else if HEARTBEATS.iter().any(&is_named) {
+                    ValueAction::Skip(
+                        "it controls when a node is declared down (cluster properties)",
+                    )
+                } else if self.source.is_foreign && property.is_none() {
                     ValueAction::Skip("this cluster does not recognise it")
+                } else {
+                    self.common_property_action(Kind::Cluster, name, imported)
                 }
-                () => self.common_property_action(Kind::Cluster, name, imported),
-            },
+            }
             KeyRole::Node => match properties::find(Kind::Node, name) {
                 Some(property) if !property.read_only && !is_named(&common::node::NODE_WEIGHT) => {
                     self.common_property_action(Kind::Node, name, imported)
@@ -160,42 +162,43 @@ impl Importer<'_> {
                     "node names, addresses and votes are specific to this cluster",
                 ),
             },
-            KeyRole::Group { is_new } => match () {
-                () if is_named(&"Contains") => ValueAction::Ignore,
-                () if is_named(&common::group::PERSISTENT_STATE) && !is_new => {
-                    ValueAction::Skip("an import does not start or stop existing objects")
-                }
-                () if is_named(&"PreferredOwners") => self.node_list_action(imported),
-                () if is_named(&common::group::DEFAULT_OWNER) => {
-                    self.default_owner_action(imported)
-                }
-                () if is_named(&PROVIDERS) => {
-                    ValueAction::Write(imported.map(|list| self.translate_group_list(list)))
-                }
-                () => self.common_property_action(Kind::Group, name, imported),
-            },
-            KeyRole::Resource { is_new } => match () {
-                () if is_named(&"Type")
-                    || is_named(&"DependencyExpression")
-                    || is_named(&"DependsOn") =>
-                {
+            KeyRole::Group { is_new } => {
+                if is_named(&"Contains") {
                     ValueAction::Ignore
-                }
-                () if is_named(&DEVICE_SIGNATURE) => ValueAction::Ignore,
-                // Characteristics are queried from the library again.
-                () if is_named(&"Characteristics") && !is_new => ValueAction::Ignore,
-                () if is_named(&common::resource::PERSISTENT_STATE) && !is_new => {
+                } else if is_named(&common::group::PERSISTENT_STATE) && !is_new {
                     ValueAction::Skip("an import does not start or stop existing objects")
+                } else if is_named(&"PreferredOwners") {
+                    self.node_list_action(imported)
+                } else if is_named(&common::group::DEFAULT_OWNER) {
+                    self.default_owner_action(imported)
+                } else if is_named(&PROVIDERS) {
+                    ValueAction::Write(imported.map(|list| self.translate_group_list(list)))
+                } else {
+                    self.common_property_action(Kind::Group, name, imported)
                 }
-                () if is_named(&"PossibleOwners") => self.node_list_action(imported),
-                () => self.common_property_action(Kind::Resource, name, imported),
-            },
-            KeyRole::Type => match () {
-                () if is_named(&common::resource_type::DLL_NAME) => ValueAction::Skip(
-                    "a type's library cannot be changed; unregister the type first",
-                ),
-                () => self.common_property_action(Kind::ResourceType, name, imported),
-            },
+            }
+            KeyRole::Resource { is_new } => {
+                let is_ignored = is_named(&"Type")
+                    || is_named(&"DependencyExpression")
+                    || is_named(&"DependsOn")
+                    || is_named(&DEVICE_SIGNATURE)
+                    // Characteristics are queried from the library again.
+                    || (is_named(&"Characteristics") && !is_new);
+
+                if is_ignored {
+                    ValueAction::Ignore
+                } else if is_named(&common::resource::PERSISTENT_STATE) && !is_new {
+                    ValueAction::Skip("an import does not start or stop existing objects")
+                } else if is_named(&"PossibleOwners") {
+                    self.node_list_action(imported)
+                } else {
+                    self.common_property_action(Kind::Resource, name, imported)
+                }
+            }
+            KeyRole::Type if is_named(&common::resource_type::DLL_NAME) => {
+                ValueAction::Skip("a type's library cannot be changed; unregister the type first")
+            }
+            KeyRole::Type => self.common_property_action(Kind::ResourceType, name, imported),
             KeyRole::Network => self.common_property_action(Kind::Network, name, imported),
             KeyRole::Set if is_named(&"Groups") || is_named(&PROVIDERS) => {
                 ValueAction::Write(imported.map(|list| self.translate_group_list(list)))
@@ -244,8 +247,13 @@ impl Importer<'_> {
         let listed = imported.and_then(Value::as_multi_sz).unwrap_or_default();
         let mut nodes: Vec<NodeId> = Vec::new();
         for id in &listed {
-            nodes.extend(self.source.local_node(self.state, id).filter(|id| !nodes.contains(id)));
+            if let Some(node) = self.source.local_node(self.state, id)
+                && !nodes.contains(&node)
+            {
+                nodes.push(node);
+            }
         }
+
         let value =
             (!nodes.is_empty()).then(|| Value::multi_sz(nodes.iter().map(ToString::to_string)));
         if nodes.len() < listed.len() {
@@ -275,6 +283,7 @@ impl Importer<'_> {
         if imported.kind != ValueType::MULTI_SZ {
             return imported.clone();
         }
+
         let exists = |id: &Guid| {
             let is_set = || {
                 self.state.hive.key(&format!("{SETS}\\{id}")).is_some() || self.source.has_set(*id)
