@@ -55,8 +55,10 @@ pub fn take(run_dir: &Path, process_id: u32) -> Vec<InterruptedCall> {
 fn parse_slot(slot: &[u8]) -> Option<InterruptedCall> {
     let text = String::from_utf8_lossy(slot.split(|byte| *byte == 0).next()?);
     let mut parts = text.split(SEPARATOR);
-    let (call, resource) = (parts.next().filter(|call| !call.is_empty())?, parts.next()?);
-    let (resource_type, dll_name) = (parts.next()?.to_owned(), parts.next()?.to_owned());
+    let call = parts.next().filter(|call| !call.is_empty())?;
+    let resource = parts.next()?;
+    let resource_type = parts.next()?.to_owned();
+    let dll_name = parts.next()?.to_owned();
     let resource = u128::from_str_radix(resource, 16).ok().map(Guid);
     Some(InterruptedCall { resource, resource_type, dll_name, call: call.to_owned() })
 }
@@ -99,12 +101,14 @@ impl CallRecord {
                 inner.slots.len() - 1
             }
         };
+
         let resource =
             call_info.resource.map_or_else(|| "-".to_owned(), |id| format!("{:x}", id.0));
         let parts = [call_info.call, &resource, &call_info.resource_type, &call_info.dll_name];
         let mut bytes = parts.join(&SEPARATOR.to_string()).into_bytes();
         bytes.resize(SLOT_BYTES, 0);
         bytes[SLOT_BYTES - 1] = 0;
+
         let file = inner.file.as_ref()?;
         // If the write fails, the call proceeds unrecorded.
         write_at(file, &bytes, (index * SLOT_BYTES) as u64).ok()?;

@@ -52,15 +52,17 @@ pub(crate) fn list(
         Err(refusal) if refusal.code == ERROR_FILE_NOT_FOUND => Vec::new(),
         Err(refusal) => return Err(refusal),
     };
-    let query_text = |path: &str, name: &str| match call_registry(RegistryCall::Query {
-        path: path.into(),
-        name: name.into(),
-    }) {
-        Ok(RegistryResponse::Value { bytes, .. }) => wide::decode(&bytes).unwrap_or_default(),
-        Ok(RegistryResponse::Done { .. } | RegistryResponse::Listing { .. }) | Err(_) => {
-            String::new()
+
+    let query_text = |path: &str, name: &str| {
+        let query = RegistryCall::Query { path: path.into(), name: name.into() };
+        match call_registry(query) {
+            Ok(RegistryResponse::Value { bytes, .. }) => wide::decode(&bytes).unwrap_or_default(),
+            Ok(RegistryResponse::Done { .. } | RegistryResponse::Listing { .. }) | Err(_) => {
+                String::new()
+            }
         }
     };
+
     let stored = names.into_iter().map(|name| {
         let path = format!("{path}\\{name}");
         StoredCheckpoint {
@@ -92,13 +94,10 @@ pub(crate) fn save(
     for stored in stored {
         match local.export_again(&stored.key, &stored.content) {
             Ok(Some(content)) if content != stored.content => {
-                let (path, name) = (stored.path.clone(), CONTENT_VALUE.to_owned());
-                match call_registry(RegistryCall::Set {
-                    path,
-                    name,
-                    kind: REG_SZ,
-                    bytes: wide::to_bytes(&content),
-                }) {
+                let path = stored.path.clone();
+                let name = CONTENT_VALUE.to_owned();
+                let bytes = wide::to_bytes(&content);
+                match call_registry(RegistryCall::Set { path, name, kind: REG_SZ, bytes }) {
                     Ok(_) => stored.content = content,
                     Err(refusal) => {
                         errors.push(CheckpointError::Store { key: stored.key.clone(), refusal })

@@ -45,8 +45,8 @@ pub(crate) struct Stopwatch {
 
 impl Stopwatch {
     pub(crate) fn start() -> Stopwatch {
-        // The clock is read first here and last at the end, so that nothing is left out that has
-        // not been counted.
+        // The clock is read first here and last in `elapsed_ms`, so that every delay that is
+        // subtracted falls within the measured interval.
         let started_ms = now_ms();
         let scheduling_delay_ms = platform::scheduling_delay_ms();
         Stopwatch { started_ms, scheduling_delay_ms, service_wait_ms: SERVICE_WAIT_MS.get() }
@@ -57,6 +57,7 @@ impl Stopwatch {
         if now_ms() == self.started_ms {
             return 0;
         }
+
         let delays = platform::scheduling_delay_ms().zip(self.scheduling_delay_ms);
         let delay_ms = delays.map_or(0, |(now, before)| now.saturating_sub(before));
         now_ms().saturating_sub(
@@ -94,6 +95,7 @@ impl Clock {
                 self.paused_ms += now - self.last_read_ms;
             }
         }
+
         self.last_read_ms = now;
         now - self.paused_ms
     }

@@ -31,7 +31,7 @@ pub trait Service {
         Some(ToMonitor::Lease { stamp, remaining_ms: LEASE_MS, outlives_service: false })
     }
 
-    /// Sees every other message first, and returns it unless it has dealt with it.
+    /// Receives every other message first. Returns `None` if the message has been handled.
     fn intercept(&self, message: FromMonitor) -> Option<FromMonitor> {
         Some(message)
     }
@@ -59,10 +59,10 @@ impl MonitorConnection {
                 }
                 _ => None,
             };
+
         let deadline = Instant::now() + CONNECT_TIMEOUT;
-        let problem = match blocking::accept_one(listener, authenticate, |_| {
-            Instant::now() < deadline
-        })? {
+        let client = blocking::accept_one(listener, authenticate, |_| Instant::now() < deadline)?;
+        let problem = match client {
             Some((socket, (VERSION, process_id))) => {
                 return Ok(MonitorConnection { socket, process_id });
             }
@@ -98,7 +98,9 @@ impl MonitorConnection {
         while let Ok(Some(message)) = FRAMES.read(&self.socket) {
             match message {
                 FromMonitor::LeasePing { stamp } => {
-                    service.grant_lease(stamp).iter().for_each(|lease| self.send(lease))
+                    if let Some(lease) = service.grant_lease(stamp) {
+                        self.send(&lease);
+                    }
                 }
                 FromMonitor::Registry { request, call } => {
                     self.send(&ToMonitor::RegistryResponse {
@@ -113,6 +115,7 @@ impl MonitorConnection {
                 }
             }
         }
+
         // Under Wine, a monitor that closes its side does not wake its own blocked read; closing
         // ours does.
         let _ = self.socket.shutdown(Shutdown::Both);
@@ -132,8 +135,11 @@ impl MonitorConnection {
             MonitorConnection { socket: self.socket.try_clone()?, process_id: self.process_id };
         let (sender, inbox) = mpsc::channel();
         std::thread::spawn(move || {
-            std::iter::from_fn(|| reader.receive(&service))
-                .all(|message| sender.send(message).is_ok())
+            while let Some(message) = reader.receive(&service) {
+                if sender.send(message).is_err() {
+                    break;
+                }
+            }
         });
         Ok(inbox)
     }

@@ -209,7 +209,7 @@ impl Instance {
                 self.step(|state| state.request_terminate(generation));
             }
             // The outcome is up to the library: the cancelled call, or its last status report,
-            // tells how it ended.
+            // determines how it ended.
             EntryPoint::Cancel => {
                 let is_in_progress = self.state.is_active() && self.state.phase() != Phase::Online;
                 if is_in_progress && self.state.generation() == generation {
@@ -242,6 +242,7 @@ impl Instance {
         {
             self.queue.push_back(Job::Poll(poll));
         }
+
         self.report_details();
         for overdue in self.calls.take_overdue(now) {
             self.send(overdue.into());
@@ -290,6 +291,7 @@ impl Instance {
     /// Terminate runs, and a stopped resource comes online only under a lease.
     pub(crate) fn take_job(&mut self, has_lease: bool) -> Option<Job> {
         let job = self.queue.remove(self.next_job_index(has_lease)?)?;
+
         // What a library logs before it signals its event explains the failure that IsAlive then
         // confirms.
         let confirms_event = matches!(job, Job::Poll(_)) && self.state.is_event_signalled();
@@ -301,6 +303,7 @@ impl Instance {
             // From here on Release and Terminate know that there is an arbitration to abort.
             self.device = DeviceState::Arbitrating { is_aborted: false };
         }
+
         self.last_warning = None;
         self.is_working = true;
         Some(job)
@@ -315,6 +318,7 @@ impl Instance {
         if self.is_working || self.state.phase() == Phase::Terminating {
             return None;
         }
+
         for (index, job) in self.queue.iter().enumerate() {
             let may_begin = match job {
                 Job::Close(_) if self.concurrent_calls > 0 => return None,
@@ -348,12 +352,13 @@ impl Instance {
 
     fn enqueue_control(&mut self, request: RequestId, job: Job) {
         if self.queue.len() >= MAX_QUEUED_JOBS {
-            return self.send(FromMonitor::ControlResponse {
+            self.send(FromMonitor::ControlResponse {
                 request,
                 code: ERROR_BUSY,
                 output: Vec::new(),
                 reason: None,
             });
+            return;
         }
         self.enqueue(job);
     }
@@ -380,7 +385,8 @@ impl Instance {
         let (generation, entry) = match *job {
             Job::Poll(_) | Job::Open(_) | Job::Reload => return,
             Job::Control { request, .. } | Job::Probe { request, .. } => {
-                return self.send(not_open_response(request));
+                self.send(not_open_response(request));
+                return;
             }
             Job::Online(generation, _) => (generation, EntryPoint::Online),
             Job::Offline(generation, _) => (generation, EntryPoint::Offline),
@@ -389,6 +395,7 @@ impl Instance {
             Job::Release(generation) => (generation, EntryPoint::Release),
             Job::CheckDrain(generation) => (generation, EntryPoint::CheckDrain),
         };
+
         if let Some(status) = not_open_status(&entry) {
             self.send_status(generation, status);
         }
@@ -420,8 +427,11 @@ impl Instance {
     /// `Some`: call Online, then [`Instance::on_attempt_returned`]. `None`: the request is answered
     /// without a call, or Terminate has superseded it since it was dequeued.
     pub(crate) fn begin_online(&mut self, generation: u64) -> Option<Attempt> {
-        let result =
-            self.state.can_begin_online().then(|| self.state.begin_online(self.now, generation))?;
+        if !self.state.can_begin_online() {
+            return None;
+        }
+
+        let result = self.state.begin_online(self.now, generation);
         if result.is_ok() {
             self.unwatch_event();
             self.repeat_details();
@@ -431,10 +441,11 @@ impl Instance {
 
     /// Like [`Instance::begin_online`].
     pub(crate) fn begin_offline(&mut self, generation: u64) -> Option<Attempt> {
-        let result = self
-            .state
-            .can_begin_offline()
-            .then(|| self.state.begin_offline(self.now, generation))?;
+        if !self.state.can_begin_offline() {
+            return None;
+        }
+
+        let result = self.state.begin_offline(self.now, generation);
         self.on_attempt_requested(result)
     }
 
@@ -489,11 +500,10 @@ impl Instance {
     pub(crate) fn on_control_returned(&mut self, request: RequestId, code: u32, output: Vec<u8>) {
         let is_refused =
             !matches!(code, ERROR_SUCCESS | ERROR_RESOURCE_PROPERTIES_STORED) && output.is_empty();
-        let reason = self
-            .last_warning
-            .take()
-            .filter(|_| is_refused)
-            .and_then(|line| refusal_reason(&line, code));
+        let reason = match self.last_warning.take() {
+            Some(line) if is_refused => refusal_reason(&line, code),
+            _ => None,
+        };
         self.send(FromMonitor::ControlResponse { request, code, output, reason });
     }
 
@@ -507,6 +517,7 @@ impl Instance {
             self.queue.push_front(Job::Close(generation));
             return false;
         }
+
         self.state.begin_close(generation);
         self.unwatch_event();
         true
@@ -542,6 +553,7 @@ impl Instance {
             None => self
                 .log(Level::Information, "has no Cancel; the pending operation runs to completion"),
         }
+
         self.concurrent_calls -= 1;
     }
 
@@ -569,9 +581,8 @@ impl Instance {
     /// `took_ms` is the real time spent in an entry point; `None` if the call has no limit but
     /// DeadlockTimeout.
     pub(crate) fn on_library_left(&mut self, id: CallId, took_ms: Option<u64>) {
-        let (Some(CallInfo { call, .. }), Some(took_ms)) = (self.calls.end(id), took_ms) else {
-            return;
-        };
+        let Some(CallInfo { call, .. }) = self.calls.end(id) else { return };
+        let Some(took_ms) = took_ms else { return };
         // A slow Terminate is tolerated (reference 01.3), and Arbitrate has to watch the owner of
         // the device (07.4).
         if took_ms > SLOW_CALL_MS && !matches!(call, "Terminate" | "Arbitrate") {
@@ -594,6 +605,7 @@ impl Instance {
                 poll_clock.on_event_supplied();
             }
         }
+
         let (exit, steps) = self.state.on_status(self.now, report);
         self.step(|_| steps);
         exit
@@ -686,6 +698,7 @@ impl Instance {
                 Step::Log { level, text } => self.log(level, &text),
             }
         }
+
         if self.is_stopped() {
             self.change_details(|details| details.information = 0);
         }

@@ -83,6 +83,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     if arguments.next_if(|argument| argument == wolfden_verifier::supervisor::ARGUMENT).is_some() {
         return wolfden_verifier::supervisor::main(arguments);
     }
+
     let token = dll::environment::take(protocol::TOKEN_VARIABLE);
     let error = match arguments.next().as_ref().and_then(|arg| arg.to_str()) {
         Some("guard") => return platform::run_guard(arguments),
@@ -103,6 +104,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Some(other) => UsageError::UnknownArgument(other.to_owned()),
         None => UsageError::NoArguments,
     };
+
     eprintln!(
         "resmon: {error}\n\
          usage: resmon --connect ADDRESS    be a Resource Monitor (started by the Cluster \
@@ -142,6 +144,7 @@ fn parse_address(arguments: &mut impl Iterator<Item = OsString>) -> Result<Socke
     if !address.ip().is_loopback() {
         return Err(UsageError::NotLoopback(address));
     }
+
     match arguments.next() {
         None => Ok(address),
         Some(extra) => Err(UsageError::ExtraArgument(extra.to_string_lossy().into_owned())),

@@ -4,14 +4,14 @@
 //! checkpoint*: the key then travels with the resource (reference 06.7). On Windows that key is in
 //! the node's own registry. Here a node has two:
 //!
-//! - That of its Wine prefix, for Windows programs. The keeper of the session reads and writes it
+//! - The Wine prefix's registry, for Windows programs. The session keeper reads and writes it
 //!   ([`SessionClient`]).
 //! - The file `local-registry.reg` of the node's directory, where people and native applications
 //!   can read and write keys, as `[HKEY_LOCAL_MACHINE\...]`. Nothing watches the file: it is read
 //!   when a checkpoint is taken. A file that cannot be parsed is reported and left untouched.
 //!
-//! A key is looked for in Wine's first. The text of a key from there ends with [`WINE_MARK`], and
-//! is restored to there.
+//! Wine's registry is searched first. The text of a key found there ends with [`WINE_MARK`], so
+//! that the key is also restored to Wine's registry.
 #![forbid(unsafe_code)]
 
 use std::fs::File;
@@ -27,8 +27,7 @@ use crate::wine_session::{KeyValues, SessionClient};
 /// The name of the file.
 pub const FILE_NAME: &str = "local-registry.reg";
 
-/// The comment by which the text of a checkpoint says that its key belongs into the registry of the
-/// Wine prefix.
+/// The comment that marks a checkpoint's key as belonging in the Wine prefix's registry.
 pub const WINE_MARK: &str = "; registry: Wine";
 
 /// The run directory, in the node's directory.
@@ -87,14 +86,15 @@ impl LocalRegistry {
         if is_from_wine {
             return Ok(None);
         }
+
         let _lock = self.lock()?;
         let hive = self.load()?;
         Ok(hive.key(key).map(|_| to_local_keys(&reg_text::export(&hive, key))))
     }
 
     /// Restores a saved key, replacing its current content. Starts the node's Wine session for a
-    /// key from there. A monitor under Wine restores every key to there, since its libraries see no
-    /// other registry.
+    /// key that came from Wine's registry. A monitor under Wine restores every key to Wine's
+    /// registry, since its libraries see no other.
     ///
     /// # Errors
     /// When the file or the text cannot be parsed, or the registry cannot be written.
@@ -103,11 +103,13 @@ impl LocalRegistry {
         if text.trim().is_empty() {
             return Ok(());
         }
+
         let batch = reg_text::import(&to_cluster_keys(text))
             .map_err(|error| invalid_data(format!("the checkpoint cannot be parsed: {error}")))?;
         if cfg!(windows) || has_wine_mark(text) {
             return self.wine.restore(key, to_tree(&batch, key)?);
         }
+
         let _lock = self.lock()?;
         let mut hive = self.load()?;
         if hive.key(key).is_some() {
@@ -115,6 +117,7 @@ impl LocalRegistry {
                 .map_err(|error| invalid_data(error.to_string()))?;
         }
         hive.apply(&batch, FileTime(0)).map_err(|error| invalid_data(error.to_string()))?;
+
         let temp_path = self.file.with_extension("new");
         let mut file = private_file().write(true).create(true).truncate(true).open(&temp_path)?;
         file.write_all(to_local_keys(&reg_text::export(&hive, "")).as_bytes())?;
@@ -134,6 +137,7 @@ impl LocalRegistry {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(hive),
             Err(error) => return Err(error),
         };
+
         let invalid_data = |reason: String| {
             invalid_data(format!("{}: {reason}; fix the file", self.file.display()))
         };
@@ -164,9 +168,10 @@ fn has_wine_mark(text: &str) -> bool {
 fn to_hive(tree: Vec<KeyValues>) -> io::Result<Hive> {
     let mut batch = Batch::at("");
     for KeyValues { path, values } in tree {
-        batch = values
-            .into_iter()
-            .fold(batch.create_key(path), |batch, (name, value)| batch.set_value(name, value));
+        batch = batch.create_key(path);
+        for (name, value) in values {
+            batch = batch.set_value(name, value);
+        }
     }
     apply_to_empty_hive(&batch)
 }
@@ -174,7 +179,8 @@ fn to_hive(tree: Vec<KeyValues>) -> io::Result<Hive> {
 /// What `batch` puts at and below `key`, parents first.
 fn to_tree(batch: &Batch, key: &str) -> io::Result<Vec<KeyValues>> {
     let hive = apply_to_empty_hive(batch)?;
-    let (mut tree, mut unread) = (Vec::new(), Vec::from_iter(hive.key(key)));
+    let mut tree = Vec::new();
+    let mut unread = Vec::from_iter(hive.key(key));
     while let Some(key) = unread.pop() {
         unread.extend(key.subkeys());
         tree.push(KeyValues::from(&key));
@@ -188,29 +194,28 @@ fn apply_to_empty_hive(batch: &Batch) -> io::Result<Hive> {
     Ok(hive)
 }
 
-/// Rewrites keys to lie below the root of the cluster registry, as the `.reg` parser requires.
+/// Moves keys below the root of the cluster registry, as the `.reg` parser requires.
 fn to_cluster_keys(text: &str) -> String {
-    let line = |line: &str| {
-        let prefixes = KEY_PREFIXES.iter().find(|(local_prefix, _)| line.starts_with(local_prefix));
-        prefixes.map_or_else(
-            || line.to_owned(),
-            |(local_prefix, cluster_prefix)| {
-                format!("{cluster_prefix}{}", &line[local_prefix.len()..])
-            },
-        )
+    let rewrite = |line: &str| {
+        for (local_prefix, cluster_prefix) in KEY_PREFIXES {
+            if let Some(rest) = line.strip_prefix(local_prefix) {
+                return format!("{cluster_prefix}{rest}");
+            }
+        }
+        line.to_owned()
     };
-    text.split_inclusive('\n').map(line).collect()
+    text.split_inclusive('\n').map(rewrite).collect()
 }
 
-/// Rewrites keys to lie below HKEY_LOCAL_MACHINE, and drops the root key itself.
+/// Moves keys below HKEY_LOCAL_MACHINE, and drops the root key itself.
 fn to_local_keys(text: &str) -> String {
     let (local_prefix, cluster_prefix) = KEY_PREFIXES[0];
     let is_root = |line: &&str| line.trim_end() == "[HKEY_LOCAL_MACHINE\\Cluster]";
-    let line = |line: &str| match line.strip_prefix(cluster_prefix) {
+    let rewrite = |line: &str| match line.strip_prefix(cluster_prefix) {
         Some(rest) => format!("{local_prefix}{rest}"),
         None => line.to_owned(),
     };
-    text.split_inclusive('\n').filter(|line| !is_root(line)).map(line).collect()
+    text.split_inclusive('\n').filter(|line| !is_root(line)).map(rewrite).collect()
 }
 
 #[cfg(test)]

@@ -90,7 +90,7 @@ pub(crate) struct Monitor {
     trace_batch: Mutex<TraceBatch>,
     /// A counter of instance changes, and its condition variable, on which a shutdown waits.
     changed: (Mutex<u64>, Condvar),
-    /// The connection, to wake its reader when the monitor ends by itself.
+    /// The connection, to wake its reader when the monitor exits by itself.
     socket: TcpStream,
     /// Whether resources keep running after the connection is lost, according to the latest lease
     /// grant.
@@ -155,7 +155,11 @@ impl Monitor {
 
     /// Handles a message of the service. Never blocks.
     pub(crate) fn handle_message(self: &Arc<Self>, message: ToMonitor) -> ReaderAction {
-        let _demand = (!matches!(message, ToMonitor::Lease { .. })).then(|| self.demand_lease());
+        let _demand = match message {
+            ToMonitor::Lease { .. } => None,
+            _ => Some(self.demand_lease()),
+        };
+
         match message {
             ToMonitor::Welcome { .. } => {
                 self.outbox.log(Level::Warning, None, "a second Welcome came and is ignored")
@@ -230,8 +234,10 @@ impl Monitor {
         if resources.len() >= MAX_RESOURCES {
             let reason =
                 format!("this monitor has {MAX_RESOURCES} resources already; start another one");
-            return self.refuse_open(id, generation, reason);
+            self.refuse_open(id, generation, reason);
+            return;
         }
+
         let resource = Resource::new(
             id,
             generation,
@@ -253,19 +259,21 @@ impl Monitor {
     fn enqueue_type_call(self: &Arc<Self>, call: TypeCall) {
         let mut calls = lock(&self.type_calls);
         if calls.queue.len() >= MAX_QUEUED_TYPE_CALLS {
-            let (request, output) = (call.request, Vec::new());
-            return self.outbox.push(FromMonitor::ControlResponse {
-                request,
+            self.outbox.push(FromMonitor::ControlResponse {
+                request: call.request,
                 code: ERROR_BUSY,
-                output,
+                output: Vec::new(),
                 reason: None,
             });
+            return;
         }
+
         calls.queue.push_back(call);
         if std::mem::replace(&mut calls.has_worker, true) {
             return;
         }
         drop(calls);
+
         let monitor = Arc::clone(self);
         self.spawn("types", move || {
             while let Some(call) = monitor.next_type_call() {
@@ -299,6 +307,7 @@ impl Monitor {
         let request = call.request;
         let response =
             |(code, output)| FromMonitor::ControlResponse { request, code, output, reason: None };
+
         let caller = TypeCaller { monitor: self, spec: &call.spec };
         let loaded_type = match load_type(&self.type_loader, &call.spec, &caller) {
             Ok(loaded_type) => loaded_type,
@@ -307,17 +316,20 @@ impl Monitor {
                 return response((error.code(), Vec::new()));
             }
         };
+
         if let Some(bytes) = call.probe_bytes {
             let probe = || loaded_type.probe_type(call.code, &call.input, bytes as usize);
             let ProbeResult { code, bytes_returned: returned, has_overrun, output } =
                 caller.call("ResourceTypeControl", probe);
             return FromMonitor::ProbeResponse { request, code, returned, has_overrun, output };
         }
+
         let (code, output) =
             caller.call("ResourceTypeControl", || loaded_type.type_control(call.code, &call.input));
         if code != ERROR_INVALID_FUNCTION {
             return response((code, output));
         }
+
         let key = format!("ResourceTypes\\{}", call.spec.name);
         let target = Target { key, is_quorum_capable: loaded_type.is_quorum_capable() };
         response(default_controls::default_processing(
@@ -372,7 +384,9 @@ impl Monitor {
 
     /// Gives the same input to every instance.
     fn update_all(&self, input: impl Fn(&mut Instance)) {
-        self.all_resources().iter().for_each(|resource| resource.update(&input));
+        for resource in &self.all_resources() {
+            resource.update(&input);
+        }
     }
 
     fn are_all_stopped(&self) -> bool {
@@ -381,9 +395,10 @@ impl Monitor {
 
     /// Signals that an instance has changed, for [`Monitor::shut_down`].
     fn notify_instance_changed(&self) {
-        *lock(&self.changed.0) += 1;
+        let (counter, changed) = &self.changed;
+        *lock(counter) += 1;
         if self.is_shutting_down.load(Ordering::SeqCst) {
-            self.changed.1.notify_all();
+            changed.notify_all();
         }
     }
 
@@ -398,6 +413,7 @@ impl Monitor {
                 std::thread::park();
             }
         };
+
         if let Err(error) =
             std::thread::Builder::new().name(name.into()).stack_size(STACK_BYTES).spawn(body)
         {
@@ -407,7 +423,7 @@ impl Monitor {
         }
     }
 
-    /// Runs our own code; a panic ends the monitor.
+    /// Runs our own code; a panic stops the monitor.
     pub(crate) fn catch_panic(&self, f: impl FnOnce()) {
         if catch_unwind(AssertUnwindSafe(f)).is_err() {
             let name = std::thread::current().name().unwrap_or("unnamed").to_owned();
@@ -440,13 +456,16 @@ impl Monitor {
             });
             return;
         }
+
         self.update_all(Instance::stop_gracefully);
         if !self.wait_until(grace, || self.are_all_stopped()) {
             self.update_all(Instance::stop_now);
             self.wait_until(SHUTDOWN_STEP_TIMEOUT, || self.are_all_stopped());
         }
+
         self.update_all(Instance::close);
         self.wait_until(SHUTDOWN_STEP_TIMEOUT, || lock(&self.resources).is_empty());
+
         self.flush_trace();
         self.outbox.drain(FLUSH_TIMEOUT);
         self.has_shut_down.store(true, Ordering::SeqCst);
@@ -470,24 +489,21 @@ impl Monitor {
     }
 
     fn wait_until(&self, timeout: Duration, condition: impl Fn() -> bool) -> bool {
+        let (counter, changed) = &self.changed;
         let deadline = Instant::now() + timeout;
         loop {
-            let change_count = *lock(&self.changed.0);
+            let change_count = *lock(counter);
             if condition() {
                 return true;
             }
             let Some(remaining) = deadline.checked_duration_since(Instant::now()) else {
                 return false;
             };
-            let changed = lock(&self.changed.0);
-            if *changed == change_count {
+
+            let count = lock(counter);
+            if *count == change_count {
                 let pause = remaining.min(RECHECK_INTERVAL);
-                drop(
-                    self.changed
-                        .1
-                        .wait_timeout(changed, pause)
-                        .unwrap_or_else(PoisonError::into_inner),
-                );
+                drop(changed.wait_timeout(count, pause).unwrap_or_else(PoisonError::into_inner));
             }
         }
     }
@@ -509,6 +525,7 @@ impl Caller for TypeCaller<'_> {
             call,
             deadlock_timeout_ms: TYPE_DEADLOCK_TIMEOUT_MS,
         };
+
         let id = lock(&monitor.calls).begin(now_ms(), info.clone());
         monitor.arm_watchdog();
         let (result, _) = enter_library(&monitor.call_record, info, enter);

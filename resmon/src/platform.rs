@@ -54,7 +54,7 @@ mod system {
         ]
     }
 
-    /// Tells the built-in types the node's name and directories.
+    /// Passes the node's name and directories to the built-in types.
     pub(crate) fn init_built_in_types(
         node: String,
         shared_dir: PathBuf,
@@ -127,14 +127,15 @@ mod system {
         }]
     }
 
-    /// Tells the built-in types the node's name and directories.
+    /// Passes the node's name and directories to the built-in types.
     pub(crate) fn init_built_in_types(
         node: String,
         shared_dir: PathBuf,
         _run_dir: PathBuf,
     ) -> Result<(), InitError> {
         let executable = std::env::current_exe().map_err(InitError::OwnPath)?;
-        let (shared_dir, program) = (native_path(&shared_dir), executable.display().to_string());
+        let shared_dir = native_path(&shared_dir);
+        let program = executable.display().to_string();
         wolfden_generic_service::init(wolfden_generic_service::NodeEnvironment {
             node,
             shared_dir,

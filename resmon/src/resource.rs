@@ -75,7 +75,7 @@ pub(crate) trait Driver: Send + Sync {
     fn detach(&self, _handle: isize) {}
 
     /// Surrounds each call of an entry point of the resource. If it does not call `enter`, its
-    /// result (success or a Win32 code) stands in for the library's.
+    /// result (success or a Win32 code) replaces the library's.
     fn intercept(&self, _call: &'static str, enter: &mut dyn FnMut()) -> Result<(), u32> {
         enter();
         Ok(())
@@ -161,6 +161,7 @@ impl Resource {
         let mut inner = lock(&self.inner);
         inner.instance.set_time(self.driver.now());
         let result = input(&mut inner);
+
         for output in inner.instance.take_outputs() {
             match output {
                 Output::Send(message) => self.driver.send(message),
@@ -169,6 +170,7 @@ impl Resource {
                 Output::Closed => self.driver.on_closed(),
             }
         }
+
         self.driver.on_changed(&inner.instance);
         result
     }

@@ -46,7 +46,8 @@ static SINK: OnceLock<Sink> = OnceLock::new();
 static UNSTARTED_WORKERS: Mutex<BTreeMap<u64, (Guid, Option<u64>)>> = Mutex::new(BTreeMap::new());
 
 thread_local! {
-    static THREAD: RefCell<ThreadTrace> = RefCell::new(ThreadTrace { id: platform::thread_id(), ..ThreadTrace::default() });
+    static THREAD: RefCell<ThreadTrace> =
+        RefCell::new(ThreadTrace { id: platform::thread_id(), ..ThreadTrace::default() });
 }
 
 #[derive(Default)]
@@ -56,8 +57,9 @@ struct ThreadTrace {
     spans: Vec<Option<TraceRecord>>,
     /// The resource for which this thread has reported a pending state.
     pending_resource: Option<Guid>,
-    /// When the current second of [`MAX_RECORDS_PER_SECOND`] began, and the records in it.
-    rate: (u64, u32),
+    /// When the current second of [`MAX_RECORDS_PER_SECOND`] began.
+    second_start_us: u64,
+    records_this_second: u32,
 }
 
 /// Hands all records to `sink` from now on. It is called on the thread that made the record, and
@@ -70,7 +72,8 @@ pub(crate) fn start(sink: Sink) {
 /// This thread is about to call an entry point.
 pub(crate) fn begin_entry_point(resource: Guid, name: &str, arguments: impl FnOnce() -> String) {
     with_thread(|thread| {
-        thread.rate = (0, 0);
+        thread.second_start_us = 0;
+        thread.records_this_second = 0;
         let record = thread.new_record(resource, TraceKind::EntryPoint, name, &arguments());
         thread.begin(Some(record))
     });
@@ -123,8 +126,9 @@ pub(crate) fn registry_call<R>(
     };
     let argument = value
         .map_or_else(|| path.rsplit('\\').next().unwrap_or_default().to_owned(), String::clone);
-    // These keys lie below `Resources\ID`, which names the resource on any thread.
+    // These keys are below `Resources\ID`, which names the resource on any thread.
     let owner: Option<Guid> = path.split('\\').nth(1).and_then(|id| id.parse().ok());
+
     with_thread(|thread| {
         // The function of `libclusapi` that makes this call has been recorded already.
         let is_api_call = |span: &Option<TraceRecord>| {
@@ -139,6 +143,7 @@ pub(crate) fn registry_call<R>(
             resource.map(|resource| thread.new_record(resource, TraceKind::ApiCall, function, ""));
         thread.begin(record)
     });
+
     let result = perform(call);
     end_api_call(&argument, result.as_ref().map_or_else(|refusal| refusal.code, |_| 0), "");
     result
@@ -182,6 +187,7 @@ pub(crate) fn status_report(resource: Guid, report: StatusReport) {
         if is_pending && !thread.is_within_rate(resource) {
             return None;
         }
+
         let is_failure =
             !is_pending && !matches!(report.state, ReportedState::Online | ReportedState::Offline);
         let code = if report.code == 0 { String::new() } else { format_win32_code(report.code) };
@@ -327,11 +333,15 @@ impl ThreadTrace {
     /// Counts a record. The first one over the limit is replaced by a remark.
     fn is_within_rate(&mut self, resource: Guid) -> bool {
         let now = now_us();
-        if now.abs_diff(self.rate.0) >= SECOND_US {
-            self.rate = (now, 0);
+        if now.abs_diff(self.second_start_us) >= SECOND_US {
+            self.second_start_us = now;
+            self.records_this_second = 0;
         }
-        self.rate.1 = self.rate.1.saturating_add(1);
-        if let Some(sink) = SINK.get().filter(|_| self.rate.1 == MAX_RECORDS_PER_SECOND + 1) {
+        self.records_this_second = self.records_this_second.saturating_add(1);
+
+        if self.records_this_second == MAX_RECORDS_PER_SECOND + 1
+            && let Some(sink) = SINK.get()
+        {
             let text = format!(
                 "this thread made {MAX_RECORDS_PER_SECOND} records; the rest of this second is \
                  left out"
@@ -341,7 +351,7 @@ impl ThreadTrace {
                 ..self.new_record(resource, TraceKind::Monitor, "", &text)
             });
         }
-        self.rate.1 <= MAX_RECORDS_PER_SECOND
+        self.records_this_second <= MAX_RECORDS_PER_SECOND
     }
 }
 

@@ -103,16 +103,15 @@ impl CallTable {
 
     /// Returns the calls that have exceeded their timeout and were not returned before.
     pub(crate) fn take_overdue(&mut self, now: u64) -> Vec<OverdueCall> {
-        let overdue = self
-            .calls
-            .values_mut()
-            .filter(|running| !running.is_reported && now >= running.deadline_ms);
-        overdue
-            .map(|running| {
+        let mut overdue = Vec::new();
+        for running in self.calls.values_mut() {
+            if !running.is_reported && now >= running.deadline_ms {
                 running.is_reported = true;
-                OverdueCall { info: running.info.clone(), waited_ms: now - running.started_ms }
-            })
-            .collect()
+                let waited_ms = now - running.started_ms;
+                overdue.push(OverdueCall { info: running.info.clone(), waited_ms });
+            }
+        }
+        overdue
     }
 
     /// When [`CallTable::take_overdue`] is due.

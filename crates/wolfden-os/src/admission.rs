@@ -114,6 +114,7 @@ impl Admission {
         if table.count(None) >= self.limits.connections {
             table.evict_unauthenticated();
         }
+
         table.sequence += 1;
         let id = table.sequence;
         table
@@ -135,8 +136,8 @@ impl Admission {
         self.lock().count(pool)
     }
 
-    /// Counts a client that was turned away. Returns how many were so far, if this one is to be
-    /// logged: the first few are, then ever fewer, so that nobody can fill the log.
+    /// Counts a rejected client. Returns the total so far if this rejection should be logged. The
+    /// first few are logged, then ever fewer, so that nobody can fill the log.
     #[must_use]
     pub fn count_rejection(&self) -> Option<u64> {
         let mut table = self.lock();
@@ -166,6 +167,7 @@ impl Permit {
         {
             return Err(Refused::Full(pool));
         }
+
         table.entries.entry(self.id).and_modify(|entry| entry.pool = Some(pool));
         Ok(())
     }
@@ -182,8 +184,8 @@ impl Permit {
         self.pool().is_none().then(|| self.deadline.saturating_duration_since(Instant::now()))
     }
 
-    /// Says whether the client would lose nothing if the connection were closed now. At first it
-    /// would.
+    /// Marks the connection as idle, which means that closing it now would cost the client nothing.
+    /// A new connection is not idle.
     pub fn set_idle(&self, is_idle: bool) {
         let mut table = self.admission.lock();
         table.sequence += 1;
@@ -206,7 +208,8 @@ impl Table {
     fn evict_unauthenticated(&mut self) -> bool {
         let mut by_source: BTreeMap<Option<IpAddr>, (usize, Reverse<u64>)> = BTreeMap::new();
         for (id, entry) in self.entries.iter().filter(|(_, entry)| entry.pool.is_none()) {
-            by_source.entry(entry.source).or_insert((0, Reverse(*id))).0 += 1;
+            let (count, _oldest) = by_source.entry(entry.source).or_insert((0, Reverse(*id)));
+            *count += 1;
         }
         self.evict(by_source.into_values().max().map(|(_, Reverse(oldest))| oldest))
     }

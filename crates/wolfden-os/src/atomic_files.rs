@@ -83,12 +83,14 @@ fn write_temporary(
     let number = COUNTER.fetch_add(1, Ordering::Relaxed);
     let name = path.file_name().ok_or(io::ErrorKind::InvalidInput)?.to_string_lossy().into_owned();
     let temporary = path.with_file_name(format!(".{name}.{}.{number}.tmp", std::process::id()));
+
     let created =
         private_files::open_options().write(true).create(true).truncate(true).open(&temporary);
     let written = created.and_then(|mut file| {
         file.write_all(content)?;
         sync(&file)
     });
+
     match written {
         Ok(()) => Ok(temporary),
         Err(error) => {
@@ -140,6 +142,7 @@ impl LockedFile {
         if let Some(folder) = path.parent() {
             private_files::create_dir(folder)?;
         }
+
         for _ in 0..MAX_LOCK_ATTEMPTS {
             let file = private_files::open_options()
                 .create(true)
@@ -152,6 +155,7 @@ impl LockedFile {
                 Err(TryLockError::WouldBlock) => return Ok(None),
                 Err(TryLockError::Error(error)) => return Err(error),
             }
+
             let locked = LockedFile { file: UnlockOnDrop(file), path: path.to_owned() };
             // The former owner may have unlinked the file after it was opened here; the lock is
             // then on a file that no other process can find.
@@ -159,6 +163,7 @@ impl LockedFile {
                 return Ok(Some(locked));
             }
         }
+
         Err(io::Error::other(format!(
             "{} cannot be locked: another process keeps replacing it",
             path.display()

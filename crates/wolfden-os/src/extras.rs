@@ -38,14 +38,13 @@ pub fn are_enabled() -> bool {
 /// The identifiers of this machine that can be read, by the path of their file.
 #[must_use]
 pub fn machine_ids() -> BTreeMap<String, String> {
+    if !are_enabled() {
+        return BTreeMap::new();
+    }
+
     let read =
         |path: &str| Some((path.to_owned(), fs::read_to_string(path).ok()?.trim().to_owned()));
-    MACHINE_ID_FILES
-        .into_iter()
-        .filter(|_| are_enabled())
-        .filter_map(read)
-        .filter(|(_, id)| !id.is_empty())
-        .collect()
+    MACHINE_ID_FILES.into_iter().filter_map(read).filter(|(_, id)| !id.is_empty()).collect()
 }
 
 /// The type of the file system that contains `path`, such as `ext4` or `9p`.
@@ -57,6 +56,7 @@ pub fn file_system_type(path: &Path) -> Option<String> {
         let mut fields = line.split(' ').skip(1);
         Some((fields.next()?.replace("\\040", " "), fields.next()?))
     });
+
     let innermost =
         mounts.filter(|(point, _)| path.starts_with(point)).max_by_key(|(point, _)| point.len());
     innermost.map(|(_, kind)| kind.to_owned())
@@ -98,11 +98,13 @@ pub fn children(parent: i32) -> Option<Vec<i32>> {
     if !proc_path("thread-self/children")?.exists() {
         return None;
     }
+
     let tasks: Vec<_> = fs::read_dir(proc_path(&format!("{parent}/task"))?)
         .into_iter()
         .flatten()
         .flatten()
         .collect();
+
     // The children of a thread that exits pass to the first thread, so that is read last; they may
     // be listed twice then.
     let lists: String = tasks

@@ -156,6 +156,7 @@ impl LabClock {
         let path = &Path::new("Z:").join(path);
         let file = File::open(path)?;
         let state = ClockState::read(&file)?;
+
         Ok(LabClock {
             #[cfg(unix)]
             path: keeper::path_for_children(&file, path),
@@ -184,6 +185,7 @@ impl LabClock {
             now_ms =
                 if cfg!(windows) { cache.state.lab_ms } else { cache.state.time_at(system_ms()) };
         }
+
         cache.latest_ms = cache.latest_ms.max(now_ms);
         cache.latest_ms
     }

@@ -44,6 +44,7 @@ pub fn send_nonblocking(socket: &std::net::TcpStream, bytes: &[u8]) -> io::Resul
     // On macOS the standard library sets SO_NOSIGPIPE on every socket.
     #[cfg(target_os = "macos")]
     let flags = SendFlags::DONTWAIT;
+
     match send(socket, bytes, flags) {
         Ok(sent) => Ok(sent),
         Err(Errno::AGAIN | Errno::INTR) => Ok(0),

@@ -49,6 +49,7 @@ impl NodePaths {
     /// Links this node's mount point to `device`, and the disk's [`volume`] to that mount point.
     pub fn mount(&self, disk: &str, device: &Path) -> io::Result<()> {
         replace_link(&self.mount_dir().join(disk), device)?;
+
         let volume = volume(&self.shared_dir, disk);
         if !volume.is_symlink() && volume.exists() {
             // A program has created it before the disk's first mount.
@@ -57,6 +58,7 @@ impl NodePaths {
                 volume.with_file_name(format!("{disk}.stray-{}", crate::random::token())),
             )?;
         }
+
         // The link is relative, so that a copy of the shared folder does not lead to the original.
         replace_link(&volume, &Path::new("..").join(MOUNTS_DIR).join(&self.node).join(disk))
     }
@@ -84,6 +86,7 @@ impl NodePaths {
         if folder.exists() {
             fs::remove_dir_all(&folder)?;
         }
+
         // Only root can run programs under other accounts.
         if !rustix::process::geteuid().is_root() {
             return searchable_dirs::create(&folder, FOLDER_MODE);
@@ -101,6 +104,7 @@ pub fn replace_link(link: &Path, target: &Path) -> io::Result<()> {
     if let Some(parent) = link.parent() {
         searchable_dirs::create(parent, SEARCHABLE_MODE)?;
     }
+
     let draft = link.with_file_name(format!(".{}", crate::random::token()));
     std::os::unix::fs::symlink(target, &draft)?;
     fs::rename(&draft, link).inspect_err(|_| drop(fs::remove_file(&draft)))

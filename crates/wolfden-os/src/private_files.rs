@@ -28,7 +28,7 @@ pub fn create_dir(path: &Path) -> io::Result<()> {
 /// Prepares a user-specified folder, which anyone may own. It is made private if missing, or if
 /// empty and owned by this user. A non-empty one keeps its permissions, because others may use it;
 /// what a cluster creates inside is private anyway. Missing parents are made searchable, since
-/// disks may lie beside it. Returns whether it was made private.
+/// disks may be stored beside it. Returns whether it was made private.
 ///
 /// # Errors
 /// File system errors.
@@ -54,11 +54,13 @@ pub fn prepare_user_dir(path: &Path) -> io::Result<bool> {
 pub fn check_no_other_writer(path: &Path, skipped: &[&str]) -> io::Result<()> {
     let denied = |text: String| Err(io::Error::new(io::ErrorKind::PermissionDenied, text));
     let is_foreign = |metadata: &fs::Metadata| ![0, effective_uid()].contains(&metadata.uid());
+
     let metadata = fs::metadata(path)?;
     if is_foreign(&metadata) {
         check_permissions_are_stored(path)?;
         return Err(foreign_owner(metadata.uid()));
     }
+
     let write_bits =
         if metadata.gid() == rustix::process::getegid().as_raw() { 0o002 } else { 0o022 };
     if metadata.mode() & write_bits != 0 {
@@ -67,6 +69,7 @@ pub fn check_no_other_writer(path: &Path, skipped: &[&str]) -> io::Result<()> {
             new folder, or use `chmod go-w`";
         return denied(text.to_owned());
     }
+
     for entry in fs::read_dir(path)? {
         let entry = entry?;
         let is_skipped = skipped.iter().any(|name| entry.file_name() == *name);
@@ -116,6 +119,7 @@ fn check_permissions_are_stored(folder: &Path) -> io::Result<()> {
     if !probe.is_ok_and(|probe| probe.mode() & GROUP_OTHER_BITS != 0) {
         return Ok(());
     }
+
     let kind = crate::extras::file_system_type(folder)
         .map(|kind| format!(" ({kind})"))
         .unwrap_or_default();

@@ -23,7 +23,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(10);
 /// What became of an application that a previous incarnation of the monitor started.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeftOver {
-    /// There was none, or it ended by itself.
+    /// There was none, or it exited by itself.
     None,
     /// It was still running and has been killed.
     Killed,
@@ -68,7 +68,11 @@ pub fn kill_left_over(path: &Path) -> LeftOver {
 fn live_group(path: &Path) -> Option<Pid> {
     let pid: i32 = fs::read_to_string(path).ok()?.trim().parse().ok()?;
     // 1 and below would mean every process of the user.
-    let group = if pid > 1 { Pid::from_raw(pid)? } else { return None };
+    if pid <= 1 {
+        return None;
+    }
+
+    let group = Pid::from_raw(pid)?;
     let recorded = fs::read_to_string(start_time_path(path)).ok()?;
     (process_info::start_time(pid)? == recorded).then_some(group)
 }

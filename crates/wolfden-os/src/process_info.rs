@@ -81,10 +81,14 @@ pub fn with_descendants(mut members: BTreeSet<i32>) -> BTreeSet<i32> {
     if members.is_empty() {
         return members;
     }
+
     let mut others: Vec<Status> = all_pids().filter_map(system::status).collect();
     loop {
         let before = others.len();
-        others.retain(|other| !members.contains(&other.parent) || !members.insert(other.pid));
+        others.retain(|other| {
+            let is_new_member = members.contains(&other.parent) && members.insert(other.pid);
+            !is_new_member
+        });
         if others.len() == before {
             return members;
         }

@@ -23,8 +23,8 @@ const INHERITED_POSITION: u64 = 0x574F_4C46;
 /// stopped.
 const MAX_SEARCHES: usize = 20;
 
-/// The processes that show at least one of these signs, and their descendants. The calling process
-/// is never among them.
+/// The processes that meet at least one of these criteria, and their descendants. The calling
+/// process is never among them.
 #[derive(Clone, Debug, Default)]
 pub struct ProcessSet {
     /// Process IDs. The caller has made sure that they were not reused.
@@ -69,6 +69,7 @@ impl ProcessSet {
         // is the slowest.
         stop(self.live_roots().collect());
         stop(self.search(BTreeSet::new()));
+
         let heirs = self.heirs();
         // A process may have forked between being found and being stopped.
         for _ in 0..MAX_SEARCHES {
@@ -100,7 +101,8 @@ impl ProcessSet {
         stopped
     }
 
-    /// Adds to `found` the processes with any sign but an inherited file, and all descendants.
+    /// Adds to `found` the processes that meet any criterion except `inherited_files`, and all
+    /// descendants.
     fn search(&self, mut found: BTreeSet<i32>) -> BTreeSet<i32> {
         found.extend(self.live_roots());
         found.extend(self.control_groups.iter().flat_map(|group| cgroup::processes(group)));
@@ -127,10 +129,12 @@ impl ProcessSet {
             .filter(|pid| may_signal(*pid) && process_info::start_time(*pid).is_some())
     }
 
+    /// The processes that have inherited one of `inherited_files`.
     fn heirs(&self) -> BTreeSet<i32> {
         if self.inherited_files.is_empty() {
             return BTreeSet::new();
         }
+
         let is_inherited = |file: &process_info::OpenFile| {
             self.inherited_files.contains(&file.path) && file.position() == Some(INHERITED_POSITION)
         };

@@ -94,6 +94,7 @@ impl Cleaner {
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .spawn()?;
+
         // Only now may the pipe be inherited, or the cleaner would wait for itself.
         fcntl_setfd(&pipe, FdFlags::empty())?;
         Ok(Cleaner { process, _pipe: pipe })

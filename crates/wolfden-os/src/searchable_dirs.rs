@@ -20,7 +20,10 @@ pub fn create(path: &Path, mode: u32) -> io::Result<()> {
     if path.as_os_str().is_empty() || path.is_dir() {
         return Ok(());
     }
-    path.parent().map_or(Ok(()), |parent| create(parent, SEARCHABLE_MODE))?;
+
+    if let Some(parent) = path.parent() {
+        create(parent, SEARCHABLE_MODE)?;
+    }
     match DirBuilder::new().mode(mode).create(path) {
         Ok(()) => fs::set_permissions(path, Permissions::from_mode(mode)),
         Err(_) if path.is_dir() => Ok(()),

@@ -1,5 +1,5 @@
-//! Calls that may hang for ever. One into a dead network file system cannot be cancelled, so it is
-//! made on a thread that can be left behind.
+//! Calls that may hang for ever. A call into a dead network file system cannot be cancelled, so it
+//! is made on a thread that can be left behind.
 
 use std::io;
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -24,8 +24,8 @@ impl TimedCalls {
         TimedCalls { left_behind: Mutex::new(Vec::new()) }
     }
 
-    /// Calls `access` and waits for it for at most `timeout`. After that it goes on by itself, and
-    /// until it returns no further call is made.
+    /// Calls `access` and waits for at most `timeout`. After a timeout the call continues in the
+    /// background, and no further call is made until it returns.
     ///
     /// # Errors
     /// `TimedOut` if this call or an earlier one has not returned; the error of starting a thread.
@@ -68,6 +68,7 @@ impl TimedCalls {
         let thread = thread::Builder::new()
             .name("storage".into())
             .spawn(move || drop(sender.send(access())))?;
+
         let mut waits = (0..WAITS).map(|_| result.recv_timeout(timeout / WAITS));
         let Some(received) =
             waits.find(|received| !matches!(received, Err(RecvTimeoutError::Timeout)))
@@ -75,6 +76,7 @@ impl TimedCalls {
             self.lock().push(thread);
             return Err(io::ErrorKind::TimedOut.into());
         };
+
         if let Err(panic) = thread.join() {
             std::panic::resume_unwind(panic);
         }

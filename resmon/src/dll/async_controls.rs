@@ -16,7 +16,7 @@ use crate::mutex::lock;
 struct PendingControl {
     /// `None` for a call on behalf of a type.
     resource: Option<RESOURCE_HANDLE>,
-    /// What the library has ended it with.
+    /// The status that the library passed to EndControlCall.
     status: Option<u32>,
 }
 
@@ -28,21 +28,24 @@ static ENDED: Condvar = Condvar::new();
 static NEXT_CONTEXT: AtomicI64 = AtomicI64::new(1);
 
 /// Begins a control call and, if the library completes it asynchronously, waits for EndControlCall.
-/// Bounded by DeadlockTimeout, or by what the library puts in its place.
+/// Bounded by DeadlockTimeout, or by the timeout that the library passes to ExtendControlCall.
 pub(super) fn begin_and_wait(
     resource: Option<RESOURCE_HANDLE>,
     begin: impl FnOnce(i64, *mut BOOL) -> u32,
 ) -> u32 {
     let context = NEXT_CONTEXT.fetch_add(1, Ordering::Relaxed);
     lock(&PENDING).insert(context, PendingControl { resource, status: None });
+
     let mut is_async: BOOL = 0;
     let code = begin(context, &mut is_async);
+
     let is_running = |pending: &mut BTreeMap<i64, PendingControl>| {
         is_async != 0 && pending.get(&context).is_some_and(|call| call.status.is_none())
     };
     let mut pending =
         ENDED.wait_while(lock(&PENDING), is_running).unwrap_or_else(PoisonError::into_inner);
-    pending.remove(&context).and_then(|call| call.status).filter(|_| is_async != 0).unwrap_or(code)
+    let status = pending.remove(&context).and_then(|call| call.status);
+    if is_async != 0 { status.unwrap_or(code) } else { code }
 }
 
 /// EndControlCall and EndTypeControlCall.

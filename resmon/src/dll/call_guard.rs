@@ -88,6 +88,7 @@ pub(crate) fn new_worker_token() -> u64 {
         None => None,
     });
     let Some(call_info) = context else { return 0 };
+
     let mut state = lock(&STATE);
     let token = state.next_token;
     state.next_token += 1;
@@ -119,6 +120,7 @@ pub(crate) fn check(function: &str, control: u32) -> Result<(), u32> {
     let (site, call_info) = current_call_site();
     let Some(forbidden) = check_call(function, control, site) else { return Ok(()) };
     let Some(monitor) = monitor() else { return Ok(()) };
+
     let (resource_type, dll_name) = match &call_info {
         Some(call_info) => (call_info.resource_type.clone(), call_info.dll_name.clone()),
         None => sole_type().unwrap_or_else(|| (String::new(), entry_points::current_dll_name())),
@@ -127,6 +129,7 @@ pub(crate) fn check(function: &str, control: u32) -> Result<(), u32> {
     if mode == GuardMode::Off {
         return Ok(());
     }
+
     let advice = format!(
         "{} is marked {}: {}",
         forbidden.row,
@@ -141,10 +144,12 @@ pub(crate) fn check(function: &str, control: u32) -> Result<(), u32> {
         &advice,
         verifier::caller_location(),
     );
-    let entry_point = call_info
-        .as_ref()
-        .filter(|_| matches!(site, CallSite::EntryPoint(_)))
-        .map(|call_info| call_info.call);
+
+    let is_in_entry_point = matches!(site, CallSite::EntryPoint(_));
+    let entry_point = match &call_info {
+        Some(call_info) if is_in_entry_point => Some(call_info.call),
+        _ => None,
+    };
     let location = entry_point.map_or_else(|| format!("a {}", site.as_str()), str::to_owned);
     let text = format!(
         "{} in {location} ({}: {})",
@@ -153,6 +158,7 @@ pub(crate) fn check(function: &str, control: u32) -> Result<(), u32> {
         forbidden.usage.remedy()
     );
     verifier::on_forbidden_call(function, entry_point, &text);
+
     report_violation(
         &**monitor,
         forbidden,
@@ -162,6 +168,7 @@ pub(crate) fn check(function: &str, control: u32) -> Result<(), u32> {
         resource_type,
         dll_name,
     );
+
     match mode {
         GuardMode::Off | GuardMode::Warn => Ok(()),
         GuardMode::Fail => Err(ERROR_POSSIBLE_DEADLOCK),
@@ -170,8 +177,7 @@ pub(crate) fn check(function: &str, control: u32) -> Result<(), u32> {
                 .map_or(TYPE_DEADLOCK_TIMEOUT_MS, |call_info| call_info.deadlock_timeout_ms);
             // Inside an entry point DeadlockTimeout is enforced, so the service kills this monitor
             // before the sleep ends.
-            let extra_ms =
-                if matches!(site, CallSite::EntryPoint(_)) { u64::from(limit_ms) } else { 0 };
+            let extra_ms = if is_in_entry_point { u64::from(limit_ms) } else { 0 };
             std::thread::sleep(Duration::from_millis(u64::from(limit_ms) + extra_ms));
             Err(ERROR_RESOURCE_CALL_TIMED_OUT)
         }
@@ -240,6 +246,7 @@ fn report_violation(
         forbidden.row,
         entry_point.unwrap_or(site.as_str()),
     );
+
     let count = {
         let mut state = lock(&STATE);
         if state.counts.len() >= MAX_FINDINGS && !state.counts.contains_key(&key) {
@@ -252,6 +259,7 @@ fn report_violation(
     if !count.is_power_of_two() {
         return;
     }
+
     if count == 1 {
         let location = match site {
             CallSite::EntryPoint(entry) => format!("in {}", entry.name()),
@@ -267,6 +275,7 @@ fn report_violation(
         );
         monitor.log_forbidden_call(resource, &text);
     }
+
     monitor.report_finding(Finding {
         resource,
         resource_type,

@@ -82,6 +82,7 @@ pub(crate) unsafe extern "system" fn set_resource_status(
     if status.is_null() {
         return refuse_null("SetResourceStatus", "status");
     }
+
     // SAFETY: not NULL; the library promised a readable RESOURCE_STATUS by calling. Unaligned,
     // because packed C code exists.
     let status = unsafe { status.read_unaligned() };
@@ -102,6 +103,7 @@ unsafe extern "system" fn set_resource_status_ex(
     if status.is_null() {
         return refuse_null("SetResourceStatusEx", "status");
     }
+
     // SAFETY: not NULL; the library promised a readable RESOURCE_STATUS_EX by calling.
     let status = unsafe { status.read_unaligned() };
     let report = StatusReport {
@@ -164,6 +166,7 @@ unsafe extern "system" fn set_in_memory_properties(
     let Some(list) = (unsafe { read_buffer(CALL, list, size) }) else {
         return ERROR_INVALID_PARAMETER;
     };
+
     let set = |resource: &Arc<dyn ResourceCallbacks>| match resource.on_in_memory_properties(list) {
         Ok(()) => ERROR_SUCCESS,
         Err(error) => {
@@ -188,6 +191,7 @@ unsafe extern "system" fn set_internal_state(
     } else {
         return refuse(&format!("SetInternalState with the state {state}, which does not exist"));
     };
+
     to_win32_code(with_resource(handle, "SetInternalState", |resource| {
         resource.on_internal_state(bits, is_set)
     }))
@@ -199,10 +203,13 @@ unsafe extern "system" fn raise_type_notification(
     size: u32,
 ) -> u32 {
     const CALL: &str = "RaiseResTypeNotification";
-    // SAFETY: the library promised a NUL-terminated name and a buffer of this size by calling.
-    let (type_name, payload) = unsafe { (wide::read(type_name), read_buffer(CALL, payload, size)) };
+    // SAFETY: the library promised a NUL-terminated name by calling.
+    let type_name = unsafe { wide::read(type_name) };
+    // SAFETY: the library promised a buffer of this size by calling.
+    let payload = unsafe { read_buffer(CALL, payload, size) };
     let Some(type_name) = type_name else { return refuse_null(CALL, "type name") };
     let Some(payload) = payload else { return ERROR_INVALID_PARAMETER };
+
     if let Some(monitor) = monitor() {
         last_error::preserve(|| monitor.raise_type_notification(type_name, payload.to_vec()));
     }
@@ -228,10 +235,10 @@ fn report_status(handle: RESOURCE_HANDLE, mut report: StatusReport, event: usize
     if report.state == ReportedState::Unknown && report.code == ERROR_SUCCESS {
         report.code = last_error::preserve(last_error::current);
     }
+
     let exit = with_resource(handle, "SetResourceStatus", |resource| {
-        let watched_event =
-            (event != 0 && watch_failure_event(resource, handle, event)).then_some(event);
-        resource.on_status(report, watched_event)
+        let is_watched = event != 0 && watch_failure_event(resource, handle, event);
+        resource.on_status(report, is_watched.then_some(event))
     });
     match exit {
         Some(ExitState::Continue) => ResourceExitStateContinue as u32,
@@ -261,7 +268,7 @@ pub(crate) fn watch_failure_event(
     }
 }
 
-/// Looks up the handle and calls `f` with the resource. A panic is caught and ends the monitor.
+/// Looks up the handle and calls `f` with the resource. A panic is caught and stops the monitor.
 pub(super) fn with_resource<R>(
     handle: RESOURCE_HANDLE,
     call: &str,
@@ -275,6 +282,7 @@ pub(super) fn with_resource<R>(
                 return None;
             }
         };
+
         match catch_unwind(AssertUnwindSafe(|| f(&resource))) {
             Ok(result) => Some(result),
             Err(_) => {

@@ -1,8 +1,8 @@
-//! The callbacks with which a library steers the memory dumps and performance recordings of Windows
-//! (reference 01.6).
+//! The callbacks with which a library controls the memory dumps and performance recordings of
+//! Windows (reference 01.6).
 //!
-//! Neither is made here. Each request succeeds and leaves a line in the cluster log, where its
-//! author can check it.
+//! Wolfden creates neither. Each request succeeds and leaves a line in the cluster log, where the
+//! library's author can check it.
 
 use resapi_sys_mock::abi::{BOOL, LPCWSTR, RESOURCE_HANDLE};
 use resapi_sys_mock::wide;
@@ -30,8 +30,10 @@ pub(super) unsafe extern "system" fn change_type_process(
     is_add: BOOL,
 ) -> u32 {
     const CALL: &str = "ChangeResTypeProcessForDumps";
-    // SAFETY: each is NULL or NUL-terminated, as the library promised by calling.
-    let (type_name, name) = unsafe { (wide::read(type_name), wide::read(name)) };
+    // SAFETY: NULL or NUL-terminated, as the library promised by calling.
+    let type_name = unsafe { wide::read(type_name) };
+    // SAFETY: as above.
+    let name = unsafe { wide::read(name) };
     let Some(type_name) = type_name else { return refuse_null(CALL, "type name") };
     let text = format!("{CALL} of '{type_name}': {}", describe_change(name, process_id, is_add));
     last_error::preserve(|| log_diagnostic(Level::Information, &text));

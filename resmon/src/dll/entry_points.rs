@@ -56,14 +56,14 @@ pub(crate) struct ProbeResult {
     pub(crate) output: Vec<u8>,
 }
 
-/// The RESID that Open returned: the library's opaque identifier of a resource instance. Beside it,
-/// the RESOURCE_HANDLE that Open was given.
+/// The RESID that Open returned (the library's opaque identifier of a resource instance), and the
+/// RESOURCE_HANDLE that Open was given.
 #[derive(Debug)]
 pub(crate) struct Resid(RESID, isize);
 
-// SAFETY: the value is opaque to us. That entry points may be called with it on any thread, and
-// Terminate at the same time as others, is what a library promises by implementing the interface
-// (reference 01.3).
+// SAFETY: the value is opaque to us. By implementing the interface, a library promises that its
+// entry points may be called with the value on any thread, and that Terminate may overlap other
+// calls (reference 01.3).
 unsafe impl Send for Resid {}
 // SAFETY: as above.
 unsafe impl Sync for Resid {}
@@ -155,13 +155,11 @@ impl LoadedType {
         if table.is_null() {
             return Err(FunctionTableError::Null);
         }
+
         // SAFETY: not NULL; size and version are the first eight bytes of every table.
-        let (size, version) = unsafe {
-            (
-                ptr::addr_of!((*table).TableSize).read_unaligned(),
-                ptr::addr_of!((*table).Version).read_unaligned(),
-            )
-        };
+        let size = unsafe { ptr::addr_of!((*table).TableSize).read_unaligned() };
+        // SAFETY: as above.
+        let version = unsafe { ptr::addr_of!((*table).Version).read_unaligned() };
         if !(min_version..=max_version).contains(&version) {
             return Err(FunctionTableError::VersionNotOffered {
                 version,
@@ -169,6 +167,7 @@ impl LoadedType {
                 max: max_version,
             });
         }
+
         let required_size = match version {
             CLRES_VERSION_V1_00 => CLRES_V1_FUNCTION_SIZE,
             CLRES_VERSION_V2_00 => CLRES_V2_FUNCTION_SIZE,
@@ -179,11 +178,13 @@ impl LoadedType {
         if size < required_size {
             return Err(FunctionTableError::TooSmall { size, version, required_size });
         }
+
         // SAFETY: the library promised a table of this version, and its size was checked.
         let entries = unsafe { EntryPoints::read(table, version) };
         if let Some(entry_point) = entries.first_missing() {
             return Err(FunctionTableError::MissingEntryPoint { entry_point });
         }
+
         Ok(Self {
             type_name: type_name.into(),
             dll,
@@ -225,6 +226,7 @@ impl LoadedType {
                 open.expect(VALIDATED)(name.as_ptr(), key as HKEY, handle, flags)
             },
         });
+
         match last_error::take() {
             _ if !resid.is_null() => Ok(Resid(resid, handle)),
             ERROR_SUCCESS => Err(ERROR_GEN_FAILURE),
@@ -242,8 +244,10 @@ impl LoadedType {
     /// Calls Online. Returns the Win32 code and the event handle (0 for none).
     pub(crate) fn online(&self, resid: &Resid, arguments: &Arguments) -> (u32, usize) {
         let mut input = arguments.input.clone();
-        let (size, input) = (input.len() as u32, buffer_pointer(&mut input));
+        let size = input.len() as u32;
+        let input = buffer_pointer(&mut input);
         let mut event: HANDLE = ptr::null_mut();
+
         let code = self.enter(|| match self.entry_points.online {
             // SAFETY: an open RESID of this library; `event` is ours.
             OnlineFn::V1(online) => unsafe { online.expect(VALIDATED)(resid.0, &mut event) },
@@ -259,7 +263,9 @@ impl LoadedType {
         let destination = arguments.destination.as_deref().map(wide::to_units);
         let destination = destination.as_ref().map_or(ptr::null(), |name| name.as_ptr());
         let mut input = arguments.input.clone();
-        let (size, input) = (input.len() as u32, buffer_pointer(&mut input));
+        let size = input.len() as u32;
+        let input = buffer_pointer(&mut input);
+
         self.enter(|| match self.entry_points.offline {
             // SAFETY: an open RESID of this library.
             OfflineFn::V1(offline) => unsafe { offline.expect(VALIDATED)(resid.0) },
@@ -311,11 +317,13 @@ impl LoadedType {
     /// Calls ResourceControl. `code` may have [`CONTROL_AS_USER`]. Returns the Win32 code and the
     /// output.
     pub(crate) fn control(&self, resid: &Resid, code: u32, input: &[u8]) -> (u32, Vec<u8>) {
-        let as_user = self.entry_points.control_as_user.filter(|_| code & CONTROL_AS_USER != 0);
+        let as_user =
+            if code & CONTROL_AS_USER != 0 { self.entry_points.control_as_user } else { None };
         let code = code & !CONTROL_AS_USER;
         let Some(control) = as_user else {
             return self.with_buffers(input, |buffers| self.control_into(resid, code, buffers));
         };
+
         self.with_buffers(
             input,
             |&ControlBuffers { input, input_size, output, output_size, returned }| {
@@ -414,6 +422,7 @@ impl LoadedType {
             output_size: output_bytes as u32,
             returned: &raw mut returned,
         };
+
         let code = self.enter(|| call(&buffers));
         let has_overrun = output[output_bytes..].iter().any(|byte| *byte != CANARY);
         output.truncate(output_bytes.min(returned as usize));
@@ -424,11 +433,12 @@ impl LoadedType {
     /// ERROR_INVALID_FUNCTION.
     pub(crate) fn type_control(&self, code: u32, input: &[u8]) -> (u32, Vec<u8>) {
         let as_user =
-            self.entry_points.type_control_as_user.filter(|_| code & CONTROL_AS_USER != 0);
+            if code & CONTROL_AS_USER != 0 { self.entry_points.type_control_as_user } else { None };
         let code = code & !CONTROL_AS_USER;
         let Some(control) = as_user else {
             return self.with_buffers(input, |buffers| self.type_control_into(code, buffers));
         };
+
         let name = wide::to_units(&self.type_name);
         self.with_buffers(
             input,
@@ -499,6 +509,7 @@ impl LoadedType {
         let Ok(input_size) = u32::try_from(input.len()) else {
             return (ERROR_INVALID_PARAMETER, Vec::new());
         };
+
         let mut input = input.to_vec();
         let mut output = vec![0_u8; INITIAL_CONTROL_BUFFER_BYTES];
         loop {
@@ -512,6 +523,7 @@ impl LoadedType {
             };
             let code = self.enter(|| call(&buffers));
             let needed = returned as usize;
+
             if code == ERROR_MORE_DATA && needed > output.len() && needed <= MAX_CONTROL_OUTPUT {
                 output = vec![0; needed];
                 continue;
@@ -525,6 +537,7 @@ impl LoadedType {
                 log_diagnostic(Level::Error, &text);
                 return (ERROR_INVALID_DATA, Vec::new());
             }
+
             output.truncate(if code == ERROR_SUCCESS { needed } else { 0 });
             return (code, output);
         }
@@ -595,13 +608,11 @@ impl EntryPoints {
                 }
             }
             CLRES_VERSION_V4_00 => {
-                // SAFETY: see above; V4 begins with the slots of V3.
-                let (functions, v3) = unsafe {
-                    (
-                        ptr::addr_of!((*table).Anonymous.V4Functions).read_unaligned(),
-                        Self::read(table, CLRES_VERSION_V3_00),
-                    )
-                };
+                // SAFETY: see above.
+                let functions =
+                    unsafe { ptr::addr_of!((*table).Anonymous.V4Functions).read_unaligned() };
+                // SAFETY: V4 begins with the slots of V3.
+                let v3 = unsafe { Self::read(table, CLRES_VERSION_V3_00) };
                 Self {
                     control_as_user: functions.BeginResourceControlAsUser,
                     type_control_as_user: functions.BeginResourceTypeControlAsUser,

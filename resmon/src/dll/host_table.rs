@@ -34,8 +34,8 @@ pub(crate) const MAX_EVENTS: usize = 65_536;
 const FIRST_KEY: usize = 0x4000_0000;
 const FIRST_EVENT: usize = 0x5000_0000;
 
-/// What `libclusapi`, `libresutils` and the types that are linked in are given. They consult the
-/// call guard themselves.
+/// The table that is passed to `libclusapi`, `libresutils` and the linked-in types. They consult
+/// the call guard themselves.
 pub(crate) static HOST_TABLE: HostTable = table::<RegistryAndEvents>();
 
 /// The monitor's implementation of the host table.
@@ -91,8 +91,8 @@ pub(crate) fn close_resource_keys(owner: isize) -> usize {
     INSTANCE.with_keys(|keys| keys.remove_matching(|key| key.owner == owner)).saturating_sub(1)
 }
 
-/// How many keys from `GetClusterKey` and its like a resource has left open. They stay open, and
-/// are counted only once.
+/// How many keys from `GetClusterKey` and similar functions a resource has left open. They stay
+/// open, and are counted only once.
 pub(crate) fn take_session_keys(resource: Guid) -> usize {
     let mut keys = lock(&SESSION_KEYS);
     let before = keys.len();
@@ -107,6 +107,7 @@ pub(crate) fn watch_event(event: usize, resource: isize) -> Result<(), HandleErr
     if event < FIRST_EVENT && super::windows::watch_event(event, resource) {
         return Ok(());
     }
+
     let is_signalled = INSTANCE.with_events(|events| {
         let event = events.get_mut(event)?;
         event.watcher = Some(resource);
@@ -175,6 +176,7 @@ impl RegistryAndEvents {
         if sub_key.starts_with('\\') {
             return Err(ERROR_INVALID_NAME);
         }
+
         let path = match (parent.path.as_str(), sub_key) {
             (path, "") => path.to_owned(),
             ("", sub_key) => sub_key.to_owned(),
@@ -200,9 +202,12 @@ impl RegistryAndEvents {
         let path = self.key(key)?.path;
         let cached =
             self.with_keys(|keys| keys.get(key).ok().and_then(|entry| entry.listing.clone()));
-        if let Some(listing) = cached.filter(|_| index > 0) {
+        if index > 0
+            && let Some(listing) = cached
+        {
             return Ok(listing);
         }
+
         let RegistryResponse::Listing { values, subkeys } =
             call_registry(RegistryCall::List { path })?
         else {
@@ -264,9 +269,9 @@ impl Host for RegistryAndEvents {
 
     fn note_key(&self, key: usize, is_open: bool) {
         let mut keys = lock(&SESSION_KEYS);
-        match call_guard::current_resource().filter(|_| is_open && keys.len() < MAX_KEYS) {
-            Some(resource) => keys.insert(key, resource),
-            None => keys.remove(&key),
+        match call_guard::current_resource() {
+            Some(resource) if is_open && keys.len() < MAX_KEYS => keys.insert(key, resource),
+            _ => keys.remove(&key),
         };
     }
 
@@ -333,15 +338,13 @@ impl Host for RegistryAndEvents {
         let to_notify = self.with_events(|events| {
             let event = events.get_mut(event)?;
             event.is_signalled = true;
-            Ok(event.watcher.filter(|_| event.consume()))
+            Ok(if event.consume() { event.watcher } else { None })
         });
-        match to_notify {
-            Ok(watcher) => {
-                watcher.into_iter().for_each(notify_signalled);
-                Ok(())
-            }
-            Err(error) => Err(reject_handle(event, &error)),
+
+        if let Some(watcher) = to_notify.map_err(|error| reject_handle(event, &error))? {
+            notify_signalled(watcher);
         }
+        Ok(())
     }
 
     fn close_event(&self, event: usize) -> Result<(), u32> {
@@ -400,6 +403,7 @@ impl Host for RegistryAndEvents {
             DESCRIBE_RESOURCE => call_guard::check("GetClusterResourceState", 0),
             code => call_guard::check("ClusterResourceControl", code),
         }?;
+
         let call = RegistryCall::QueryCluster {
             path: self.key(key)?.path,
             resource: resource.into(),
@@ -407,9 +411,8 @@ impl Host for RegistryAndEvents {
             input: input.into(),
         };
         let monitor = monitor().ok_or(ERROR_NOT_READY)?;
-        match trace::registry_call(call, |call| monitor.registry(call))
-            .map_err(|refusal| refusal.code)?
-        {
+        let response = trace::registry_call(call, |call| monitor.registry(call));
+        match response.map_err(|refusal| refusal.code)? {
             RegistryResponse::Value { bytes, .. } => Ok(bytes),
             RegistryResponse::Done { .. } | RegistryResponse::Listing { .. } => {
                 Err(ERROR_INTERNAL_ERROR)

@@ -1,9 +1,9 @@
 //! Explains what is wrong with a Windows DLL, by reading its file and those of its imports.
 //!
 //! It decides nothing: a DLL that Wine's loader accepts is used. But the loader reports a failure
-//! as a bare number, and accepts an import that does not exist, whose call then ends the monitor.
-//! This names the problem: wrong architecture, a corrupt file, no resource DLL exports, a missing
-//! dependency or an unresolved import.
+//! as a bare number, and accepts an import that does not exist, whose call then crashes the
+//! monitor. This names the problem: wrong architecture, a corrupt file, no resource DLL exports, a
+//! missing dependency or an unresolved import.
 //!
 //! Not detected: functions that Wine exports as stubs, and functions that the DLL looks up at run
 //! time.
@@ -26,7 +26,7 @@ use crate::protocol::DelayedImport;
 /// How many missing DLLs or functions are named.
 const MAX_REPORTED_NAMES: usize = 8;
 
-/// How many DLLs that lie beside a resource DLL are followed for what they import.
+/// How many DLLs in a resource DLL's directory have their own imports checked.
 const MAX_ADJACENT_DLLS: usize = 256;
 
 /// The cluster API libraries. Wolfden's builds of these are always used, whatever else has the same
@@ -50,7 +50,11 @@ pub(crate) enum DllError {
         .names.join(", ")
     )]
     MissingDlls { importer: PathBuf, names: Vec<String> },
-    #[error("{importer} imports {} from {file}, which does not export it. {}", .functions.join(", "), .origin.remedy())]
+    #[error(
+        "{importer} imports {} from {file}, which does not export it. {}",
+        .functions.join(", "),
+        .origin.remedy()
+    )]
     MissingExports { importer: PathBuf, file: PathBuf, origin: DllOrigin, functions: Vec<String> },
 }
 
@@ -83,8 +87,10 @@ pub(crate) fn check(path: &Path, api_dir: &Path, search_dirs: &[PathBuf]) -> Res
     let bytes = read(path)?;
     let direct_imports = resource_dll_imports(&bytes)
         .map_err(|error| DllError::BadImage { path: path.to_owned(), error })?;
+
     let search_path = DllSearchPath::new(path, api_dir, search_dirs);
-    let (mut pending, mut visited) = (vec![(path.to_owned(), direct_imports)], BTreeSet::new());
+    let mut pending = vec![(path.to_owned(), direct_imports)];
+    let mut visited = BTreeSet::new();
     while let Some((importer, imports)) = pending.pop() {
         check_imports(&importer, &imports, &search_path)?;
         // Adjacent DLLs are loaded with it and have imports of their own. System DLLs are assumed
@@ -92,11 +98,10 @@ pub(crate) fn check(path: &Path, api_dir: &Path, search_dirs: &[PathBuf]) -> Res
         for file in imports.iter().filter_map(|import| search_path.adjacent_file(import)) {
             if visited.len() < MAX_ADJACENT_DLLS && visited.insert(file.clone()) {
                 let bytes = read(&file)?;
-                let imports = parse(&bytes).and_then(|image| read_imports(&image));
-                pending.push((
-                    file.clone(),
-                    imports.map_err(|error| DllError::bad_dependency(path, &file, error))?,
-                ));
+                let imports = parse(&bytes)
+                    .and_then(|image| read_imports(&image))
+                    .map_err(|error| DllError::bad_dependency(path, &file, error))?;
+                pending.push((file, imports));
             }
         }
     }
@@ -115,6 +120,7 @@ fn check_imports(
     if !names.is_empty() {
         return Err(DllError::MissingDlls { importer: path.to_owned(), names });
     }
+
     for import in imports {
         if let Some(MissingExports { file, origin, functions }) =
             search_path.missing_exports(path, import)?
@@ -220,7 +226,7 @@ impl DllSearchPath {
         is_available(import, &self.names)
     }
 
-    /// The file of an import, when it lies beside the resource DLL.
+    /// The file of an import, if it is in the resource DLL's directory.
     fn adjacent_file(&self, import: &Import) -> Option<PathBuf> {
         let name = file_name_of(&import.dll);
         let (_, dir) = self.dirs.iter().find(|(origin, _)| *origin == DllOrigin::Adjacent)?;
@@ -245,14 +251,17 @@ impl DllSearchPath {
             // The monitor has loaded its own, whatever else has the name.
             DllOrigin::System => !is_cluster_api,
         };
+
         let dirs = self.dirs.iter().filter(|(origin, _)| is_searched(*origin));
         let mut candidates = dirs.filter_map(|(origin, dir)| Some((*origin, file_in(dir, &name)?)));
         let Some((origin, file)) = candidates.next() else { return Ok(None) };
+
         let exported = ExportSet::load(path, &file)?;
         if origin == DllOrigin::System && exported.names.is_empty() {
             // A Wine built without a Windows compiler has placeholder DLLs without exports.
             return Ok(None);
         }
+
         let is_exported = |function: &&Function| match function {
             Function::Name(wanted) => exported.names.contains(wanted.as_bytes()),
             // Our ordinals differ from those of the real libraries.

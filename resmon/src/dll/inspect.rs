@@ -48,17 +48,20 @@ pub(crate) fn inspect(
     let accepts_any_name =
         negotiate(dll, startup, NONEXISTENT_TYPE, CLRES_VERSION_V1_00, CLRES_VERSION_V4_00).code
             == ERROR_SUCCESS;
+
     let is_type = |name: &&String| {
         let negotiated = negotiate(dll, startup, name, CLRES_VERSION_V1_00, CLRES_VERSION_V4_00);
         negotiated.code == ERROR_SUCCESS
     };
     // If the library accepts any name, only the first candidate, the one explicitly requested, is
     // meaningful.
-    let names: Vec<&String> = match accepts_any_name {
-        true => candidates.iter().take(1).collect(),
-        false => candidates.iter().filter(is_type).take(MAX_TYPES).collect(),
+    let names: Vec<&String> = if accepts_any_name {
+        candidates.iter().take(1).collect()
+    } else {
+        candidates.iter().filter(is_type).take(MAX_TYPES).collect()
     };
     let types = names.into_iter().map(|name| inspect_type(dll, startup, name)).collect();
+
     #[cfg(windows)]
     let (unresolved_imports, delayed_imports) = {
         use super::windows_loader::{delayed_imports, unresolved_imports};
@@ -67,6 +70,7 @@ pub(crate) fn inspect(
     };
     #[cfg(not(windows))]
     let (unresolved_imports, delayed_imports) = (None, Vec::new());
+
     LibraryInspection {
         has_startup: startup.startup.is_some(),
         has_startup_ex: startup.startup_ex.is_some(),
@@ -80,7 +84,9 @@ pub(crate) fn inspect(
 fn inspect_type(dll: &Arc<str>, startup: StartupExports, name: &str) -> InspectedType {
     let negotiated =
         VERSION_RANGES.iter().map(|(min, max)| negotiate(dll, startup, name, *min, *max)).collect();
-    let (min, max) = (CLRES_VERSION_V1_00, CLRES_VERSION_V4_00);
+
+    let min = CLRES_VERSION_V1_00;
+    let max = CLRES_VERSION_V4_00;
     let (_, table) = call_startup(dll, startup, name, (min, max), false);
     // SAFETY: Startup promised a static table by answering success; NULL is allowed.
     let loaded_type = unsafe { LoadedType::from_table(name, Arc::clone(dll), table, min, max) };

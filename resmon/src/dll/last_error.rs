@@ -1,9 +1,9 @@
 //! The last error that a library sets on a thread (reference 01.3, 01.4).
 //!
-//! On Windows it is the system's, which every access to a thread-local variable clears
-//! (TlsGetValue). So it is read as the first thing after a library has had the thread, and written
-//! as the last before it gets it. Elsewhere, and from the types that are linked in, it arrives
-//! through the host table.
+//! On Windows it is the system's last error, which every access to a thread-local variable clears
+//! (TlsGetValue). So it is read immediately after a library hands over control, and written
+//! immediately before the library gets control. On other systems, and from the linked-in types, it
+//! arrives through the host table.
 
 use std::cell::Cell;
 
@@ -32,7 +32,7 @@ pub(super) fn preserve<R>(callback: impl FnOnce() -> R) -> R {
     result
 }
 
-/// The last error of this thread, which stays.
+/// Returns the last error of this thread without clearing it.
 pub(super) fn current() -> u32 {
     match of_system() {
         0 => LAST_ERROR.get(),

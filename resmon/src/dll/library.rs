@@ -106,7 +106,8 @@ impl LibraryFile {
 fn same_bytes(mut first: &File, mut second: &File) -> std::io::Result<bool> {
     first.rewind()?;
     second.rewind()?;
-    let (mut a, mut b) = (Vec::new(), Vec::new());
+    let mut a = Vec::new();
+    let mut b = Vec::new();
     loop {
         a.clear();
         b.clear();
@@ -146,10 +147,11 @@ pub(crate) fn is_present(dll_name: &str, loaded: LibraryVersion) -> Option<bool>
 /// library loaded under the same name.
 #[cfg(not(windows))]
 fn unique_load_path(path: PathBuf, load_count: usize) -> PathBuf {
-    let Some((folder, name)) = path.parent().zip(path.file_name()).filter(|_| load_count > 0)
-    else {
+    if load_count == 0 {
         return path;
-    };
+    }
+    let Some((folder, name)) = path.parent().zip(path.file_name()) else { return path };
+
     let padding = "./".repeat(load_count);
     // `join` preserves the `./` components, although path comparison ignores them.
     folder.join(padding).join(name)
@@ -170,6 +172,7 @@ pub(super) fn load(dll_name: &str) -> Result<StartupExports, LoadError> {
     if !cfg!(windows) {
         check_format(&path)?;
     }
+
     let version = version(dll_name);
     let dll: Arc<str> = dll_name.into();
     #[cfg(windows)]
@@ -180,29 +183,33 @@ pub(super) fn load(dll_name: &str) -> Result<StartupExports, LoadError> {
         loaded.push(Arc::clone(&dll));
         unique_load_path(path, load_count)
     };
-    // SAFETY: the user registered this file as a resource library; that running its initialisers is
-    // wanted is their promise.
+
+    // SAFETY: the user registered this file as a resource library, and so wants its initialisers to
+    // run.
     let library =
         entry_points::with_current_dll(&dll, || unsafe { open(&path) }).map_err(|error| {
             explain(dll_name, &path, LoadError::Loader { path: path.clone(), error })
         })?;
     #[cfg(not(windows))]
     let library = entry_points::with_current_dll(&dll, || call_dll_main(library, &path))?;
+
     // Never unloaded: see the module documentation.
     let library: &'static libloading::Library = Box::leak(Box::new(library));
     bind_call_guard(&dll, library);
     lock(&LISTED_TYPES).push((Arc::clone(&dll), list_types(&dll, library)));
+
     // SAFETY: an export of this name has this signature, which the library promises by exporting it
     // (reference 01.2).
     let startup_ex = unsafe { library.get::<STARTUP_EX_ROUTINE>(b"StartupEx\0") };
     // SAFETY: as above.
     let startup = unsafe { library.get::<STARTUP_ROUTINE>(b"Startup\0") };
-    let (startup, startup_ex) =
-        (startup.ok().map(|symbol| *symbol), startup_ex.ok().map(|symbol| *symbol));
+    let startup = startup.ok().map(|symbol| *symbol);
+    let startup_ex = startup_ex.ok().map(|symbol| *symbol);
     let startup = StartupExports { startup, startup_ex, version };
     if startup.startup.is_none() && startup.startup_ex.is_none() {
         return Err(explain(dll_name, &path, LoadError::NoStartup { path: path.clone() }));
     }
+
     #[cfg(windows)]
     if let Some((level, text)) = windows_loader::unresolved_imports(&path) {
         super::log_diagnostic(level, &text);
@@ -230,6 +237,7 @@ fn call_dll_main(
     else {
         return Ok(library);
     };
+
     let module = Library::from(library).into_raw();
     // SAFETY: as above. The last argument is NULL for a library that is loaded at run time.
     let notify = |reason| unsafe { dll_main(module, reason, std::ptr::null_mut()) };
@@ -238,6 +246,7 @@ fn call_dll_main(
         notify(DLL_PROCESS_DETACH);
         return Err(LoadError::DllMainFailed { path: path.to_owned() });
     }
+
     // SAFETY: the handle came from `into_raw` above.
     Ok(unsafe { Library::from_raw(module) }.into())
 }
@@ -248,8 +257,7 @@ pub(super) fn load_without_monitor(
 ) -> Result<&'static libloading::Library, LoadError> {
     let path = find(dll_name)?;
     check_format(&path)?;
-    // SAFETY: the user named this file as a resource library; that running its initialisers is
-    // wanted is their promise.
+    // SAFETY: the user named this file as a resource library, and so wants its initialisers to run.
     match unsafe { libloading::Library::new(&path) } {
         Ok(library) => Ok(Box::leak(Box::new(library))),
         Err(error) => Err(LoadError::Loader { path, error }),
@@ -272,16 +280,17 @@ fn list_types(dll: &Arc<str>, library: &libloading::Library) -> Vec<String> {
     else {
         return Vec::new();
     };
+
     // SAFETY: as above.
     let mut next = entry_points::with_current_dll(dll, || unsafe { list() });
     let mut names = Vec::new();
     while names.len() < MAX_LISTED_TYPES {
-        // SAFETY: the library promised NUL-terminated texts one after the other, of which the last
-        // is empty.
+        // SAFETY: the library promised consecutive NUL-terminated strings, of which the last is
+        // empty.
         let Some(name) = (unsafe { wide::read(next) }).filter(|name| !name.is_empty()) else {
             break;
         };
-        // SAFETY: behind the NUL of a text that is not the last there is another text.
+        // SAFETY: every string but the last has another string after its NUL.
         next = unsafe { next.add(name.encode_utf16().count() + 1) };
         names.push(name);
     }
@@ -293,8 +302,8 @@ fn list_types(dll: &Arc<str>, library: &libloading::Library) -> Vec<String> {
 #[cfg(not(windows))]
 unsafe fn open(path: &Path) -> Result<libloading::Library, libloading::Error> {
     use libloading::os::unix::{Library, RTLD_LAZY, RTLD_LOCAL, RTLD_NOW};
-    // Without the cluster API, a library that needs it is refused now, and does not end the process
-    // at its first call.
+    // Without the cluster API, a library that needs it is refused now, and does not crash the
+    // process at its first call.
     let binding = if load_cluster_api(path) { RTLD_LAZY } else { RTLD_NOW };
     // SAFETY: the promise of the caller.
     unsafe { Library::open(Some(path), binding | RTLD_LOCAL) }.map(Into::into)
@@ -307,6 +316,7 @@ unsafe fn open(path: &Path) -> Result<libloading::Library, libloading::Error> {
 fn load_cluster_api(resource_library: &Path) -> bool {
     use libloading::os::unix::{Library, RTLD_GLOBAL, RTLD_LAZY};
     static IS_LOADED: std::sync::OnceLock<bool> = std::sync::OnceLock::new();
+
     let load = |name: &str| {
         let path =
             cluster_api_paths(name, resource_library).into_iter().find(|path| path.is_file())?;
@@ -321,6 +331,7 @@ fn load_cluster_api(resource_library: &Path) -> bool {
             }
         }
     };
+
     *IS_LOADED.get_or_init(|| {
         // In this order: resutils depends on clusapi.
         let Some(clusapi) = load("clusapi") else {
@@ -331,6 +342,7 @@ fn load_cluster_api(resource_library: &Path) -> bool {
             super::log_diagnostic(Level::Warning, &text);
             return false;
         };
+
         bind_call_guard(&"clusapi".into(), load("resutils").unwrap_or(clusapi));
         true
     })
@@ -361,6 +373,7 @@ fn bind_call_guard(dll: &Arc<str>, library: &libloading::Library) {
         // SAFETY: an export of this name has this signature, which the library promises by
         // exporting it.
         let Ok(bind) = (unsafe { library.get::<BIND_ROUTINE>(name.as_bytes()) }) else { continue };
+
         // SAFETY: the table is static; its functions keep the promises of `resapi_sys_mock::host`.
         let code = entry_points::with_current_dll(dll, || unsafe {
             bind(super::verifier::wrap_host_table(&host_table::HOST_TABLE))
@@ -381,12 +394,12 @@ fn bind_call_guard(dll: &Arc<str>, library: &libloading::Library) {
 fn load_cluster_libraries() {
     static ONCE: std::sync::Once = std::sync::Once::new();
     ONCE.call_once(|| {
-        let beside = wolfden_os::current_exe()
+        let exe_dir = wolfden_os::current_exe()
             .ok()
             .and_then(|executable| executable.parent().map(Path::to_owned));
         for name in ["clusapi.dll", "resutils.dll"] {
             let Some(path) =
-                beside.as_ref().map(|dir| dir.join(name)).filter(|path| path.is_file())
+                exe_dir.as_ref().map(|dir| dir.join(name)).filter(|path| path.is_file())
             else {
                 super::log_diagnostic(
                     Level::Warning,
@@ -394,6 +407,7 @@ fn load_cluster_libraries() {
                 );
                 continue;
             };
+
             // SAFETY: our own library; its initialisers do not depend on where it is loaded from.
             match unsafe { open(&path) } {
                 // Never unloaded, like all libraries.
@@ -437,11 +451,13 @@ fn candidate_paths(
     if name.is_absolute() {
         return vec![name.to_owned()];
     }
+
     let exe_dir = executable.and_then(Path::parent);
     let dirs = exe_dir.map(|dir| dir.join(RESOURCES_DIR)).into_iter();
     let dirs = dirs
         .chain(exe_dir.map(Path::to_owned))
         .chain(dll_dir.filter(|dir| !dir.is_empty()).map(PathBuf::from));
+
     let mut names = vec![OsString::from(dll_name)];
     if name.extension().is_none() {
         // `hello` stands for libhello.so, libhello.dylib or hello.dll, so that one name serves all
@@ -456,14 +472,15 @@ fn check_format(path: &Path) -> Result<(), LoadError> {
     let unreadable = |error| LoadError::Unreadable { path: path.to_owned(), error };
     let file = File::open(path).map_err(unreadable)?;
     let header = read_at(&file, 0, HEADER_BYTES).map_err(unreadable)?;
+
     let mismatch = match format_mismatch(&header) {
+        Some(mismatch) => mismatch,
         None if is_incomplete_elf(&file, &header).map_err(unreadable)? => {
-            Some(FormatMismatch::Incomplete)
+            FormatMismatch::Incomplete
         }
-        mismatch => mismatch,
+        None => return Ok(()),
     };
-    mismatch
-        .map_or(Ok(()), |mismatch| Err(LoadError::WrongFormat { path: path.to_owned(), mismatch }))
+    Err(LoadError::WrongFormat { path: path.to_owned(), mismatch })
 }
 
 /// Up to `length` bytes; fewer where the file ends.
@@ -474,8 +491,8 @@ fn read_at(mut file: &File, offset: u64, length: u64) -> std::io::Result<Vec<u8>
     Ok(bytes)
 }
 
-/// Whether a 64-bit ELF file lacks its end. The dynamic loader maps such a file without looking,
-/// and the first access to the missing part ends the process (SIGBUS).
+/// Whether a 64-bit ELF file lacks its end. The dynamic loader maps such a file without checking,
+/// and the first access to the missing part crashes the process (SIGBUS).
 ///
 /// Linkers put the table of sections last, so its last entry is missing from a file that is being
 /// copied, or is zeros if the space was allocated first. A file whose table was stripped is not
@@ -486,6 +503,7 @@ fn is_incomplete_elf(file: &File, header: &[u8]) -> std::io::Result<bool> {
     if !header.starts_with(b"\x7fELF\x02\x01") {
         return Ok(false);
     }
+
     let little_endian = |bytes: &[u8]| {
         bytes.iter().rev().fold(0u64, |number, byte| (number << 8) | u64::from(*byte))
     };
@@ -497,6 +515,7 @@ fn is_incomplete_elf(file: &File, header: &[u8]) -> std::io::Result<bool> {
     if entries < 2 {
         return Ok(false);
     }
+
     let last = read_at(file, table.saturating_add((entries - 1) * entry_bytes), entry_bytes)?;
     Ok((last.len() as u64) < entry_bytes || last.iter().all(|byte| *byte == 0))
 }
@@ -508,6 +527,7 @@ fn format_mismatch(header: &[u8]) -> Option<FormatMismatch> {
     // Mach-O: a 64-bit file, or a universal one.
     let mach = has_magic(&[0xcf, 0xfa, 0xed, 0xfe]) || has_magic(&[0xca, 0xfe, 0xba, 0xbe]);
     let windows = has_magic(b"MZ");
+
     match NATIVE_FORMAT {
         Format::Pe if windows => None,
         Format::MachO if mach => None,
@@ -524,6 +544,7 @@ fn elf_mismatch(header: &[u8]) -> Option<FormatMismatch> {
     const KIND: usize = 16;
     const MACHINE: usize = 18;
     const SHARED_OBJECT: u16 = 3;
+
     let read_u16 = |offset: usize| {
         header.get(offset..offset + 2).map(|bytes| u16::from_le_bytes([bytes[0], bytes[1]]))
     };
@@ -532,6 +553,7 @@ fn elf_mismatch(header: &[u8]) -> Option<FormatMismatch> {
     else {
         return Some(FormatMismatch::Truncated);
     };
+
     let own_class = if cfg!(target_pointer_width = "64") { 2 } else { 1 };
     let own_machine = match std::env::consts::ARCH {
         "x86_64" => Some(62),
@@ -541,6 +563,7 @@ fn elf_mismatch(header: &[u8]) -> Option<FormatMismatch> {
         "riscv64" => Some(243),
         _ => None,
     };
+
     if *class != own_class || own_machine.is_some_and(|own| own != machine) {
         return Some(FormatMismatch::OtherProcessor { machine });
     }

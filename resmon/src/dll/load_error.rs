@@ -22,7 +22,10 @@ pub enum LoadError {
         join_paths(.searched)
     )]
     NotFound { dll_name: String, searched: Vec<PathBuf> },
-    #[error("{} cannot be read: {error}. Give the Cluster service account read access", .path.display())]
+    #[error(
+        "{} cannot be read: {error}. Give the Cluster service account read access",
+        .path.display()
+    )]
     Unreadable { path: PathBuf, error: io::Error },
     #[error("{} is {mismatch}", .path.display())]
     WrongFormat { path: PathBuf, mismatch: FormatMismatch },

@@ -86,7 +86,7 @@ pub(crate) trait MonitorCallbacks: Send + Sync {
     fn registry(&self, call: RegistryCall) -> Result<RegistryResponse, Refusal>;
     /// Writes a line to the cluster log that belongs to no resource.
     fn log_diagnostic(&self, level: Level, text: &str);
-    /// Writes what a library has given to a log of Windows to the cluster log, attributed to
+    /// Copies a library's event log or debug output to the cluster log, attributed to
     /// `resource` if it is known.
     #[cfg(windows)]
     fn log_library_output(&self, _resource: Option<Guid>, level: Level, text: &str) {
@@ -101,7 +101,7 @@ pub(crate) trait MonitorCallbacks: Send + Sync {
     fn raise_type_notification(&self, type_name: String, payload: Vec<u8>);
     /// ExtendTypeControlCall: the type's control call in progress has this long from now on.
     fn extend_type_control(&self, timeout_ms: u32);
-    /// Our own code panicked while a library called it: the monitor must end.
+    /// Our own code panicked while a library called it: the monitor must exit.
     fn fatal(&self, text: &str);
 }
 

@@ -15,7 +15,8 @@ type SimulateRoutine = unsafe extern "system" fn(*const u8, usize, ReplyRoutine,
 pub struct SimulationExport(SimulateRoutine);
 
 impl SimulationExport {
-    /// Loads a library for good. `None` if it has no such export, as one in C.
+    /// Loads a library permanently. `None` if it has no such export, as is the case for a C
+    /// library.
     ///
     /// # Errors
     /// Why it cannot be loaded, with the remedy.

@@ -101,21 +101,23 @@ impl TypeLoader {
     /// If the library's file has been replaced, evicts its types from the cache so that their next
     /// use reloads them. Types in use are not affected.
     pub(crate) fn evict_if_replaced(&self, dll_name: &str) {
-        let Some(current) =
-            LibraryFile::open(dll_name).filter(|_| self.built_in(dll_name).is_none())
-        else {
+        let Some(current) = LibraryFile::open(dll_name) else { return };
+        if self.built_in(dll_name).is_some() {
             return;
-        };
+        }
+
         let mut cache = lock(&self.cache);
         let LoaderCache { libraries, files, types } = &mut *cache;
         let Some(loaded) = files.get_mut(dll_name) else { return };
-        let uses_library = |spec: &TypeSpec| spec.dll_name == dll_name;
         if loaded.is_same(&current) {
             *loaded = current;
-        } else if !types
-            .iter()
-            .any(|(spec, slot)| uses_library(spec) && matches!(slot, Slot::Loading))
-        {
+            return;
+        }
+
+        let uses_library = |spec: &TypeSpec| spec.dll_name == dll_name;
+        let is_loading =
+            types.iter().any(|(spec, slot)| uses_library(spec) && matches!(slot, Slot::Loading));
+        if !is_loading {
             files.remove(dll_name);
             libraries.remove(dll_name);
             types.retain(|spec, _| !uses_library(spec));
@@ -127,7 +129,8 @@ impl TypeLoader {
     pub(crate) fn evict_if_verifier_switched(&self, spec: &TypeSpec) {
         let is_wanted = verifier::is_wanted(&spec.name, self.built_in(&spec.dll_name).is_some());
         let mut cache = lock(&self.cache);
-        if matches!(cache.types.get(spec), Some(Slot::Ready(loaded)) if loaded.is_verified != is_wanted)
+        if let Some(Slot::Ready(loaded)) = cache.types.get(spec)
+            && loaded.is_verified != is_wanted
         {
             cache.types.remove(spec);
         }
@@ -202,6 +205,7 @@ impl TypeLoader {
         }
         slots(&mut cache).insert(key.clone(), Slot::Loading);
         drop(cache);
+
         let result = load();
         let mut cache = lock(&self.cache);
         match &result {
@@ -231,24 +235,32 @@ fn start(startup: StartupExports, spec: &TypeSpec) -> Result<LoadedType, LoadErr
     let dll: Arc<str> = spec.dll_name.as_str().into();
     let min = CLRES_VERSION_V1_00;
     let max = if startup.startup_ex.is_some() { CLRES_VERSION_V4_00 } else { CLRES_VERSION_V1_00 };
-    let is_verified = verifier::is_wanted(&spec.name, startup.version.is_none());
+    let is_built_in = startup.version.is_none();
+    let is_verified = verifier::is_wanted(&spec.name, is_built_in);
+
     let call = || call_startup(&dll, startup, &spec.name, (min, max), is_verified);
-    let function = startup.startup_ex.map_or_else(
-        || startup.startup.map_or(0, |export| export as usize),
-        |export| export as usize,
-    );
-    let (code, table) =
-    // SAFETY: a library is never unloaded, and Startup promises a table of the size that it states.
-        if is_verified { unsafe { verifier::start_type(function, call) } } else { call() };
+    let function = match startup.startup_ex {
+        Some(export) => export as usize,
+        None => startup.startup.map_or(0, |export| export as usize),
+    };
+    let (code, table) = if is_verified {
+        // SAFETY: a library is never unloaded, and Startup promises a table of the size that it
+        // states.
+        unsafe { verifier::start_type(function, call) }
+    } else {
+        call()
+    };
     if code != ERROR_SUCCESS {
         return Err(LoadError::Startup { spec: spec.clone(), code, min, max });
     }
+
     call_guard::register_type(&spec.name, &spec.dll_name);
     // SAFETY: Startup promised a static table by answering success.
     let loaded_type = unsafe { LoadedType::from_table(&spec.name, dll, table, min, max) };
     let mut loaded_type =
         loaded_type.map_err(|error| LoadError::InvalidTable { spec: spec.clone(), error })?;
-    (loaded_type.version, loaded_type.is_verified) = (startup.version, is_verified);
+    loaded_type.version = startup.version;
+    loaded_type.is_verified = is_verified;
     Ok(loaded_type)
 }
 
@@ -264,16 +276,16 @@ pub(super) fn call_startup(
 ) -> (u32, *mut CLRES_FUNCTION_TABLE) {
     let name = wide::to_units(name);
     let mut table: *mut CLRES_FUNCTION_TABLE = ptr::null_mut();
-    let (mut callback_table, mut set_status, mut log): (
-        _,
-        PSET_RESOURCE_STATUS_ROUTINE,
-        PLOG_EVENT_ROUTINE,
-    ) = (&callbacks::CALLBACKS, Some(callbacks::set_resource_status), Some(log_event::LOG_EVENT));
+
+    let mut callback_table = &callbacks::CALLBACKS;
+    let mut set_status: PSET_RESOURCE_STATUS_ROUTINE = Some(callbacks::set_resource_status);
+    let mut log: PLOG_EVENT_ROUTINE = Some(log_event::LOG_EVENT);
     if is_verified {
         callback_table = verifier::wrap_callbacks(callback_table);
-        (set_status, log) =
-            (verifier::wrap_status_routine(set_status), verifier::wrap_log_routine(log));
+        set_status = verifier::wrap_status_routine(set_status);
+        log = verifier::wrap_log_routine(log);
     }
+
     let code =
         entry_points::with_current_dll(dll, || match (startup.startup_ex, startup.startup) {
             (Some(startup_ex), _) => {

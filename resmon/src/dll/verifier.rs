@@ -31,8 +31,8 @@ mod implementation {
         instrumentation::connect();
     }
 
-    /// Whether a type is to be instrumented. One that is built in is so only under test. May ask
-    /// the Cluster service.
+    /// Whether a type is to be instrumented. A built-in type is instrumented only under test. May
+    /// ask the Cluster service.
     pub(crate) fn is_wanted(type_name: &str, is_built_in: bool) -> bool {
         let is_set = || {
             let call = RegistryCall::Query {
@@ -40,22 +40,26 @@ mod implementation {
                 name: VERIFIER_VALUE.into(),
             };
             let response = monitor().map(|monitor| monitor.registry(call));
-            matches!(response, Some(Ok(RegistryResponse::Value { bytes, .. })) if bytes.iter().any(|byte| *byte != 0))
+            matches!(
+                response,
+                Some(Ok(RegistryResponse::Value { bytes, .. }))
+                    if bytes.iter().any(|byte| *byte != 0)
+            )
         };
+
         instrumentation::is_connected()
-            || !is_built_in && IS_MONITOR.load(Ordering::Relaxed) && is_set()
+            || (!is_built_in && IS_MONITOR.load(Ordering::Relaxed) && is_set())
     }
 
     fn report(finding: LabFinding) {
         let LabFinding { resource, rule, severity, text, location } = finding;
-        let (id, level) = (
-            rule.description().id,
-            if severity == Severity::Error { Level::Error } else { Level::Warning },
-        );
+        let id = rule.description().id;
+        let level = if severity == Severity::Error { Level::Error } else { Level::Warning };
         let line = format!(
             "verifier: {}: {text} [{id}]",
             location.as_deref().unwrap_or("at an unknown place")
         );
+
         let resource = handles::find_resource(resource).ok();
         trace::remark_at(
             resource.map(|resource| resource.id()),

@@ -102,6 +102,7 @@ pub(crate) fn thread_id() -> u32 {
 /// waited on.
 pub(super) fn watch_event(event: usize, resource: isize) -> bool {
     unwatch_event(event);
+
     let mut duplicate: HANDLE = ptr::null_mut();
     // SAFETY: the number comes from a library; the call refuses one that is no handle of this
     // process. `duplicate` is ours.
@@ -113,6 +114,7 @@ pub(super) fn watch_event(event: usize, resource: isize) -> bool {
         return false;
     }
     let duplicate = OwnedHandle(duplicate as usize);
+
     // SAFETY: no security, manual reset, not signalled, no name.
     let (stop_event, stop_event_copy) = unsafe {
         let stop_event = CreateEventW(ptr::null(), 1, 0, ptr::null());
@@ -121,10 +123,12 @@ pub(super) fn watch_event(event: usize, resource: isize) -> bool {
         DuplicateHandle(own, stop_event, own, &mut stop_event_copy, 0, 0, DUPLICATE_SAME_ACCESS);
         (OwnedHandle(stop_event as usize), OwnedHandle(stop_event_copy as usize))
     };
+
     let mut watched = lock(&WATCHED);
     if stop_event.0 == 0 || stop_event_copy.0 == 0 || watched.len() >= MAX_WATCHED {
         return false;
     }
+
     let thread = std::thread::Builder::new().name("event".into()).stack_size(STACK_BYTES);
     if thread.spawn(move || wait_loop(&duplicate, &stop_event_copy, resource)).is_err() {
         return false;
@@ -145,6 +149,8 @@ pub(super) fn unwatch_event(event: usize) {
 fn wait_loop(event: &OwnedHandle, stop_event: &OwnedHandle, resource: isize) {
     // The stop event comes first: when both are signalled the lower index wins.
     let handles = [stop_event.0 as HANDLE, event.0 as HANDLE];
+    let recheck_ms = SIGNALLED_RECHECK_INTERVAL.as_millis() as u32;
+
     loop {
         // SAFETY: two live handles that this thread keeps open.
         if unsafe { WaitForMultipleObjects(2, handles.as_ptr(), 0, INFINITE) } != WAIT_OBJECT_0 + 1
@@ -154,13 +160,11 @@ fn wait_loop(event: &OwnedHandle, stop_event: &OwnedHandle, resource: isize) {
         if let Ok(resource) = find_resource(resource) {
             resource.on_event_signalled();
         }
+
         // The wait above resets an auto-reset event. A manual-reset event stays signalled and is
         // reported periodically.
         // SAFETY: as above.
-        while unsafe {
-            WaitForSingleObject(handles[0], SIGNALLED_RECHECK_INTERVAL.as_millis() as u32)
-        } == WAIT_TIMEOUT
-        {
+        while unsafe { WaitForSingleObject(handles[0], recheck_ms) } == WAIT_TIMEOUT {
             // SAFETY: as above. This check consumes a new signal of an auto-reset event, so it is
             // reported as well.
             if unsafe { WaitForSingleObject(handles[1], 0) } != WAIT_OBJECT_0 {
@@ -188,12 +192,14 @@ unsafe extern "system" fn unhandled_exception_filter(pointers: *const EXCEPTION_
             None => (0, ptr::null_mut(), Default::default()),
         }
     };
+
     if code == EXCEPTION_STACK_OVERFLOW {
         // No stack is left for formatting, and Rust's standard library has already reported the
         // overflow.
         // SAFETY: the pseudo handle of this process.
         unsafe { TerminateProcess(GetCurrentProcess(), code as u32) };
     }
+
     if code == EXCEPTION_WINE_STUB {
         let name = |value: usize| match u16::try_from(value) {
             Ok(ordinal) => format!("number {ordinal}"),
@@ -209,6 +215,7 @@ unsafe extern "system" fn unhandled_exception_filter(pointers: *const EXCEPTION_
         );
         return EXECUTE_HANDLER;
     }
+
     let description = match code {
         EXCEPTION_ACCESS_VIOLATION => "access violation",
         EXCEPTION_ILLEGAL_INSTRUCTION => "illegal instruction",
@@ -224,9 +231,10 @@ unsafe extern "system" fn unhandled_exception_filter(pointers: *const EXCEPTION_
     EXECUTE_HANDLER
 }
 
-/// Ends the process with a crash report if one of its heaps is corrupt. Called after entry points
-/// that change a resource's state: Wine silently accepts a corrupt block being freed, and another
-/// DLL would crash later. Not called after polls and control codes, because validation is slow.
+/// Terminates the process with a crash report if one of its heaps is corrupt. Called after entry
+/// points that change a resource's state: Wine silently accepts a corrupt block being freed, and
+/// another DLL would crash later. Not called after polls and control codes, because validation is
+/// slow.
 pub(super) fn exit_if_heap_corrupt(call: &str) {
     let mut heaps = [ptr::null_mut(); MAX_HEAPS];
     // SAFETY: the array has the length that is stated; each handle is a live heap of this process,
@@ -242,6 +250,7 @@ pub(super) fn exit_if_heap_corrupt(call: &str) {
     if is_valid {
         return;
     }
+
     eprintln!(
         "damaged heap ({STATUS_HEAP_CORRUPTION:#010x}) found after {call}; the monitor exits"
     );
@@ -255,6 +264,7 @@ fn module_path_at(address: *const core::ffi::c_void) -> String {
     let flags =
         GET_MODULE_HANDLE_EX_FLAG_FROM_ADDRESS | GET_MODULE_HANDLE_EX_FLAG_UNCHANGED_REFCOUNT;
     let mut path = [0_u16; MAX_PATH_UNITS];
+
     // SAFETY: the address is only compared with the ranges of modules; `path` has the length that
     // is stated.
     let units = unsafe {
@@ -289,7 +299,8 @@ pub(super) fn set_last_error(code: u32) {
 pub(super) fn user_token() -> HANDLE {
     static TOKEN: std::sync::OnceLock<usize> = std::sync::OnceLock::new();
     *TOKEN.get_or_init(|| {
-        let (mut primary, mut token): (HANDLE, HANDLE) = (ptr::null_mut(), ptr::null_mut());
+        let mut primary: HANDLE = ptr::null_mut();
+        let mut token: HANDLE = ptr::null_mut();
         // SAFETY: the pseudo handle of this process; both results are ours, and the first is closed
         // here.
         unsafe {

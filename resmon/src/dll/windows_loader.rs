@@ -35,6 +35,7 @@ pub(super) fn search_paths(dll_name: &str) -> Vec<PathBuf> {
     if path.is_absolute() {
         return vec![path];
     }
+
     let dirs = dirs_in(WINDOWS_DLL_DIRS_VARIABLE).into_iter().chain(system_dirs());
     dirs.map(|dir| dir.join(&path)).collect()
 }
@@ -43,7 +44,7 @@ pub(super) fn search_paths(dll_name: &str) -> Vec<PathBuf> {
 /// if one is found.
 pub(super) fn explain(dll_name: &str, path: &Path, error: LoadError) -> LoadError {
     match import_check::check(path, &api_dir(), &system_dirs()) {
-        // Wine refuses no DLL for that.
+        // Wine never refuses a DLL because an imported function is missing.
         Ok(()) | Err(DllError::MissingExports { .. }) => error,
         Err(reason) => LoadError::Explained {
             dll_name: dll_name.to_owned(),
@@ -98,6 +99,7 @@ fn expand_variables(text: &str) -> String {
     let units = unsafe {
         ExpandEnvironmentStringsW(source.as_ptr(), expanded.as_mut_ptr(), MAX_PATH_UNITS as u32)
     };
+
     // The count includes the NUL. It is 0 after a failure, and beyond the buffer if that is too
     // small.
     match expanded.get(..units as usize) {

@@ -24,7 +24,7 @@ use super::windows::{last_error, set_last_error};
 use super::{call_guard, monitor};
 use crate::mutex::lock;
 
-/// The event types of winnt.h that are no information.
+/// The event types of winnt.h that are not informational.
 const EVENTLOG_ERROR_TYPE: u16 = 0x01;
 const EVENTLOG_WARNING_TYPE: u16 = 0x02;
 const EVENTLOG_AUDIT_FAILURE: u16 = 0x10;
@@ -53,6 +53,7 @@ pub(super) fn install() {
             eprintln!("resmon: {name:?} cannot be replaced, so its events are not logged");
         }
     }
+
     // SAFETY: the handler is a static function.
     unsafe { AddVectoredExceptionHandler(0, Some(on_exception)) };
 }
@@ -70,7 +71,8 @@ unsafe fn replace_function(name: &CStr, replacement: *const ()) -> bool {
     unsafe {
         let module = LoadLibraryW(wide::to_units("advapi32.dll").as_ptr());
         GetProcAddress(module, name.as_ptr().cast()).is_some_and(|function| {
-            let (target, written) = (function as *const c_void, std::ptr::null_mut());
+            let target = function as *const c_void;
+            let written = std::ptr::null_mut();
             WriteProcessMemory(
                 GetCurrentProcess(),
                 target,
@@ -82,7 +84,7 @@ unsafe fn replace_function(name: &CStr, replacement: *const ()) -> bool {
     }
 }
 
-/// A unit of the texts of an A function or of a W function.
+/// The character type of an A function's or a W function's strings.
 trait TextUnit {
     /// # Safety
     /// `text` is NULL or NUL-terminated.
@@ -98,10 +100,14 @@ impl TextUnit for u16 {
 
 impl TextUnit for c_char {
     unsafe fn read(text: *const c_char) -> Option<String> {
+        if text.is_null() {
+            return None;
+        }
+
         // SAFETY: the promise of the caller.
-        let bytes =
-            (!text.is_null()).then(|| unsafe { CStr::from_ptr(text) }.to_bytes_with_nul())?;
-        let (mut units, length) = (vec![0; bytes.len()], i32::try_from(bytes.len()).ok()?);
+        let bytes = unsafe { CStr::from_ptr(text) }.to_bytes_with_nul();
+        let mut units = vec![0; bytes.len()];
+        let length = i32::try_from(bytes.len()).ok()?;
         // SAFETY: both buffers have the length that is stated; no code page makes more units than
         // bytes.
         let count = unsafe {
@@ -143,6 +149,7 @@ unsafe extern "system" fn report_event<T: TextUnit>(
     if count > 0 && strings.is_null() {
         return refuse();
     }
+
     // SAFETY: the library promised `count` texts by calling.
     let texts = (0..usize::from(count))
         .map(|index| unsafe { T::read(strings.add(index).read_unaligned()) });
@@ -151,6 +158,7 @@ unsafe extern "system" fn report_event<T: TextUnit>(
         .get(source.wrapping_sub(FIRST_SOURCE))
         .cloned()
         .unwrap_or_else(|| "unknown".into());
+
     let level = match kind {
         EVENTLOG_ERROR_TYPE => Level::Error,
         EVENTLOG_WARNING_TYPE | EVENTLOG_AUDIT_FAILURE => Level::Warning,
@@ -186,6 +194,7 @@ unsafe extern "system" fn on_exception(pointers: *mut EXCEPTION_POINTERS) -> i32
             _ => return EXCEPTION_CONTINUE_SEARCH,
         }
     };
+
     for line in text.unwrap_or_default().lines().filter(|line| !line.trim().is_empty()) {
         log(Level::Information, &format!("OutputDebugString: {line}"));
     }

@@ -77,9 +77,10 @@ impl Root {
 
 /// If this fails, RegSaveKey reports the missing privilege.
 fn enable_backup_privilege() {
-    let (mut token, mut privileges) =
-        (ptr::null_mut(), TOKEN_PRIVILEGES { PrivilegeCount: 1, ..Default::default() });
+    let mut token = ptr::null_mut();
+    let mut privileges = TOKEN_PRIVILEGES { PrivilegeCount: 1, ..Default::default() };
     privileges.Privileges[0].Attributes = SE_PRIVILEGE_ENABLED;
+
     // SAFETY: all pointers are to locals; the token is owned only if it was opened.
     unsafe {
         if OpenProcessToken(GetCurrentProcess(), TOKEN_ADJUST_PRIVILEGES, &mut token) != 0 {
@@ -111,7 +112,8 @@ impl Key {
     }
 
     fn open_below(root: Root, path: &str) -> Result<Option<Key>, RegistryError> {
-        let (units, mut handle) = (wide::to_units(path), ptr::null_mut());
+        let units = wide::to_units(path);
+        let mut handle = ptr::null_mut();
         // SAFETY: a predefined key, a NUL-terminated path, and a local for the result.
         match unsafe { RegOpenKeyExW(root.handle(), units.as_ptr(), 0, KEY_READ, &mut handle) } {
             ERROR_FILE_NOT_FOUND => Ok(None),
@@ -134,9 +136,13 @@ impl Key {
     }
 
     fn create_with(path: &str, options: u32) -> Result<Key, RegistryError> {
-        let (units, mut handle) = (wide::to_units(path), ptr::null_mut());
-        let (root, class, security, disposition) =
-            (HKEY_LOCAL_MACHINE, ptr::null(), ptr::null(), ptr::null_mut());
+        let units = wide::to_units(path);
+        let mut handle = ptr::null_mut();
+        let root = HKEY_LOCAL_MACHINE;
+        let class = ptr::null();
+        let security = ptr::null();
+        let disposition = ptr::null_mut();
+
         // SAFETY: as in `open_below`; the other pointers are optional.
         let code = unsafe {
             RegCreateKeyExW(
@@ -165,8 +171,10 @@ impl Key {
     }
 
     pub(crate) fn set(&self, name: &str, value: &Value) -> Result<(), RegistryError> {
-        let (name, size) = (wide::to_units(name), value.data.len() as u32);
-        // Behind a text that has no NUL, RegSetValueEx looks for one and adds it to the value.
+        let name = wide::to_units(name);
+        let size = value.data.len() as u32;
+        // If a string has no NUL, RegSetValueEx looks for one past its end and adds it to the
+        // value.
         let data = [value.data.as_slice(), &[0xFF; 2]].concat();
         // SAFETY: a live key, a NUL-terminated name, and more bytes than are stated.
         check(&self.path, unsafe {
@@ -182,12 +190,16 @@ impl Key {
 
     /// All values. If the key is deleted meanwhile, those read so far.
     pub(crate) fn values(&self) -> Result<Vec<(String, Value)>, RegistryError> {
-        let (mut values, mut name, mut data) =
-            (Vec::new(), vec![0; VALUE_NAME_UNITS], vec![0; FIRST_DATA_BYTES]);
+        let mut values = Vec::new();
+        let mut name = vec![0; VALUE_NAME_UNITS];
+        let mut data = vec![0; FIRST_DATA_BYTES];
         loop {
-            let (index, mut units, mut size, mut kind) =
-                (values.len() as u32, name.len() as u32, data.len() as u32, 0);
-            let (name_buffer, data_buffer) = (name.as_mut_ptr(), data.as_mut_ptr());
+            let index = values.len() as u32;
+            let mut units = name.len() as u32;
+            let mut size = data.len() as u32;
+            let mut kind = 0;
+            let name_buffer = name.as_mut_ptr();
+            let data_buffer = data.as_mut_ptr();
             // SAFETY: a live key; both buffers have the lengths that are stated.
             let code = unsafe {
                 RegEnumValueW(
@@ -201,6 +213,7 @@ impl Key {
                     &mut size,
                 )
             };
+
             match code {
                 ERROR_NO_MORE_ITEMS | ERROR_KEY_DELETED => return Ok(values),
                 ERROR_MORE_DATA if size as usize > data.len() => data.resize(size as usize, 0),
@@ -216,15 +229,19 @@ impl Key {
 
     /// The names of all subkeys. If the key is deleted meanwhile, those read so far.
     pub(crate) fn subkeys(&self) -> Result<Vec<String>, RegistryError> {
-        let (mut names, mut name) = (Vec::new(), [0; KEY_NAME_UNITS]);
+        let mut names = Vec::new();
+        let mut name = [0; KEY_NAME_UNITS];
         loop {
-            let (index, mut units, buffer) =
-                (names.len() as u32, name.len() as u32, name.as_mut_ptr());
-            let (class, class_units, last_write) =
-                (ptr::null_mut(), ptr::null_mut(), ptr::null_mut());
+            let index = names.len() as u32;
+            let mut units = name.len() as u32;
+            let buffer = name.as_mut_ptr();
+            let class = ptr::null_mut();
+            let class_units = ptr::null_mut();
+            let last_write = ptr::null_mut();
+
             // SAFETY: a live key; the buffer has the length that is stated; the other pointers are
             // optional.
-            match unsafe {
+            let code = unsafe {
                 RegEnumKeyExW(
                     self.raw(),
                     index,
@@ -235,7 +252,8 @@ impl Key {
                     class_units,
                     last_write,
                 )
-            } {
+            };
+            match code {
                 ERROR_NO_MORE_ITEMS | ERROR_KEY_DELETED => return Ok(names),
                 code => check(&self.path, code)?,
             }
@@ -274,6 +292,7 @@ impl Watch {
                 code: super::windows::last_error(),
             });
         }
+
         // SAFETY: a new handle that nobody else owns.
         let mut watch =
             Watch { keys: Vec::new(), event: unsafe { OwnedHandle::from_raw_handle(event) } };
@@ -298,7 +317,8 @@ impl Watch {
     }
 
     fn add(&mut self, key: Key, has_subtree: bool, filter: u32) -> Result<(), RegistryError> {
-        let (filter, event) = (filter | REG_NOTIFY_THREAD_AGNOSTIC, self.event.as_raw_handle());
+        let filter = filter | REG_NOTIFY_THREAD_AGNOSTIC;
+        let event = self.event.as_raw_handle();
         // SAFETY: a live key and a live event; the call returns at once.
         check(&key.path, unsafe {
             RegNotifyChangeKeyValue(key.raw(), has_subtree.into(), filter, event, 1)

@@ -63,6 +63,7 @@ pub(crate) fn start_cluster_service() -> Result<(), u32> {
     ]
     .map(wide::to_units);
     let none = ptr::null();
+
     // SAFETY: the texts are NUL-terminated; NULL is the default of a setting. The functions refuse
     // a NULL handle.
     unsafe {
@@ -86,6 +87,7 @@ pub(crate) fn start_cluster_service() -> Result<(), u32> {
                 none,
             );
         }
+
         let is_started = !service.is_null() && StartServiceW(service, 1, &process_id.as_ptr()) != 0;
         let result = if is_started { Ok(()) } else { Err(super::windows::last_error()) };
         CloseServiceHandle(service);
@@ -102,12 +104,15 @@ impl System for Windows {
     fn open_process(&self, pid: u32) -> Option<Box<dyn Process>> {
         // SAFETY: any process id is allowed; the handle is closed by `ProcessHandle`.
         let handle = unsafe { OpenProcess(PROCESS_SYNCHRONIZE | PROCESS_TERMINATE, 0, pid) };
-        (pid != 0 && !handle.is_null())
-            .then(|| Box::new(ProcessHandle(handle as usize)) as Box<dyn Process>)
+        if pid == 0 || handle.is_null() {
+            return None;
+        }
+        Some(Box::new(ProcessHandle(handle as usize)))
     }
 
     fn set_service_command(&self, service: &str, command: &str) -> Result<(), u32> {
-        let (service, command) = (wide::to_units(service), wide::to_units(command));
+        let service = wide::to_units(service);
+        let command = wide::to_units(command);
         // SAFETY: the texts are NUL-terminated; NULL leaves a setting as it is; each handle is
         // closed once, NULL never.
         unsafe {
@@ -115,11 +120,13 @@ impl System for Windows {
             if manager.is_null() {
                 return Err(super::windows::last_error());
             }
+
             let service_handle = OpenServiceW(manager, service.as_ptr(), SERVICE_CHANGE_CONFIG);
             let mut result = Err(super::windows::last_error());
             if !service_handle.is_null() {
                 let no_change = SERVICE_NO_CHANGE;
-                let (none, no_tag) = (ptr::null(), ptr::null_mut());
+                let none = ptr::null();
+                let no_tag = ptr::null_mut();
                 let changed = ChangeServiceConfigW(
                     service_handle,
                     no_change,
@@ -182,19 +189,23 @@ pub(crate) fn run_under_network_name() -> Result<u32, WrapperError> {
     let line = unsafe { wide::read(GetCommandLineW()) }.unwrap_or_default();
     let (name, command) = wolfden_generic_service::wrapper_command::parse_wrapped(&line)
         .ok_or(WrapperError::MissingArguments)?;
+
     let name = wide::to_units(name);
     for variable in NETWORK_NAME_VARIABLES {
         let variable = wide::to_units(variable);
         // SAFETY: both are NUL-terminated.
         unsafe { SetEnvironmentVariableW(variable.as_ptr(), name.as_ptr()) };
     }
+
     kill_children_on_exit();
     let mut units = wide::to_units(command);
     // SAFETY: plain numbers and NULL pointers, for which zero is a value.
-    let (mut startup_info, mut process_info): (STARTUPINFOW, PROCESS_INFORMATION) =
-        unsafe { std::mem::zeroed() };
+    let mut startup_info: STARTUPINFOW = unsafe { std::mem::zeroed() };
+    // SAFETY: as above.
+    let mut process_info: PROCESS_INFORMATION = unsafe { std::mem::zeroed() };
     startup_info.cb = u32::try_from(size_of::<STARTUPINFOW>()).unwrap_or(0);
     let none = ptr::null();
+
     // SAFETY: the command is NUL-terminated and may be changed by the call; both structures are
     // ours; the rest is absent.
     let is_started = unsafe {
@@ -217,6 +228,7 @@ pub(crate) fn run_under_network_name() -> Result<u32, WrapperError> {
             command: command.to_owned(),
         });
     }
+
     let mut code = 0;
     // SAFETY: the handle was made above and lives as long as this process.
     unsafe {
@@ -232,6 +244,7 @@ fn kill_children_on_exit() {
     // SAFETY: plain numbers, for which zero is a value.
     let mut limits: JOBOBJECT_EXTENDED_LIMIT_INFORMATION = unsafe { std::mem::zeroed() };
     limits.BasicLimitInformation.LimitFlags = JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE;
+
     // SAFETY: a job without a name, whose handle is never closed; the structure has the size that
     // is stated.
     let is_assigned = unsafe {
@@ -246,6 +259,7 @@ fn kill_children_on_exit() {
             ) != 0
             && AssignProcessToJobObject(job, GetCurrentProcess()) != 0
     };
+
     if !is_assigned {
         eprintln!("resmon: cannot create a job object: error {}", super::windows::last_error());
     }

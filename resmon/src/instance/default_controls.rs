@@ -73,6 +73,7 @@ pub(crate) fn default_processing(
         }
         _ => Err(ERROR_INVALID_FUNCTION),
     };
+
     match result {
         Ok(output) => (ERROR_SUCCESS, output),
         Err(code) => (code, Vec::new()),
@@ -136,9 +137,11 @@ fn set_private_properties(
         let (kind, bytes) = property.value().map_err(|error| error.win32())?.to_registry();
         writes.push(RegistryCall::Set { path, name, kind, bytes });
     }
+
     if !writes.is_empty() {
         to_win32_result(call_registry(RegistryCall::Create { path: parameters_path(target) }))?;
     }
+
     for write in writes {
         let is_delete = matches!(write, RegistryCall::Delete { .. });
         match to_win32_result(call_registry(write)) {

@@ -63,9 +63,11 @@ impl PollClock {
 
     /// Takes the poll that is due at `now`, once; the next comes after [`PollClock::on_completed`].
     pub(crate) fn take_due(&mut self, now: u64) -> Option<Poll> {
-        let poll = if self.is_polling {
+        if self.is_polling {
             return None;
-        } else if now >= self.is_alive_due() {
+        }
+
+        let poll = if now >= self.is_alive_due() {
             Poll::IsAlive
         } else if self.looks_alive_due().is_some_and(|due| now >= due) {
             Poll::LooksAlive

@@ -84,6 +84,7 @@ impl Instance {
                 self.queue.push_back(job);
             }
         }
+
         match &mut self.device {
             DeviceState::Arbitrating { is_aborted } => {
                 *is_aborted = true;
@@ -101,7 +102,7 @@ impl Instance {
     }
 
     /// The Release of [`Instance::abandon_device`] returned. Terminate follows, unless the lease's
-    /// expiry will see to it.
+    /// expiry will terminate the resource.
     pub(crate) fn on_device_abandoned(&mut self) {
         self.step(InstanceState::terminate_if_stopped);
         self.concurrent_calls -= 1;

@@ -99,7 +99,8 @@ pub(crate) struct InstanceState {
     is_stale_report_logged: bool,
     /// Terminate was called before Online or Offline had returned, and may have finished first.
     is_preempted: bool,
-    /// Such a call has succeeded while Terminate was running, perhaps after that had done its work.
+    /// A preempted call succeeded while Terminate was running, perhaps after Terminate had done its
+    /// work.
     must_terminate_again: bool,
     /// The event handle was signalled and IsAlive has not returned yet.
     is_event_signalled: bool,
@@ -234,6 +235,7 @@ impl InstanceState {
         if attempt != self.attempt {
             return vec![log_late_result(code)];
         }
+
         let early = self.early_report.take();
         let mut steps = Vec::new();
         match code {
@@ -254,8 +256,10 @@ impl InstanceState {
                 return self.fail(Cause::CallFailed { call: call.into(), code, message });
             }
         }
+
         if let Some(report) = early {
-            steps.append(&mut self.on_status(now, report).1);
+            let (_, mut report_steps) = self.on_status(now, report);
+            steps.append(&mut report_steps);
         }
         steps
     }
@@ -318,6 +322,7 @@ impl InstanceState {
             | Phase::Failed
             | Phase::Closed => return Vec::new(),
         }
+
         match self.event_policy {
             EventPolicy::CallIsAlive => {
                 self.is_event_signalled = true;
@@ -340,6 +345,7 @@ impl InstanceState {
         if self.phase != Phase::Online {
             return Vec::new();
         }
+
         let was_signalled = std::mem::take(&mut self.is_event_signalled);
         match (alive, was_signalled) {
             (true, false) => Vec::new(),
@@ -419,9 +425,11 @@ impl InstanceState {
             Phase::Terminating,
             "only the return of Terminate ends the Terminating phase"
         );
+
         if std::mem::take(&mut self.must_terminate_again) {
             return vec![Step::Terminate];
         }
+
         let statuses = std::mem::take(&mut self.deferred_statuses);
         let is_failed = matches!(statuses.last(), Some((_, Status::Failed(_))));
         self.phase = if is_failed { Phase::Failed } else { Phase::Offline };
@@ -525,6 +533,7 @@ impl InstanceState {
         if is_own_progress {
             return (ExitState::Continue, self.record_progress(now, report.checkpoint));
         }
+
         // Reports of the previous Online that arrive after Offline was called are late, not early.
         if self.phase == Phase::OfflineCalled
             && report.decline().is_none()
@@ -532,6 +541,7 @@ impl InstanceState {
         {
             return (ExitState::Terminate, vec![self.log_late_report(report)]);
         }
+
         self.early_report = Some(report);
         (ExitState::Continue, Vec::new())
     }
@@ -543,7 +553,7 @@ impl InstanceState {
         call: &str,
     ) -> (ExitState, Vec<Step>) {
         let is_online_pending = self.phase == Phase::OnlinePending;
-        if let Some(reason) = report.decline().filter(|_| !is_online_pending) {
+        if !is_online_pending && let Some(reason) = report.decline() {
             self.phase = Phase::Online;
             // The failure event is ignored while Offline is pending, so a failure may have been
             // missed.
@@ -551,6 +561,7 @@ impl InstanceState {
                 self.status_step(Status::OfflineDeclined { reason, message: String::new() });
             return (ExitState::Continue, vec![declined, Step::CallIsAlive]);
         }
+
         let cause = match (report.state, is_online_pending) {
             (ReportedState::OnlinePending, true) | (ReportedState::OfflinePending, false) => {
                 return (ExitState::Continue, self.record_progress(now, report.checkpoint));
@@ -606,6 +617,7 @@ impl InstanceState {
             self.last_progress = now;
             return vec![self.pending_status_step()];
         }
+
         if std::mem::replace(&mut self.is_stale_report_logged, true) {
             return Vec::new();
         }
@@ -623,6 +635,7 @@ impl InstanceState {
         if phase != Phase::Online {
             return vec![self.status_step(Status::Offline)];
         }
+
         let mut steps = vec![self.status_step(Status::Online)];
         if std::mem::take(&mut self.is_event_signalled) {
             steps.append(&mut self.on_event_signalled());

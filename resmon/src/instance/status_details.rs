@@ -1,5 +1,5 @@
-//! What a library tells about its resource beside the state (reference 01.6), on its way to the
-//! Cluster service.
+//! Forwards what a library reports about its resource, other than the state, to the Cluster service
+//! (reference 01.6).
 //!
 //! Each report is an entry of the replicated log, so changes that follow each other closely are
 //! reported together.
@@ -63,6 +63,7 @@ impl Instance {
                 _ => return Err(DetailsError::Unknown(property.name)),
             }
         }
+
         self.change_details(|details| *details = changed);
         Ok(())
     }
@@ -71,7 +72,11 @@ impl Instance {
     /// resource stops.
     pub(crate) fn on_internal_state(&mut self, bits: u32, is_set: bool) {
         self.change_details(|details| {
-            details.information = details.information & !bits | if is_set { bits } else { 0 }
+            if is_set {
+                details.information |= bits;
+            } else {
+                details.information &= !bits;
+            }
         });
     }
 

@@ -26,7 +26,7 @@ pub(crate) enum ReportedState {
     CannotComeOnline {
         on_any_node: bool,
     },
-    /// A number that is no state a resource can report.
+    /// A number that is not a state that a resource can report.
     Invalid(i32),
 }
 
@@ -60,17 +60,20 @@ pub(crate) struct StatusReport {
 
 impl StatusReport {
     /// Why this report declines a pending Offline, if it does. The resource is then taken to be
-    /// online, also if the library calls its Offline failed; the next poll tells whether it is.
+    /// online, even if the library reports Failed; the next poll checks whether it really is.
     pub(crate) fn decline(&self) -> Option<Decline> {
         const BUSY: u32 = abi::CLUSRESDLL_STATUS_OFFLINE_BUSY
             | abi::CLUSRESDLL_STATUS_OFFLINE_SOURCE_THROTTLED
             | abi::CLUSRESDLL_STATUS_OFFLINE_DESTINATION_THROTTLED;
-        match () {
-            () if !matches!(self.state, ReportedState::Online | ReportedState::Failed) => None,
-            () if self.flags & abi::CLUSRESDLL_STATUS_OFFLINE_DESTINATION_REJECTED != 0 => {
-                Some(Decline::DestinationRejected)
-            }
-            () => (self.flags & BUSY != 0).then_some(Decline::Busy),
+
+        if !matches!(self.state, ReportedState::Online | ReportedState::Failed) {
+            None
+        } else if self.flags & abi::CLUSRESDLL_STATUS_OFFLINE_DESTINATION_REJECTED != 0 {
+            Some(Decline::DestinationRejected)
+        } else if self.flags & BUSY != 0 {
+            Some(Decline::Busy)
+        } else {
+            None
         }
     }
 

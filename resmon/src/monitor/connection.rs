@@ -2,8 +2,8 @@
 //!
 //! The handshake happens on the main thread before any other exists. A monitor that loses its
 //! service does not linger: it takes its resources offline for at most [`SERVICE_LOST_GRACE`],
-//! terminates the rest and ends (reference 01.1). The exception is the monitor of a group with a
-//! ResiliencyPeriod, which goes on until its lease ends.
+//! terminates the rest and exits (reference 01.1). The exception is the monitor of a group with a
+//! ResiliencyPeriod, which keeps running until its lease ends.
 #![forbid(unsafe_code)]
 
 use std::io::BufReader;
@@ -32,7 +32,7 @@ pub(crate) const EXIT_FAULT: u8 = 4;
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How long resources may take to go offline when the service has gone away.
+/// How long resources may take to go offline after the connection to the service is lost.
 const SERVICE_LOST_GRACE: Duration = Duration::from_secs(1);
 
 /// Why the monitor could not establish its session with the service.
@@ -71,6 +71,7 @@ pub(crate) fn run(address: SocketAddr, token: String, built_in: Vec<BuiltIn>) ->
             return ExitCode::from(EXIT_REFUSED);
         }
     };
+
     let mut shutdown_requested = false;
     monitor.catch_panic(|| shutdown_requested = read_loop(&monitor, socket));
     if monitor.has_fault() {
@@ -89,6 +90,7 @@ fn connect(
         .map_err(|error| HandshakeError::Connect(address, error))?;
     socket.set_nodelay(true).map_err(io_error)?;
     socket.set_read_timeout(Some(HANDSHAKE_TIMEOUT)).map_err(io_error)?;
+
     FRAMES.write(
         &socket,
         &FromMonitor::Hello { version: VERSION, token, process_id: platform::host_process_id() },
@@ -113,6 +115,7 @@ fn connect(
     connect_built_in_types(Arc::clone(&monitor));
     #[cfg(windows)]
     dll::windows::init();
+
     // Cannot be set already: a process runs at most one monitor.
     let _ = monitor
         .local_registry
@@ -124,6 +127,7 @@ fn connect(
         );
         monitor.outbox.log(Level::Warning, None, &text);
     }
+
     let writer = socket.try_clone().map_err(io_error)?;
     let outbox = Arc::clone(&monitor.outbox);
     monitor.outbox.enable_direct_send(socket.try_clone().map_err(io_error)?);
@@ -160,6 +164,7 @@ fn read_loop(monitor: &Arc<Monitor>, socket: TcpStream) -> bool {
             }
         }
     }
+
     if !monitor.has_fault() {
         monitor.registry.close();
         if !shutdown_requested {

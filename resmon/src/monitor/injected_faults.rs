@@ -57,7 +57,8 @@ impl InjectedFaults {
     fn hold(&self, resource: Guid, call: &'static str, duration: Duration) {
         let is_held = |state: &mut FaultState| state.affected_calls.contains(&(resource, call));
         let waited = self.cleared.wait_timeout_while(lock(&self.state), duration, is_held);
-        waited.unwrap_or_else(PoisonError::into_inner).0.affected_calls.remove(&(resource, call));
+        let (mut state, _) = waited.unwrap_or_else(PoisonError::into_inner);
+        state.affected_calls.remove(&(resource, call));
     }
 }
 
@@ -71,6 +72,7 @@ impl Monitor {
     ) -> Result<(), u32> {
         /// Longer than any DeadlockTimeout.
         const FOREVER: Duration = Duration::from_millis(2 * u32::MAX as u64);
+
         let Some(InjectedFault { fault, is_once, entry_point, .. }) =
             self.faults.take(resource, call)
         else {
@@ -80,6 +82,7 @@ impl Monitor {
         if is_once {
             self.outbox.push(FromMonitor::FaultUsed { resource, entry_point });
         }
+
         let began = Instant::now();
         let (effect, is_called, duration, result) = match fault {
             Fault::Fail(code) => (
@@ -101,6 +104,7 @@ impl Monitor {
             "",
             &format!("{call} {effect}"),
         );
+
         if is_called {
             enter();
         }

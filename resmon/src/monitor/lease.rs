@@ -86,11 +86,12 @@ impl Lease {
     /// may overtake a grant), if the stamp is in the future, or if it belongs to a lease that was
     /// given up.
     pub(crate) fn on_grant(&mut self, now: u64, stamp: u64, remaining_ms: u64) -> bool {
-        if stamp > now
-            || self.newest_stamp.or(self.requested_since).is_none_or(|newest| stamp < newest)
-        {
+        let is_stale =
+            self.newest_stamp.or(self.requested_since).is_none_or(|newest| stamp < newest);
+        if stamp > now || is_stale {
             return false;
         }
+
         self.newest_stamp = Some(stamp);
         self.unanswered_requests = 0;
         if remaining_ms == 0 {
@@ -99,9 +100,9 @@ impl Lease {
                 self.expires_at = Some(stamp);
             }
         } else {
-            let is_new = !self.is_valid(now);
-            self.length_ms =
-                Some(self.length_ms.filter(|_| !is_new).unwrap_or(0).max(remaining_ms));
+            let is_renewal = self.is_valid(now);
+            let longest_ms = if is_renewal { self.length_ms.unwrap_or(0) } else { 0 };
+            self.length_ms = Some(longest_ms.max(remaining_ms));
             self.expires_at = Some(stamp.saturating_add(remaining_ms));
             if self.state(now) != LeaseState::Expired {
                 self.is_expiry_reported = false;
@@ -143,7 +144,7 @@ impl Lease {
 
     /// When [`Lease::take_expiry`] is due, unless the lease is renewed before.
     pub(crate) fn next_deadline(&self) -> Option<u64> {
-        self.expires_at.filter(|_| !self.is_expiry_reported)
+        if self.is_expiry_reported { None } else { self.expires_at }
     }
 }
 

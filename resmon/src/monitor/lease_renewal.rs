@@ -32,9 +32,8 @@ impl Monitor {
     /// guard while it handles the message.
     pub(super) fn demand_lease(&self) -> MutexGuard<'_, LeaseDemand> {
         let mut demand = lock(&self.demand);
-        if !std::mem::replace(&mut demand.has_new_message, true)
-            && lock(&self.lease).start_requesting(now_ms())
-        {
+        let had_new_message = std::mem::replace(&mut demand.has_new_message, true);
+        if !had_new_message && lock(&self.lease).start_requesting(now_ms()) {
             self.send_lease_ping();
             self.arm_silence_timer();
         }
@@ -47,8 +46,10 @@ impl Monitor {
             self.send_lease_ping();
             // One more unanswered request may confirm a timeout that has passed.
             self.check_lease_expiry();
-            return self.check_service_silence();
+            self.check_service_silence();
+            return;
         }
+
         lock(&self.lease).give_up();
         self.check_lease_expiry();
         self.arm_silence_timer();
@@ -85,10 +86,13 @@ impl Monitor {
             }
             (was_valid, lease.is_valid(now))
         };
+
         self.check_lease_expiry();
         self.arm_silence_timer();
         if is_valid && !was_valid {
-            self.all_resources().iter().for_each(|resource| resource.recheck_jobs());
+            for resource in &self.all_resources() {
+                resource.recheck_jobs();
+            }
         }
     }
 
@@ -99,7 +103,7 @@ impl Monitor {
             // A debugger can run the thread that sends requests without the thread that reads the
             // responses.
             let is_confirmed =
-                lease.is_revoked() || lease.is_service_unresponsive() && !dll::has_debugger();
+                lease.is_revoked() || (lease.is_service_unresponsive() && !dll::has_debugger());
             let is_expired = is_confirmed && lease.take_expiry(now);
             // Under the lock: of two threads, the one with the older deadline must not be the last
             // to set it.
@@ -107,6 +111,7 @@ impl Monitor {
                 .set(Timer::LeaseExpiry, lease.next_deadline().filter(|deadline| *deadline > now));
             is_expired
         };
+
         if is_expired {
             self.outbox.log(
                 Level::Error,

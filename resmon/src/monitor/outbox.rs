@@ -64,12 +64,12 @@ impl Outbox {
     pub(crate) fn push(&self, message: FromMonitor) {
         trace::on_message(&message);
         let mut queue = lock(&self.queue);
-        if queue.is_closed
-            || (matches!(message, FromMonitor::Trace(_))
-                && queue.messages.len() >= MAX_QUEUE_FOR_TRACE)
-        {
+        let is_excess_trace =
+            matches!(message, FromMonitor::Trace(_)) && queue.messages.len() >= MAX_QUEUE_FOR_TRACE;
+        if queue.is_closed || is_excess_trace {
             return;
         }
+
         if matches!(message, FromMonitor::Log { .. }) {
             if queue.log_lines >= MAX_QUEUED_LOG_LINES {
                 queue.dropped += 1;
@@ -77,6 +77,7 @@ impl Outbox {
             }
             queue.log_lines += 1;
         }
+
         queue.messages.push_back(message);
         if let Some(socket) = self.direct_socket.get() {
             self.try_send_direct(socket, queue);
@@ -101,9 +102,10 @@ impl Outbox {
     /// system call.
     fn try_send_direct(&self, socket: &TcpStream, mut queue: MutexGuard<'_, OutboxQueue>) {
         let is_idle = !queue.is_writing && queue.unsent.is_empty() && queue.messages.len() == 1;
-        let frame = is_idle
-            .then(|| queue.messages.front().and_then(|message| FRAMES.encode(message).ok()))
-            .flatten();
+        let frame = match queue.messages.front() {
+            Some(message) if is_idle => FRAMES.encode(message).ok(),
+            _ => None,
+        };
         // Only Linux can send without blocking on a blocking socket.
         let fits = |bytes: usize| {
             cfg!(target_os = "linux")
@@ -113,11 +115,13 @@ impl Outbox {
             self.changed.notify_all();
             return;
         };
+
         if let Some(FromMonitor::Log { .. }) = queue.messages.pop_front() {
             queue.log_lines -= 1;
         }
         queue.is_writing = true;
         drop(queue);
+
         // The writer thread will hit the same error, and handle it.
         let sent = send_nonblocking(socket, &frame).unwrap_or(0);
         let mut queue = lock(&self.queue);
@@ -146,20 +150,24 @@ impl Outbox {
                 socket.write_all(&bytes).and_then(|()| socket.flush()).map_err(FrameError::Io)?;
                 Ok(bytes.len())
             });
+
             let mut sent = 0;
             match written {
                 Ok(bytes) => sent = bytes,
-                Err(FrameError::TooLong { bytes, .. }) => message
-                    .into_iter()
-                    .for_each(|message| self.on_oversized_message(message, bytes)),
+                Err(FrameError::TooLong { bytes, .. }) => {
+                    if let Some(message) = message {
+                        self.on_oversized_message(message, bytes);
+                    }
+                }
                 Err(
                     FrameError::Truncated { .. } | FrameError::Malformed { .. } | FrameError::Io(_),
                 ) => {
-                    // The reader of the same socket notices too, and ends the monitor in an orderly
-                    // way.
-                    return self.close();
+                    // The reader of the same socket notices too, and shuts the monitor down.
+                    self.close();
+                    return;
                 }
             }
+
             // Only now, so that `drain` also waits for the replacement of an oversized message.
             let mut queue = lock(&self.queue);
             queue.is_writing = false;
@@ -174,6 +182,7 @@ impl Outbox {
         let deadline = Instant::now() + timeout;
         let mut queue = lock(&self.queue);
         queue.has_drain_waiter = true;
+
         let has_more = |queue: &OutboxQueue| {
             !queue.messages.is_empty()
                 || !queue.unsent.is_empty()
@@ -210,6 +219,7 @@ impl Outbox {
                 queue = self.changed.wait(queue).unwrap_or_else(PoisonError::into_inner);
                 continue;
             }
+
             if !queue.unsent.is_empty() {
                 queue.is_writing = true;
                 return Some(PendingWrite::Remainder(std::mem::take(&mut queue.unsent)));
@@ -221,6 +231,7 @@ impl Outbox {
                 queue.is_writing = true;
                 return Some(PendingWrite::Message(message));
             }
+
             if queue.dropped > 0 {
                 let text = format!(
                     "{} lines were dropped here: they came faster than they could be sent",
@@ -235,6 +246,7 @@ impl Outbox {
                     text,
                 }));
             }
+
             queue = self.changed.wait(queue).unwrap_or_else(PoisonError::into_inner);
         }
     }

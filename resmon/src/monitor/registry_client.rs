@@ -64,15 +64,17 @@ impl RegistryClient {
                 requests.waiting.remove(&request);
                 return response;
             }
+
             let remaining = RESPONSE_TIMEOUT.checked_sub(Duration::from_millis(now_ms() - sent_at));
-            let (Some(remaining), false) = (remaining, requests.is_closed) else {
+            if requests.is_closed {
                 requests.waiting.remove(&request);
-                return Err(if requests.is_closed {
-                    disconnected_error()
-                } else {
-                    timeout_error()
-                });
+                return Err(disconnected_error());
+            }
+            let Some(remaining) = remaining else {
+                requests.waiting.remove(&request);
+                return Err(timeout_error());
             };
+
             drop(requests);
             thread::park_timeout(remaining);
         }
@@ -102,7 +104,9 @@ impl RegistryClient {
     pub(crate) fn close(&self) {
         let mut requests = lock(&self.requests);
         requests.is_closed = true;
-        requests.waiting.values().for_each(|(waiter, _)| waiter.unpark());
+        for (waiter, _) in requests.waiting.values() {
+            waiter.unpark();
+        }
     }
 
     fn send_request(&self, call: RegistryCall) -> Result<RequestId, Refusal> {
@@ -117,6 +121,7 @@ impl RegistryClient {
             );
             return Err(Refusal::new(ERROR_BUSY, message));
         }
+
         requests.last_id += 1;
         let request = RequestId(requests.last_id);
         requests.waiting.insert(request, (thread::current(), None));

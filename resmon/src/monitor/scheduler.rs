@@ -57,6 +57,7 @@ impl Scheduler {
             if !due.is_empty() {
                 return due;
             }
+
             timers = match timers.next_deadline() {
                 None => self.changed.wait(timers).unwrap_or_else(PoisonError::into_inner),
                 Some(next) => {

@@ -30,6 +30,7 @@ impl<K: Ord + Copy> TimerQueue<K> {
             self.by_key.insert(key, time);
             self.by_time.insert((time, key));
         }
+
         match (before, self.next_deadline()) {
             (Some(before), Some(next)) => next < before,
             (None, Some(_)) => true,

@@ -1,8 +1,8 @@
 //! Sends trace records to the Cluster service, which keeps them.
 //!
-//! A record leaves at once, so that the trace has what a library did just before it crashed. Only a
-//! monitor that makes more than [`MAX_SINGLE_RECORDS`] in a second collects the rest into batches,
-//! which cost the service far less.
+//! A record is sent at once, so that the trace has what a library did just before it crashed. Only
+//! a monitor that makes more than [`MAX_SINGLE_RECORDS`] in a second collects the rest into
+//! batches, which cost the service far less.
 #![forbid(unsafe_code)]
 
 use std::sync::Arc;
@@ -42,19 +42,18 @@ impl Monitor {
     fn send_trace_record(&self, record: TraceRecord) {
         let now = now_ms();
         let mut batch = lock(&self.trace_batch);
-        let count = if batch.rate.0 == now / 1_000 { batch.rate.1.saturating_add(1) } else { 1 };
-        batch.rate = (now / 1_000, count);
+        let second = now / 1_000;
+        let (last_second, last_count) = batch.rate;
+        let count = if last_second == second { last_count.saturating_add(1) } else { 1 };
+        batch.rate = (second, count);
+
         let is_first = batch.records.is_empty();
-        match batch
-            .records
-            .iter_mut()
-            .rev()
-            .take(MERGE_DISTANCE)
-            .find(|begun| begun.number == record.number)
-        {
+        let mut latest = batch.records.iter_mut().rev().take(MERGE_DISTANCE);
+        match latest.find(|begun| begun.number == record.number) {
             Some(begun) => *begun = record,
             None => batch.records.push(record),
         }
+
         if count <= MAX_SINGLE_RECORDS || batch.records.len() >= MAX_BATCH_RECORDS {
             // Under the lock, so that the end of a call never overtakes its beginning.
             self.outbox.push(FromMonitor::Trace(std::mem::take(&mut batch.records)));

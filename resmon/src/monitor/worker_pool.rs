@@ -57,11 +57,8 @@ impl PoolState {
     /// Counts and returns the threads to start, so that each queued job has one, but there are at
     /// most `limit`.
     fn grow_to(&mut self, limit: usize) -> usize {
-        let count = self
-            .queue
-            .len()
-            .saturating_sub(self.free_threads())
-            .min(limit.saturating_sub(self.threads));
+        let needed = self.queue.len().saturating_sub(self.free_threads());
+        let count = needed.min(limit.saturating_sub(self.threads));
         self.threads += count;
         count
     }
@@ -87,10 +84,12 @@ impl Monitor {
 
     /// [`Timer::WorkerPool`]: makes up for the threads that are blocked.
     pub(super) fn check_worker_pool(self: &Arc<Self>) {
-        let (now, waiting_for_registry) = (now_ms(), self.registry.pending_count());
+        let now = now_ms();
+        let waiting_for_registry = self.registry.pending_count();
         let stalled: Vec<u32> = lock(&self.pool.state).threads_busy_for(now, STALL_MS).collect();
         let asleep =
             stalled.into_iter().filter(|thread| !platform::is_thread_runnable(*thread)).count();
+
         let mut state = lock(&self.pool.state);
         state.is_check_scheduled = false;
         let blocked = asleep
@@ -101,12 +100,12 @@ impl Monitor {
 
     fn grow_pool(self: &Arc<Self>, mut state: MutexGuard<'_, PoolState>, limit: usize) {
         let count = state.grow_to(limit);
-        if state.queue.len() > state.free_threads()
-            && !std::mem::replace(&mut state.is_check_scheduled, true)
-        {
+        if state.queue.len() > state.free_threads() && !state.is_check_scheduled {
+            state.is_check_scheduled = true;
             self.scheduler.set(Timer::WorkerPool, Some(now_ms() + STALL_MS));
         }
         drop(state);
+
         for _ in 0..count {
             let monitor = Arc::clone(self);
             self.spawn("resource", move || monitor.run_jobs());
@@ -137,6 +136,7 @@ impl WorkerPool {
                 .wait_timeout_while(state, IDLE_TIMEOUT, |state| state.queue.is_empty());
             state = waited.unwrap_or_else(PoisonError::into_inner).0;
         }
+
         let Some(resource) = state.queue.pop_front() else {
             state.threads -= 1;
             return None;

@@ -116,6 +116,7 @@ impl Resource {
                 self.poll(poll);
             }
         }
+
         self.update(Instance::on_job_finished);
     }
 
@@ -152,8 +153,10 @@ impl Resource {
 
     fn open(&self, generation: u64) {
         if self.query(Instance::phase) != Phase::NotOpen {
-            return self.send_status(generation, Status::Opened);
+            self.send_status(generation, Status::Opened);
+            return;
         }
+
         self.sync_local_registry();
         match self.call_open() {
             Ok(opened) => {
@@ -175,12 +178,12 @@ impl Resource {
         let loaded_type = load_type(self.driver.type_loader(), &self.spec.resource_type, self)?;
         let weak: Weak<dyn ResourceCallbacks> = self.weak_self.clone();
         let handle = handles::register_resource(weak).ok_or(OpenError::TooManyResources)?;
-        let Some(key) =
-            host_table::open_root(handle, self.driver.attach(handle, resource_key_path(self.id)))
-        else {
+        let key_path = self.driver.attach(handle, resource_key_path(self.id));
+        let Some(key) = host_table::open_root(handle, key_path) else {
             self.close_handles(handle);
             return Err(OpenError::TooManyKeys);
         };
+
         let open = || {
             platform::with_resource_id(&self.id.to_string(), || {
                 loaded_type.open(&self.spec.name, key, handle, self.spec.flags)
@@ -212,12 +215,17 @@ impl Resource {
         else {
             return true;
         };
-        let (old, type_loader) = (self.opened(), self.driver.type_loader());
+
+        let old = self.opened();
+        let type_loader = self.driver.type_loader();
         type_loader.evict_if_replaced(&self.spec.resource_type.dll_name);
         type_loader.evict_if_verifier_switched(&self.spec.resource_type);
         let loaded_type = load_type(type_loader, &self.spec.resource_type, self);
-        if !loaded_type.as_ref().is_ok_and(|loaded_type| Arc::ptr_eq(loaded_type, &old.loaded_type))
-        {
+
+        let is_unchanged = loaded_type
+            .as_ref()
+            .is_ok_and(|loaded_type| Arc::ptr_eq(loaded_type, &old.loaded_type));
+        if !is_unchanged {
             match loaded_type.map_err(OpenError::Load).and_then(|_| self.call_open()) {
                 Ok(new) => self.switch_to(Arc::new(new)),
                 Err(error) => {
@@ -226,6 +234,7 @@ impl Resource {
                 }
             }
         }
+
         self.query(Instance::attempt) == attempt
     }
 
@@ -236,11 +245,12 @@ impl Resource {
         let is_switched = {
             let mut inner = lock(&self.inner);
             let can_reload = inner.instance.can_reload();
-            if let Some(opened) = inner.opened.as_mut().filter(|_| can_reload) {
+            if can_reload && let Some(opened) = inner.opened.as_mut() {
                 std::mem::swap(opened, &mut unused);
             }
             can_reload
         };
+
         self.call_close(&unused);
         self.report_version(&self.opened());
         let text = if is_switched {
@@ -258,23 +268,29 @@ impl Resource {
         let Some(attempt) = self.update(|instance| instance.begin_online(generation)) else {
             return;
         };
+
         let opened = self.opened();
         if let Some(message) = self.find_missing_dependencies(&opened) {
-            return self.update(|instance| {
+            self.update(|instance| {
                 instance.refuse_online(attempt, ERROR_DEPENDENCY_NOT_FOUND, &message)
             });
+            return;
         }
+
         self.sync_local_registry();
         self.restore_checkpoints();
-        // These may have waited for the service or for Wine. What was terminated meanwhile must not
-        // start.
-        if self.query(|instance| {
+        // These steps may have waited for the service or for Wine. A resource that was terminated
+        // meanwhile must not start.
+        let was_terminated = self.query(|instance| {
             instance.attempt() != attempt || instance.phase() != Phase::OnlineCalled
-        }) {
-            return self.update(|instance| {
+        });
+        if was_terminated {
+            self.update(|instance| {
                 instance.on_attempt_returned(attempt, ERROR_OPERATION_ABORTED, None)
             });
+            return;
         }
+
         let online = || opened.loaded_type.online(&opened.resid, arguments);
         let (code, event) = self.call_traced(
             "Online",
@@ -282,6 +298,7 @@ impl Resource {
             online,
             |result| (win32_code(result), 0),
         );
+
         // Watch the event before handling the result, so that LooksAlive is never polled and an
         // earlier signal counts.
         let is_accepted = code == ERROR_SUCCESS || code == ERROR_IO_PENDING;
@@ -292,6 +309,7 @@ impl Resource {
             && receiver.is_some_and(|receiver| {
                 callbacks::watch_failure_event(&receiver, opened.handle, event)
             });
+
         self.save_checkpoints_if_running(false);
         self.update(|instance| {
             instance.on_attempt_returned(attempt, code, is_watched.then_some(event))
@@ -301,16 +319,18 @@ impl Resource {
     /// Asks the resource what it requires, and its type if the resource does not know the code.
     fn find_missing_dependencies(&self, opened: &OpenResource) -> Option<String> {
         let query = |resource: &str, code: u32| {
-            let (path, resource) = (resource_key_path(self.id), resource.to_owned());
-            match self
-                .driver
-                .registry(RegistryCall::QueryCluster { path, resource, code, input: Vec::new() })
-                .ok()?
-            {
+            let call = RegistryCall::QueryCluster {
+                path: resource_key_path(self.id),
+                resource: resource.to_owned(),
+                code,
+                input: Vec::new(),
+            };
+            match self.driver.registry(call).ok()? {
                 RegistryResponse::Value { bytes, .. } => Some(bytes),
                 RegistryResponse::Done { .. } | RegistryResponse::Listing { .. } => None,
             }
         };
+
         required_dependencies::find_missing(&query, || {
             match self.call_control(opened, CLUSCTL_RESOURCE_GET_REQUIRED_DEPENDENCIES, &[]) {
                 (ERROR_SUCCESS, list) => list,
@@ -331,6 +351,7 @@ impl Resource {
         let Some(attempt) = self.update(|instance| instance.begin_offline(generation)) else {
             return;
         };
+
         let opened = self.opened();
         let offline = || opened.loaded_type.offline(&opened.resid, arguments);
         let code = self.call_traced(
@@ -339,20 +360,26 @@ impl Resource {
             offline,
             win32_code,
         );
+
         self.save_checkpoints(true);
         self.update(|instance| instance.on_attempt_returned(attempt, code, None));
     }
 
     fn close(&self, generation: u64) {
         let closing = self.update_inner(|inner| {
-            let opened = inner.instance.begin_close(generation).then(|| inner.opened.take())??;
+            if !inner.instance.begin_close(generation) {
+                return None;
+            }
+            let opened = inner.opened.take()?;
             Some((opened, inner.instance.give_up_device()))
         });
         let Some((opened, holds_device)) = closing else { return };
+
         if holds_device {
             self.call_release(&opened);
         }
         self.call_close(&opened);
+
         let left_open = host_table::take_session_keys(self.id);
         if left_open > 0 {
             let text = format!(
@@ -361,6 +388,7 @@ impl Resource {
             );
             self.log_diagnostic(Level::Warning, &text);
         }
+
         self.update(|instance| instance.on_closed(generation));
     }
 
@@ -395,6 +423,7 @@ impl Resource {
             self.call_release(&opened);
             code = ERROR_OPERATION_ABORTED;
         }
+
         self.send_status(generation, Status::Arbitrated { code });
         if self.driver.is_service_silent() {
             self.update(|instance| {
@@ -414,10 +443,12 @@ impl Resource {
         {
             return (ERROR_INVALID_FUNCTION, Vec::new());
         }
+
         let (result, output) = self.call_control(&opened, code, input);
         if result != ERROR_INVALID_FUNCTION {
             return (result, output);
         }
+
         let target = Target {
             key: resource_key_path(self.id),
             is_quorum_capable: opened.loaded_type.is_quorum_capable(),
@@ -437,6 +468,7 @@ impl Resource {
             (ERROR_SUCCESS, output) => output,
             _ => Vec::new(),
         };
+
         let (answers, mut declared) =
             host_table::collect_declared_properties(|| codes.map(output_of));
         declared.splice(
@@ -495,6 +527,7 @@ impl Resource {
         if self.query(Instance::phase) != Phase::Online {
             return None;
         }
+
         let OpenResource { loaded_type, resid, .. } = &*self.opened();
         let substitute = |result: Result<(), u32>| result.is_ok();
         let is_alive = match poll {
@@ -505,6 +538,7 @@ impl Resource {
                 self.call_entry_point("IsAlive", || loaded_type.is_alive(resid), substitute)
             }
         };
+
         if !is_alive {
             self.report_last_error(if poll == Poll::IsAlive { "IsAlive" } else { "LooksAlive" });
         }
@@ -533,10 +567,11 @@ impl Resource {
             match checkpoints::list(&self.id.to_string(), &|call| self.driver.registry(call)) {
                 Ok(stored) => stored,
                 Err(error) => {
-                    return self
-                        .log_diagnostic(Level::Warning, &format!("registry checkpoints: {error}"));
+                    self.log_diagnostic(Level::Warning, &format!("registry checkpoints: {error}"));
+                    return;
                 }
             };
+
         for error in checkpoints::restore(&stored, local) {
             self.log_diagnostic(Level::Error, &error.to_string());
         }
@@ -620,6 +655,7 @@ impl Resource {
         let (id, info) = self.update(|instance| instance.on_library_entered(call));
         let mut enter = Some(|| enter_library(self.driver.call_record(), info, enter));
         let mut returned = None;
+
         // The thread may have served another resource, and the driver may skip this call.
         last_error::take();
         trace::begin_entry_point(self.id, call, arguments);
@@ -627,6 +663,7 @@ impl Resource {
             self.driver.intercept(call, &mut || returned = enter.take().map(|enter| enter()));
         let (result, took_ms) = returned.unwrap_or_else(|| (substitute(intercepted), 0));
         trace::end_entry_point(&result);
+
         self.update(|instance| instance.on_library_left(id, Some(took_ms)));
         result
     }

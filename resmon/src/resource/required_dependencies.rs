@@ -1,7 +1,7 @@
 //! What a library says that its resources must depend on (GET_REQUIRED_DEPENDENCIES, reference
 //! 03.5), checked before Online.
 //!
-//! A provider counts whether it is direct or not, and also as one of an `or`.
+//! A provider counts whether it is direct or indirect, and also as an alternative of an `or`.
 #![forbid(unsafe_code)]
 
 use std::collections::BTreeMap;
@@ -13,14 +13,15 @@ use resapi_sys_mock::wide;
 use wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO;
 use wolfden_api::names::same;
 
-/// Required types, each with another that does as well.
+/// Required types, each with another type that also meets the requirement.
 const SUBSTITUTES: [(&str, &str); 3] = [
     ("IP Address", "IPv6 Address"),
     ("IP Address", "IPv6 Tunnel Address"),
     ("Network Name", "Distributed Network Name"),
 ];
 
-/// Ends the name of a type that stands for another in an imported cluster. It has no class.
+/// The name suffix of a type that replaces another in an imported cluster. Such a type has no
+/// class.
 const SIMULATED_SUFFIX: &str = " (simulated)";
 
 /// Sends a code to the resource with an id, `""` for the one that is checked. `None` if it is
@@ -37,15 +38,18 @@ pub(super) fn find_missing(
     let own = describe("")?;
     let list = ask_library();
     let required = parse_values(&list).ok().filter(|required| !required.is_empty())?;
-    let (mut pending, mut types) = (own.providers.clone(), BTreeMap::new());
+
+    let mut pending = own.providers.clone();
+    let mut types = BTreeMap::new();
     while let Some(id) = pending.pop() {
         let provider = describe(&id)?;
         if types.insert(id, provider.type_name).is_none() {
             pending.extend(provider.providers);
         }
     }
+
     let number = |bytes: &[u8]| bytes.first_chunk().map(|bytes| u32::from_le_bytes(*bytes));
-    // A provider that does not answer may be the one, and so may a simulated one.
+    // A provider that is simulated or does not respond may have the required class.
     let has_class = |class: u32| {
         types.values().any(|provider| provider.ends_with(SIMULATED_SUFFIX))
             || types.keys().any(|id| {
@@ -54,6 +58,7 @@ pub(super) fn find_missing(
             })
     };
     let has_type = |name: &str| types.values().any(|provider| is_type(provider, name));
+
     let missing = required.iter().filter_map(|entry| match entry.syntax {
         syntax::RESCLASS => {
             number(entry.data).filter(|class| !has_class(*class)).map(describe_class)
@@ -64,6 +69,7 @@ pub(super) fn find_missing(
         _ => None,
     });
     let missing = missing.collect::<Vec<_>>().join(" and ");
+
     let ResourceSummary { type_name, group, .. } = own;
     (!missing.is_empty()).then(|| {
         format!(

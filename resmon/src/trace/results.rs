@@ -29,9 +29,12 @@ pub(crate) struct CallResult {
 
 impl CallResult {
     pub(super) fn of_api_call(function: &str, code: u32, value: &str) -> Self {
-        let state = value.parse().ok().filter(|_| function == "GetClusterResourceState");
+        if value.is_empty() {
+            return code.to_call_result();
+        }
+
+        let state = if function == "GetClusterResourceState" { value.parse().ok() } else { None };
         let text = match state.map(ReportedState::from_number) {
-            _ if value.is_empty() => return code.to_call_result(),
             Some(ReportedState::Invalid(_)) | None => sanitize(value),
             Some(state) => format!("{state:?}"),
         };
@@ -116,7 +119,7 @@ pub(crate) fn control_name(code: u32) -> String {
     }
 }
 
-/// Those arguments of Online or Offline that say something.
+/// Describes the arguments of Online or Offline that are set.
 pub(crate) fn describe_arguments(arguments: &Arguments) -> String {
     let parts = [
         arguments.destination.as_ref().map(|node| format!("to {node}")),

@@ -98,6 +98,7 @@ impl MonitorCallbacks for CallbackRouter {
             let no_key = || Refusal::new(ERROR_FILE_NOT_FOUND, format!("there is no key {path:?}"));
             VirtualDriver::current().ok_or_else(no_key)?
         };
+
         driver.registry(call)
     }
 

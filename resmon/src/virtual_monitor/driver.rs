@@ -151,7 +151,10 @@ impl VirtualDriver {
         }
         self.release_threads(&mut state, now);
         drop(state);
-        self.clocks().iter().for_each(|clock| clock.set(now));
+
+        for clock in &self.clocks() {
+            clock.set(now);
+        }
     }
 
     /// The earliest virtual time that a thread waits for.
@@ -182,6 +185,7 @@ impl VirtualDriver {
                 state.threads.retain(|thread| thread.id != thread::current().id());
                 this.signal.notify_activity();
             };
+
             let started = thread::Builder::new().name(name.into()).spawn(body);
             let id = started.expect("a test cannot go on without threads").thread().id();
             state.threads.push(DriverThread {
@@ -198,6 +202,7 @@ impl VirtualDriver {
         let left =
             |since: Instant| limit.checked_sub(since.elapsed()).filter(|left| !left.is_zero());
         let is_sleeping = self.next_sleep_end().is_some();
+
         let mut state = lock(&self.state);
         if state.has_unseen_change || !state.unstarted.is_empty() {
             return Some(Duration::ZERO);
@@ -205,6 +210,7 @@ impl VirtualDriver {
         if !state.registry_calls.is_empty() {
             return None;
         }
+
         let mut remaining = None;
         let mut abandoned = Vec::new();
         for thread in &mut state.threads {
@@ -217,7 +223,11 @@ impl VirtualDriver {
                 }
             }
         }
-        if let Some(since) = state.working_since.filter(|_| state.is_pending && !is_sleeping) {
+
+        if state.is_pending
+            && !is_sleeping
+            && let Some(since) = state.working_since
+        {
             match left(since) {
                 Some(left) => remaining = remaining.max(Some(left)),
                 None => {
@@ -226,6 +236,7 @@ impl VirtualDriver {
                 }
             }
         }
+
         for name in abandoned {
             let text = format!(
                 "{name} has taken {} ms of real time: virtual time continues without it",
@@ -274,9 +285,11 @@ impl VirtualDriver {
     fn begin_call(&self, call: &'static str) -> (Option<Fault>, u64) {
         let mut state = lock(&self.state);
         if let Some(thread) = state.this_thread() {
-            (thread.call, thread.activity) = (call, Activity::Running(Instant::now()));
+            thread.call = call;
+            thread.activity = Activity::Running(Instant::now());
         }
         state.events.push(MonitorEvent::Called(call));
+
         let fault = state.faults.get(call).copied();
         if let Some((fault, is_once)) = fault {
             let text = format!("{call}: fault injected by the test, {fault:?}");
@@ -292,10 +305,11 @@ impl VirtualDriver {
     fn hold_until(&self, at: u64) {
         let mut state = lock(&self.state);
         let must_wait = state.now < at && !state.is_disconnected;
-        if let Some(thread) = state.this_thread().filter(|_| must_wait) {
+        if must_wait && let Some(thread) = state.this_thread() {
             thread.activity = Activity::HeldUntil(at);
             self.signal.notify_activity();
         }
+
         while state.this_thread().is_some_and(|thread| thread.activity == Activity::HeldUntil(at)) {
             state = self.released.wait(state).unwrap_or_else(PoisonError::into_inner);
         }
@@ -376,6 +390,7 @@ impl Driver for VirtualDriver {
         if state.is_disconnected {
             return Err(service_gone());
         }
+
         state.last_request += 1;
         let request = RequestId(state.last_request);
         state.registry_calls.insert(request, waiter);

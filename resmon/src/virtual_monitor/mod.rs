@@ -90,7 +90,8 @@ impl VirtualMonitor {
         if let ToMonitor::RegistryResponse { request, response } = message {
             self.driver.on_registry_response(request, response);
         } else if let ToMonitor::TypeControl { request, resource_type, code, input } = message {
-            let (resource, driver) = (Arc::clone(&self.resource), Arc::clone(&self.driver));
+            let resource = Arc::clone(&self.resource);
+            let driver = Arc::clone(&self.driver);
             let task = move || {
                 let (code, output) = type_control(&resource, &driver, &resource_type, code, &input);
                 driver.send(FromMonitor::ControlResponse { request, code, output, reason: None });
@@ -101,14 +102,14 @@ impl VirtualMonitor {
         }
     }
 
-    /// Declares this the only monitor of the process, so that what a library does on a thread of
-    /// its own concerns it.
+    /// Declares this the only monitor of the process, so that calls from a library's own threads
+    /// are routed to this monitor.
     pub fn own_all_threads(&self) {
         self.driver.own_all_threads();
     }
 
-    /// Whether a thread has done something since [`VirtualMonitor::advance_to`] that calls for
-    /// another one.
+    /// Whether a thread has done something that requires another call of
+    /// [`VirtualMonitor::advance_to`].
     #[must_use]
     pub fn has_work(&self) -> bool {
         self.driver.has_work()
@@ -159,7 +160,7 @@ impl VirtualMonitor {
         self.resource.update(Instance::on_lease_lost);
     }
 
-    /// Terminates and closes the resource, as a monitor does whose service has ended. Injected
+    /// Terminates and closes the resource, as a monitor does whose service has exited. Injected
     /// faults end, and registry calls fail from now on.
     pub fn shut_down(&self) {
         self.driver.disconnect();
@@ -191,11 +192,13 @@ fn type_control(
         Ok(loaded_type) => loaded_type,
         Err(error) => return (error.code(), Vec::new()),
     };
+
     let (result, output) =
         resource.call("ResourceTypeControl", || loaded_type.type_control(code, input));
     if result != ERROR_INVALID_FUNCTION {
         return (result, output);
     }
+
     let key = format!("ResourceTypes\\{}", spec.name);
     let target = Target { key, is_quorum_capable: loaded_type.is_quorum_capable() };
     default_controls::default_processing(&target, code, input, &|call| driver.registry(call))

@@ -41,9 +41,11 @@ impl SessionClient {
         use super::{SERVICE_LOCK, SESSION_START_TIMEOUT, START_SIGNAL, failure_file};
         const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-        let (lock, failure) = (self.run_dir.join(SERVICE_LOCK), failure_file(&self.run_dir));
-        // That of an earlier attempt, if there was one.
+        let lock = self.run_dir.join(SERVICE_LOCK);
+        let failure = failure_file(&self.run_dir);
+        // An earlier attempt may have left this file.
         let _ = std::fs::remove_file(&failure);
+
         let started_at = std::time::Instant::now();
         while wolfden_os::atomic_files::is_locked(&lock)? {
             // An error means that the session is just ending; the next one is waited for.
@@ -63,12 +65,13 @@ impl SessionClient {
                 );
                 return Err(io::Error::new(ErrorKind::TimedOut, text));
             }
+
             // Repeated, because a service that is just starting does not listen yet.
             let holder = std::fs::read_to_string(&lock)?;
             let service =
                 holder.split(' ').next().and_then(|id| id.parse().ok()).filter(|id| *id > 1);
             if let Some(service) = service.and_then(rustix::process::Pid::from_raw) {
-                // It may have ended meanwhile.
+                // The service may have exited meanwhile.
                 let _ = rustix::process::kill_process(service, START_SIGNAL);
             }
             std::thread::sleep(POLL_INTERVAL);
@@ -115,6 +118,7 @@ impl SessionClient {
         stream.set_nodelay(true)?;
         stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
         stream.set_write_timeout(Some(RESPONSE_TIMEOUT))?;
+
         let sent =
             TOKEN_FRAMES.write(&stream, &token).and_then(|()| FRAMES.write(&stream, request));
         let no_answer = |why: String| {
@@ -130,11 +134,9 @@ impl SessionClient {
     /// The connection and the token; `None` if the session does not run.
     fn connect(&self) -> io::Result<Option<(TcpStream, String)>> {
         let Ok(text) = std::fs::read_to_string(ready_file(&self.run_dir)) else { return Ok(None) };
-        let Some((Ok(port), token)) =
-            text.split_once(' ').map(|(port, token)| (port.parse::<u16>(), token))
-        else {
-            return Ok(None);
-        };
+        let Some((port, token)) = text.split_once(' ') else { return Ok(None) };
+        let Ok(port) = port.parse::<u16>() else { return Ok(None) };
+
         match TcpStream::connect((Ipv4Addr::LOCALHOST, port)) {
             Ok(stream) => Ok(Some((stream, token.to_owned()))),
             // A node that was killed leaves the file behind.

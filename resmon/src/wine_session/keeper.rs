@@ -69,14 +69,16 @@ pub(crate) fn run() -> ExitCode {
             "the service ClusSvc cannot be started: error {code}; run `cargo xtask windows`"
         ));
     }
+
     print(&KeeperLine::Ready);
     std::thread::spawn(|| {
         serve_cluster_service();
-        // As on Windows, it is loaded only while the Cluster service runs. The session may be
+        // As on Windows, the key is loaded only while the Cluster service runs. The session may be
         // ending too.
         let _ = Key::delete_tree(CLUSTER_KEY);
         std::process::exit(0);
     });
+
     // Wine ends a thread that calls a dead wineserver, but not the process: the service notices the
     // missing output.
     loop {
@@ -116,11 +118,15 @@ fn serve_cluster_service() {
                     registry_flush::start();
                     print(&KeeperLine::Listening(port));
                 }
-                Err(error) => return log(format!("no port can be opened on 127.0.0.1: {error}")),
+                Err(error) => {
+                    log(format!("no port can be opened on 127.0.0.1: {error}"));
+                    return;
+                }
             },
             Ok(None) => return,
             Err(error) => {
-                return log(format!("{error}; build resmon.exe again with `cargo xtask windows`"));
+                log(format!("{error}; build resmon.exe again with `cargo xtask windows`"));
+                return;
             }
         }
     }
@@ -155,10 +161,12 @@ fn serve_client(connection: &Connection, token: &str) -> Result<(), Box<dyn std:
     if TOKEN_FRAMES.read::<String>(connection)?.as_deref() != Some(token) {
         return Ok(());
     }
+
     connection.assign(CLIENTS)?;
     let stream = connection.stream().as_ref();
     stream.set_read_timeout(Some(CLIENT_TIMEOUT))?;
     stream.set_write_timeout(Some(CLIENT_TIMEOUT))?;
+
     let response: Response = match FRAMES.read(stream)? {
         Some(Request::Sync) => {
             sync();
@@ -178,6 +186,7 @@ fn sync() {
     syncs.0 += 1;
     let number = syncs.0;
     print(&KeeperLine::Sync(number));
+
     let waited = SYNCED.wait_timeout_while(syncs, SYNC_TIMEOUT, |(_, answered)| *answered < number);
     if waited.unwrap_or_else(PoisonError::into_inner).1.timed_out() {
         log(format!(
@@ -195,7 +204,8 @@ fn read_checkpoint(key: &str, must_be_known: bool) -> Response {
                 .into(),
         );
     }
-    // First, so that no change is missed between the two.
+
+    // Watch before reading, so that no change is missed in between.
     watch(key)?;
     key_trees::read(key).map_err(|error| error.to_string())
 }
@@ -217,9 +227,11 @@ fn check_key(key: &str) -> Result<(), String> {
 
 fn watch(key: &str) -> Result<(), String> {
     let watch = Watch::machine_key(key).map_err(|error| error.to_string())?;
-    let (mut known, name) = (lock(&KNOWN_KEYS), names::fold(key));
+    let mut known = lock(&KNOWN_KEYS);
+    let name = names::fold(key);
     match known.get_mut(&name) {
-        // It may have fired already, for another resource with the same key.
+        // Keep the existing watch: it may have fired already, for another resource with the same
+        // key.
         Some((_, Some(_))) => {}
         Some((_, fired)) => *fired = Some(watch),
         None => {

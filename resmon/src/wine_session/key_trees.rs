@@ -22,7 +22,9 @@ pub(super) enum ReadError {
 
 /// A key and its subtree, parents first; nothing if it does not exist.
 pub(super) fn read(path: &str) -> Result<Vec<KeyValues>, ReadError> {
-    let (mut tree, mut unread, mut bytes) = (Vec::new(), vec![path.to_owned()], 0);
+    let mut tree = Vec::new();
+    let mut unread = vec![path.to_owned()];
+    let mut bytes = 0;
     while let Some(path) = unread.pop() {
         let Some(key) = Key::open(&path)? else { continue };
         let values = key.values()?;
@@ -31,6 +33,7 @@ pub(super) fn read(path: &str) -> Result<Vec<KeyValues>, ReadError> {
         if bytes > MAX_VALUE_BYTES {
             return Err(ReadError::TooLarge);
         }
+
         unread.extend(key.subkeys()?.into_iter().map(|name| format!("{path}\\{name}")));
         tree.push(KeyValues { path, values });
     }
@@ -61,6 +64,7 @@ pub(super) fn replace_values(key: &Key, values: &[(String, Value)]) -> Result<()
         .into_iter()
         .map(|(name, value)| (names::fold(&name), (name, value)))
         .collect();
+
     for (name, value) in values {
         if old.remove(&names::fold(name)).is_none_or(|(_, old)| old != *value) {
             key.set(name, value)?;

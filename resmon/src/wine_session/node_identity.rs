@@ -18,6 +18,7 @@ pub(super) fn write_node(node: &str) -> Result<(), RegistryError> {
     if node.is_empty() {
         return Ok(());
     }
+
     write(SERVICES_KEY, r"ClusSvc\Parameters", "NodeName", Value::sz(node))?;
     for key in [r"ComputerName\ActiveComputerName", r"ComputerName\ComputerName"] {
         write(CONTROL_KEY, key, "ComputerName", Value::sz(&node.to_uppercase()))?;
@@ -40,6 +41,7 @@ pub(super) fn write_version(version: WindowsVersion) -> Result<(), RegistryError
         ("EditionID", Value::sz("ServerDatacenter")),
         ("InstallationType", Value::sz("Server")),
     ];
+
     let key = Key::create(VERSION_KEY)?;
     values.iter().try_for_each(|(name, value)| key.set(name, value))?;
     write(CONTROL_KEY, "Windows", "CSDVersion", Value::dword(0))?;

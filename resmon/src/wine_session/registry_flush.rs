@@ -30,7 +30,8 @@ const SETTLE_TIME: Duration = Duration::from_millis(200);
 pub(super) fn start() {
     let Some(prefix) = std::env::var_os(PREFIX_VARIABLE).map(PathBuf::from) else { return };
     for (root, name, keys) in FILES {
-        let (file, first_watch) = (native_path(&prefix.join(name)), Watch::subtrees(root, keys));
+        let file = native_path(&prefix.join(name));
+        let first_watch = Watch::subtrees(root, keys);
         std::thread::spawn(move || {
             let Err(error) = first_watch
                 .map_err(Into::into)
@@ -51,11 +52,13 @@ fn save_on_change(
         watch.wait(None);
         std::thread::sleep(SETTLE_TIME);
         watch = Watch::subtrees(root, keys)?;
+
         let started_at = Instant::now();
-        // Left by a node that was killed, if at all.
+        // A node that was killed may have left this file.
         let _ = std::fs::remove_file(&temporary);
         root.save(&temporary)?;
         std::fs::rename(&temporary, file)?;
+
         std::thread::sleep((started_at.elapsed() * PAUSE_FACTOR).clamp(MIN_PAUSE, MAX_PAUSE));
     }
 }

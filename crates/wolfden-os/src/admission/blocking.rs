@@ -114,23 +114,28 @@ pub fn accept_one<T: Send + 'static>(
     mut keep_waiting: impl FnMut(bool) -> bool,
 ) -> io::Result<Option<(TcpStream, T)>> {
     listener.set_nonblocking(true)?;
-    let (admission, authenticate) = (Admission::new(Limits::DEFAULT), Arc::new(authenticate));
+    let admission = Admission::new(Limits::DEFAULT);
+    let authenticate = Arc::new(authenticate);
     let (sender, authenticated) = mpsc::channel();
+
     let client = loop {
-        let (sender, authenticate) = (sender.clone(), Arc::clone(&authenticate));
+        let sender = sender.clone();
+        let authenticate = Arc::clone(&authenticate);
         let accepted = accept(listener, &admission, "handshake", move |connection| {
-            if let Some(greeting) =
-                authenticate(&connection).filter(|_| connection.assign(EXPECTED_CLIENT).is_ok())
+            if let Some(greeting) = authenticate(&connection)
+                && connection.assign(EXPECTED_CLIENT).is_ok()
             {
                 // The caller may have given up.
                 let _ = sender.send((connection, greeting));
             }
         });
+
         let pause = if accepted.is_ok() { Duration::ZERO } else { POLL_INTERVAL };
         if let Ok(client) = authenticated.recv_timeout(pause) {
             break Some(client);
         }
-        // In this order, because a connection moves from the first to the second.
+
+        // The order of the counts matters: a connection moves from unauthenticated to the pool.
         let is_pending = accepted.is_ok()
             || admission.count(None) > 0
             || admission.count(Some(EXPECTED_CLIENT)) > 0;
@@ -138,6 +143,7 @@ pub fn accept_one<T: Send + 'static>(
             break authenticated.try_recv().ok();
         }
     };
+
     while admission.evict_one() {}
     client.map(|(connection, greeting)| Ok((connection.stream.try_clone()?, greeting))).transpose()
 }
@@ -154,6 +160,7 @@ fn accept(
     stream.set_nonblocking(false)?;
     // Messages are small and latency matters; a failure here only slows them down.
     let _ = stream.set_nodelay(true);
+
     let stream = Arc::new(stream);
     let to_close = Arc::clone(&stream);
     let permit = admission.admit(Some(peer.ip()), move || drop(to_close.shutdown(Shutdown::Both)));

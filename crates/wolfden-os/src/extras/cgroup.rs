@@ -45,7 +45,9 @@ pub fn of_process(pid: i32) -> Option<PathBuf> {
 pub fn remove(group: &Path) {
     // The path was read from a file, so check that it names one of our groups.
     if is_ours(group) {
-        child_groups(group).iter().for_each(|group| drop(fs::remove_dir(group)));
+        for child in child_groups(group) {
+            let _ = fs::remove_dir(child);
+        }
         let _ = fs::remove_dir(group);
     }
 }
@@ -73,12 +75,14 @@ fn find_group(mounts: &str, groups: &str) -> Option<PathBuf> {
     let own_path = groups.lines().find_map(|line| line.strip_prefix("0::"))?;
     mounts.lines().find_map(|line| {
         let (mount, fs_type) = line.split_once(" - ")?;
+        if !fs_type.starts_with("cgroup2 ") {
+            return None;
+        }
+
         let mut fields = mount.split(' ').skip(3);
-        let (root, mount_point) = (fields.next()?, fields.next()?);
-        let relative = Path::new(own_path)
-            .strip_prefix(root)
-            .ok()
-            .filter(|_| fs_type.starts_with("cgroup2 "))?;
+        let root = fields.next()?;
+        let mount_point = fields.next()?;
+        let relative = Path::new(own_path).strip_prefix(root).ok()?;
         Some(Path::new(mount_point).join(relative))
     })
 }

@@ -14,6 +14,7 @@ pub fn is_only_runnable_thread() -> bool {
     // The file is read many times a second, and opening it costs more than reading it.
     static LOAD_AVERAGE: LazyLock<Option<File>> =
         LazyLock::new(|| File::open(proc_path("loadavg")?).ok());
+
     let Some(file) = LOAD_AVERAGE.as_ref() else { return false };
     let mut line = [0; 128];
     let length = file.read_at(&mut line, 0).unwrap_or(0);
@@ -29,6 +30,7 @@ pub fn cpu_ms_if_runnable(pid: i32) -> Option<u64> {
     if !stat.rsplit_once(") ")?.1.starts_with('R') {
         return None;
     }
+
     let statistics = read_proc(&format!("{pid}/schedstat"))?;
     let nanoseconds: u64 = statistics.split(' ').next()?.parse().ok()?;
     // A kernel that does not collect these statistics reports 0.

@@ -29,6 +29,7 @@ pub fn has_listener(pids: impl Iterator<Item = i32>) -> bool {
     let open: Vec<PathBuf> =
         pids.flat_map(process_info::open_files).map(|file| file.path).collect();
     let is_open = |inode: &&str| open.contains(&format!("socket:[{inode}]").into());
+
     let tables = [
         ("net/tcp", TCP_LISTEN, 9),
         ("net/tcp6", TCP_LISTEN, 9),
@@ -53,7 +54,7 @@ fn find_user(table: &str, client: SocketAddr, server: SocketAddr) -> Option<u32>
         };
         let is_match =
             inode != "0" && parse_address(local)? == client && parse_address(remote)? == server;
-        user.parse().ok().filter(|_| is_match)
+        if is_match { user.parse().ok() } else { None }
     })
 }
 
@@ -65,6 +66,7 @@ fn parse_address(text: &str) -> Option<SocketAddr> {
     for start in (0..address.len()).step_by(8) {
         bytes.extend(u32::from_str_radix(address.get(start..start + 8)?, 16).ok()?.to_ne_bytes());
     }
+
     let ip = match <[u8; 4]>::try_from(bytes.as_slice()) {
         Ok(octets) => IpAddr::from(octets),
         Err(_) => IpAddr::from(<[u8; 16]>::try_from(bytes).ok()?).to_canonical(),

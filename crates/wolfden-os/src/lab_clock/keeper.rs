@@ -71,6 +71,7 @@ impl ClockKeeper {
     ) -> io::Result<ClockKeeper> {
         let file = create_file(fallback_path)?;
         let path = path_for_children(&file, fallback_path);
+
         let wall_time = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
         let lab_ms = u64::try_from(wall_time.as_millis()).map_err(io::Error::other)?;
         ClockState { lab_ms, system_ms: system_ms(), horizon_ms: lab_ms + LEAD_MS }.write(&file)?;
@@ -91,6 +92,7 @@ impl ClockKeeper {
                         .collect();
                     next_listing_ms = system_ms() + LISTING_INTERVAL_MS;
                 }
+
                 let limits = processes.iter_mut().filter_map(|(pid, demand)| {
                     let cpu_ms = if is_idle { None } else { scheduler::cpu_ms_if_runnable(*pid) };
                     demand.sample(system_ms(), cpu_ms)
@@ -130,6 +132,7 @@ pub fn run_standby_keeper(clock: &LabClock) -> io::Result<std::convert::Infallib
         } else {
             Pace::Busy.interval()
         });
+
         let state = ClockState::read(&file).unwrap_or(last_seen);
         if state.lab_ms < last_seen.lab_ms {
             // A keeper that was suspended in the middle of a tick has written an old state. If this
@@ -199,6 +202,7 @@ impl CpuDemand {
             self.runnable_since_ms = system_ms;
             return None;
         };
+
         let gained_ms = cpu_ms_if_runnable?.saturating_sub(previous_ms);
         (system_ms - self.runnable_since_ms < MAX_HOLD_MS).then_some(gained_ms)
     }

@@ -21,10 +21,12 @@ pub(super) fn status(pid: i32) -> Option<Status> {
     let text = String::from_utf8_lossy(&bytes);
     let fields: Vec<&str> = text.rsplit_once(')')?.1.split_ascii_whitespace().collect();
     let field = |number: usize| fields.get(number - 3).copied();
+
     let state = field(3)?;
     if state == "Z" || state == "X" {
         return None;
     }
+
     let flags: u64 = field(9)?.parse().ok()?;
     let pending_signals: u64 = field(31)?.parse().ok()?;
     Some(Status {

@@ -45,6 +45,7 @@ pub(super) fn status(pid: i32) -> Option<Status> {
     if info.pbi_status == libc::SZOMB {
         return None;
     }
+
     Some(Status {
         pid,
         parent: info.pbi_ppid.cast_signed(),
@@ -117,10 +118,10 @@ impl StartupStrings {
         let mut buffer = vec![0_u8; MAX_BYTES];
         let mut size = buffer.len();
         // SAFETY: the name has three elements, and the size is that of the buffer.
-        if unsafe {
+        let result = unsafe {
             libc::sysctl(name.as_mut_ptr(), 3, buffer.as_mut_ptr().cast(), &mut size, null_mut(), 0)
-        } != 0
-        {
+        };
+        if result != 0 {
             return None;
         }
 
@@ -146,8 +147,8 @@ unsafe fn pid_info<T>(pid: i32, flavor: c_int) -> Option<T> {
     let size = byte_size(&info);
     // SAFETY: the size is that of the buffer, and the caller promises that any content is valid.
     unsafe {
-        (libc::proc_pidinfo(pid, flavor, 0, info.as_mut_ptr().cast(), size) == size)
-            .then(|| info.assume_init())
+        let written = libc::proc_pidinfo(pid, flavor, 0, info.as_mut_ptr().cast(), size);
+        (written == size).then(|| info.assume_init())
     }
 }
 

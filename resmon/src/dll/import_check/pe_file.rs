@@ -38,7 +38,10 @@ pub(crate) enum ImageError {
     NoDosHeader,
     #[error("not a Windows DLL, or damaged: it has no PE header")]
     NoPeHeader,
-    #[error("{}; only 64-bit DLLs for x86-64 can be hosted. Build it for x64", describe_machine(*.machine))]
+    #[error(
+        "{}; only 64-bit DLLs for x86-64 can be hosted. Build it for x64",
+        describe_machine(*.machine)
+    )]
     WrongArchitecture { machine: u16 },
     #[error("a program, not a DLL; register the DLL of the resource type")]
     Executable,
@@ -136,6 +139,7 @@ pub(super) fn resource_dll_imports(bytes: &[u8]) -> Result<Vec<Import>, ImageErr
     if file.data_directories().get(entry).is_some_and(|directory| directory.size.get(LE) > 0) {
         return Err(ImageError::DotNetAssembly);
     }
+
     for section in file.section_table().iter() {
         let (offset, size) = section.pe_file_range();
         if u64::from(offset) + u64::from(size) > bytes.len() as u64 {
@@ -145,6 +149,7 @@ pub(super) fn resource_dll_imports(bytes: &[u8]) -> Result<Vec<Import>, ImageErr
     if u64::from(header.optional_header().size_of_headers()) > bytes.len() as u64 {
         return Err(ImageError::TruncatedHeaders);
     }
+
     let is_startup = |name: &[u8]| name == b"Startup" || name == b"StartupEx";
     if !read_exports(&file)?.iter().any(|(name, _)| name.is_some_and(is_startup)) {
         return Err(ImageError::NoStartupExport);
@@ -182,11 +187,13 @@ pub(super) fn read_delayed_imports(bytes: &[u8]) -> Vec<Import> {
     let table = file.data_directories().delay_load_import_table(file.data(), &file.section_table());
     let Ok(Some(table)) = table else { return imports };
     let Ok(mut descriptors) = table.descriptors() else { return imports };
+
     let mut count = 0;
     while let Ok(Some(descriptor)) = descriptors.next() {
         if descriptor.attributes.get(LE) & RVA_BASED == 0 || imports.len() >= MAX_DELAYED {
             break;
         }
+
         let Ok(name) = table.name(descriptor.dll_name_rva.get(LE)) else { break };
         let Ok(thunks) = table.thunks(descriptor.import_name_table_rva.get(LE)) else { break };
         let name_at = |address| table.hint_name(address).map(|(_, name)| name);
@@ -208,6 +215,7 @@ fn read_thunks<'a>(
         if *count > MAX_IMPORTS {
             return Err(ImageError::TooManyImports);
         }
+
         functions.push(if thunk.is_ordinal() {
             Function::Ordinal(thunk.ordinal())
         } else {
@@ -218,7 +226,7 @@ fn read_thunks<'a>(
     Ok(functions)
 }
 
-/// For which processor an image is, read from its first headers alone.
+/// The processor architecture of an image, read from its first headers alone.
 fn read_machine(bytes: &[u8]) -> Result<u16, ImageError> {
     if !bytes.starts_with(b"MZ") {
         return Err(if bytes.starts_with(b"\x7fELF") {
@@ -227,6 +235,7 @@ fn read_machine(bytes: &[u8]) -> Result<u16, ImageError> {
             ImageError::NoDosHeader
         });
     }
+
     let dword_at = |at: usize| {
         bytes.get(at..at.checked_add(4)?).and_then(|four| <[u8; 4]>::try_from(four).ok())
     };
