@@ -55,6 +55,7 @@ pub fn append(shared_dir: &Path, node: &str, event: ArbitrationEvent) -> io::Res
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
         opened => opened?,
     };
+
     let record = ArbitrationRecord {
         at_ms: wolfden_os::lab_clock::system_ms(),
         node: node.to_owned(),

@@ -71,7 +71,7 @@ pub enum BlobError {
 pub struct Account {
     name: String,
     key: AccountKey,
-    /// Of the container.
+    /// The URL of the container.
     url: String,
 }
 
@@ -100,21 +100,22 @@ impl Account {
         if !is_account_name(name) {
             return Err(BlobError::AccountName);
         }
+
         let is_url = endpoint.contains("://");
         let text =
             if is_url { endpoint.to_owned() } else { format!("https://{name}.blob.{endpoint}") };
         let url = Url::parse(&text).map_err(|_| BlobError::Endpoint)?;
         // The endpoint is a property that everybody may read, so it must not carry a credential.
-        let is_plain =
-            url.username().is_empty() && url.password().is_none() && url.query().is_none();
+        let is_plain = url.username().is_empty()
+            && url.password().is_none()
+            && url.query().is_none()
+            && url.fragment().is_none();
+        let is_http = ["http", "https"].contains(&url.scheme());
         let is_suffix = endpoint.contains('.') && !endpoint.contains([':', '/']);
-        if !is_plain
-            || url.fragment().is_some()
-            || !["http", "https"].contains(&url.scheme())
-            || !(is_url || is_suffix)
-        {
+        if !is_plain || !is_http || !(is_url || is_suffix) {
             return Err(BlobError::Endpoint);
         }
+
         let base = url.as_str().trim_end_matches('/');
         let is_named_by_host =
             url.domain().is_some_and(|host| host.starts_with(&format!("{name}.blob.")));
@@ -122,6 +123,7 @@ impl Account {
             true => format!("{base}/{name}/{CONTAINER}"),
             false => format!("{base}/{CONTAINER}"),
         };
+
         Ok(Account {
             name: name.to_owned(),
             key: AccountKey::parse(key).ok_or(BlobError::Key)?,
@@ -188,6 +190,7 @@ impl Account {
         let mut headers = vec![("x-ms-blob-type", "BlockBlob"), condition];
         headers.extend(lease.map(|lease| (LEASE_ID_HEADER, lease)));
         let put = || self.send(Method::PUT, &format!("/{blob}"), &headers, content.to_vec());
+
         let mut answer = put()?;
         if answer.code == "ContainerNotFound" && previous.is_none() {
             self.create_container()?;
@@ -196,8 +199,8 @@ impl Account {
         self.etag_unless_refused(answer)
     }
 
-    /// Takes a lease without end, whose id is a GUID. False if another has one, or there is no such
-    /// blob.
+    /// Acquires an infinite lease, whose id is a GUID. Returns false if the blob has another lease
+    /// or does not exist.
     ///
     /// # Errors
     /// [`BlobError`].
@@ -218,13 +221,9 @@ impl Account {
     /// [`BlobError`].
     pub fn break_lease(&self, blob: &str) -> Result<(), BlobError> {
         let headers = [("x-ms-lease-action", "break"), ("x-ms-lease-break-period", "0")];
-        self.etag_unless_refused(self.send(
-            Method::PUT,
-            &format!("/{blob}?comp=lease"),
-            &headers,
-            Vec::new(),
-        )?)
-        .map(drop)
+        let answer =
+            self.send(Method::PUT, &format!("/{blob}?comp=lease"), &headers, Vec::new())?;
+        self.etag_unless_refused(answer).map(drop)
     }
 
     fn etag_unless_refused(&self, answer: Answer) -> Result<Option<String>, BlobError> {
@@ -238,7 +237,8 @@ impl Account {
     }
 
     fn unexpected(&self, answer: Answer) -> BlobError {
-        let (url, Answer { status, code, .. }) = (self.url.clone(), answer);
+        let url = self.url.clone();
+        let Answer { status, code, .. } = answer;
         if status == StatusCode::FORBIDDEN {
             BlobError::Denied { url }
         } else {
@@ -257,7 +257,9 @@ impl Account {
         let no_answer = |reason: String| BlobError::Unreachable { url: self.url.clone(), reason };
         let (runtime, client) = HTTP.as_ref().map_err(|reason| no_answer(reason.clone()))?;
         let url = Url::parse(&format!("{}{target}", self.url)).map_err(|_| BlobError::Endpoint)?;
-        let (date, length) = (httpdate::fmt_http_date(shared_key::now()), body.len().to_string());
+
+        let date = httpdate::fmt_http_date(shared_key::now());
+        let length = body.len().to_string();
         let common = [(DATE_HEADER, date.as_str()), ("x-ms-version", PROTOCOL_VERSION)];
         let length = (method == Method::PUT).then_some(("content-length", length.as_str()));
         let value =
@@ -266,6 +268,7 @@ impl Account {
         for (name, text) in headers.iter().copied().chain(common).chain(length) {
             map.insert(name, value(text)?);
         }
+
         let head = RequestHead {
             method: &method,
             path: url.path(),
@@ -274,6 +277,7 @@ impl Account {
         };
         let authorization = value(&self.key.authorization(&self.name, &head))?;
         map.insert(header::AUTHORIZATION, authorization);
+
         let request = client.request(method, url).headers(map).body(body);
         runtime.block_on(receive(request)).map_err(no_answer)
     }
@@ -291,7 +295,10 @@ async fn receive(request: reqwest::RequestBuilder) -> Result<Answer, String> {
     let text = |name: &str| {
         response.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or("").to_owned()
     };
-    let (code, etag, mut content) = (text(ERROR_CODE_HEADER), text("etag"), Vec::new());
+    let code = text(ERROR_CODE_HEADER);
+    let etag = text("etag");
+    let mut content = Vec::new();
+
     while let Some(chunk) = response.chunk().await.map_err(|error| root_cause(&error))? {
         content.extend_from_slice(&chunk);
         if content.len() > MAX_BLOB_BYTES {
@@ -319,6 +326,7 @@ static HTTP: LazyLock<Result<(tokio::runtime::Handle, reqwest::Client), String>>
             .name("blob-client".into())
             .spawn(serve)
             .map_err(|error| error.to_string())?;
+
         let builder = reqwest::Client::builder()
             .no_proxy()
             .redirect(reqwest::redirect::Policy::none())

@@ -39,7 +39,7 @@ impl Clock {
         wall_time()
     }
 
-    /// The same in microseconds since 1970.
+    /// The wall-clock time in microseconds since 1970.
     #[must_use]
     pub fn wall_time_us(&self) -> u64 {
         let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -66,6 +66,7 @@ impl Clock {
     pub fn record_time(&self) -> Time {
         /// The most by which the wall clock has been ahead of the monotonic clock, in milliseconds.
         static MAX_OFFSET_MS: Mutex<u64> = Mutex::new(0);
+
         // Read in this order, so that a stall in between cannot increase the offset.
         let wall_ms = wall_time().0;
         let system_ms = lab_clock::system_ms();

@@ -1,8 +1,7 @@
 //! Replacing a file so that a crash leaves either its old or its new content.
 
 use std::fs::{self, File, Metadata};
-use std::io;
-use std::io::Write;
+use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use wolfden_os::private_files;
@@ -43,11 +42,13 @@ pub(crate) fn replace_file_with(
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         Ok(()) | Err(_) => {}
     }
+
     let mut file = private_files::open_options().write(true).create_new(true).open(&temporary)?;
     let metadata = file.metadata()?;
     file.write_all(&content(&metadata))?;
     file.sync_all()?;
     drop(file);
+
     before_rename();
     fs::rename(&temporary, path)?;
     match path.parent() {

@@ -35,35 +35,31 @@ use resmon::protocol::CONTROL_AS_USER;
 use tokio::sync::{mpsc, watch};
 use wolfden_api::call::{EntryPoint, Status};
 use wolfden_api::{Guid, NodeId, Time};
-use wolfden_engine::Engine;
-use wolfden_engine::{DeviceRecord, Effect, Event};
-use wolfden_engine::{Lineage, Notice};
+use wolfden_engine::{DeviceRecord, Effect, Engine, Event, Lineage, Notice};
 
-use super::clock::Clock;
-use super::log::LogWriter;
-use super::log::history_records::HistoryRecords;
-use super::log::load_stats::LoadStats;
-use super::log::notice_history::History;
-use super::monitors::library_findings::Findings;
-use super::monitors::process::MonitorEvent;
-use super::monitors::{CallError, Monitors, checkpoint_changes};
-use super::net::media_sense;
-use super::net::peers::{PeerTable, Peers};
-use super::net::start_request::StartMode;
-use super::net::wire::Gossip;
-use super::security::secret_rotation::Secrets;
-use super::security::tls::Tls;
-use super::store::Store;
-use super::store::identity::Identity;
-use super::witness::{AcquireRequest, Location, PollRequest, Witness, WitnessOutput};
-use crate::event_loop::node_handle::NodeMetadata;
-use crate::monitors::process::MonitorReport;
-use crate::net::peers::LinkFaults;
+use crate::clock::Clock;
+use crate::log::LogWriter;
+use crate::log::history_records::HistoryRecords;
+use crate::log::load_stats::LoadStats;
+use crate::log::notice_history::History;
+use crate::monitors::library_findings::Findings;
+use crate::monitors::process::{MonitorEvent, MonitorReport};
+use crate::monitors::{CallError, Monitors, checkpoint_changes};
+use crate::net::media_sense;
+use crate::net::peers::{LinkFaults, PeerTable, Peers};
+use crate::net::start_request::StartMode;
+use crate::net::wire::Gossip;
+use crate::security::secret_rotation::Secrets;
+use crate::security::tls::Tls;
+use crate::store::Store;
+use crate::store::identity::Identity;
 use crate::wine::session::WineEvent;
+use crate::witness::{AcquireRequest, Location, PollRequest, Witness, WitnessOutput};
 pub(super) use apply_thread::ApplyThread;
 use client_requests::{PendingRequests, ReplyTo};
 use delays::ClockReadings;
 pub use input::Input;
+use node_handle::NodeMetadata;
 use online_queue::OnlineQueue;
 use storage_watch::StorageWatch;
 
@@ -134,9 +130,9 @@ enum Phase {
     Running,
     /// The engine gives everything up.
     Stopping,
-    /// The engine has stopped; monitors end.
+    /// The engine has stopped, and the monitors are exiting.
     MonitorsEnding,
-    /// They did not, and were killed.
+    /// The monitors did not exit in time, and were killed.
     MonitorsKilled,
 }
 
@@ -194,9 +190,9 @@ pub(super) struct Node {
     monitor_changes: u64,
     /// The node addresses in the replicated state that have been passed to `peers`.
     committed_addresses: BTreeMap<NodeId, String>,
-    /// What the engine was last told of local time.
+    /// The UTC offset that was last reported to the engine.
     utc_offset_minutes: i16,
-    /// The networks whose cables the engine was last told are disconnected.
+    /// The networks whose cables were last reported to the engine as disconnected.
     disconnected: VecSet<Guid>,
     storage: StorageWatch,
     volumes: shared_volumes::VolumeMounter,
@@ -221,14 +217,14 @@ impl Node {
     pub(super) fn new(mut parts: NodeParts) -> Node {
         for (node, address) in &parts.identity.peers {
             parts.peers.add_address(*node, address);
-            // Which node listens at which is unknown; one that is reached by mistake says so.
-            parts
-                .identity
-                .extra_peers
-                .iter()
-                .for_each(|extra| parts.peers.add_address(*node, extra));
+            // It is unknown which node listens at which extra address, so each is tried for every
+            // node. A node that is reached by mistake says so.
+            for extra in &parts.identity.extra_peers {
+                parts.peers.add_address(*node, extra);
+            }
         }
-        // A new engine takes its own time for the wall-clock time.
+
+        // A new engine assumes that engine time equals the wall-clock time.
         let started_at = parts.engine.clock();
         Node {
             parts,
@@ -272,15 +268,18 @@ impl Node {
         let result = self.event_loop(&mut inbox, reports, witness_events).await;
         client_requests::drain_inbox(inbox);
         result?;
+
         self.parts.witness.release();
         self.parts.peers.close().await;
         self.parts.log.info("CS", "the Cluster service has stopped".into());
+
         // A node that rejoins is about to replace its store, and one that has applied nothing has
         // no registry.
         if self.rejoin.is_none() && self.parts.engine.state().applied > 0 {
             self.parts.store.export_registry(self.parts.engine.snapshot());
         }
         self.parts.store.close();
+
         match self.stop_reason {
             Some(reason) => Err(NodeError::StoppedByEngine { reason }),
             None => Ok(self.rejoin.map(Box::new).map_or(self.exit, NodeExit::Rejoin)),
@@ -299,11 +298,14 @@ impl Node {
         let phase_timeout = tokio::time::sleep(Duration::MAX);
         let timer = tokio::time::sleep(Duration::MAX);
         tokio::pin!(phase_timeout, timer);
+
         let mut phase = self.phase;
         self.publish_changes();
         let mut cpu_timer = self.parts.clock.cpu_timer();
+
         loop {
             self.parts.load_stats.record_busy(cpu_timer.lap());
+
             // After the process was suspended, tick first: an expired lease must be noticed before
             // old messages are read.
             let is_due = self.next_deadline().is_some_and(|at| at <= self.parts.clock.now());
@@ -314,6 +316,7 @@ impl Node {
             if let Some(error) = self.fatal_error.take() {
                 return Err(error);
             }
+
             if phase != self.phase {
                 phase = self.phase;
                 let Some(timeout) = self.enter_phase(phase) else { break };
@@ -322,6 +325,7 @@ impl Node {
             if self.poll_shutdown_complete() {
                 break;
             }
+
             let deadline = self.next_deadline().map(|at| self.parts.clock.instant(at));
             let earliest = self.parts.clock.deadline_after(MIN_TIMER_DELAY);
             let deadline =
@@ -329,6 +333,7 @@ impl Node {
             // Postponing the existing timer costs nothing, whereas a new timer wakes the event
             // loop.
             timer.as_mut().reset(deadline);
+
             tokio::select! {
                 changed = progress.changed() => {
                     let current = progress.borrow_and_update().clone();
@@ -351,7 +356,8 @@ impl Node {
                 }
                 Some(event) = witness_events.recv() => self.on_witness_output(event),
                 () = self.parts.monitors.watchdog.exited() => {
-                    self.parts.monitors.watchdog.restart_if_exited().map_err(NodeError::NoWatchdog)?;
+                    let watchdog = &mut self.parts.monitors.watchdog;
+                    watchdog.restart_if_exited().map_err(NodeError::NoWatchdog)?;
                 }
                 () = &mut timer => {}
                 _ = gossip.tick() => self.on_gossip_tick(),
@@ -375,6 +381,7 @@ impl Node {
             let Ok(input) = inbox.try_recv() else { return };
             self.handle_input(input);
         }
+
         // The tasks that send and receive heartbeats share this thread.
         tokio::task::yield_now().await;
     }
@@ -388,6 +395,7 @@ impl Node {
             if n <= self.persisted {
                 return;
             }
+
             self.persisted = n;
             self.step(Event::Persisted { n });
         }
@@ -396,7 +404,8 @@ impl Node {
     fn handle_input(&mut self, input: Input) {
         match input {
             Input::Read(query) => {
-                let (engine, now) = (&self.parts.engine, self.parts.clock.now());
+                let engine = &self.parts.engine;
+                let now = self.parts.clock.now();
                 // A panicking query is the caller's bug; its reply is dropped and the node
                 // continues.
                 if catch_unwind(AssertUnwindSafe(|| query(engine, now))).is_err() {
@@ -442,6 +451,7 @@ impl Node {
             Input::Storage(report) => self.on_storage_report(report),
             Input::Gossip { from, gossip } => {
                 self.on_reach_report(from, gossip.witness.clone());
+
                 // Do not reconnect to an evicted node just because a peer does not know of the
                 // eviction yet.
                 for (node, address) in &gossip.peer_addresses {
@@ -449,6 +459,7 @@ impl Node {
                         self.parts.peers.add_address(*node, address);
                     }
                 }
+
                 if self.parts.peer_table.apply_gossip(from, gossip) {
                     self.notify_watchers();
                 }
@@ -500,15 +511,18 @@ impl Node {
             Phase::Running | Phase::Stopping => self.follow_ups.push_back(event),
             Phase::MonitorsEnding | Phase::MonitorsKilled => return,
         }
+
         while let Some(mut event) = self.follow_ups.pop_front() {
             if self.fatal_error.is_some() {
                 return;
             }
+
             let now = self.parts.clock.now();
             self.check_late_step(now);
             if let Some(jump) = self.check_clock_jump(now) {
                 event = Event::Batch(vec![jump, event]);
             }
+
             let engine = &mut self.parts.engine;
             let result = catch_unwind(AssertUnwindSafe(|| engine.step(now, event)));
             let Ok(effects) = result else {
@@ -516,8 +530,10 @@ impl Node {
                 self.fatal_error = Some(NodeError::EnginePanicked);
                 return;
             };
+
             self.parts.records.observe(now, &self.parts.engine, &effects);
             self.parts.load_stats.set_applied(self.parts.engine.state().applied);
+
             self.follow_volumes(now);
             for effect in effects {
                 self.execute_or_queue(effect, now);
@@ -527,6 +543,7 @@ impl Node {
                 self.fatal_error = Some(NodeError::NoWatchdog(error));
             }
         }
+
         self.step_due_at = self.parts.engine.next_deadline();
         self.publish_changes();
     }
@@ -534,8 +551,10 @@ impl Node {
     /// An Online call waits for its turn. No other call of its resource overtakes it.
     fn execute_or_queue(&mut self, effect: Effect, now: Time) {
         let Effect::Call { resource, ref entry, .. } = effect else {
-            return self.execute_effect(effect);
+            self.execute_effect(effect);
+            return;
         };
+
         if let Some(earlier) = self.online_queue.remove(resource) {
             self.execute_effect(earlier);
         }
@@ -567,6 +586,7 @@ impl Node {
                 if matches!(entry, EntryPoint::Offline | EntryPoint::Terminate) {
                     self.notify_offline_reason(resource);
                 }
+
                 let hive = &self.parts.engine.state().hive;
                 match self
                     .parts
@@ -575,18 +595,18 @@ impl Node {
                 {
                     Ok(()) => {}
                     Err(CallError::NoMonitor(error)) => {
-                        let (resources, culprit, text) = (vec![resource], None, error.to_string());
                         let lost = Event::MonitorPartLost {
                             monitor,
-                            resources,
-                            culprit,
+                            resources: vec![resource],
+                            culprit: None,
                             has_crashed: false,
-                            text,
+                            text: error.to_string(),
                         };
                         self.follow_ups.push_back(lost);
                     }
                     Err(CallError::Refused(error)) => {
-                        let (code, message) = (error.code(), error.to_string());
+                        let code = error.code();
+                        let message = error.to_string();
                         if !self.is_known_library_error(resource, &message) {
                             self.parts.log.error(
                                 "RHS",
@@ -614,7 +634,8 @@ impl Node {
             }
             Effect::WitnessCheck { epoch, heartbeat } => self.parts.witness.check(epoch, heartbeat),
             Effect::WitnessPoll { resource, voter, stamp, requests_grace } => {
-                let (engine, node) = (&self.parts.engine, self.parts.metadata.node);
+                let engine = &self.parts.engine;
+                let node = self.parts.metadata.node;
                 let request = DeviceRecord {
                     node,
                     incarnation: engine.config().incarnation,
@@ -667,12 +688,14 @@ impl Node {
             self.monitor_changes = self.parts.monitors.changes();
             self.update_own_status();
         }
+
         if self.visible.as_ref() == Some(&visible) {
             return;
         }
         let has_applied_more =
             self.visible.as_ref().is_none_or(|old| old.applied != visible.applied);
         self.visible = Some(visible);
+
         if has_applied_more {
             self.parts.log.apply_config(&self.parts.engine.state().config);
             self.parts.history.catch_up(&self.parts.engine.state().recent_notices);
@@ -694,6 +717,7 @@ impl Node {
             return;
         }
         self.parts.peers.sync_networks(self.parts.engine.state());
+
         let changed_addresses: Vec<(NodeId, String)> = nodes
             .iter()
             .filter(|(node, member)| {
@@ -710,12 +734,14 @@ impl Node {
         if changed_addresses.is_empty() && !has_removals {
             return;
         }
+
         self.parts.peers.forget(is_removed);
         self.committed_addresses.retain(|node, _| nodes.contains_key(node));
         for (node, address) in changed_addresses {
             self.parts.peers.add_address(node, &address);
             self.committed_addresses.insert(node, address);
         }
+
         self.parts.identity.peers = self.committed_addresses.clone();
         self.parts
             .identity

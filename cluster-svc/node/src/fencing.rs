@@ -35,7 +35,7 @@ use crate::log::LogWriter;
 use crate::process_files::{self, LOCK_VARIABLE};
 use crate::watchdog::ProcessTree;
 
-/// How long monitors that lost their service may take to end by themselves: they take their
+/// How long monitors that lost their service may take to exit by themselves: they take their
 /// resources offline first.
 const MONITOR_GRACE: Duration = Duration::from_secs(3);
 /// How long killed processes may take to be gone.
@@ -72,7 +72,7 @@ pub enum ServiceLockError {
         /// The PID in its lock file.
         process_id: Option<u32>,
     },
-    /// Processes of a previous run cannot be ended.
+    /// Processes of a previous run cannot be killed.
     #[error(
         "processes {} from a previous run are still holding {lock}; stop them, then start the node \
          again",
@@ -114,6 +114,7 @@ impl ServiceLock {
         log: &LogWriter,
     ) -> Result<ServiceLock, ServiceLockError> {
         let service = lock_service(run_dir, is_lab_node).await?;
+
         for path in monitor_locks(run_dir)? {
             let io_error = |error| ServiceLockError::Io { path: path.clone(), error };
             if !is_gone_within(&path, MONITOR_GRACE).await.map_err(io_error)? {
@@ -129,6 +130,7 @@ impl ServiceLock {
             remove_lock(&path)
                 .map_err(|error| ServiceLockError::Io { path: path.clone(), error })?;
         }
+
         process_files::remove_stale(run_dir);
         let recorded = process_files::record(run_dir, "service", std::process::id());
         recorded.map_err(|error| ServiceLockError::Io { path: run_dir.to_owned(), error })?;
@@ -155,6 +157,7 @@ impl ServiceLock {
         let file = open_lock_file(&path)?;
         flock(&file, FlockOperation::NonBlockingLockExclusive)?;
         process_set::pass_to_children(&file)?;
+
         let control_group = cgroup::create();
         if let Some(group) = &control_group {
             fs::write(process_files::control_group_file(&path), group.as_os_str().as_bytes())?;
@@ -183,9 +186,10 @@ impl MonitorLock {
     /// Moves the monitor into its cgroup. Call it before the monitor has spawned anything.
     pub(crate) fn add_to_cgroup(&self, process_id: u32, log: &LogWriter) {
         // To the kernel, process id 0 would mean the calling process.
-        let group = self.control_group.as_ref().filter(|_| process_id != 0);
-        let result = group.map_or(Ok(()), |group| cgroup::add_process(group, process_id));
-        if let Err(error) = result {
+        if process_id != 0
+            && let Some(group) = &self.control_group
+            && let Err(error) = cgroup::add_process(group, process_id)
+        {
             log.info(
                 "RHS",
                 format!(
@@ -217,6 +221,7 @@ impl MonitorLock {
                 }
             }
         }
+
         // If this fails, the next incarnation removes the file.
         let _ = remove_lock(&self.path);
     }
@@ -226,6 +231,7 @@ async fn lock_service(run_dir: &Path, is_lab_node: bool) -> Result<File, Service
     let path = run_dir.join(SERVICE_LOCK);
     let io_error = |error| ServiceLockError::Io { path: path.clone(), error };
     let mut file = open_lock_file(&path).map_err(io_error)?;
+
     let attempts = SERVICE_GRACE.as_millis() / POLL_INTERVAL.as_millis();
     for _ in 0..attempts {
         match flock(&file, FlockOperation::NonBlockingLockExclusive) {
@@ -239,6 +245,7 @@ async fn lock_service(run_dir: &Path, is_lab_node: bool) -> Result<File, Service
             Err(errno) => return Err(io_error(errno.into())),
         }
     }
+
     let contents = read_holder(&mut file);
     let process_id = contents.split(' ').next().and_then(|id| id.parse().ok());
     Err(ServiceLockError::AlreadyRunning { directory: run_dir.to_owned(), process_id })
@@ -248,7 +255,7 @@ async fn lock_service(run_dir: &Path, is_lab_node: bool) -> Result<File, Service
 fn read_holder(lock: &mut File) -> String {
     let mut text = String::new();
     let read = lock.rewind().and_then(|()| lock.take(MAX_LOCK_BYTES).read_to_string(&mut text));
-    read.map_or_else(|_| String::new(), |_| text)
+    if read.is_ok() { text } else { String::new() }
 }
 
 /// Waits for a service that outlived its lab to exit. It is thawed if frozen, and killed if too
@@ -257,6 +264,7 @@ pub async fn terminate_orphan(run_dir: &Path) {
     let Ok(mut lock) = File::open(run_dir.join(SERVICE_LOCK)) else { return };
     let grace_polls = ORPHAN_GRACE.as_millis() / POLL_INTERVAL.as_millis();
     let max_polls = grace_polls + KILL_TIMEOUT.as_millis() / POLL_INTERVAL.as_millis();
+
     for poll in 0..max_polls {
         // The lock is free or cannot be probed; in the latter case the starting service reports the
         // error.
@@ -269,6 +277,7 @@ pub async fn terminate_orphan(run_dir: &Path) {
         if !read_holder(&mut lock).ends_with(LAB_SUFFIX) {
             return;
         }
+
         if poll % POLLS_PER_SIGNAL == 0 {
             let processes = process_files::node_processes(run_dir);
             if poll < grace_polls {
@@ -327,6 +336,7 @@ async fn is_free_within(path: &Path, timeout: Duration) -> io::Result<bool> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(true),
         Err(error) => return Err(error),
     };
+
     let attempts = timeout.as_millis() / POLL_INTERVAL.as_millis() + 1;
     for _ in 0..attempts {
         match flock(&file, FlockOperation::NonBlockingLockExclusive) {

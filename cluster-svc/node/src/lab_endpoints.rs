@@ -136,6 +136,7 @@ async fn cut_storage(State(state): State<LabEndpointState>, body: axum::body::By
         Ok(request) => request,
         Err(response) => return *response,
     };
+
     let node = state.handle.metadata();
     let mounts = NodeMounts::for_node(&node.shared_dir, &node.name);
     match state.storage.set_cut(request.cut).and_then(|()| mounts.set_cut(request.cut)) {
@@ -182,6 +183,8 @@ fn parse_body<T: DeserializeOwned>(body: &[u8]) -> Result<T, Box<Response>> {
 
 /// An error response in the format of the REST API.
 fn error_response(status: StatusCode, code: u32, name: &str, message: &str) -> Response {
-    let body = serde_json::json!({ "Error": { "Code": code, "Name": name, "Message": message, "Facts": {} } });
+    let body = serde_json::json!({
+        "Error": { "Code": code, "Name": name, "Message": message, "Facts": {} }
+    });
     (status, Json(body)).into_response()
 }

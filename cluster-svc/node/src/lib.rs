@@ -10,6 +10,7 @@
 //! | `peer_server`, `lab_endpoints` | answer other nodes, and the lab |
 //! | `event_loop` | the task that owns the engine, and the handle through which clients reach it |
 //! | `monitors` | Resource Monitor processes, their registry calls, notifications and findings |
+//! | `library_file` | checks that the file of a new resource type can be a library |
 //! | `wine` | monitors that are Windows programs, for Windows resource DLLs |
 //! | `witness` | the witness's store on the quorum device, while this node hosts the witness |
 //! | `net` | connections between nodes, their handshake and wire format, and joining |
@@ -18,7 +19,7 @@
 //! | `security` | the cluster secret, certificates, TLS, tokens and encryption for libraries |
 //! | `arbitration_record` | reports Arbitrate and Release to a lab's observer |
 //! | `blob` | the client of the Azure Blob protocol, for the Cloud Witness |
-//! | `shared_storage`, `durable_file`, `library_file` | access to files |
+//! | `shared_storage`, `durable_file` | access to files |
 //! | `log` | cluster.log, recent notices and load statistics |
 //! | `clock`, `format`, `inbox` | the clock, the format version, and queues to the node's task |
 //!

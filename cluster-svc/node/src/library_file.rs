@@ -39,7 +39,8 @@ fn find(dll_name: &str, node_dir: &Path) -> Option<PathBuf> {
             .find_dll(dll_name)
             .ok()
     } else {
-        resmon::library_file(dll_name).filter(|_| !clusres::is_built_in_dll(dll_name))
+        let file = resmon::library_file(dll_name)?;
+        if clusres::is_built_in_dll(dll_name) { None } else { Some(file) }
     }
 }
 
@@ -53,6 +54,7 @@ fn other_kind(path: &Path) -> Option<&'static str> {
             "not a library, nor a file"
         });
     }
+
     let file = ReadCache::new(File::open(path).ok()?);
     match file.read_bytes_at(0, 4).unwrap_or_default() {
         b"\x7fELF" => other_elf_kind(&file),

@@ -23,7 +23,7 @@ use wolfden_api::{Level, Time};
 use wolfden_engine::Notice;
 use wolfden_engine::state::ClusterConfig;
 
-use super::clock::Clock;
+use crate::clock::Clock;
 
 /// How many lines wait for the disk before new ones are dropped.
 const MAX_QUEUED_LINES: usize = 4096;
@@ -110,12 +110,14 @@ impl LogWriter {
     pub fn open(path: &Path, clock: Clock) -> io::Result<(LogWriter, LogThread)> {
         let file = LogFile::open(path)?;
         let (lines, queue) = sync_channel(MAX_QUEUED_LINES);
+
         let dropped = Arc::new(AtomicU64::new(0));
         let dropped_count = Arc::clone(&dropped);
         let settings = Arc::new(LogSettings::default());
         let thread_settings = Arc::clone(&settings);
         let work = move || run_writer(file, &queue, &dropped_count, &thread_settings);
         let thread = std::thread::Builder::new().name("log".into()).spawn(work)?;
+
         let writer = LogWriter {
             settings,
             lines: Some(lines),
@@ -129,7 +131,8 @@ impl LogWriter {
     /// Writes nowhere.
     #[must_use]
     pub fn silent() -> LogWriter {
-        let (settings, dropped) = (Arc::default(), Arc::default());
+        let settings = Arc::default();
+        let dropped = Arc::default();
         LogWriter {
             settings,
             lines: None,
@@ -248,6 +251,7 @@ fn run_writer(
         for line in queue.try_iter().take(MAX_QUEUED_LINES) {
             result = result.and_then(|()| file.write(&line, max_bytes));
         }
+
         let lost = dropped.swap(0, Ordering::Relaxed);
         if lost > 0 {
             let text = format!("{lost} lines were dropped, the disk is too slow for the log");
@@ -255,6 +259,7 @@ fn run_writer(
                 LogLine { at: last_at, process_id, level: Level::Warning, component: "CS", text };
             result = result.and_then(|()| file.write(&line, max_bytes));
         }
+
         if let Err(error) = result.and_then(|()| file.file.flush()) {
             tracing::warn!("{}: {error}", file.path.display());
         }
@@ -300,8 +305,8 @@ pub fn single_line(text: &str) -> String {
 pub fn format_timestamp(at: Time) -> String {
     let at = UtcDateTime::from_unix_timestamp_nanos(i128::from(at.0) * 1_000_000)
         .unwrap_or(UtcDateTime::UNIX_EPOCH);
-    let ((year, month, day), (hour, minute, second, ms)) =
-        (at.to_calendar_date(), at.as_hms_milli());
+    let (year, month, day) = at.to_calendar_date();
+    let (hour, minute, second, ms) = at.as_hms_milli();
     format!("{year}/{:02}/{day:02}-{hour:02}:{minute:02}:{second:02}.{ms:03}", u8::from(month))
 }
 
@@ -318,6 +323,7 @@ pub(crate) async fn for_each_line(
             line.clear();
         }
     };
+
     while let Ok(bytes_read @ 1..) = output.read(&mut buffer).await {
         for byte in &buffer[..bytes_read] {
             match byte {

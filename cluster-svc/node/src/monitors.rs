@@ -27,17 +27,15 @@ use wolfden_api::codes::control::{CLUSCTL_RESOURCE_GET_CHARACTERISTICS, is_read_
 use wolfden_api::codes::win32;
 use wolfden_api::{Guid, Refusal, RequestError, Time};
 
+use self::generic_service_monitor_selection::ServiceMonitorSelector;
 use self::monitor_index::MonitorIndex;
-use self::process::MonitorReport;
-use super::monitors::generic_service_monitor_selection::ServiceMonitorSelector;
-use super::monitors::process::{EventSink, MonitorConfig, MonitorProcess, MonitorProgram};
-use super::wine::error::WineError;
-use super::wine::host_selection::{HostingError, MonitorHost, MonitorKind, WineHosting};
-use super::wine::session::{self, WineSession, WineSessionConfig};
+use self::process::{EventSink, MonitorConfig, MonitorProcess, MonitorProgram, MonitorReport};
+use self::watchdog_handle::Watchdog;
 use crate::fencing::ServiceLock;
 use crate::inbox::Inbox;
-use crate::monitors::watchdog_handle::Watchdog;
-use crate::wine::session::WineEvent;
+use crate::wine::error::WineError;
+use crate::wine::host_selection::{HostingError, MonitorHost, MonitorKind, WineHosting};
+use crate::wine::session::{self, WineEvent, WineSession, WineSessionConfig};
 
 /// How many control calls wait for an answer before new ones are refused.
 const MAX_CONTROLS: usize = 256;
@@ -227,10 +225,13 @@ impl Monitors {
                         return Err(CallError::Refused(error));
                     }
                 };
+
                 host = self.index.assign(resource, key, kind, MAX_RESOURCES);
                 // Beyond this many resources the status is published with the next gossip, not
                 // after each Open.
-                self.changes += u64::from(self.index.len() <= MAX_RESOURCES);
+                if self.index.len() <= MAX_RESOURCES {
+                    self.changes += 1;
+                }
             }
             EntryPoint::Online => {
                 if let Some(spec) = self.services.reopen_spec(resource, host, hive, &self.wine) {
@@ -264,6 +265,7 @@ impl Monitors {
             | EntryPoint::Cancel
             | EntryPoint::CheckDrain => {}
         }
+
         let is_online = entry == EntryPoint::Online;
         self.get_or_start(host).map_err(CallError::NoMonitor)?.send(ToMonitor::Call {
             resource,
@@ -283,6 +285,7 @@ impl Monitors {
         if self.services.finish_move(resource, monitor) {
             return false;
         }
+
         self.services.on_closed(resource);
         self.index.remove(&resource);
         self.versions.remove(&resource);
@@ -321,11 +324,12 @@ impl Monitors {
                 format!("This node has {MAX_FAULTS} injected faults already. Clear some first.");
             return Err(Refusal::new(win32::ERROR_NOT_ENOUGH_MEMORY, text));
         }
+
         if let Some(change) = change {
             change.apply_to(&mut self.faults);
-            self.running
-                .values()
-                .for_each(|running| running.process.send(ToMonitor::Faults(change.clone())));
+            for running in self.running.values() {
+                running.process.send(ToMonitor::Faults(change.clone()));
+            }
         }
         Ok(self.faults.clone())
     }
@@ -374,9 +378,7 @@ impl Monitors {
         input: Vec<u8>,
         reply: oneshot::Sender<ControlResult>,
     ) {
-        let Some(host) =
-            self.index.get(&resource).copied().filter(|host| self.running.contains_key(host))
-        else {
+        let Some(host) = self.host_of(resource) else {
             let refusal = match self.open_failures.get(&resource) {
                 Some((code, text)) => {
                     Refusal::new(*code, format!("the resource cannot be opened: {text}"))
@@ -387,8 +389,10 @@ impl Monitors {
                     Refusal::new(win32::ERROR_RESMON_INVALID_STATE, text)
                 }
             };
-            return Requester::Client(reply).respond(Err(refusal.into()));
+            Requester::Client(reply).respond(Err(refusal.into()));
+            return;
         };
+
         let requester = Requester::ResourceClient(resource, reply);
         self.send_request(host, code, requester, |request| ToMonitor::Control {
             request,
@@ -402,7 +406,8 @@ impl Monitors {
     /// open here.
     pub(super) fn request_characteristics(&mut self, resource: Guid) -> bool {
         let Some(host) = self.host_of(resource) else { return false };
-        let (code, input) = (CLUSCTL_RESOURCE_GET_CHARACTERISTICS, Vec::new());
+        let code = CLUSCTL_RESOURCE_GET_CHARACTERISTICS;
+        let input = Vec::new();
         let requester = Requester::Service(resource);
         self.send_request(host, code, requester, |request| ToMonitor::Control {
             request,
@@ -460,13 +465,12 @@ impl Monitors {
         let host = match self.wine.monitor_kind(&type_name.dll_name) {
             Ok(kind) => MonitorHost { key: MonitorKey::Shared, kind, shard: 0 },
             Err(error) => {
-                return Requester::Client(reply).respond(Err(Refusal::new(
-                    error.code(),
-                    error.to_string(),
-                )
-                .into()));
+                let refusal = Refusal::new(error.code(), error.to_string());
+                Requester::Client(reply).respond(Err(refusal.into()));
+                return;
             }
         };
+
         let resource_type = TypeSpec { name: type_name.name, dll_name: type_name.dll_name };
         let requester = Requester::Client(reply);
         self.send_request(host, code, requester, |request| ToMonitor::TypeControl {
@@ -490,9 +494,10 @@ impl Monitors {
         if self.controls.len() >= MAX_CONTROLS && !matches!(requester, Requester::Service(_)) {
             let text =
                 format!("{MAX_CONTROLS} control calls are already waiting; try again in a moment");
-            return requester
-                .respond(Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).into()));
+            requester.respond(Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text).into()));
+            return;
         }
+
         match self.get_or_start(host) {
             Ok(process) => {
                 process.send(make_message(request));
@@ -502,11 +507,10 @@ impl Monitors {
                     PendingControl { monitor: host, is_read_only: is_read_only(code), requester },
                 );
             }
-            Err(error) => requester.respond(Err(Refusal::new(
-                win32::ERROR_RESMON_INVALID_STATE,
-                error.to_string(),
-            )
-            .into())),
+            Err(error) => {
+                let refusal = Refusal::new(win32::ERROR_RESMON_INVALID_STATE, error.to_string());
+                requester.respond(Err(refusal.into()));
+            }
         }
     }
 
@@ -520,9 +524,13 @@ impl Monitors {
         let code = reply.code;
         let control = self.controls.remove(&request)?;
         if let Requester::Service(resource) = control.requester {
-            let bits = reply.output.first_chunk().filter(|_| code == win32::ERROR_SUCCESS)?;
+            if code != win32::ERROR_SUCCESS {
+                return None;
+            }
+            let bits = reply.output.first_chunk()?;
             return Some((resource, u32::from_le_bytes(*bits)));
         }
+
         // This code means that the resource was closed, perhaps to be reopened: the library was not
         // called.
         let is_open = code != win32::ERROR_RESMON_INVALID_STATE;
@@ -534,8 +542,9 @@ impl Monitors {
             Some((_, text)) => format!("the resource could not be opened: {text}"),
             None => "the resource is not currently open in its monitor; try again".to_owned(),
         };
-        // Asking again does not help with a DLL that Wine has refused, so the client gets the code
-        // of that.
+
+        // Retrying does not help with a DLL that Wine has refused, so the client gets the code of
+        // the load error.
         let load_errors = [
             win32::ERROR_MOD_NOT_FOUND,
             win32::ERROR_PROC_NOT_FOUND,
@@ -546,6 +555,7 @@ impl Monitors {
             control.monitor.kind == MonitorKind::Wine && load_errors.contains(failure)
         };
         let code = open_failure.map(|(failure, _)| *failure).filter(is_refused_dll).unwrap_or(code);
+
         let result = if is_open { Ok(reply) } else { Err(Refusal::new(code, text).into()) };
         control.requester.respond(result);
         None
@@ -573,15 +583,19 @@ impl Monitors {
         }
         let running = self.running.remove(&host)?;
         self.changes += 1;
+
         let resources: Vec<Guid> = self
             .index
             .iter()
             .filter(|(_, current_host)| **current_host == host)
             .map(|(id, _)| *id)
             .collect();
-        resources.iter().for_each(|resource| self.index.remove(resource));
+        for resource in &resources {
+            self.index.remove(resource);
+        }
         self.versions.retain(|resource, _| self.index.contains_key(resource));
         self.services.on_monitor_exited(host);
+
         let (lost, remaining) = std::mem::take(&mut self.controls)
             .into_iter()
             .partition(|(_, control)| control.monitor == host);
@@ -599,6 +613,7 @@ impl Monitors {
             };
             control.requester.respond(Err(error));
         }
+
         let is_fenced = self.watchdog.is_fenced(&running.process.tree);
         Some(LostMonitor {
             culprit: running.culprit,
@@ -624,14 +639,14 @@ impl Monitors {
         all.filter_map(|(key, host)| Some((key, self.process_id(*host)?))).collect()
     }
 
-    /// Starts the Wine session for a program that is no monitor, unless it runs.
+    /// Starts the Wine session for a program other than a monitor, unless the session is running.
     pub(super) fn start_wine_session(&mut self) {
         if let Err(error) = self.ensure_wine_session() {
             session::report_failure(&self.config.run_dir, &error.to_string());
         }
     }
 
-    /// Has those of the resources that run here save their registry checkpoints.
+    /// Asks each of these resources that runs here to save its registry checkpoints.
     pub(super) fn save_checkpoints(&mut self, resources: Vec<Guid>) {
         for resource in resources {
             self.notify(resource, resmon::protocol::SAVE_CHECKPOINTS, Vec::new());
@@ -642,7 +657,9 @@ impl Monitors {
     pub(super) fn on_wine_exited(&self) {
         if self.wine_session.as_ref().is_some_and(WineSession::has_exited) {
             let monitors = self.running.iter().filter(|(host, _)| host.kind == MonitorKind::Wine);
-            monitors.for_each(|(_, running)| running.process.kill());
+            for (_, running) in monitors {
+                running.process.kill();
+            }
         }
     }
 
@@ -658,7 +675,7 @@ impl Monitors {
         self.wine_session.as_ref().is_none_or(WineSession::has_exited)
     }
 
-    /// Asks all monitors to end in an orderly way.
+    /// Asks all monitors to exit in an orderly way.
     pub(super) fn shut_down(&self, grace_ms: u64) {
         for running in self.running.values() {
             running.process.send(ToMonitor::Shutdown { grace_ms });
@@ -689,10 +706,12 @@ impl Monitors {
                 MonitorProcess::start(&self.config, &mut self.service_lock, &program, sink);
             let process = started.map_err(MonitorStartError::Spawn)?;
             self.next_incarnation += 1;
+
             process.send(ToMonitor::StartTrace);
-            self.faults.iter().for_each(|fault| {
-                process.send(ToMonitor::Faults(FaultChange::Inject(fault.clone())))
-            });
+            for fault in &self.faults {
+                process.send(ToMonitor::Faults(FaultChange::Inject(fault.clone())));
+            }
+
             let wine_suffix = match host.kind {
                 MonitorKind::Native => "",
                 MonitorKind::Wine => " under Wine",
@@ -707,11 +726,13 @@ impl Monitors {
                 host.key, process.process_id
             );
             self.config.log.info("RHS", text);
+
             self.running
                 .insert(host, RunningMonitor { process, culprit: None, has_run_resources: false });
             self.published_deadline = None;
             self.changes += 1;
         }
+
         match self.running.get(&host) {
             Some(running) => Ok(&running.process),
             None => Err(MonitorStartError::Exited),
@@ -740,13 +761,16 @@ impl Monitors {
             changed: self.state_changed.clone(),
             log: config.log.clone(),
         };
+
         if let Some(session) = self.wine_session.as_ref().filter(|session| !session.has_exited()) {
             return Ok((wine_config, session.clone()));
         }
+
         let started = self.service_lock.create_monitor_lock().and_then(|(lock, file)| {
             WineSession::start(wine_config.clone(), lock, file, self.wine_inbox.clone())
         });
         let session = started.map_err(MonitorStartError::WineSession)?;
+
         self.wine_session = Some(session.clone());
         self.running_under_wine.clear();
         self.published_deadline = None;

@@ -8,9 +8,8 @@ use std::time::Duration;
 
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
-use wolfden_api::NodeId;
-use wolfden_api::RequestError;
 use wolfden_api::codes::win32;
+use wolfden_api::{NodeId, RequestError};
 use wolfden_engine::Lineage;
 use wolfden_engine::replica::VoterId;
 use wolfden_engine::state::{ClusterState, CommandOutput, JoinClaim, NodeCommand};
@@ -59,9 +58,10 @@ async fn serve(
 ) {
     let log = context.log.clone();
     if let Err(refused) = admitted.permit.assign(NODES) {
-        return log
-            .warning("NODE", format!("a connection from another node was refused: {refused}"));
+        log.warning("NODE", format!("a connection from another node was refused: {refused}"));
+        return;
     }
+
     let result = match first {
         HandshakeRequest::Hello(hello) => serve_member(stream, hello, context, inbox, handle).await,
         HandshakeRequest::Join { name, address, claim, former_cluster } => {
@@ -79,18 +79,16 @@ async fn serve(
         HandshakeRequest::Start(request) => {
             let response = answer_while_running(&request, &context.identity, &handle).await;
             let sent = send_response(stream, &response).await.map(drop);
-            if sent.is_ok()
-                && matches!(
-                    response,
-                    HandshakeResponse::Start { outcome: StartOutcome::Started, .. }
-                )
-            {
+            let should_restart =
+                matches!(response, HandshakeResponse::Start { outcome: StartOutcome::Started, .. });
+            if sent.is_ok() && should_restart {
                 // Ignored if the node has stopped.
                 let _ = inbox.send(Input::Restart(request.mode)).await;
             }
             sent
         }
     };
+
     if let Err(error) = result {
         log.info("NODE", format!("a connection from another node closed: {error}"));
     }
@@ -109,13 +107,14 @@ async fn serve_member(
     let expelled = handle.read(move |engine, _| {
         expulsion_reason(engine.state(), engine.config().lineage, from, voter, lineage)
     });
-    // A machine that was replaced is told so, although its successor is connected under its number.
+    // A replaced machine is notified even though its successor is connected under its node id.
     if matches!(accepted, Ok(_) | Err(HelloError::OtherIncarnationConnected(_)))
         && let Ok(Some(reason)) = expelled.await
     {
         send_response(stream, &HandshakeResponse::Expelled(reason.clone())).await?;
         return Err(io::Error::other(format!("refused node {from}: {reason}")));
     }
+
     let _guard = match accepted {
         Ok(guard) => guard,
         Err(reason) => {
@@ -127,6 +126,7 @@ async fn serve_member(
             return Err(io::Error::other(format!("refused node {from}: {reason}")));
         }
     };
+
     let stream = send_response(
         stream,
         &HandshakeResponse::Welcome { incarnation: context.identity.incarnation },
@@ -135,6 +135,7 @@ async fn serve_member(
     if inbox.send(Input::PeerConnected { from, address: hello.address }).await.is_err() {
         return Ok(());
     }
+
     let revoked =
         secret_rotation::wait_until_revoked(context.secrets.clone(), stream.secret.clone());
     tokio::pin!(revoked);
@@ -143,12 +144,17 @@ async fn serve_member(
     loop {
         let frame = tokio::select! {
             frame = wire::read(&mut stream, wire::MAX_FRAME_BYTES) => frame?,
-            () = &mut revoked => return Err(io::Error::other("the cluster secret was rotated, so that node has to reconnect")),
+            () = &mut revoked => {
+                return Err(io::Error::other(
+                    "the cluster secret was rotated, so that node has to reconnect",
+                ));
+            }
         };
         let Some(frame) = frame else { return Ok(()) };
         if context.table.link(from, local_ip).incoming_cut {
             continue;
         }
+
         let input = match frame {
             Frame::Engine(message) => Input::Peer { from, message },
             Frame::Gossip(gossip) => Input::Gossip { from, gossip },
@@ -204,6 +210,7 @@ fn expulsion_reason(
     if lineage != own_lineage || voter.0 >= state.next_voter {
         return None;
     }
+
     let is_on_network = state.nodes.values().any(|node| {
         node.config
             .address
@@ -216,6 +223,7 @@ fn expulsion_reason(
         }
         false => "to become a member again start it with --rebuild --join ADDRESS of a member",
     };
+
     match state.nodes.get(&from) {
         None => Some(format!("node {from} was evicted from this cluster; {remedy}")),
         Some(node) if node.voter.0 > voter.0 => Some(format!(
@@ -226,7 +234,7 @@ fn expulsion_reason(
     }
 }
 
-/// The answer of a service that runs.
+/// A running service's answer to a start request.
 async fn answer_while_running(
     request: &StartRequest,
     identity: &Identity,
@@ -236,10 +244,12 @@ async fn answer_while_running(
     if !request.is_for(&identity.name, identity.node) {
         return response(StartOutcome::OtherNode);
     }
+
     // Without quorum the node's own state is all there is.
     let _ = tokio::time::timeout(CATCH_UP_TIMEOUT, handle.catch_up()).await;
     let status = handle.read(|engine, now| {
-        let (config, nodes) = (engine.config(), &engine.state().nodes);
+        let config = engine.config();
+        let nodes = &engine.state().nodes;
         let is_leaving = nodes
             .get(&config.node)
             .is_some_and(|own| own.leaving && own.incarnation == config.incarnation);
@@ -247,6 +257,7 @@ async fn answer_while_running(
         // ends.
         (is_leaving || engine.is_leaving(), engine.is_quorate(now))
     });
+
     response(match status.await {
         Ok((true, _)) | Err(_) => StartOutcome::Stopping,
         Ok((false, is_quorate)) if is_quorate || request.mode == StartMode::Normal => {
@@ -273,10 +284,9 @@ async fn handle_join_request(
     if let Err(error) = check_address(&address, &identity.address) {
         return refused(error.to_string(), false);
     }
-    let (node, voter) = match handle
-        .submit(NodeCommand::JoinNode { name, address, claim }.into())
-        .await
-    {
+
+    let command = NodeCommand::JoinNode { name, address, claim };
+    let (node, voter) = match handle.submit(command.into()).await {
         Ok(CommandOutput::Node { node, voter }) => (node, voter),
         Ok(CommandOutput::Done | CommandOutput::Pending | CommandOutput::Imported(_)) => {
             return refused("the sponsor did not understand its own cluster's answer".into(), true);
@@ -302,6 +312,7 @@ async fn handle_join_request(
             return refused(format!("{error} (error {})", error.code()), is_temporary);
         }
     };
+
     let snapshot = handle
         .read(|engine, _| {
             let nodes = engine.state().nodes.iter();

@@ -52,9 +52,13 @@ impl NodeProcess {
     /// Sends a signal to the process, or to the whole group. A process that is gone meanwhile is
     /// fine.
     pub fn signal(self, signal: Signal) {
-        let is_group = matches!(self, NodeProcess::Application(_));
         // 1 and below would mean every process of the user.
-        let Some(pid) = Pid::from_raw(self.pid()).filter(|_| self.pid() > 1) else { return };
+        if self.pid() <= 1 {
+            return;
+        }
+
+        let Some(pid) = Pid::from_raw(self.pid()) else { return };
+        let is_group = matches!(self, NodeProcess::Application(_));
         let _ = if is_group { kill_process_group(pid, signal) } else { kill_process(pid, signal) };
     }
 }
@@ -169,10 +173,10 @@ pub fn remove_all_but_own(run_dir: &Path) {
     let Ok(entries) = fs::read_dir(run_dir) else { return };
     for entry in entries.flatten().filter(|entry| entry.file_name() != own_file.as_str()) {
         let path = entry.path();
-        if ["pid", "pgid", "birth", "group"]
+        let is_process_file = ["pid", "pgid", "birth", "group"]
             .iter()
-            .any(|extension| path.extension().is_some_and(|actual| actual == *extension))
-        {
+            .any(|extension| path.extension().is_some_and(|actual| actual == *extension));
+        if is_process_file {
             let _ = fs::remove_file(path);
         }
     }

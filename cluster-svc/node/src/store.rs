@@ -33,13 +33,12 @@ use wolfden_engine::replica::{
 };
 use wolfden_engine::state::ClusterState;
 
-use super::clock::Clock;
-use super::log::LogWriter;
-use super::store::identity::Identity;
-use super::store::journal::Journal;
-use super::store::registry_export::{ExportSource, RegistryExporter};
+use self::identity::{Identity, IdentityError};
+use self::journal::Journal;
+use self::registry_export::{ExportSource, RegistryExporter};
+use crate::clock::Clock;
 use crate::format::OtherFormat;
-use crate::store::identity::IdentityError;
+use crate::log::LogWriter;
 
 /// How many writes may wait for the disk before the node takes no more events. A leader sends a
 /// follower that has fallen behind about ten a second, so this is reached only if a flush takes
@@ -117,7 +116,8 @@ impl StoreFile {
         initial: &StoredState,
     ) -> Result<(), NodeStoreError> {
         let io_error = |error: std::io::Error| {
-            let (path, reason) = (folder.to_owned(), error.to_string());
+            let path = folder.to_owned();
+            let reason = error.to_string();
             StoreError::Io { path, operation: "creating", reason }
         };
         std::fs::create_dir_all(folder).map_err(io_error)?;
@@ -140,6 +140,7 @@ impl StoreFile {
         }
         journal::check_format(folder)
             .map_err(|format| NodeStoreError::OtherFormat { folder: folder.to_owned(), format })?;
+
         let mut opened = Journal::open(folder);
         // The previous holder may have forked a child, which keeps the lock until it calls exec.
         for _ in 0..LOCK_RETRIES {
@@ -153,6 +154,7 @@ impl StoreFile {
         if owner != voter {
             return Err(wrong_owner(OwnerMismatch::OtherVoter(owner)));
         }
+
         stored
             .check()
             .map_err(|error| NodeStoreError::Damaged { folder: folder.to_owned(), error })?;
@@ -210,6 +212,7 @@ impl Store {
         let (jobs, queue) = channel();
         let (progress, progress_rx) = watch::channel(StoreProgress::default());
         let exporter = RegistryExporter::start(file.folder.clone(), log.clone())?;
+
         let thread = std::thread::Builder::new().name("store".into()).spawn(move || {
             if let Err(error) = run_writer(file, &queue, &progress, &log, &exporter) {
                 log.error(
@@ -227,6 +230,7 @@ impl Store {
                 );
             }
         })?;
+
         Ok(Store {
             jobs: Some(jobs),
             progress: progress_rx,
@@ -307,12 +311,9 @@ fn run_writer(
                 Job::Batch(n, writes) => {
                     file.write(&writes)?;
                     last_sequence = Some(n);
-                    export = writes
-                        .into_iter()
-                        .rev()
-                        .find_map(into_snapshot)
-                        .map(ExportSource::Snapshot)
-                        .or(export);
+                    if let Some(snapshot) = writes.into_iter().rev().find_map(into_snapshot) {
+                        export = Some(ExportSource::Snapshot(snapshot));
+                    }
                 }
                 Job::Export(state) => export = Some(ExportSource::State(state)),
                 Job::Identity(mut identity, directory, ack) => {
@@ -326,11 +327,14 @@ fn run_writer(
                             ),
                         );
                     }
-                    // The receiver may have gone away.
-                    let _ = ack.map(|ack| ack.send(saved.is_ok()));
+                    if let Some(ack) = ack {
+                        // The receiver may have gone away.
+                        let _ = ack.send(saved.is_ok());
+                    }
                 }
             }
         }
+
         if let Some(last_sequence) = last_sequence {
             file.flush()?;
             progress.send_modify(|progress| {
@@ -368,6 +372,8 @@ pub enum StartError {
     Io(io::Error),
 }
 
+// Not `#[from]`: the message includes the cause, which a reader of the error chain would print
+// twice.
 impl From<io::Error> for StartError {
     fn from(error: io::Error) -> StartError {
         StartError::Io(error)

@@ -7,7 +7,8 @@
 //! no help from the service, the monitor or the resource, any of which may hang.
 //! docs/internals/membership.md states the guarantee and its assumptions.
 //!
-//! The watchdog outlives a service that crashes, until nothing that it watches is left.
+//! The watchdog outlives a service that crashes, until nothing that it watches is left. The
+//! service's side is in `monitors::watchdog_handle`.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -91,6 +92,7 @@ fn run(run_dir: &Path) -> io::Result<()> {
             .name("lab-clock".into())
             .spawn(|| lab_clock::run_standby_keeper(clock))?;
     }
+
     let mut input = io::stdin().lock();
     rustix::io::ioctl_fionbio(&input, true)?;
     let mut partial_line = Vec::new();
@@ -138,6 +140,7 @@ fn read_watches(
             Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(true),
             Err(error) => return Err(error),
         }
+
         let Watch { tree, deadline_ms } = serde_json::from_slice(partial_line)?;
         partial_line.clear();
         match deadline_ms {

@@ -35,9 +35,9 @@ use wolfden_api::{Guid, NodeId, Refusal, Time};
 use wolfden_engine::replica::{StoredState, VoterId, Write};
 use wolfden_engine::{DeviceRecord, Event, PeerMessage};
 
-use super::log::LogWriter;
-use super::security::resource_encryption::ResourceCipher;
-use super::store::StoreFile;
+use crate::log::LogWriter;
+use crate::security::resource_encryption::ResourceCipher;
+use crate::store::StoreFile;
 use cloud::{CloudDevice, CloudStore};
 use cloud_settings::CloudSettings;
 pub(super) use device::Observation;
@@ -224,7 +224,10 @@ impl Witness {
         let reason = match started {
             Err(error) => format!("the thread of the witness cannot be started: {error}"),
             Ok(()) if self.is_full() => "the quorum device has not answered for a long time".into(),
-            Ok(()) => return self.push(Job::Acquire { session: self.session, request }),
+            Ok(()) => {
+                self.push(Job::Acquire { session: self.session, request });
+                return;
+            }
         };
         self.emit(Event::WitnessRefused { round: request.round, missing: false, text: reason });
     }
@@ -251,7 +254,8 @@ impl Witness {
     pub(super) fn poll(&mut self, poll: PollRequest) {
         if self.polls.is_none() {
             let (polls, queue) = sync_channel::<PollRequest>(1);
-            let (config, output) = (self.config.clone(), self.output.clone());
+            let config = self.config.clone();
+            let output = self.output.clone();
             let serve = move || {
                 for PollRequest { resource, location, voter, stamp, request } in queue {
                     let records = match &location {
@@ -271,12 +275,14 @@ impl Witness {
                     let _ = output.send(WitnessOutput { session: None, action });
                 }
             };
+
             self.polls = std::thread::Builder::new()
                 .name("witness-poll".into())
                 .spawn(serve)
                 .ok()
                 .map(|_| polls);
         }
+
         if let Some(polls) = &self.polls {
             let _ = polls.try_send(poll);
         }
@@ -300,8 +306,9 @@ impl Witness {
     fn spawn_thread(&mut self) -> std::io::Result<()> {
         // Bounded by `MAX_QUEUED_JOBS`.
         let (jobs, queue) = channel();
-        let (config, output, queued_jobs) =
-            (self.config.clone(), self.output.clone(), Arc::clone(&self.queued_jobs));
+        let config = self.config.clone();
+        let output = self.output.clone();
+        let queued_jobs = Arc::clone(&self.queued_jobs);
         let thread = std::thread::Builder::new().name("witness".into());
         thread.spawn(move || {
             WitnessHost { config, output, hosted: None }.run(&queue, &queued_jobs)
@@ -312,8 +319,10 @@ impl Witness {
 
     fn submit(&mut self, operation: StoreOperation) {
         if !self.is_full() {
-            return self.push(Job::Operation(operation));
+            self.push(Job::Operation(operation));
+            return;
         }
+
         let text = format!(
             "{MAX_QUEUED_JOBS} writes and checks are already waiting for the quorum device; it is \
              too slow"
@@ -407,6 +416,7 @@ impl WitnessHost {
         let round = request.round;
         let config = &self.config;
         let result = catch_unwind(AssertUnwindSafe(|| acquire_store(config, session, request)));
+
         let event = match result.unwrap_or(Err(DeviceError::AcquirePanicked)) {
             Ok((hosted, stored)) => {
                 let epoch = hosted.epoch;
@@ -429,12 +439,14 @@ impl WitnessHost {
     /// emit their results in order.
     fn process_batch(&mut self, operations: Vec<StoreOperation>) {
         let Some(hosted) = &mut self.hosted else { return };
-        let (session, epoch) = (hosted.session, hosted.epoch);
+        let session = hosted.session;
+        let epoch = hosted.epoch;
         let operations: Vec<StoreOperation> =
             operations.into_iter().filter(|operation| operation.epoch() == epoch).collect();
         if operations.is_empty() {
             return;
         }
+
         let outcome = catch_unwind(AssertUnwindSafe(|| hosted.store.make_durable(&operations)));
         let requests = match outcome.unwrap_or(Err(DeviceError::WritePanicked)) {
             Ok(requests) => requests,
@@ -444,10 +456,11 @@ impl WitnessHost {
                 self.config
                     .log
                     .warning("QUORUM", format!("the witness of epoch {epoch} is closed: {text}"));
-                return self
-                    .emit(session, WitnessAction::Event(Event::WitnessLost { epoch, text }));
+                self.emit(session, WitnessAction::Event(Event::WitnessLost { epoch, text }));
+                return;
             }
         };
+
         let mut has_committed = false;
         for operation in operations {
             let action = match operation {
@@ -469,6 +482,7 @@ impl WitnessHost {
             // Inlined `emit`, which cannot be called while the store is borrowed.
             let _ = self.output.send(WitnessOutput { session: Some(session), action });
         }
+
         if has_committed && let OpenStore::Folder(store) = &hosted.store {
             store.device.prune_after_commit(&store.claim, store.voter, store.source_epoch);
         }
@@ -502,7 +516,8 @@ impl OpenStore {
         &mut self,
         operations: &[StoreOperation],
     ) -> Result<Vec<DeviceRecord>, DeviceError> {
-        let (mut batches, mut last_heartbeat) = (Vec::new(), None);
+        let mut batches = Vec::new();
+        let mut last_heartbeat = None;
         for operation in operations {
             match operation {
                 StoreOperation::Persist { writes, .. } => batches.push(writes.as_slice()),
@@ -510,6 +525,7 @@ impl OpenStore {
                 StoreOperation::Send { .. } => {}
             }
         }
+
         match self {
             OpenStore::Folder(store) => store.make_durable(&batches, last_heartbeat),
             OpenStore::Cloud(store) => store.make_durable(&batches, last_heartbeat),
@@ -531,6 +547,7 @@ impl FolderStore {
         device.complete_copy(&claim, request.voter)?;
         let (file, stored) = device.open(&claim, request.voter)?;
         device.check_ownership(&claim)?;
+
         device.prune_excess(request.voter);
         let committed = Some(stored.hard_state.commit);
         Ok((
@@ -557,10 +574,11 @@ impl FolderStore {
         if !batches.is_empty() {
             self.file.flush().map_err(|error| DeviceError::Store(error.into()))?;
         }
+
         // Before the check, so that the next host sees the heartbeat of every check that succeeded.
-        heartbeat
-            .map(|heartbeat| self.device.write_heartbeat(&self.claim, heartbeat))
-            .transpose()?;
+        if let Some(heartbeat) = heartbeat {
+            self.device.write_heartbeat(&self.claim, heartbeat)?;
+        }
         self.device.check_ownership(&self.claim)?;
         if heartbeat.is_some() { self.device.grace_requests() } else { Ok(Vec::new()) }
     }

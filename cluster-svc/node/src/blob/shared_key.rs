@@ -35,11 +35,11 @@ const SIGNED_HEADERS: [&str; 11] = [
     "range",
 ];
 
-/// The key of a storage account. It has no `Debug`, so that it gets into no message.
+/// The key of a storage account. It has no `Debug`, so that it cannot appear in a message.
 #[derive(Clone)]
 pub struct AccountKey(Vec<u8>);
 
-/// What is signed of a request.
+/// The parts of a request that are signed.
 pub struct RequestHead<'a> {
     pub method: &'a Method,
     pub path: &'a str,
@@ -106,10 +106,12 @@ impl RequestHead<'_> {
             ("content-length", "0") => String::new(),
             (_, value) => value.to_owned(),
         }));
+
         let mut names: Vec<&str> = self.headers.keys().map(|name| name.as_str()).collect();
         names.retain(|name| name.starts_with("x-ms-"));
         names.sort_unstable();
         lines.extend(names.into_iter().map(|name| format!("{name}:{}", self.header(name))));
+
         lines.push(format!("/{account}{}", self.path));
         let mut parameters: Vec<(&str, &str)> =
             self.query.split('&').filter_map(|pair| pair.split_once('=')).collect();

@@ -41,6 +41,7 @@ impl ApplyThread {
         if self.completed < self.submitted || self.submitted == last_batch {
             return;
         }
+
         self.submitted = last_batch;
         match engine.next_apply_job() {
             // If the thread has panicked, `next_result` reports it.

@@ -11,9 +11,9 @@ use wolfden_engine::Event;
 use wolfden_engine::state::{ClusterState, Command, CommandOutput};
 use wolfden_resmon_client::registry_calls;
 
+use super::node_handle::NodeStoppedError;
 use super::shared_volumes::VolumeRename;
 use super::{Input, Node, Phase};
-use crate::event_loop::node_handle::NodeStoppedError;
 use crate::wine::host_selection::MonitorHost;
 
 /// How many requests of clients wait for their answer before new ones are refused.
@@ -64,6 +64,7 @@ impl Node {
     pub(super) fn submit(&mut self, command: Command, reply_to: ReplyTo) {
         let is_full = self.clients.is_full();
         let ticket = self.clients.register_command(reply_to);
+
         match self.phase {
             _ if is_full => {
                 let text = format!(

@@ -29,6 +29,7 @@ impl Node {
         if now.wall.abs_diff(expected) < CLOCK_JUMP_THRESHOLD {
             return None;
         }
+
         let skipped = now.wall.since(expected);
         if skipped >= MIN_REPORTED_DELAY && self.parts.metadata.lab {
             let text = format!(
@@ -37,6 +38,7 @@ impl Node {
             );
             self.parts.log.warning("CS", text);
         }
+
         self.clock_readings = now;
         Some(Event::Clock { wall_time: now.wall })
     }

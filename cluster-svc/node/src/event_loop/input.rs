@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use resmon::protocol::{FaultChange, InjectedFault, LibraryVersion};
 use tokio::sync::oneshot;
 use wolfden_api::{Guid, NodeId, Refusal, RequestError, Time};
-use wolfden_engine::Engine;
-use wolfden_engine::PeerMessage;
 use wolfden_engine::state::{Command, CommandOutput};
+use wolfden_engine::{Engine, PeerMessage};
 
 use crate::monitors::process::MonitorReport;
 use crate::monitors::{ControlResult, ResourceTypeRef};

@@ -43,17 +43,16 @@ impl Node {
         if !self.parts.monitors.is_current(monitor, incarnation) {
             return;
         }
+
         // After the lease, a failure may be the result of fencing, as when a disk is taken from a
         // program.
         if let FromMonitor::Status { status: Status::Failed(cause), .. } = &mut message
-            && self
-                .parts
-                .engine
-                .monitor_lease(monitor.key)
-                .is_some_and(|until| until <= self.parts.clock.now())
+            && let Some(until) = self.parts.engine.monitor_lease(monitor.key)
+            && until <= self.parts.clock.now()
         {
             *cause = Cause::LeaseLost;
         }
+
         let process_id = self.parts.monitors.process_id(monitor).unwrap_or(0);
         let line = |level, component, text| LogLine {
             at: self.parts.clock.wall_time(),
@@ -63,6 +62,7 @@ impl Node {
             text,
         };
         let input = engine_input(monitor.key, &message);
+
         match message {
             FromMonitor::Hello { .. } => {
                 self.parts.log.warning("RHS", "a monitor repeated its handshake".into())
@@ -86,6 +86,7 @@ impl Node {
                 if matches!(status, Status::Offline | Status::Failed(_) | Status::Terminated) {
                     self.parts.monitors.on_stopped(resource);
                 }
+
                 match &status {
                     Status::Closed => {
                         if !self.parts.monitors.on_closed(resource, monitor) {
@@ -113,6 +114,7 @@ impl Node {
                     | Status::OfflineDeclined { .. }
                     | Status::DrainAnswered { .. } => {}
                 }
+
                 self.feed_engine(input);
                 if status == Status::Opened {
                     self.request_characteristics(resource);
@@ -138,6 +140,7 @@ impl Node {
                     resource.map_or_else(|| resource_type.clone(), |id| self.resource_name(id));
                 let text = log_text::deadlock(&call, &name, &dll_name, waited_ms);
                 self.parts.log.error("RHS", text.clone());
+
                 let violation = self.new_violation(
                     FindingKind::Deadlock,
                     dll_name,
@@ -149,13 +152,13 @@ impl Node {
                 self.feed_engine(input);
             }
             FromMonitor::Log { level, component, resource, text } => {
-                let is_library = component == LogComponent::Res;
-                if let Some(notice) = resource
-                    .filter(|_| is_library)
-                    .and_then(|id| self.arbitration_notice(id, level, &text))
+                if component == LogComponent::Res
+                    && let Some(id) = resource
+                    && let Some(notice) = self.arbitration_notice(id, level, &text)
                 {
                     self.parts.history.publish(notice);
                 }
+
                 let text = match resource {
                     Some(resource) => format!("<{}>: {text}", self.resource_name(resource)),
                     None => text,
@@ -165,6 +168,7 @@ impl Node {
             FromMonitor::Slow { resource, call, took_ms } => {
                 let text = log_text::slow_call(&call, &self.resource_name(resource), took_ms);
                 self.parts.log.write(line(Level::Warning, "RHS", text.clone()));
+
                 let (resource_type, dll_name) = self.type_and_dll(resource);
                 let violation = self.new_violation(
                     FindingKind::SlowCall,
@@ -176,16 +180,16 @@ impl Node {
                 self.record_finding(process_id, violation, text, None);
             }
             FromMonitor::Finding(finding) => {
-                let resource = finding.resource;
-                let (kind, entry) = (FindingKind::ForbiddenCall, finding.entry_point);
                 let mut violation = self.new_violation(
-                    kind,
+                    FindingKind::ForbiddenCall,
                     finding.dll_name,
                     finding.resource_type,
-                    resource,
-                    entry,
+                    finding.resource,
+                    finding.entry_point,
                 );
-                (violation.thread, violation.call) = (finding.thread, finding.call);
+                violation.thread = finding.thread;
+                violation.call = finding.call;
+
                 let text = format!("{}: {}", finding.usage, finding.remedy);
                 self.record_finding(
                     process_id,
@@ -224,13 +228,16 @@ impl Node {
         call: RegistryCall,
     ) {
         if let RegistryCall::QueryCluster { resource, code: ACCESS_RESERVATION, input, .. } = call {
-            return self.access_cloud_reservation(monitor, incarnation, request, &resource, input);
+            self.access_cloud_reservation(monitor, incarnation, request, &resource, input);
+            return;
         }
+
         let state = self.parts.engine.state();
         let response = match cluster_queries::evaluate(state, self.parts.metadata.node, &call) {
             Some(QueryAction::Respond(response)) => response,
             Some(QueryAction::Control { resource, code, input }) => {
-                let ((reply, result), inbox) = (oneshot::channel(), self.parts.inbox.clone());
+                let (reply, result) = oneshot::channel();
+                let inbox = self.parts.inbox.clone();
                 self.parts.monitors.control(resource, code, input, reply);
                 tokio::spawn(async move {
                     let response = match result.await {
@@ -249,10 +256,11 @@ impl Node {
             None => match registry_calls::evaluate(&state.hive, call) {
                 RegistryAction::Respond(response) => response,
                 RegistryAction::Write { command, created } => {
-                    return self.submit(
+                    self.submit(
                         command,
                         ReplyTo::Registry { monitor, incarnation, request, created },
                     );
+                    return;
                 }
             },
         };
@@ -288,8 +296,12 @@ impl Node {
         let Some(lost) = self.parts.monitors.on_monitor_exited(monitor, incarnation) else {
             return;
         };
-        lost.resources.iter().for_each(|resource| drop(self.online_queue.remove(*resource)));
+
+        for resource in &lost.resources {
+            self.online_queue.remove(*resource);
+        }
         self.clear_volatile_status(&lost.resources);
+
         if lost.is_fenced {
             let text = format!(
                 "this node's lease has expired, so the watchdog killed the Resource Monitor \
@@ -297,11 +309,13 @@ impl Node {
                 lost.process_id
             );
             self.parts.log.warning("RHS", text);
-            return self.step(Event::MonitorFenced {
+            self.step(Event::MonitorFenced {
                 monitor: monitor.key,
                 resources: Some(lost.resources),
             });
+            return;
         }
+
         let mut text = format!("the Resource Monitor (process {}): {text}", lost.process_id);
         let mut culprit = lost.culprit;
         for call in &interrupted {
@@ -312,7 +326,9 @@ impl Node {
                 "; it was in {} of '{resource_label}' ({})",
                 call.call, call.dll_name
             ));
-            let (dll_name, type_name) = (call.dll_name.clone(), call.resource_type.clone());
+
+            let dll_name = call.dll_name.clone();
+            let type_name = call.resource_type.clone();
             let violation = self.new_violation(
                 FindingKind::Crash,
                 dll_name,
@@ -322,15 +338,18 @@ impl Node {
             );
             self.record_finding(lost.process_id, violation, text.clone(), None);
         }
+
         let has_crashed = culprit.is_none();
         // With several calls in progress any could be to blame, so no culprit is named.
         if let ([only], None) = (interrupted.as_slice(), &culprit) {
             culprit = only.resource.map(|resource| (resource, only.call.clone()));
         }
+
         match self.phase {
             Phase::Running | Phase::Stopping => {
                 self.parts.log.warning("RHS", text.clone());
-                let (monitor, resources) = (monitor.key, lost.resources);
+                let monitor = monitor.key;
+                let resources = lost.resources;
                 self.step(Event::MonitorPartLost {
                     monitor,
                     resources,
@@ -372,8 +391,9 @@ impl Node {
     fn clear_volatile_status(&mut self, resources: &[Guid]) {
         for resource in resources.iter().copied() {
             let entry = self.parts.engine.state().resources.get(&resource);
-            let (is_locked, has_details) = entry
-                .map_or((false, false), |entry| (entry.locked.is_some(), entry.details.is_some()));
+            let is_locked = entry.is_some_and(|entry| entry.locked.is_some());
+            let has_details = entry.is_some_and(|entry| entry.details.is_some());
+
             if has_details {
                 let details = StatusDetails::default();
                 self.submit(
@@ -393,6 +413,7 @@ impl Node {
     /// Notifies resource libraries and notification ports of a state update.
     pub(super) fn publish_update(&mut self, update: &Arc<Update>) {
         self.parts.history.publish_update(update);
+
         let state = &*update.after;
         if state.resources.len() < update.before.resources.len() {
             self.characteristics_requested
@@ -403,6 +424,7 @@ impl Node {
                 .monitors
                 .forget_deleted(|resource| update.before.resources.contains_key(resource));
         }
+
         self.parts.monitors.save_checkpoints(checkpoint_changes::with_changed_list(update));
         for Notification { to, code, input } in
             change_notifications::for_update(update, self.parts.metadata.node)

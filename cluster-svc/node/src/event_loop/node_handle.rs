@@ -16,12 +16,11 @@ use resmon::protocol::{ControlReply, FaultChange, InjectedFault, LibraryVersion}
 use tokio::sync::{broadcast, mpsc, oneshot, watch};
 use wolfden_api::codes::win32;
 use wolfden_api::{Guid, NodeId, Refusal, RequestError, Time};
-use wolfden_engine::Engine;
-use wolfden_engine::Notice;
 use wolfden_engine::state::{ClusterState, Command, CommandOutput, Update};
+use wolfden_engine::{Engine, Notice};
 use wolfden_view::history::{NodeRecords, RecordCursor};
 
-use crate::event_loop::Input;
+use super::Input;
 use crate::log::history_records::HistoryRecords;
 use crate::log::load_stats::LoadStats;
 use crate::log::notice_history::History;
@@ -295,6 +294,7 @@ impl NodeHandle {
                 "This secret was not sealed by a member of this cluster, so it was rejected.",
             )
         })?;
+
         let (reply, response) = oneshot::channel();
         self.inner
             .inbox

@@ -34,7 +34,10 @@ impl<Call> OnlineQueue<Call> {
 
     /// The next call that may be sent now.
     pub(super) fn pop(&mut self, now: Time) -> Option<Call> {
-        self.order.front()?;
+        if self.order.is_empty() {
+            return None;
+        }
+
         self.starting.retain(|(_, until)| now < *until);
         while self.starting.len() < MAX_STARTING {
             let resource = self.order.pop_front()?;
@@ -58,7 +61,10 @@ impl<Call> OnlineQueue<Call> {
 
     /// When [`OnlineQueue::pop`] has another call at the latest.
     pub(super) fn next_deadline(&self) -> Option<Time> {
-        self.starting.front().filter(|_| !self.waiting.is_empty()).map(|(_, until)| *until)
+        if self.waiting.is_empty() {
+            return None;
+        }
+        self.starting.front().map(|(_, until)| *until)
     }
 }
 

@@ -20,6 +20,7 @@ impl Node {
         if !self.parts.witness.is_current(&output) {
             return;
         }
+
         match output.action {
             WitnessAction::Event(event) => self.step(event),
             // A message of the witness to the voter of its own host.
@@ -44,7 +45,9 @@ impl Node {
             .parse()
             .ok()
             .and_then(|id| CloudSettings::read(&self.parts.engine.state().hive, id));
-        let (config, inbox) = (self.parts.witness.config().clone(), self.parts.inbox.clone());
+        let config = self.parts.witness.config().clone();
+        let inbox = self.parts.inbox.clone();
+
         tokio::task::spawn_blocking(move || {
             let settings = settings.ok_or_else(|| {
                 Refusal::new(win32::ERROR_RESOURCE_NOT_FOUND, "it is no Cloud Witness")
@@ -63,10 +66,8 @@ impl Node {
         match entry {
             EntryPoint::Arbitrate => {
                 self.arbitrating.insert(resource);
-                let (name, limit_ms) = (
-                    self.resource_name(resource),
-                    self.parts.engine.state().config.arbitration_max.0,
-                );
+                let name = self.resource_name(resource);
+                let limit_ms = self.parts.engine.state().config.arbitration_max.0;
                 self.record_for_lab(resource, |resource| ArbitrationEvent::Called {
                     resource,
                     name,
@@ -87,7 +88,8 @@ impl Node {
         }
     }
 
-    /// In a lab, tells its observer about a resource that arbitrates or defends its device.
+    /// In a lab, reports to the observer an event of a resource that arbitrates or defends its
+    /// device.
     fn record_for_lab(&self, resource: Guid, event: impl FnOnce(String) -> ArbitrationEvent) {
         let metadata = &self.parts.metadata;
         if metadata.lab
@@ -122,6 +124,7 @@ impl Node {
             | Status::DrainAnswered { .. }
             | Status::Offline => false,
         };
+
         if let Status::Arbitrated { code } = *status {
             self.record_for_lab(resource, |resource| ArbitrationEvent::Returned { resource, code });
         } else if has_ended {
@@ -153,16 +156,13 @@ impl Node {
         text: &str,
     ) -> Option<Notice> {
         let engine = &self.parts.engine;
-        let is_starting_witness = engine
-            .state()
-            .quorum
-            .witness
-            .as_ref()
-            .is_some_and(|witness| witness.resource == resource)
+        let witness = engine.state().quorum.witness.as_ref();
+        let is_starting_witness = witness.is_some_and(|witness| witness.resource == resource)
             && engine.activities().any(|running| running == (resource, Activity::Starting));
         if !self.arbitrating.contains(&resource) && !is_starting_witness {
             return None;
         }
+
         Some(Notice {
             subject: Some(Subject::Resource(self.resource_name(resource))),
             step: Some(ArbitrationStep::Said),
@@ -175,6 +175,7 @@ impl Node {
         self.parts
             .log
             .warning("QUORUM", format!("'{name}' lost the ownership of its quorum device"));
+
         // Without a lease it is the monitor that gives the device up, whatever the library would
         // do.
         let has_lease =
@@ -183,6 +184,7 @@ impl Node {
             true => ArbitrationEvent::Lost { resource },
             false => ArbitrationEvent::Released { resource },
         });
+
         self.feed_engine(input);
         self.arbitrating.remove(&resource);
     }

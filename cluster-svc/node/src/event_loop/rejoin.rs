@@ -20,14 +20,16 @@ impl Node {
     pub(super) fn begin_rejoin(&mut self, lineage: Lineage, via: NodeId) {
         let nodes = &self.parts.engine.state().nodes;
         let address_of = |node: &NodeId| {
-            let committed = nodes
-                .get(node)
-                .map(|member| member.config.address.clone())
-                .filter(|_| *node != via);
+            let committed = if *node == via {
+                None
+            } else {
+                nodes.get(node).map(|member| member.config.address.clone())
+            };
             self.parts.peers.address(*node).or(committed).filter(|address| !address.is_empty())
         };
         let is_up =
             |node: &NodeId| nodes.get(node).is_some_and(|member| member.state == NodeState::Up);
+
         // Sponsors: the reporting node first, then those that were up, then the others.
         let mut others: Vec<NodeId> = nodes
             .keys()
@@ -37,6 +39,7 @@ impl Node {
         others.sort_by_key(|node| !is_up(node));
         let sponsors: Vec<String> =
             std::iter::once(via).chain(others).filter_map(|node| address_of(&node)).collect();
+
         let reason = if lineage == self.parts.identity.lineage {
             // Persist this, so that a later start does not use the store either.
             self.parts.identity.is_rolled_back = true;
@@ -52,6 +55,7 @@ impl Node {
             sponsors.join(", ")
         );
         self.parts.log.warning("CS", text);
+
         let links = self.parts.peer_table.cuts();
         let mut history = self
             .parts
@@ -63,6 +67,7 @@ impl Node {
             .rfind(|notice| notice.event == Some(TWO_PARTITIONS_HAVE_QUORUM))
             .map(Arc::unwrap_or_clone);
         self.rejoin = Some(Rejoin { lineage, sponsors, links, cause });
+
         match self.phase {
             Phase::Running | Phase::Stopping => self.phase = Phase::MonitorsEnding,
             Phase::MonitorsEnding | Phase::MonitorsKilled => {}
@@ -76,6 +81,7 @@ impl Node {
         }
         let Some(reason) = self.parts.peer_table.expelled() else { return };
         self.has_reported_expulsion = true;
+
         let name = self.parts.metadata.name.clone();
         let cluster = self.parts.engine.state().config.name.clone();
         if !self.parts.metadata.lab {

@@ -26,6 +26,7 @@ impl Node {
             let _ = reply.send(Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text)));
             return;
         }
+
         identity.next_secret = Some(next);
         let (saved_tx, saved_rx) = oneshot::channel();
         self.parts.store.save_identity_with_ack(
@@ -34,11 +35,13 @@ impl Node {
             Some(saved_tx),
         );
         self.publish_secrets();
+
         tokio::spawn(async move {
             let text = "This node could not write its identity file. Check the free space on its \
                 disk, and try again.";
             let refusal = || Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text);
-            let _ = reply.send(saved_rx.await.unwrap_or(false).then_some(()).ok_or_else(refusal));
+            let is_saved = saved_rx.await.unwrap_or(false);
+            let _ = reply.send(if is_saved { Ok(()) } else { Err(refusal()) });
         });
     }
 
@@ -48,9 +51,11 @@ impl Node {
         if !secrets.apply_committed(&self.parts.engine.state().hive) {
             return;
         }
+
         let identity = &mut self.parts.identity;
-        (identity.secret, identity.next_secret, identity.former_secrets) =
-            (secrets.current, secrets.next, secrets.previous);
+        identity.secret = secrets.current;
+        identity.next_secret = secrets.next;
+        identity.former_secrets = secrets.previous;
         self.parts.store.save_identity(identity.clone(), self.parts.directory.clone());
         self.publish_secrets();
         self.parts.log.info(

@@ -1,5 +1,5 @@
-//! Keeps this node's mount points of shared volumes in line with the engine, and tells the engine
-//! of a cut storage path.
+//! Keeps this node's mount points of shared volumes in line with the engine, and reports a cut
+//! storage path to the engine.
 //!
 //! A node that is frozen or has crashed cannot unmount, so the leader does that for every node that
 //! it has fenced. The leader also maintains the paths that are common to all nodes.
@@ -26,7 +26,7 @@ use super::storage_watch::{Prober, StorageReport};
 #[derive(Default)]
 pub(super) struct VolumeMounter {
     worker: Prober,
-    /// What it was last given.
+    /// The plan that the worker was last given.
     plan: MountPlan,
     /// What decided that plan: the applied index, whether the node had access, and whether it led.
     inputs: Option<(u64, bool, bool)>,
@@ -84,6 +84,7 @@ impl MountPlan {
                 PlannedVolume { name: volume.group.config.name.clone(), disk: None },
             );
         }
+
         for volume in engine.accessible_volumes(now) {
             let values = state.hive.values(&Object::Resource(volume.disk.id).parameters_key());
             let disk = DiskSelector::read(
@@ -92,6 +93,7 @@ impl MountPlan {
             );
             volumes.entry(volume.group.id).and_modify(|planned| planned.disk = Some(disk));
         }
+
         let down = state.nodes.values().filter(|node| node.state == NodeState::Down);
         let fenced = down.filter(|node| node.fenced).map(|node| node.config.name.clone());
         MountPlan { volumes, fenced_nodes: leads.then(|| fenced.collect()) }
@@ -113,6 +115,7 @@ impl MountPlan {
             }
             renames.extend(name.map(|name| VolumeRename { group: *group, name }));
         }
+
         // One volume may take the name that another has just given up.
         renames.sort_by_key(|rename| self.has_name(&rename.name));
         renames
@@ -146,10 +149,11 @@ impl MountPlan {
             .values()
             .map(|volume| (volume.name.clone(), volume.device(shared_dir)))
             .collect();
+
         if let Some(fenced_nodes) = &self.fenced_nodes {
-            fenced_nodes
-                .iter()
-                .try_for_each(|fenced| shared_volumes::fence(shared_dir, fenced, &volumes))?;
+            for fenced in fenced_nodes {
+                shared_volumes::fence(shared_dir, fenced, &volumes)?;
+            }
             common.update(&volumes)?;
         }
         shared_volumes::mount(own, node, &volumes)
@@ -159,23 +163,27 @@ impl MountPlan {
 impl Node {
     /// Call this after each step of the engine, before its Online calls are sent.
     pub(super) fn follow_volumes(&mut self, now: Time) {
-        let (engine, mounter) = (&self.parts.engine, &mut self.volumes);
+        let engine = &self.parts.engine;
+        let mounter = &mut self.volumes;
         let state = engine.state();
         if mounter.plan.volumes.is_empty() && state.shared_volumes().next().is_none() {
             return;
         }
+
         let is_member =
             state.nodes.get(&engine.config().node).is_some_and(|node| node.state == NodeState::Up);
         let leads = engine.is_leader() && engine.is_quorate(now) && is_member;
-        let inputs = Some((state.applied, engine.accessible_volumes(now).next().is_some(), leads));
+        let has_access = engine.accessible_volumes(now).next().is_some();
+        let inputs = Some((state.applied, has_access, leads));
         if mounter.inputs == inputs {
             return;
         }
+
         let mut plan = MountPlan::new(engine, now, leads);
         plan.rename(&mounter.pending_renames);
         if plan != mounter.plan {
             mounter.is_behind = true;
-            // Its report brings us back here.
+            // The worker's report causes a step, which calls this function again.
             if mounter.worker.is_pending() {
                 return;
             }
@@ -192,7 +200,9 @@ impl Node {
         if !self.volumes.plan.volumes.is_empty() && !self.volumes.worker.is_pending() {
             // Nodes are fenced only once, because one may be rejoining just now.
             let mut plan = self.volumes.plan.clone();
-            plan.fenced_nodes.iter_mut().for_each(Vec::clear);
+            if let Some(fenced_nodes) = &mut plan.fenced_nodes {
+                fenced_nodes.clear();
+            }
             self.start_mounting(plan);
         }
     }
@@ -208,6 +218,7 @@ impl Node {
         if plan.fenced_nodes.is_none() {
             previous.fenced_nodes = None;
         }
+
         let metadata = self.parts.metadata.clone();
         let path = StoragePath::for_node(&self.parts.directory.join("run"));
         let work = move || {
@@ -233,13 +244,16 @@ impl Node {
     ) {
         self.volumes.worker.finish();
         self.volumes.is_behind = false;
-        if let Some(text) = error.as_ref().filter(|_| error != self.volumes.last_error) {
+        if let Some(text) = &error
+            && error != self.volumes.last_error
+        {
             self.parts.log.error(
                 "DCM",
                 format!("the mount points of shared volumes cannot be updated: {text}"),
             );
         }
         self.volumes.last_error = error;
+
         self.volumes.plan.rename(&renames);
         for rename in renames {
             let operation = Operation::Rename {
@@ -249,6 +263,7 @@ impl Node {
             self.volumes.pending_renames.push(rename.clone());
             self.submit(operation.into(), ReplyTo::VolumeRename(rename));
         }
+
         self.step(Event::StoragePath { is_cut });
     }
 
@@ -260,6 +275,7 @@ impl Node {
     ) {
         self.volumes.pending_renames.retain(|pending| pending != rename);
         self.volumes.inputs = None;
+
         if let Some(error) = error {
             let text = format!(
                 "A shared volume could not be renamed to '{}', so its folder was renamed back. \

@@ -12,7 +12,7 @@ use super::{Node, NodeError, NodeExit, Phase};
 const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 /// How long monitors may take resources offline when the service ends, in milliseconds.
 const MONITOR_GRACE_MS: u64 = 1000;
-/// How long monitors may take to end before they are killed.
+/// How long monitors may take to exit before they are killed.
 const MONITOR_EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl Node {
@@ -20,12 +20,14 @@ impl Node {
     pub(super) fn stop(&mut self, exit: NodeExit) {
         if self.phase == Phase::Running {
             self.parts.log.info("CS", "Service Stopping...".into());
-            (self.phase, self.exit) = (Phase::Stopping, exit);
+            self.phase = Phase::Stopping;
+            self.exit = exit;
             self.step(Event::Stop);
         }
     }
 
-    /// The engine has released everything: because it was told to, or because the state says so.
+    /// The engine has released everything, either on request or because the replicated state
+    /// requires it.
     pub(super) fn on_engine_stopped(&mut self) {
         let state = self.parts.engine.state();
         let awaited = &state.shutdown.awaited;
@@ -39,12 +41,13 @@ impl Node {
         self.phase = Phase::MonitorsEnding;
     }
 
-    /// Ends a service that has missed the log entry in which its cluster stopped, once a member has
-    /// told it.
+    /// Stops a service that missed the log entry in which its cluster stopped, once a member has
+    /// reported the stop.
     pub(super) fn stop_if_cluster_has_stopped(&mut self) {
         if self.phase == Phase::Running && self.parts.peer_table.has_cluster_stopped() {
             self.parts.log.info("CS", "another node reports that the cluster has stopped".into());
-            (self.phase, self.exit) = (Phase::MonitorsEnding, NodeExit::ClusterStopped(Vec::new()));
+            self.phase = Phase::MonitorsEnding;
+            self.exit = NodeExit::ClusterStopped(Vec::new());
         }
     }
 

@@ -67,7 +67,7 @@ struct WitnessWatch {
 
 type Probe = Box<dyn FnOnce() -> StorageReport + Send>;
 
-/// A thread that probes storage, once at a time.
+/// A thread that probes storage, one probe at a time.
 #[derive(Default)]
 pub(super) struct Prober {
     probes: Option<Sender<Probe>>,
@@ -87,12 +87,13 @@ impl Prober {
 
     pub(super) fn start(&mut self, inbox: &mpsc::Sender<Input>, probe: Probe) {
         if self.probes.is_none() {
-            let ((probes, queue), inbox) = (channel::<Probe>(), inbox.clone());
-            // The node's task may have ended.
+            let (probes, queue) = channel::<Probe>();
+            let inbox = inbox.clone();
             let serve = move || {
-                queue
-                    .into_iter()
-                    .for_each(|probe| drop(inbox.blocking_send(Input::Storage(probe()))))
+                for probe in queue {
+                    // The node's task may have ended.
+                    let _ = inbox.blocking_send(Input::Storage(probe()));
+                }
             };
             self.probes = std::thread::Builder::new()
                 .name("storage-watch".into())
@@ -100,6 +101,7 @@ impl Prober {
                 .ok()
                 .map(|_| probes);
         }
+
         self.is_pending = self.probes.as_ref().is_some_and(|probes| probes.send(probe).is_ok());
         self.ticks = 0;
     }
@@ -140,13 +142,17 @@ impl WitnessWatch {
         is_quorate: bool,
         observation: Result<Observation, String>,
     ) {
-        let (report, was_hosted) = (&mut self.report, host.is_some() && is_quorate);
+        let report = &mut self.report;
+        let was_hosted = host.is_some() && is_quorate;
         if report.host != host {
-            (report.host, report.reach, self.heartbeat, self.unconfirmed_probes) =
-                (host, Reach::Unconfirmed, None, 0);
+            report.host = host;
+            report.reach = Reach::Unconfirmed;
+            self.heartbeat = None;
+            self.unconfirmed_probes = 0;
         }
         self.unconfirmed_probes =
             if was_hosted { self.unconfirmed_probes.saturating_add(1) } else { 0 };
+
         report.problem = match observation {
             Err(problem) => Some(problem),
             Ok(Observation::NoStore) if was_hosted => {
@@ -155,15 +161,15 @@ impl WitnessWatch {
                 }
                 Some(OTHER_DEVICE.to_owned())
             }
-            Ok(Observation::NoStore) => {
-                report.problem.take().filter(|_| report.reach == Reach::OtherDevice)
-            }
+            Ok(Observation::NoStore) if report.reach == Reach::OtherDevice => report.problem.take(),
+            Ok(Observation::NoStore) => None,
             Ok(Observation::Store { host_heartbeat }) => {
                 let host_heartbeat =
                     host_heartbeat.filter(|heartbeat| Some(heartbeat.node) == host);
                 let has_changed =
                     self.heartbeat.zip(host_heartbeat).is_some_and(|(before, now)| before != now);
                 self.heartbeat = host_heartbeat.or(self.heartbeat);
+
                 let is_confirmed = has_changed || report.reach == Reach::Confirmed;
                 report.reach = if is_confirmed { Reach::Confirmed } else { Reach::Unconfirmed };
                 (!is_confirmed && self.unconfirmed_probes >= MAX_QUICK_PROBES)
@@ -174,7 +180,7 @@ impl WitnessWatch {
 }
 
 impl Node {
-    /// What this node tells the others.
+    /// The report that this node sends to the other nodes.
     pub(super) fn own_reach(&self) -> Option<ReachReport> {
         self.storage.witness.as_ref().map(|watch| watch.report.clone())
     }
@@ -195,6 +201,7 @@ impl Node {
             };
             self.storage.shared_dir.start(&self.parts.inbox, Box::new(probe));
         }
+
         let Some(watch) = &mut self.storage.witness else { return };
         if watch.prober.tick() {
             watch.report.problem = Some(HANGS.to_owned());
@@ -211,24 +218,24 @@ impl Node {
             self.storage.witness = None;
             return;
         };
+
         self.storage.witness.take_if(|watch| watch.report.voter != witness.voter);
         let watch = self.storage.witness.get_or_insert_with(|| WitnessWatch::new(witness.voter));
-        if witness.host.is_some_and(|host| watch.probed_host != Some(host.node))
-            && !watch.prober.is_pending
-        {
+        let has_new_host = witness.host.is_some_and(|host| watch.probed_host != Some(host.node));
+        if has_new_host && !watch.prober.is_pending {
             self.probe_witness(Duration::ZERO);
         }
     }
 
     fn probe_witness(&mut self, delay: Duration) {
         let state = self.parts.engine.state();
-        let (Some(witness), Some(watch)) = (&state.quorum.witness, &mut self.storage.witness)
-        else {
-            return;
-        };
-        let (config, location) =
-            (self.parts.witness.config().clone(), Location::read(&state.hive, witness.resource));
-        let (voter, host) = (witness.voter, witness.host.map(|host| host.node));
+        let Some(witness) = &state.quorum.witness else { return };
+        let Some(watch) = &mut self.storage.witness else { return };
+
+        let config = self.parts.witness.config().clone();
+        let location = Location::read(&state.hive, witness.resource);
+        let voter = witness.voter;
+        let host = witness.host.map(|host| host.node);
         watch.probed_host = host;
         let probe = move || {
             std::thread::sleep(delay);
@@ -239,7 +246,8 @@ impl Node {
 
     pub(super) fn on_storage_report(&mut self, report: StorageReport) {
         if let StorageReport::Volumes { is_cut, error, renames } = report {
-            return self.on_volumes_mounted(is_cut, error, renames);
+            self.on_volumes_mounted(is_cut, error, renames);
+            return;
         }
         let StorageReport::Witness { voter, host, observation } = report else {
             if self.storage.shared_dir.finish() {
@@ -252,9 +260,11 @@ impl Node {
         else {
             return;
         };
+
         let is_quorate = self.parts.engine.is_quorate(self.parts.clock.now());
         watch.prober.finish();
         watch.record(host, is_quorate, observation);
+
         if host.is_some()
             && watch.report.reach == Reach::Unconfirmed
             && watch.report.problem.is_none()
@@ -263,17 +273,21 @@ impl Node {
                 self.parts.engine.state().config.detection_time().0 / PROBES_PER_DETECTION;
             self.probe_witness(Duration::from_millis(interval_ms).min(super::GOSSIP_INTERVAL));
         }
+
         self.follow_witness();
         self.publish_own_reach();
     }
 
     fn publish_own_reach(&mut self) {
-        let (me, Some(report)) = (self.parts.metadata.node, self.own_reach()) else { return };
+        let me = self.parts.metadata.node;
+        let Some(report) = self.own_reach() else { return };
         let before = self.storage.reports.get(&me);
         if before == Some(&report) {
             return;
         }
-        match (before.is_some_and(|before| before.problem.is_some()), &report.problem) {
+
+        let had_problem = before.is_some_and(|before| before.problem.is_some());
+        match (had_problem, &report.problem) {
             (false, Some(problem)) => {
                 self.storage_notice(
                     Level::Warning,
@@ -286,6 +300,7 @@ impl Node {
             ),
             (false, None) | (true, Some(_)) => {}
         }
+
         self.on_reach_report(me, Some(report));
         self.parts.peers.broadcast_gossip(self.own_gossip());
     }

@@ -1,7 +1,7 @@
 //! The last panic of a lab's Cluster service, as a file in the node's log folder.
 //!
-//! The exit code cannot tell: the service catches a panic in the engine and exits as after any
-//! other error, and it survives a panic in a request.
+//! The exit code does not reveal a panic: the service catches a panic in the engine and exits as
+//! after any other error, and it survives a panic in a request.
 
 use std::fs;
 use std::io;
@@ -13,7 +13,8 @@ use wolfden_os::private_files;
 /// From now on, every panic in this process replaces the record in this node's directory, and is
 /// printed as before.
 pub fn install_hook(node_dir: &Path) {
-    let (file, previous_hook) = (record_path(node_dir), panic::take_hook());
+    let file = record_path(node_dir);
+    let previous_hook = panic::take_hook();
     panic::set_hook(Box::new(move |panic| {
         // A hook cannot report an error, and the panic is printed anyway.
         let _ = private_files::write(&file, panic.to_string());

@@ -43,16 +43,13 @@ use crate::store::node_dirs::NodeDirs;
 use crate::store::{StartError, Store, StoreFile, replace_store};
 use crate::witness::{Witness, WitnessConfig};
 
-/// The version that nodes tell each other.
+/// The version that nodes report to each other.
 pub const PROGRAM_VERSION: &str = env!("CARGO_PKG_VERSION");
 /// Types that come with a feature of Windows; a cluster has them when that is installed, or
 /// imported with its configuration.
 const OPTIONAL_TYPES: [&str; 2] = ["MSMQ", "MSMQTriggers"];
 /// A new cluster's own address, besides its nodes'.
 pub const CLUSTER_ADDRESS: &str = "127.77.0.1";
-
-// Not `#[from]`: the message includes the cause, which a reader of the error chain would print
-// twice.
 
 /// Makes the store and the identity of the first node of a new cluster. Durable when it returns.
 ///
@@ -85,20 +82,18 @@ pub fn form_cluster_with_core(
 ) -> Result<Identity, StartError> {
     let is_registered = |builtin: &&clusres::TypeInfo| !OPTIONAL_TYPES.contains(&builtin.name);
     let types = clusres::TYPES.iter().filter(is_registered).map(|builtin| {
-        let [name, display_name, dll_name] =
-            [builtin.name, builtin.display_name(), builtin.dll_name].map(str::to_owned);
         let characteristics = if builtin.quorum_capable { characteristics::QUORUM } else { 0 };
-        let (looks_alive_ms, is_alive_ms) = (builtin.looks_alive_ms, builtin.is_alive_ms);
         FormType {
-            name,
-            display_name,
+            name: builtin.name.to_owned(),
+            display_name: builtin.display_name().to_owned(),
             description: builtin.description(),
-            dll_name,
-            looks_alive_ms,
-            is_alive_ms,
+            dll_name: builtin.dll_name.to_owned(),
+            looks_alive_ms: builtin.looks_alive_ms,
+            is_alive_ms: builtin.is_alive_ms,
             characteristics,
         }
     });
+
     let cluster = new_guid();
     let spec = FormSpec {
         cluster_name: cluster_name.to_owned(),
@@ -112,6 +107,7 @@ pub fn form_cluster_with_core(
         at,
     };
     let stored = spec.initial_store();
+
     let membership = Membership {
         cluster,
         node: NodeId(1),
@@ -207,6 +203,7 @@ pub fn start(
         ))
         .into());
     }
+
     let (file, stored) = StoreFile::open(&dirs.store, identity.voter)?;
     let at = clock.now();
     let config = EngineConfig {
@@ -224,6 +221,7 @@ pub fn start(
     };
     let engine = Engine::new(config, stored, at)
         .map_err(|error| StartError::Engine { folder: dirs.store.clone(), error })?;
+
     let host = identity.address.rsplit_once(':').map_or("", |(host, _)| host);
     let public_api = match public_port {
         Some(port) => format!("{SCHEME}{host}:{port}"),
@@ -238,6 +236,7 @@ pub fn start(
         process_id: std::process::id(),
         lab,
     };
+
     let (secrets, secrets_rx) = watch::channel(identity.secrets());
     let (witness, witness_events) = Witness::new(WitnessConfig {
         node: identity.node,
@@ -246,6 +245,7 @@ pub fn start(
         log: log.clone(),
         cipher: Arc::new(ResourceCipher::with_rotation(secrets_rx.clone())),
     });
+
     let traces = Arc::new(Traces::new(clock.wall_time_us()));
     // The service lock proves that nothing of an earlier run is left.
     let mounts = NodeMounts::for_node(&shared_dir, &identity.name);
@@ -265,6 +265,7 @@ pub fn start(
         log: log.clone(),
         clock,
     };
+
     let (inbox, inputs) = mpsc::channel(INBOX_CAPACITY);
     let (report_inbox, reports) = mpsc::channel(REPORT_INBOX_CAPACITY);
     let (changed, changed_rx) = watch::channel(0);
@@ -272,11 +273,13 @@ pub fn start(
     for (node, link) in links {
         table.set_link(node, None, link);
     }
+
     let history = Arc::new(History::new(MAX_HISTORY_NOTICES));
     let records =
         Arc::new(HistoryRecords::new(&identity.name, identity.incarnation, force_quorum, clock));
     let load_stats: Arc<LoadStats> = Arc::default();
     let findings: Arc<Findings> = Arc::default();
+
     let tls =
         Tls::for_node(&identity.secrets(), &identity.name, &identity.address, clock, VALIDITY);
     tokio::spawn(tls.clone().renew_periodically());
@@ -287,6 +290,7 @@ pub fn start(
         secrets: secrets_rx.clone(),
         tls: tls.clone(),
     };
+
     let handle = NodeHandle {
         inner: Arc::new(HandleInner {
             inbox: inbox.clone(),
@@ -310,6 +314,7 @@ pub fn start(
             handle.clone(),
         ));
     }
+
     let text = format!(
         "Starting the Cluster service: node {} '{}', incarnation {}",
         metadata.node, metadata.name, identity.incarnation

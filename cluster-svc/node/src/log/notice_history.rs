@@ -52,7 +52,9 @@ impl History {
     pub fn catch_up(&self, recent: &RecentNotices) {
         let last = self.ring.lock().unwrap_or_else(PoisonError::into_inner).last_position;
         if recent.last() > last {
-            recent.notices().for_each(|notice| self.publish(notice));
+            for notice in recent.notices() {
+                self.publish(notice);
+            }
         }
     }
 
@@ -68,6 +70,7 @@ impl History {
             }
             ring.last_position = notice.position;
         }
+
         let numbered = (ring.next_number, notice);
         ring.next_number += 1;
         if ring.notices.len() >= self.limit {

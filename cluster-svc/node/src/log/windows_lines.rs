@@ -29,6 +29,7 @@ impl LogWriter {
                 text,
             })
         };
+
         match (&notice.subject, notice.event) {
             (Some(Subject::Resource(name)), _) => {
                 let Some(resource) = state.find_resource(name) else { return };
@@ -107,6 +108,7 @@ fn write_resource_lines(notice: &Notice, resource: &Resource, is_local: bool, wr
                     ),
                 );
             }
+
             write(
                 Warning,
                 "RCM",
@@ -133,8 +135,8 @@ fn write_group_lines(
             write(Information, "RCM", format!("Group move for {name} has completed."))
         }
         (_, Some(events::RCM_GROUP_TERMINAL_FAILURE)) if group.owner == local => {
-            let (count, setting) =
-                (group.failovers.len(), group.config.failover_threshold.unwrap_or(u32::MAX));
+            let count = group.failovers.len();
+            let setting = group.config.failover_threshold.unwrap_or(u32::MAX);
             write(
                 Warning,
                 "RCM",

@@ -48,7 +48,8 @@ pub(crate) struct Notification {
 
 /// The notifications that an update causes for the libraries on the node `me`.
 pub(crate) fn for_update(update: &Update, me: NodeId) -> Vec<Notification> {
-    let (before, after) = (&*update.before, &*update.after);
+    let before = &*update.before;
+    let after = &*update.after;
     let mut notifications = Vec::new();
     for (object, delta) in update.deltas() {
         let name = || {
@@ -57,6 +58,7 @@ pub(crate) fn for_update(update: &Update, me: NodeId) -> Vec<Notification> {
             )
         };
         let all = after.resources.values();
+
         match (&object, delta) {
             (Object::Resource(id), _) => {
                 for_resource_change(update, *id, delta, me, &mut notifications)
@@ -148,13 +150,15 @@ fn for_resource_change(
     me: NodeId,
     notifications: &mut Vec<Notification>,
 ) {
-    let (before, after) = (&*update.before, &*update.after);
+    let before = &*update.before;
+    let after = &*update.after;
     let Some(previous) = before.resources.get(&id) else { return };
     let mut notify =
         |code, input| notifications.push(Notification { to: Recipient::Resource(id), code, input });
     let owner = |state: &ClusterState, resource: &Resource| {
         state.groups.get(&resource.group).map(|group| group.owner)
     };
+
     match (delta, after.resources.get(&id)) {
         (Delta::Deleted, _)
             if owner(before, previous) == Some(me)
@@ -175,19 +179,16 @@ fn for_resource_change(
             notify(CLUSCTL_RESOURCE_JOINING_GROUP, Vec::new());
         }
         (Delta::Dependencies, Some(current)) => {
-            let (old, new) = (&previous.config.dependencies, &current.config.dependencies);
-            for provider in new
-                .providers()
-                .filter(|id| !old.contains(*id))
-                .filter_map(|id| after.resources.get(&id))
-            {
+            let old = &previous.config.dependencies;
+            let new = &current.config.dependencies;
+
+            let added = new.providers().filter(|id| !old.contains(*id));
+            for provider in added.filter_map(|id| after.resources.get(&id)) {
                 notify(CLUSCTL_RESOURCE_ADD_DEPENDENCY, wide::to_bytes(&provider.config.name));
             }
-            for provider in old
-                .providers()
-                .filter(|id| !new.contains(*id))
-                .filter_map(|id| before.resources.get(&id))
-            {
+
+            let removed = old.providers().filter(|id| !new.contains(*id));
+            for provider in removed.filter_map(|id| before.resources.get(&id)) {
                 notify(CLUSCTL_RESOURCE_REMOVE_DEPENDENCY, wide::to_bytes(&provider.config.name));
             }
         }
@@ -226,9 +227,9 @@ fn for_resource_change(
     }
 }
 
-/// Input of `STATE_CHANGE_REASON`: why this node ends the resource now
-/// (CLUSTER_RESOURCE_STATE_CHANGE_REASON). A service that ends without waiting is not told apart
-/// from Unknown.
+/// Input of `STATE_CHANGE_REASON`: why this node stops the resource now
+/// (CLUSTER_RESOURCE_STATE_CHANGE_REASON). A service that exits without waiting is reported as
+/// Unknown.
 pub(crate) fn state_change_reason(state: &ClusterState, resource: Guid, me: NodeId) -> Vec<u8> {
     const UNKNOWN: u32 = 0;
     const MOVE: u32 = 1;
@@ -237,6 +238,7 @@ pub(crate) fn state_change_reason(state: &ClusterState, resource: Guid, me: Node
     const SHUTDOWN: u32 = 4;
     /// dwSize and dwVersion of CLUSCTL_RESOURCE_STATE_CHANGE_REASON_STRUCT.
     const HEADER: [u32; 2] = [12, 1];
+
     let group =
         state.resources.get(&resource).and_then(|resource| state.groups.get(&resource.group));
     let moving = group.and_then(|group| group.moving.as_ref());
@@ -259,6 +261,7 @@ pub(crate) fn operation_context(state: &ClusterState, resource: Guid) -> Option<
     const DRAIN: u32 = 1;
     /// Size and Version.
     const HEADER: [u32; 2] = [16, 1];
+
     let resource = state
         .resources
         .get(&resource)

@@ -30,11 +30,11 @@ impl Monitors {
         let now = self.config.clock.now();
         // The shared monitor never hosts an isolated group, so its deadline is that of the node.
         let node_deadline = engine.fence_deadline(MonitorKey::Shared);
-        let has_right = now < node_deadline && engine.runs_until().is_some_and(|until| now < until);
+        let may_run = now < node_deadline && engine.runs_until().is_some_and(|until| now < until);
         let is_current = |published: Time| {
             published <= node_deadline && node_deadline < published + MIN_EXTENSION
         };
-        if has_right && self.published_deadline.is_some_and(is_current) {
+        if may_run && self.published_deadline.is_some_and(is_current) {
             return Ok(());
         }
         self.published_deadline = Some(node_deadline);
@@ -46,7 +46,7 @@ impl Monitors {
 
         let wine_monitors = self.running.iter().filter(|(host, _)| host.kind == MonitorKind::Wine);
         if let Some(session) = self.wine_session.as_ref().filter(|session| !session.has_exited())
-            && (has_right || self.watchdog.is_watching(&session.tree))
+            && (may_run || self.watchdog.is_watching(&session.tree))
         {
             let latest = deadlines.values().copied().fold(node_deadline, Time::max);
             let session_deadline = if self.watchdog.is_fenced(&session.tree) {
@@ -63,6 +63,7 @@ impl Monitors {
                 node_deadline
             };
             deadlines.insert(session.tree.clone(), session_deadline);
+
             // No monitor under Wine can outlive the session.
             for (_, monitor) in wine_monitors {
                 let deadline =
@@ -77,6 +78,7 @@ impl Monitors {
                 deadlines.insert(monitor.process.tree.clone(), Time(0));
             }
         }
+
         self.watchdog.set_deadlines(deadlines)
     }
 

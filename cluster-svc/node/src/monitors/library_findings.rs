@@ -112,10 +112,13 @@ impl Findings {
             }
         };
         let Some(entry) = table.entries.get_mut(index) else { return };
+
         let count = entry.counts.entry(process_id).or_insert(0);
         *count = total.unwrap_or(*count + 1);
         let record = &mut entry.record;
-        (record.text, record.mode, record.last_seen) = (text, mode, at);
+        record.text = text;
+        record.mode = mode;
+        record.last_seen = at;
         record.count = entry.counts.values().sum();
     }
 

@@ -31,6 +31,7 @@ impl MonitorIndex {
             return *host;
         }
         self.remove(&resource);
+
         let has_capacity = |shard: &u16| {
             self.counts
                 .get(&MonitorHost { key, kind, shard: *shard })
@@ -38,6 +39,7 @@ impl MonitorIndex {
         };
         let host =
             MonitorHost { key, kind, shard: (0..u16::MAX).find(has_capacity).unwrap_or(u16::MAX) };
+
         *self.counts.entry(host).or_default() += 1;
         self.by_resource.insert(resource, host);
         host

@@ -21,12 +21,12 @@ use wolfden_api::Level;
 use wolfden_client::token;
 use wolfden_os::admission::{Admission, Limits};
 
+use super::traces::Traces;
 use crate::clock::{Clock, lab_clock_env};
 use crate::fencing::{MonitorLock, ServiceLock};
 use crate::inbox::Inbox;
 use crate::log::{LogLine, LogWriter, for_each_line};
-use crate::monitors::traces::Traces;
-use crate::net::admission;
+use crate::net::{admission, frames};
 use crate::process_files;
 use crate::security::cluster_secret::SECRET_VARIABLE;
 use crate::security::umask;
@@ -35,13 +35,13 @@ use crate::wine::host_selection::MonitorHost;
 use crate::wine::launch;
 use crate::wine::session::{WineSession, WineSessionConfig};
 
-/// How many messages wait for a monitor. One that lets more pile up hangs, and is ended.
+/// How many messages may wait for a monitor. If more pile up, the monitor is hung and is killed.
 const MAX_QUEUED_MESSAGES: usize = 8 * resmon::MAX_RESOURCES;
 /// How many queued messages are coalesced into one write.
 const MESSAGES_PER_WRITE: usize = 64;
 /// How long a new monitor may take to connect.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
-/// How long a monitor may take to end after its connection has.
+/// How long a monitor may take to exit after its connection has closed.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(4);
 /// How long the last messages of a monitor that has ended may take to be read.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
@@ -144,6 +144,7 @@ impl MonitorProcess {
         let listener = TcpListener::from_std(listener)?;
         let token = wolfden_os::random::token();
         let (lock, file) = service_lock.create_monitor_lock()?;
+
         let mut command = Command::new(&config.executable);
         match program {
             MonitorProgram::Native => {}
@@ -178,6 +179,7 @@ impl MonitorProcess {
             .spawn()?;
         // From here on only the monitor and what it starts hold the lock.
         drop(file);
+
         let process_id = child.id().unwrap_or(0);
         let tree = lock.process_tree(process_id);
         // Must precede the Welcome message: until then the monitor runs no library code.
@@ -190,14 +192,14 @@ impl MonitorProcess {
         }
         capture_output(config, process_id, child.stdout.take());
         capture_output(config, process_id, child.stderr.take());
+
         let (queue, messages) = mpsc::channel(MAX_QUEUED_MESSAGES);
         let kill = Arc::new(Notify::new());
         let incarnation = sink.incarnation;
-        let (config, session) = (config.clone(), program.wine_session());
         let task = MonitorTask {
-            config,
+            config: config.clone(),
             sink,
-            wine_session: session,
+            wine_session: program.wine_session(),
             lock,
             process_id,
             kill: Arc::clone(&kill),
@@ -251,7 +253,7 @@ impl MonitorTask {
             tokio::pin!(connection);
             tokio::select! {
                 status = child.wait() => {
-                    // They say what a library did just before it crashed.
+                    // The last messages show what a library did just before it crashed.
                     let _ = tokio::time::timeout(DRAIN_TIMEOUT, &mut connection).await;
                     Exit::new(status)
                 }
@@ -259,6 +261,7 @@ impl MonitorTask {
                 reason = &mut connection => self.wait_for_exit(&mut child, &reason).await,
             }
         };
+
         let problem = self.wine_session.as_ref().and_then(WineSession::last_error);
         let exit_text =
             problem.map_or(exit.text.clone(), |problem| format!("{}; Wine: {problem}", exit.text));
@@ -267,15 +270,18 @@ impl MonitorTask {
             self.config.clock.wall_time_us(),
             &exit_text,
         );
+
         process_files::remove(&self.config.run_dir, self.process_id);
         self.lock.wait_until_gone(DESCENDANT_GRACE, &self.config.log).await;
         process_files::remove_stale(&self.config.run_dir);
         let interrupted = call_record::take(&self.config.run_dir, self.process_id);
+
         // A library that crashes at once would otherwise be started as often as the machine can.
         let uptime = Duration::from_millis(self.config.clock.now().since(started_at).0);
         if !exit.is_deliberate && uptime < MIN_RESTART_INTERVAL {
             tokio::time::sleep(MIN_RESTART_INTERVAL - uptime).await;
         }
+
         let interrupted = if exit.is_deliberate { Vec::new() } else { interrupted };
         self.sink.send(MonitorEvent::Ended { text: exit_text, interrupted }).await;
     }
@@ -303,6 +309,7 @@ impl MonitorTask {
             self.kill.notify_one();
             return format!("it did not connect within {} s", self.connect_timeout().as_secs());
         };
+
         let (reader, writer) = stream.into_split();
         tokio::select! {
             reason = self.receive_messages(reader) => reason,
@@ -312,14 +319,17 @@ impl MonitorTask {
 
     /// Longer under Wine: the first monitor there waits for the Wine session to start.
     fn connect_timeout(&self) -> Duration {
-        self.wine_session
-            .as_ref()
-            .map_or(CONNECT_TIMEOUT, |_| launch::SESSION_START_TIMEOUT + CONNECT_TIMEOUT)
+        if self.wine_session.is_some() {
+            launch::SESSION_START_TIMEOUT + CONNECT_TIMEOUT
+        } else {
+            CONNECT_TIMEOUT
+        }
     }
 
     /// Waits for the one connection that knows the token.
     async fn accept(&self, listener: &TcpListener, token: &str) -> TcpStream {
-        let (admission, mut handshakes) = (Admission::new(Limits::DEFAULT), JoinSet::new());
+        let admission = Admission::new(Limits::DEFAULT);
+        let mut handshakes = JoinSet::new();
         loop {
             let (stream, first): (TcpStream, Option<FromMonitor>) = tokio::select! {
                 biased;
@@ -327,12 +337,14 @@ impl MonitorTask {
                 accepted = admission::accept(listener, &admission) => {
                     let Ok((mut stream, admitted)) = accepted else { continue };
                     handshakes.spawn(async move {
-                        let first = admitted.handshake(crate::net::frames::read(&mut stream, HELLO_FRAMES)).await;
+                        let reading = frames::read(&mut stream, HELLO_FRAMES);
+                        let first = admitted.handshake(reading).await;
                         (stream, first.and_then(Result::ok).flatten())
                     });
                     continue;
                 }
             };
+
             match first {
                 Some(FromMonitor::Hello {
                     version: protocol::VERSION, token: presented, ..
@@ -364,7 +376,7 @@ impl MonitorTask {
     async fn receive_messages(&self, reader: impl AsyncRead + Unpin) -> String {
         let mut reader = tokio::io::BufReader::new(reader);
         loop {
-            let message = match crate::net::frames::read(&mut reader, FRAMES).await {
+            let message = match frames::read(&mut reader, FRAMES).await {
                 Ok(Some(FromMonitor::Trace(records))) => {
                     self.config.traces.add(self.process_id, records);
                     // The node's task shares this thread, and nothing else here would wait for it.
@@ -393,6 +405,7 @@ impl MonitorTask {
             shared_dir: config.shared_dir.clone(),
             run_dir: config.run_dir.clone(),
         });
+
         while let Some(message) = next {
             // Coalesce the messages already queued into one write.
             let mut frames = Vec::new();
@@ -403,6 +416,7 @@ impl MonitorTask {
                     Err(error) => return error.to_string(),
                 }
             }
+
             // There is no timeout, because the monitor may be at a breakpoint.
             // `MAX_QUEUED_MESSAGES` bounds what piles up.
             if let Err(error) = writer.write_all(&frames).await {
@@ -416,7 +430,7 @@ impl MonitorTask {
 }
 
 async fn kill_and_wait(child: &mut Child, reason: &str) -> Exit {
-    // Only a process that has ended cannot be killed.
+    // This fails only if the process has already exited.
     let _ = child.start_kill();
     let exit = Exit::new(child.wait().await);
     if reason.is_empty() {
@@ -479,7 +493,8 @@ fn capture_output(
     output: Option<impl AsyncRead + Unpin + Send + 'static>,
 ) {
     let Some(output) = output else { return };
-    let (log, clock) = (config.log.clone(), config.clock);
+    let log = config.log.clone();
+    let clock = config.clock;
     tokio::spawn(async move {
         for_each_line(output, |text| {
             let level = Level::Information;

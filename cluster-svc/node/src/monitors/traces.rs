@@ -63,6 +63,7 @@ impl Traces {
             insert(trace, StoredRecord { record, process_id, revision: table.revision });
             table.total += trace.len();
         }
+
         if table.total > MAX_NODE_RECORDS {
             table.shorten_longest();
         }
@@ -83,7 +84,8 @@ impl Traces {
             let duration_us = now_us.saturating_sub(stored.record.start_us);
             let result = format!("never returned; the monitor is gone: {reason}");
             stored.record.outcome = Some(TraceOutcome { duration_us, code: None, result });
-            (stored.record.level, stored.revision) = (Level::Error, table.revision);
+            stored.record.level = Level::Error;
+            stored.revision = table.revision;
         }
     }
 
@@ -100,13 +102,8 @@ impl Traces {
     pub fn read(&self, resource: Guid, after: u64) -> (Vec<StoredRecord>, u64) {
         let table = self.lock();
         let records = table.by_resource.get(&resource).into_iter().flatten();
-        (
-            records
-                .filter(|stored| stored.revision > after || after > table.revision)
-                .cloned()
-                .collect(),
-            table.revision,
-        )
+        let newer = records.filter(|stored| stored.revision > after || after > table.revision);
+        (newer.cloned().collect(), table.revision)
     }
 
     fn lock(&self) -> MutexGuard<'_, TraceTable> {
@@ -146,6 +143,7 @@ fn insert(trace: &mut VecDeque<StoredRecord>, new: StoredRecord) {
             trace.push_back(new);
         }
     }
+
     if recurring.is_some() {
         let mut calls = trace.iter().filter(|stored| recurring_call(&stored.record) == recurring);
         if let Some(oldest) = calls.next().map(|stored| (stored.process_id, stored.record.number))
@@ -161,7 +159,10 @@ fn recurring_call(record: &TraceRecord) -> Option<usize> {
     let has_succeeded = record.kind == TraceKind::EntryPoint
         && record.outcome.is_some()
         && record.level < Level::Error;
-    has_succeeded.then(|| RECURRING_CALLS.iter().position(|name| *name == record.name)).flatten()
+    if !has_succeeded {
+        return None;
+    }
+    RECURRING_CALLS.iter().position(|name| *name == record.name)
 }
 
 /// Removes a call with what happened inside of it, except for findings, workers and the library's

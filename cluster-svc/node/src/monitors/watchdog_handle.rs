@@ -1,4 +1,4 @@
-//! The Cluster service's side of the watchdog.
+//! The Cluster service's side of the [watchdog](crate::watchdog).
 
 use std::collections::BTreeMap;
 use std::io::{self, PipeWriter, Write};
@@ -8,8 +8,8 @@ use std::time::Duration;
 use tokio::process::{Child, Command};
 use wolfden_api::Time;
 
+use super::process::MonitorConfig;
 use crate::clock::lab_clock_env;
-use crate::monitors::process::MonitorConfig;
 use crate::process_files;
 use crate::security::cluster_secret::SECRET_VARIABLE;
 use crate::watchdog::{ProcessTree, SUBCOMMAND, Watch};
@@ -36,6 +36,7 @@ impl Watchdog {
         // Room for the deadlines of thousands of monitors. The default size holds those of
         // about 500.
         wolfden_os::extras::set_pipe_size(&input, 512 * 1024);
+
         let process = Command::new(&config.executable)
             .arg(SUBCOMMAND)
             .arg(&config.run_dir)
@@ -47,6 +48,7 @@ impl Watchdog {
             .stdin(reader)
             .stdout(Stdio::null())
             .spawn()?;
+
         if let Err(error) =
             process_files::record(&config.run_dir, SUBCOMMAND, process.id().unwrap_or(0))
         {
@@ -55,6 +57,7 @@ impl Watchdog {
                 format!("the process file of the watchdog was not written: {error}"),
             );
         }
+
         let earliest_restart = config.clock.deadline_after(MIN_RESTART_INTERVAL);
         Ok(Watchdog {
             config: config.clone(),
@@ -133,12 +136,14 @@ impl Watchdog {
         let removed = self.deadlines.keys().filter(|tree| !deadlines.contains_key(tree));
         let changed =
             deadlines.keys().filter(|tree| self.deadlines.get(tree) != deadlines.get(tree));
+
         let mut lines = Vec::new();
         for tree in removed.chain(changed) {
             let deadline_ms = deadlines.get(tree).map(|at| self.config.clock.shared_time_ms(*at));
             serde_json::to_writer(&mut lines, &Watch { tree: tree.clone(), deadline_ms })?;
             lines.push(b'\n');
         }
+
         if !lines.is_empty() {
             self.input.write_all(&lines)?;
             self.deadlines.clone_from(deadlines);

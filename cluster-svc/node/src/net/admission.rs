@@ -12,7 +12,7 @@ use wolfden_os::admission::{Admission, Permit};
 /// Pause after `accept` has failed, e.g. for lack of file descriptors.
 pub const ACCEPT_BACKOFF: Duration = Duration::from_millis(50);
 
-/// The place of a connection, and the signal to close it.
+/// A connection's admission permit, and the signal to close the connection.
 pub struct Admitted {
     pub permit: Permit,
     evicted: Arc<Notify>,

@@ -36,9 +36,8 @@ impl<T: Send + 'static> DelayLine<T> {
         if let Some(delay_ms) = quality.draw_delay_ms(&mut wolfden_os::random::u64) {
             // A sleep counts from its creation, so the delays of consecutive messages do not add
             // up.
-            drop(
-                self.queue.try_send((tokio::time::sleep(Duration::from_millis(delay_ms)), message)),
-            );
+            let arrival = tokio::time::sleep(Duration::from_millis(delay_ms));
+            drop(self.queue.try_send((arrival, message)));
         }
     }
 }

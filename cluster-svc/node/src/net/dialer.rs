@@ -72,6 +72,7 @@ impl Dialer {
                     continue;
                 }
             };
+
             match opened {
                 Ok(connection) => {
                     backoff = INITIAL_BACKOFF;
@@ -97,18 +98,24 @@ impl Dialer {
                         );
                         logged_errors.insert(address, text);
                     }
+
                     attempt += 1;
                     // Try the other addresses at once; back off only after a full round.
-                    if !self.addresses.borrow().for_attempt(attempt).1 {
+                    let starts_new_round = self.addresses.borrow().for_attempt(attempt).1;
+                    if !starts_new_round {
                         continue;
                     }
                 }
             }
+
             self.discard_queued();
             tokio::select! {
                 () = tokio::time::sleep(backoff) => backoff = (backoff * 2).min(MAX_BACKOFF),
                 changed = self.addresses.changed() => match changed {
-                    Ok(()) => (attempt, backoff) = (0, INITIAL_BACKOFF),
+                    Ok(()) => {
+                        attempt = 0;
+                        backoff = INITIAL_BACKOFF;
+                    }
                     // The node's task has dropped this connection.
                     Err(_) => return,
                 },
@@ -123,6 +130,7 @@ impl Dialer {
             connection.secret.clone(),
         );
         tokio::pin!(revoked);
+
         let (mut reader, mut writer) = tokio::io::split(connection);
         let mut probe = [0; 1];
         loop {
@@ -135,6 +143,7 @@ impl Dialer {
                         self.queued_bytes.fetch_sub(next.len(), Ordering::AcqRel);
                         frame.extend_from_slice(&next);
                     }
+
                     let writing = async {
                         writer.write_all(&frame).await?;
                         writer.flush().await
@@ -146,7 +155,9 @@ impl Dialer {
                     0 => return Err(io::Error::other("the other node closed it")),
                     _ => return Err(io::Error::other("it sent unexpected data")),
                 },
-                () = &mut revoked => return Err(io::Error::other("the cluster secret was rotated; reconnecting")),
+                () = &mut revoked => {
+                    return Err(io::Error::other("the cluster secret was rotated; reconnecting"));
+                }
                 // A peer that is forgotten still gets what is queued: that is how it learns of its
                 // eviction.
                 Ok(()) = self.addresses.changed() => {
@@ -182,6 +193,7 @@ async fn connect(context: &PeerContext, to: NodeId, address: &str) -> io::Result
     let connecting = tokio::time::timeout(timeout, Connection::connect(address, &context.tls));
     let mut connection =
         connecting.await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
+
     let identity = &context.identity;
     let hello = HandshakeRequest::Hello(Hello {
         cluster: identity.cluster_id(),
@@ -192,6 +204,7 @@ async fn connect(context: &PeerContext, to: NodeId, address: &str) -> io::Result
         voter: identity.voter,
         lineage: identity.lineage,
     });
+
     let secrets = context.secrets.borrow().clone();
     match handshake::client_handshake(&mut connection, &secrets, &hello).await? {
         HandshakeResponse::Welcome { incarnation }

@@ -21,6 +21,7 @@ pub async fn read<T: DeserializeOwned>(
         bytes_read => reader.read_exact(&mut length[bytes_read..]).await?,
     };
     let body_length = frames.body_length(length)?;
+
     // The buffer grows with the data received, so an announced length alone costs no memory.
     let mut body = Vec::with_capacity(body_length.min(INITIAL_CAPACITY));
     reader.take(body_length as u64).read_to_end(&mut body).await?;

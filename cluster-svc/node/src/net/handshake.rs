@@ -149,6 +149,7 @@ async fn run_client(
     send(stream, &ClientNonce { version: format::VERSION, nonce }).await?;
     let challenge: Challenge = receive(stream).await?;
     format::check(challenge.version).map_err(HandshakeError::OtherFormat)?;
+
     let transcript = Transcript {
         version: format::VERSION,
         caller_nonce: nonce,
@@ -158,6 +159,7 @@ async fn run_client(
     let secret =
         accepted.find(|secret| transcript.verify(secret, Role::Listener, &[], &challenge.proof));
     let secret = secret.ok_or(HandshakeError::WrongSecret)?;
+
     let message = postcard::to_stdvec(request).map_err(io::Error::other)?;
     let proof = transcript.prove(secret, Role::Caller, &message);
     send(stream, &SignedRequest { message, proof }).await?;
@@ -190,6 +192,7 @@ async fn run_server(
     let proof = transcript.prove(secret, Role::Listener, &[]);
     send(stream, &Challenge { version: format::VERSION, nonce, proof }).await?;
     format::check(opening.version).map_err(HandshakeError::OtherFormat)?;
+
     let SignedRequest { message, proof } = receive(stream).await?;
     if !transcript.verify(secret, Role::Caller, &message, &proof) {
         return Err(io::Error::other("it does not know the secret of this cluster"));

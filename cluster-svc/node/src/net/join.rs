@@ -1,5 +1,5 @@
 //! Joining: a new node contacts a member, its sponsor, and receives its ids and what it needs to
-//! reach the others.
+//! reach the others. This module is the new node's side; the sponsor's side is in `peer_server`.
 //!
 //! The sponsor proposes the newcomer to the cluster like any other change, so it takes a quorum. A
 //! member may ask again with an empty store (`--rebuild`), and another machine for its place
@@ -41,7 +41,7 @@ pub struct JoinRequest<'a> {
     pub address: &'a str,
     /// The secret of the cluster, and the next one if it was about to get one.
     pub secrets: &'a Secrets,
-    /// What it says that it is.
+    /// Whether the node claims to be new, returning or a replacement.
     pub claim: JoinClaim,
     /// The cluster that its folder belongs to; a voter id in its claim counts only there.
     pub former_cluster: Option<Guid>,
@@ -126,7 +126,8 @@ pub async fn join(sponsors: &[String], request: JoinRequest<'_>) -> Result<Membe
         let mut round = 0;
         loop {
             round += 1;
-            let (mut wrong_secret, mut unreachable) = (0, 0);
+            let mut wrong_secret = 0;
+            let mut unreachable = 0;
             for sponsor in sponsors {
                 let response = match request_join(sponsor, request, &tls).await {
                     Ok(HandshakeResponse::Joined(membership)) => return Ok(membership),
@@ -149,23 +150,26 @@ pub async fn join(sponsors: &[String], request: JoinRequest<'_>) -> Result<Membe
                         });
                     }
                     Err(error) => {
-                        *(if error.is_wrong_secret() {
-                            &mut wrong_secret
+                        if error.is_wrong_secret() {
+                            wrong_secret += 1;
                         } else {
-                            &mut unreachable
-                        }) += 1;
+                            unreachable += 1;
+                        }
                         error.to_string()
                     }
                 };
                 last_responses.insert(sponsor, response);
             }
+
             let should_give_up = unreachable == 0 || round >= MAX_WRONG_SECRET_ROUNDS;
-            if wrong_secret > 0 && wrong_secret + unreachable == sponsors.len() && should_give_up {
+            let has_only_errors = wrong_secret + unreachable == sponsors.len();
+            if wrong_secret > 0 && has_only_errors && should_give_up {
                 return Err(JoinError::WrongSecret { sponsors: sponsors.to_vec() });
             }
             tokio::time::sleep(RETRY_DELAY).await;
         }
     };
+
     match tokio::time::timeout(JOIN_TIMEOUT, rounds).await {
         Ok(result) => result,
         Err(_) => {
@@ -197,7 +201,7 @@ async fn request_join(
     tokio::time::timeout(SPONSOR_TIMEOUT, exchange).await.unwrap_or_else(|_| Err(timed_out()))
 }
 
-/// Whether a node is admitted only after a time that it should tell its user of, not wait for.
+/// Whether the wait for admission is so long that the node should report it instead of retrying.
 pub(crate) fn is_long_wait(refusal: &Refusal) -> bool {
     let seconds = refusal.facts.iter().find(|(name, _)| name == WAIT_SECONDS_FACT);
     seconds
@@ -225,6 +229,7 @@ pub(crate) fn check_address(address: &str, own_address: &str) -> Result<(), Addr
     if address.port() == 0 || address.ip().is_unspecified() {
         return Err(AddressError::Unspecified(address));
     }
+
     let is_loopback_cluster =
         own_address.parse::<SocketAddr>().is_ok_and(|own| own.ip().is_loopback());
     match (is_loopback_cluster, address.ip().is_loopback()) {

@@ -20,7 +20,7 @@ use tokio_rustls::TlsConnector;
 use wolfden_api::Time;
 use wolfden_client::tls;
 
-use crate::net::wire;
+use super::wire;
 use crate::security::certificate_authority::CertificateAuthority;
 use crate::security::cluster_secret::Secret;
 use crate::security::tls::Connection;
@@ -146,6 +146,7 @@ impl JoinToken {
                 Err(error) => errors.push((member, error)),
             }
         }
+
         if errors.iter().any(|(_, error)| crate::security::tls::is_foreign_certificate(error)) {
             return Err(RedeemError::OtherAuthority { errors });
         }

@@ -1,4 +1,5 @@
-//! Incoming connections from members, joining nodes and unknown callers.
+//! Accepts and authenticates incoming connections. On a running node, `peer_server` then serves
+//! them.
 //!
 //! A caller is untrusted until it proves that it knows the cluster secret
 //! ([`super::handshake`]). Untrusted callers get a few slots and a short timeout;
@@ -13,11 +14,10 @@ use tokio::net::{TcpListener, TcpStream};
 use wolfden_os::admission::{Admission, Limits, Pool};
 
 use super::admission::{self, Admitted};
-use super::handshake;
 use super::peers::PeerContext;
 use super::wire::{self, HandshakeRequest, HandshakeResponse};
+use super::{handshake, join_token};
 use crate::clock::Clock;
-use crate::net::join_token;
 use crate::security::tls::Connection;
 
 /// A service authenticates within milliseconds.
@@ -42,7 +42,10 @@ pub(crate) async fn accept_authenticated<F: Future<Output = ()> + Send + 'static
                 continue;
             }
         };
-        let (context, serve, admission) = (context.clone(), Arc::clone(&serve), admission.clone());
+
+        let context = context.clone();
+        let serve = Arc::clone(&serve);
+        let admission = admission.clone();
         tokio::spawn(async move {
             let result = admitted.handshake(authenticate(stream, &context)).await;
             match result.unwrap_or_else(|| Err(io::Error::other("it did not identify itself"))) {
@@ -81,6 +84,7 @@ async fn authenticate(
             .await
             .map(|()| None);
     }
+
     let first = handshake::server_handshake(&mut connection, &secrets).await?;
     Ok(Some((connection, first)))
 }

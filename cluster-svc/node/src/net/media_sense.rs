@@ -18,6 +18,7 @@ pub(crate) fn disconnected_networks(
         Some((network.id, network.interfaces.get(&node)?.address.parse().ok()?))
     };
     let own: Vec<(Guid, IpAddr)> = state.config.networks.iter().filter_map(own_address).collect();
+
     let has_adapters = own.iter().any(|(_, address)| !address.is_loopback());
     let without_carrier = if has_adapters { addresses_without_carrier() } else { BTreeSet::new() };
     let is_disconnected =
@@ -28,8 +29,8 @@ pub(crate) fn disconnected_networks(
         .collect()
 }
 
-/// The addresses of the adapters that are down or sense no cable. If the system does not tell,
-/// heartbeats still do.
+/// The addresses of the adapters that are down or sense no cable. If the system does not report
+/// this, missed heartbeats still reveal it.
 fn addresses_without_carrier() -> BTreeSet<IpAddr> {
     let adapters = if_addrs::get_if_addrs().unwrap_or_default();
     adapters.iter().filter(|adapter| !adapter.is_oper_up()).map(if_addrs::Interface::ip).collect()

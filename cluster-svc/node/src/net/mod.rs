@@ -1,4 +1,5 @@
-//! Networking between nodes: the wire format, outgoing and incoming connections, and joining.
+//! Networking between nodes: the wire format, outgoing and incoming connections, their handshake,
+//! and joining.
 
 pub mod admission;
 pub(crate) mod delay_line;

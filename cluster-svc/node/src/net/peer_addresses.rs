@@ -23,6 +23,7 @@ impl PeerAddresses {
         if address.is_empty() || self.candidates.iter().any(|candidate| candidate == address) {
             return false;
         }
+
         self.candidates.insert(0, address.to_owned());
         if self.candidates.len() > MAX_ADDRESSES {
             // Evict the oldest, but never the self-reported address.
@@ -30,7 +31,9 @@ impl PeerAddresses {
                 .candidates
                 .iter()
                 .rposition(|candidate| Some(candidate) != self.self_reported.as_ref());
-            oldest.map(|index| self.candidates.remove(index));
+            if let Some(index) = oldest {
+                self.candidates.remove(index);
+            }
         }
         true
     }

@@ -1,5 +1,5 @@
 //! Outgoing connections to the other nodes, and what is known about their services. Incoming ones
-//! are in `listener`.
+//! are accepted in `listener` and served in `peer_server`.
 //!
 //! The node's task hands a message to [`Peers::send_message`] and goes on; a frame that cannot be
 //! sent now is dropped, because the engines are designed for lost messages, not late ones. Each
@@ -32,7 +32,7 @@ const MAX_QUEUED_FRAMES: usize = 1024;
 pub(super) const MAX_QUEUED_BYTES: usize = 16 << 20;
 /// How long a service that ends waits for its last frames to be written.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
-/// How often it checks whether they are.
+/// How often the service checks whether those frames have been written.
 const CLOSE_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// What is known of the other nodes' services, shared with clients. No lock is held across a wait.
@@ -268,13 +268,11 @@ impl Peers {
     /// Creates the peer set without any connections; [`Peers::add_address`] opens them.
     #[must_use]
     pub fn new(context: PeerContext) -> Peers {
-        let (connections, secondary_connections, own_addresses) =
-            (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         Peers {
             context,
-            connections,
-            secondary_connections,
-            own_addresses,
+            connections: BTreeMap::new(),
+            secondary_connections: BTreeMap::new(),
+            own_addresses: BTreeMap::new(),
             last_gossip: Gossip::default(),
             gossip_cursor: 0,
         }
@@ -299,6 +297,7 @@ impl Peers {
             outgoing.addresses.send_if_modified(change);
             return;
         }
+
         let mut initial = PeerAddresses::default();
         if change(&mut initial) {
             let outgoing = self.spawn_dialer(node, initial, true);
@@ -312,23 +311,22 @@ impl Peers {
         if state.config.networks.len() < 2 {
             return;
         }
+
         let me = self.context.identity.node;
         let address_of = |network: &Network, node: NodeId| {
             network.interfaces.get(&node)?.address.parse::<IpAddr>().ok()
         };
         for node in state.nodes.values().filter(|node| node.id != me) {
             let Ok(primary) = node.config.address.parse::<SocketAddr>() else { continue };
-            if !state
-                .config
-                .networks
-                .iter()
-                .any(|network| address_of(network, node.id) == Some(primary.ip()))
-            {
+            let has_primary =
+                |network: &Network| address_of(network, node.id) == Some(primary.ip());
+            if !state.config.networks.iter().any(has_primary) {
                 // The node has new addresses, and can report its interfaces only over the primary
                 // one.
                 self.secondary_connections.retain(|(other, _), _| *other != node.id);
                 continue;
             }
+
             for route in state.routes(me, node.id) {
                 let ends = address_of(route.local, me).zip(address_of(route.remote, node.id));
                 let Some((own_ip, host)) = ends else { continue };
@@ -422,10 +420,10 @@ impl Peers {
 
     /// Sends a message of the engine by the network that it names.
     pub fn send_message(&self, to: NodeId, message: PeerMessage) {
-        let route = message.network;
-        let local_ip = route.and_then(|route| self.own_addresses.get(&(to, route))).copied();
-        let route = route
-            .and_then(|route| self.secondary_connections.get(&(to, route)))
+        let network = message.network;
+        let local_ip = network.and_then(|id| self.own_addresses.get(&(to, id))).copied();
+        let route = network
+            .and_then(|id| self.secondary_connections.get(&(to, id)))
             .or_else(|| self.connections.get(&to));
         self.send_via(to, route, local_ip, &Frame::Engine(message));
     }
@@ -442,6 +440,7 @@ impl Peers {
         if !self.can_send(to, outgoing, local_ip) {
             return;
         }
+
         match wire::encode(frame) {
             Ok(bytes) => drop(outgoing.enqueue(bytes)),
             Err(error) => self
@@ -468,18 +467,20 @@ impl Peers {
     /// others. Sending it to all each time would dominate the traffic of a large cluster.
     pub fn broadcast_gossip(&mut self, gossip: Gossip) {
         if self.last_gossip != gossip {
-            self.connections
-                .values()
-                .for_each(|outgoing| outgoing.has_sent_gossip.store(false, Ordering::Release));
+            for outgoing in self.connections.values() {
+                outgoing.has_sent_gossip.store(false, Ordering::Release);
+            }
             self.last_gossip = gossip.clone();
         }
+
         self.gossip_cursor = (self.gossip_cursor + 1) % self.connections.len().max(1);
         let Ok(bytes) = wire::encode(&Frame::Gossip(gossip)) else { return };
         for (index, (to, outgoing)) in self.connections.iter().enumerate() {
             let is_due =
                 index == self.gossip_cursor || !outgoing.has_sent_gossip.load(Ordering::Acquire);
             if is_due && self.can_send(*to, outgoing, None) {
-                outgoing.has_sent_gossip.store(outgoing.enqueue(bytes.clone()), Ordering::Release);
+                let is_queued = outgoing.enqueue(bytes.clone());
+                outgoing.has_sent_gossip.store(is_queued, Ordering::Release);
             }
         }
     }

@@ -4,7 +4,7 @@
 //! stopped stays in *standby*: it has no store open, runs nothing and serves no client, but listens
 //! at the node's port. A caller proves there, like a member, that it has the cluster secret, and
 //! asks for a start. A service that runs takes the same request, and restarts if it has no quorum
-//! and is asked to force or prevent quorum.
+//! and is asked to force or prevent quorum (see `peer_server`).
 
 use std::io;
 use std::sync::Arc;
@@ -94,6 +94,7 @@ pub async fn send(
     let connecting = tokio::time::timeout(CONNECT_TIMEOUT, Connection::connect(address, &tls));
     let mut connection =
         connecting.await.map_err(|_| io::Error::from(io::ErrorKind::TimedOut))??;
+
     let request = HandshakeRequest::Start(request.clone());
     let response = handshake::client_handshake(&mut connection, &secrets, &request).await?;
     let HandshakeResponse::Start { name, outcome } = response else {
@@ -103,8 +104,8 @@ pub async fn send(
 }
 
 /// Stays in standby until a start of this node is requested, and returns its mode. `stopped` are
-/// the incarnations of all nodes that stopped with the cluster; one that still calls has missed
-/// that, and is told.
+/// the incarnations of all nodes that stopped with the cluster. If one of them still connects, it
+/// has missed the stop and is notified.
 pub async fn wait_in_standby(
     listener: TcpListener,
     identity: Identity,
@@ -119,10 +120,12 @@ pub async fn wait_in_standby(
         VALIDITY,
     );
     tokio::spawn(tls.clone().renew_periodically());
+
     let (_secrets_tx, secrets) = watch::channel(identity.secrets());
     let identity = Arc::new(identity);
     let context =
         PeerContext { identity: Arc::clone(&identity), table: Arc::default(), log, secrets, tls };
+
     let (requested_tx, mut requested) = mpsc::channel(1);
     tokio::spawn(accept_authenticated(listener, context, move |connection, request, admitted| {
         let (response, mode) = answer_in_standby(&request, &identity, &stopped);

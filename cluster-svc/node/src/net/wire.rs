@@ -18,10 +18,9 @@ use tokio::io::AsyncRead;
 use wolfden_api::call::MonitorKey;
 use wolfden_api::frame::FrameCodec;
 use wolfden_api::{Guid, NodeId};
-use wolfden_engine::Lineage;
-use wolfden_engine::PeerMessage;
 use wolfden_engine::replica::VoterId;
 use wolfden_engine::state::JoinClaim;
+use wolfden_engine::{Lineage, PeerMessage};
 
 use super::start_request::{StartOutcome, StartRequest};
 use crate::store::identity::Membership;
@@ -45,7 +44,7 @@ pub enum HandshakeRequest {
         name: String,
         /// Where it listens for other nodes.
         address: String,
-        /// What it says that it is.
+        /// Whether the node claims to be new, returning or a replacement.
         claim: JoinClaim,
         /// The cluster that its folder belongs to; a voter id in its claim counts only there.
         former_cluster: Option<Guid>,

@@ -34,10 +34,12 @@ struct EndpointCertificate {
 
 impl ResolvesServerCert for EndpointCertificate {
     fn resolve(&self, _hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        let (secret, now) = (self.tokens.borrow().secret.clone(), Clock::start().wall_time());
+        let secret = self.tokens.borrow().secret.clone();
+        let now = Clock::start().wall_time();
         let is_recent = |at: Time| {
             u128::from(now.0.abs_diff(at.0)) < (VALIDITY / RENEWALS_PER_VALIDITY).as_millis()
         };
+
         let mut issued = self.issued.lock().unwrap_or_else(PoisonError::into_inner);
         if !issued.as_ref().is_some_and(|(issuer, at, _)| *issuer == secret && is_recent(*at)) {
             let authority = CertificateAuthority::from_secret(&secret);

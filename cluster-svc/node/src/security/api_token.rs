@@ -1,5 +1,5 @@
 //! The cluster token grants full access, since a cluster runs any command with its owner's
-//! privileges. It names the authority that certifies the cluster's endpoints, and lies in an
+//! privileges. It names the authority that certifies the cluster's endpoints, and is stored in an
 //! owner-only file outside the shared directory. Programs ask the cluster where to find it
 //! (`wolfden_client::token`).
 //!
@@ -58,17 +58,18 @@ impl Token {
             );
             publish_new(&file, format!("{text}\n").as_bytes()).map_err(with_path)?;
         }
+
         private_files::make_private(&file).map_err(with_path)?;
         let text = std::fs::read_to_string(&file).map_err(with_path)?.trim().to_owned();
         let secret = text.rsplit_once('-').and_then(|(_, random_part)| Secret::parse(random_part));
-        let Some(secret) =
-            secret.filter(|_| is_token(&text) && tls::token_fingerprint(&text).is_some())
-        else {
-            return Err(with_path(io::Error::other(
+        match secret {
+            Some(secret) if is_token(&text) && tls::token_fingerprint(&text).is_some() => {
+                Ok(Token { text, file, secret })
+            }
+            _ => Err(with_path(io::Error::other(
                 "there is no token in it; remove the file, and start the cluster again",
-            )));
-        };
-        Ok(Token { text, file, secret })
+            ))),
+        }
     }
 
     /// The text of the token that is derived from a cluster secret.

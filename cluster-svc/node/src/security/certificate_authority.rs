@@ -62,6 +62,7 @@ impl CertificateAuthority {
         params
             .distinguished_name
             .push(DnType::CommonName, format!("Wolfden cluster authority {name_suffix}"));
+
         let certificate = params.self_signed(&key).expect("these parameters make a certificate");
         let fingerprint = tls::fingerprint(certificate.der()).expect("it was just made");
         CertificateAuthority {
@@ -110,6 +111,7 @@ impl CertificateAuthority {
             GeneralSubtree::DnsName(NO_DOMAIN.into()),
             GeneralSubtree::Rfc822Name(NO_DOMAIN.into()),
         ];
+
         let mut params = self.params.clone();
         params.name_constraints = Some(NameConstraints {
             permitted_subtrees: addresses.iter().map(subtree).chain(domains).collect(),
@@ -140,12 +142,14 @@ impl CertificateAuthority {
             vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         params.use_authority_key_identifier_extension = true;
         set_validity(&mut params, now, validity);
+
         let certificate =
             params.signed_by(&key, &self.issuer).expect("these parameters make a certificate");
         let chain = vec![
             certificate.der().clone(),
             self.constrained_certificate(&[host], now, validity).der().clone(),
         ];
+
         let key = PrivateKeyDer::try_from(key.serialize_der()).expect("it was just written");
         let key = tls::provider()
             .key_provider
@@ -157,7 +161,8 @@ impl CertificateAuthority {
 
 fn set_validity(params: &mut CertificateParams, now: Time, validity: Duration) {
     let now = date_time_ymd(1970, 1, 1) + Duration::from_millis(now.0);
-    (params.not_before, params.not_after) = (now - MAX_CLOCK_SKEW, now + validity);
+    params.not_before = now - MAX_CLOCK_SKEW;
+    params.not_after = now + validity;
 }
 
 fn derive_key(secret: &Secret) -> KeyPair {

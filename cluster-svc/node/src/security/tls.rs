@@ -126,9 +126,11 @@ impl CertificateSubject {
                 NodeCertificate { secret: secret.clone(), fingerprint, issuer_name, certificate }
             })
             .collect();
+
         let verifier =
             WebPkiClientVerifier::builder_with_provider(Arc::new(roots), tls::provider());
         let verifier = verifier.allow_unauthenticated().build().expect("there is an authority");
+
         let fingerprints: Vec<&str> =
             certificates.iter().map(|entry| entry.fingerprint.as_str()).collect();
         let client = tls::client_config_builder(&fingerprints);
@@ -136,8 +138,9 @@ impl CertificateSubject {
         let mut client: ClientConfig =
             client.with_client_cert_resolver(Arc::clone(&certificates) as _);
         client.resumption = rustls::client::Resumption::disabled();
-        let (peer_acceptor, connector) =
-            (acceptor(verifier, Arc::clone(&certificates) as _), Arc::new(client).into());
+
+        let peer_acceptor = acceptor(verifier, Arc::clone(&certificates) as _);
+        let connector = Arc::new(client).into();
         TlsState { secrets: secrets.clone(), certificates, peer_acceptor, connector }
     }
 }
@@ -276,7 +279,9 @@ impl Connection {
         };
         stream.set_nodelay(true)?;
         enable_keepalive(&stream)?;
-        let (local_addr, peer_addr) = (stream.local_addr()?, stream.peer_addr()?);
+
+        let local_addr = stream.local_addr()?;
+        let peer_addr = stream.peer_addr()?;
         let name = ServerName::try_from(name).unwrap_or_else(|_| peer_addr.ip().into());
         let stream = connector.connect(name, stream).await.map_err(clarify_error)?;
         Ok(Connection { stream: Box::new(stream), local_addr, secret: None })
@@ -286,18 +291,21 @@ impl Connection {
     /// handshake.
     pub(crate) async fn accept(stream: TcpStream, tls: &Tls) -> io::Result<(Connection, bool)> {
         stream.set_nodelay(true)?;
-        let (local_addr, peer_addr) = (stream.local_addr()?, stream.peer_addr()?);
+        let local_addr = stream.local_addr()?;
+        let peer_addr = stream.peer_addr()?;
         enable_keepalive(&stream)?;
+
         let state = tls.state.get();
         let stream = state.peer_acceptor.accept(stream).await;
         let stream = stream
             .map_err(|error| io::Error::other(format!("{peer_addr}: {}", clarify_error(error))))?;
+
         let named_address = stream.get_ref().1.server_name().and_then(address_in_server_name);
         let local_addr =
             SocketAddr::new(named_address.unwrap_or(local_addr.ip()), local_addr.port());
         let chain = stream.get_ref().1.peer_certificates();
-        let (is_node, secret) =
-            (chain.is_some(), chain.and_then(|chain| state.secret_for_chain(chain)));
+        let is_node = chain.is_some();
+        let secret = chain.and_then(|chain| state.secret_for_chain(chain));
         Ok((Connection { stream: Box::new(stream), local_addr, secret }, is_node))
     }
 }
@@ -310,6 +318,7 @@ fn enable_keepalive(stream: &TcpStream) -> io::Result<()> {
     if stream.local_addr()?.ip().is_loopback() {
         return Ok(());
     }
+
     sockopt::set_socket_keepalive(stream, true)?;
     sockopt::set_tcp_keepidle(stream, DEAD_PEER_TIMEOUT / 4)?;
     sockopt::set_tcp_keepintvl(stream, DEAD_PEER_TIMEOUT / 4)?;

@@ -20,11 +20,10 @@ use wolfden_os::private_files;
 use wolfden_os::scratch_dir::ScratchDir;
 
 use super::identity::{Identity, IdentityError};
-use super::{NodeStoreError, StoreFile, journal, replace_store};
+use super::node_dirs::{NodeDirs, STORE_DIR};
+use super::{NodeStoreError, StartError, StoreFile, journal, replace_store};
 use crate::security::cluster_secret::Secret;
 use crate::security::secret_rotation::MAX_PREVIOUS_SECRETS;
-use crate::store::StartError;
-use crate::store::node_dirs::{NodeDirs, STORE_DIR};
 
 /// Why a backup cannot be made or restored.
 #[derive(Debug, thiserror::Error)]
@@ -67,11 +66,13 @@ pub fn create(directory: &Path, backup: &Path) -> Result<u64, BackupError> {
     if backup.exists() {
         return Err(BackupError::Exists(backup.to_owned()));
     }
+
     let parent =
         backup.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let staging = ScratchDir::new_in(parent, ".wolfden-backup-").map_err(io_error)?;
     let stored = copy_store(directory, staging.path(), &identity)?;
     identity.save(staging.path())?;
+
     fs::rename(staging.path(), backup).map_err(io_error)?;
     File::open(parent).and_then(|parent| parent.sync_all()).map_err(io_error)?;
     Ok(stored.last_index())
@@ -95,6 +96,7 @@ pub fn restore(backup: &Path, folders: &NodeDirs) -> Result<Identity, BackupErro
     let staging = private_files::temp_dir_in(&folders.directory, "restore-")
         .map_err(|error| BackupError::Io { path: folders.directory.clone(), error })?;
     let stored = copy_store(backup, staging.path(), &identity)?;
+
     // Quorum may have been forced since the backup, and a witness remembers that.
     let replaced = Identity::load(&folders.directory)
         .ok()
@@ -121,8 +123,11 @@ pub fn restore(backup: &Path, folders: &NodeDirs) -> Result<Identity, BackupErro
         .chain(older)
         .take(MAX_PREVIOUS_SECRETS)
         .collect();
-    (identity.lineage, identity.forced, identity.origin) = (lineage, false, None);
+    identity.lineage = lineage;
+    identity.forced = false;
+    identity.origin = None;
     identity.prevents_quorum_at_next_start = false;
+
     replace_store::commit(folders, &mut identity)?;
     replace_store::finish(folders, &mut identity)?;
     Ok(identity)

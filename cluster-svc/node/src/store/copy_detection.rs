@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 
 use super::identity::{FILE_NAME, Identity};
 use super::journal;
-use crate::store::node_dirs::NodeDirs;
+use super::node_dirs::{NodeDirs, STORE_DIR};
 
 /// A file's OS-level identity.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -119,7 +119,7 @@ impl Origin {
             return Ok(false);
         }
         // A store that is missing or being replaced is handled elsewhere.
-        let store = journal::fingerprint_file(&folder.join(crate::store::node_dirs::STORE_DIR));
+        let store = journal::fingerprint_file(&folder.join(STORE_DIR));
         match self.store {
             Some(fingerprint) if !is_replacing_store && store.exists() => {
                 fingerprint.matches_file(&store)
@@ -140,6 +140,7 @@ pub fn detect(folder: &Path, identity: &Identity) -> io::Result<Provenance> {
     if origin.folder == folder || is_same_folder(&origin.folder, folder) {
         return Ok(if is_genuine { Provenance::Original } else { Provenance::Restored });
     }
+
     // The recorded folder may hold a different node by now.
     let other = Identity::load(&origin.folder)
         .ok()
@@ -152,6 +153,7 @@ pub fn detect(folder: &Path, identity: &Identity) -> io::Result<Provenance> {
             Provenance::Restored
         });
     };
+
     // If the original was moved here and a copy put at the old path, this one is still the
     // original.
     let is_other_genuine = other.origin.as_ref().is_none_or(|other_origin| {

@@ -3,23 +3,21 @@
 //! `lineage` module of `wolfden-engine`.
 //!
 //! The modified store is built next to the current one and swapped in atomically with the new
-//! lineage ([`replace_store`]):
-//! the old store under a new lineage would force all other nodes out yet lack quorum, and the
-//! modified store under the old lineage would be a second majority.
+//! lineage ([`replace_store`]): the old store under a new lineage would force all other nodes out
+//! yet lack quorum, and the modified store under the old lineage would be a second majority.
 
 use wolfden_engine::Lineage;
 
-use super::StoreFile;
 use super::identity::Identity;
-use super::replace_store;
-use crate::store::StartError;
-use crate::store::node_dirs::NodeDirs;
+use super::node_dirs::NodeDirs;
+use super::{StartError, StoreFile, replace_store};
 
 /// Turns this node's store into a separate cluster. Durable on return; `identity` is what was
 /// saved.
 ///
 /// # Errors
-/// [`StartError`]: either nothing was forced or the next start resumes it; the text gives the remedy.
+/// [`StartError`]: either nothing was forced or the next start resumes it; the text gives the
+/// remedy.
 pub fn force_quorum(folders: &NodeDirs, identity: &mut Identity) -> Result<(), StartError> {
     replace_store::finish(folders, identity)?;
     prepare(folders, identity)?;
@@ -35,6 +33,7 @@ fn prepare(folders: &NodeDirs, identity: &mut Identity) -> Result<(), StartError
     let engine_error = |error| StartError::Engine { folder: folders.store.clone(), error };
     stored.force_sole_voter(identity.voter).map_err(|error| engine_error(error.into()))?;
     replace_store::prepare(folders, identity.voter, &stored)?;
+
     let nonce = wolfden_os::random::u64();
     identity.lineage =
         Lineage { number: identity.lineage.number.saturating_add(1), tie_breaker: nonce };

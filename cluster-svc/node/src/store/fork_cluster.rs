@@ -18,15 +18,11 @@ use wolfden_engine::replica::{StoredState, StoredStateError};
 use wolfden_engine::state::ClusterCopy;
 
 use super::copy_detection::{self, Provenance};
-use super::identity::{FILE_NAME, Identity, IdentityError};
-use super::journal;
-use super::replace_store;
-use super::{NodeStoreError, StoreFile};
+use super::identity::{FILE_NAME, Identity, IdentityError, new_guid};
+use super::node_dirs::{NodeDirs, STORE_DIR};
+use super::{NodeStoreError, StartError, StoreFile, journal, replace_store};
 use crate::process_files;
 use crate::security::cluster_secret::Secret;
-use crate::store::StartError;
-use crate::store::identity::new_guid;
-use crate::store::node_dirs::{NodeDirs, STORE_DIR};
 
 /// The combined provenance of a cluster's node folders.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -126,6 +122,7 @@ pub fn fork(folders: &[PathBuf]) -> Result<ForkSource, ForkError> {
             Err(error) => errors.push((folder.clone(), error)),
         }
     }
+
     let newest = (0..copies.len())
         .max_by_key(|index| recency(&copies[*index].identity, &copies[*index].stored));
     let Some(newest) = newest.map(|index| copies.swap_remove(index)) else {
@@ -135,6 +132,7 @@ pub fn fork(folders: &[PathBuf]) -> Result<ForkSource, ForkError> {
             ForkError::NoUsableStore { errors }
         });
     };
+
     let others: Vec<&PathBuf> = folders.iter().filter(|folder| **folder != newest.folder).collect();
     newest.form_cluster(&others).map_err(|error| ForkError::Form(Box::new(error)))
 }
@@ -165,7 +163,8 @@ impl CopiedNode {
         let nonce = wolfden_os::random::u64();
         let lineage =
             Lineage { number: identity.lineage.number.saturating_add(1), tie_breaker: nonce };
-        let (node, voter) = (identity.node, identity.voter);
+        let node = identity.node;
+        let voter = identity.voter;
         let new_cluster = ClusterCopy {
             id: Some(cluster),
             lineage,
@@ -174,20 +173,26 @@ impl CopiedNode {
             relocation: relocation(&folders, &identity),
         };
         replace_store::prepare(&folders, voter, &new_cluster.to_stored_state(&stored)?)?;
+
         for other in others {
             reset_node(other)?;
         }
         forget_processes(&folders.directory);
+
         identity.cluster = cluster.to_string();
         identity.secret = Secret::generate();
-        (identity.next_secret, identity.former_secrets) = (None, Vec::new());
+        identity.next_secret = None;
+        identity.former_secrets = Vec::new();
         identity.lineage = lineage;
-        (identity.forced, identity.is_rolled_back, identity.origin) = (false, false, None);
+        identity.forced = false;
+        identity.is_rolled_back = false;
+        identity.origin = None;
         // These addresses belong to the original cluster, which may be running.
         identity.peers.clear();
         identity.extra_peers.clear();
         identity.address.clear();
         identity.api_address.clear();
+
         replace_store::commit(&folders, &mut identity)?;
         replace_store::finish(&folders, &mut identity)?;
         Ok(ForkSource { node: identity.name, index: stored.last_index() })
@@ -204,8 +209,8 @@ pub(super) fn recency(identity: &Identity, stored: &StoredState) -> (Lineage, u6
 /// The parent folders of the original node and of the copy, if they differ.
 fn relocation(folders: &NodeDirs, identity: &Identity) -> Option<(String, String)> {
     let parent_path = |folder: &Path| folder.parent()?.to_str().map(str::to_owned);
-    let (from, to) =
-        (parent_path(identity.origin.as_ref()?.folder())?, parent_path(&folders.directory)?);
+    let from = parent_path(identity.origin.as_ref()?.folder())?;
+    let to = parent_path(&folders.directory)?;
     (from != to && from != "/").then_some((from, to))
 }
 

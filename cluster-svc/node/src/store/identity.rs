@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, Metadata};
-use std::io::{self};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -238,16 +238,19 @@ impl Identity {
     }
 
     fn validate(&self) -> Result<(), IdentityDefect> {
-        let rules = [
-            ((1..=64).contains(&self.node.0), IdentityDefect::NodeIdOutOfRange),
-            (self.voter.0 != 0, IdentityDefect::ZeroVoterId),
-            (self.cluster.parse::<Guid>().is_ok(), IdentityDefect::MalformedClusterId),
-            (
-                !self.name.is_empty() && !self.secret.as_str().is_empty(),
-                IdentityDefect::EmptyNameOrSecret,
-            ),
-        ];
-        rules.into_iter().find(|(holds, _)| !holds).map_or(Ok(()), |(_, defect)| Err(defect))
+        if !(1..=64).contains(&self.node.0) {
+            return Err(IdentityDefect::NodeIdOutOfRange);
+        }
+        if self.voter.0 == 0 {
+            return Err(IdentityDefect::ZeroVoterId);
+        }
+        if self.cluster.parse::<Guid>().is_err() {
+            return Err(IdentityDefect::MalformedClusterId);
+        }
+        if self.name.is_empty() || self.secret.as_str().is_empty() {
+            return Err(IdentityDefect::EmptyNameOrSecret);
+        }
+        Ok(())
     }
 }
 

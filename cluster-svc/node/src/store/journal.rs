@@ -93,6 +93,7 @@ impl Journal {
             marker_file,
             Contents { header, stored: StoredState::empty(), end, last_checksum },
         );
+
         journal.write_marker()?;
         journal.marker_file.sync_all().map_err(io_error("syncing", &folder.join(MARKER_FILE)))?;
         Ok(journal)
@@ -106,6 +107,7 @@ impl Journal {
         if !path.exists() {
             return Ok(None);
         }
+
         let marker_file = lock(folder)?;
         let file = File::options()
             .read(true)
@@ -114,7 +116,9 @@ impl Journal {
             .map_err(io_error("opening", &path))?;
         let contents = read_contents(folder, &file)?;
         check_complete(folder, &marker_file, &contents)?;
-        let (voter, stored) = (contents.header.voter, contents.stored.clone());
+
+        let voter = contents.header.voter;
+        let stored = contents.stored.clone();
         Ok(Some((Journal::from_contents(folder, file, marker_file, contents), voter, stored)))
     }
 
@@ -150,9 +154,11 @@ impl Journal {
                     encode_frame(journal.last_checksum, writes, &mut journal.buffer);
                 return Ok(());
             }
+
             journal.flush_buffer()?;
             let Contents { mut stored, .. } = read_contents(&journal.folder, &journal.file)?;
             stored.write(writes);
+
             journal.header.generation += 1;
             (journal.file, journal.end, journal.last_checksum) =
                 rewrite(&journal.folder, journal.header, &stored)?;
@@ -199,6 +205,7 @@ impl Journal {
             self.file.write_all_at(&zeros, new_end).map_err(io_error("making room in", &path))?;
             self.allocated = allocated;
         }
+
         self.file.write_all_at(&self.buffer, self.end).map_err(io_error("writing", &path))?;
         self.end = new_end;
         self.buffer.clear();
@@ -250,9 +257,9 @@ fn check_complete(
     contents: &Contents,
 ) -> Result<(), StoreError> {
     let marker = read_marker(folder, marker_file)?;
-    if marker.generation > contents.header.generation
-        || (marker.generation == contents.header.generation && marker.end > contents.end)
-    {
+    let is_marker_ahead = marker.generation > contents.header.generation
+        || (marker.generation == contents.header.generation && marker.end > contents.end);
+    if is_marker_ahead {
         let reason = format!(
             "{} bytes of its journal were durable, but only {} are intact",
             marker.end, contents.end
@@ -269,6 +276,7 @@ pub(super) fn salvage(folder: &Path) -> Result<Option<(StoredState, Option<Strin
     if !path.exists() {
         return Ok(None);
     }
+
     let marker_file = lock(folder)?;
     let contents = read_contents(folder, &File::open(&path).map_err(io_error("opening", &path))?)?;
     match check_complete(folder, &marker_file, &contents) {
@@ -305,7 +313,8 @@ pub(crate) fn copy(from: &Path, to: &Path) -> Result<(), StoreError> {
     std::fs::create_dir(to).map_err(io_error("creating", to))?;
     // Copy the marker first, so that the copied journal is never shorter than its marker says.
     for name in [MARKER_FILE, JOURNAL_FILE] {
-        let (source, target) = (from.join(name), to.join(name));
+        let source = from.join(name);
+        let target = to.join(name);
         std::fs::copy(&source, &target).map_err(io_error("copying", &source))?;
         File::open(&target)
             .and_then(|file| file.sync_all())
@@ -357,6 +366,7 @@ fn rewrite(
         [&[u8::try_from(header.len()).unwrap_or(0)][..], &header, &checksum.to_le_bytes()].concat(),
     );
     bytes.resize(HEADER_BYTES, 0);
+
     let StoredState { hard_state, snapshot, entries, peer_records } = stored.clone();
     let last_checksum = encode_frame(
         checksum,
@@ -368,12 +378,15 @@ fn rewrite(
         ],
         &mut bytes,
     );
-    let (temporary, path) = (folder.join(NEW_JOURNAL_FILE), folder.join(JOURNAL_FILE));
+
+    let temporary = folder.join(NEW_JOURNAL_FILE);
+    let path = folder.join(JOURNAL_FILE);
     let file = File::options().read(true).write(true).create(true).truncate(true).open(&temporary);
     let file = file.map_err(io_error("creating", &temporary))?;
     file.write_all_at(&bytes, 0)
         .and_then(|()| file.sync_all())
         .map_err(io_error("writing", &temporary))?;
+
     std::fs::rename(&temporary, &path).map_err(io_error("replacing", &path))?;
     sync_folder(folder)?;
     Ok((file, bytes.len() as u64, last_checksum))
@@ -406,6 +419,7 @@ fn read_contents(folder: &Path, file: &File) -> Result<Contents, StoreError> {
     let length = file.metadata().map_err(io_error("reading", &path))?.len();
     let mut bytes = vec![0; usize::try_from(length).unwrap_or(usize::MAX)];
     file.read_exact_at(&mut bytes, 0).map_err(io_error("reading", &path))?;
+
     let header =
         bytes.get(..HEADER_BYTES).and_then(|header| header.strip_prefix(magic().as_slice()));
     let (size, rest) =
@@ -419,7 +433,10 @@ fn read_contents(folder: &Path, file: &File) -> Result<Contents, StoreError> {
     }
     let header: Header = postcard::from_bytes(header)
         .map_err(|_| damaged("the header of its journal is of another version"))?;
-    let (mut stored, mut end, mut last_checksum) = (StoredState::empty(), HEADER_BYTES, checksum);
+
+    let mut stored = StoredState::empty();
+    let mut end = HEADER_BYTES;
+    let mut last_checksum = checksum;
     while let Some((content, checksum)) = next_frame(&bytes[end..], last_checksum) {
         // The checksum matches, so a decoding error means another format.
         let writes: Vec<Write> = postcard::from_bytes(content)

@@ -6,7 +6,7 @@ use std::{fs, io};
 use resmon::wine_session::SERVICE_LOCK;
 use wolfden_os::private_files;
 
-use crate::store::identity::{self, Identity, IdentityError};
+use super::identity::{self, Identity, IdentityError};
 
 /// The name of the store in a node's directory.
 pub(crate) const STORE_DIR: &str = "store";
@@ -49,6 +49,7 @@ impl NodeDirs {
         } else {
             private_files::prepare_user_dir(directory)?;
         }
+
         let directory = directory.canonicalize()?;
         let dirs = NodeDirs {
             store: directory.join(STORE_DIR),
@@ -56,6 +57,7 @@ impl NodeDirs {
             log: directory.join("log"),
             directory,
         };
+
         private_files::create_dir(&dirs.run)?;
         private_files::create_dir(&dirs.log)?;
         for folder in [&dirs.directory, &dirs.run, &dirs.log] {
@@ -114,6 +116,7 @@ pub fn claim_node_folder(directory: &Path) -> io::Result<()> {
     if is_node_folder(directory) {
         return Ok(());
     }
+
     for entry in fs::read_dir(directory).into_iter().flatten() {
         let name = entry?.file_name().to_string_lossy().into_owned();
         if OWN_ENTRIES.iter().any(|own| name == *own || name.starts_with(&format!("{own}."))) {

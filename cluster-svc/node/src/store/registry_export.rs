@@ -20,10 +20,10 @@ use wolfden_engine::state::ClusterState;
 use wolfden_os::atomic_files;
 use wolfden_os::scratch_dir::ScratchDir;
 
+use super::node_dirs::STORE_DIR;
+use super::{identity, journal};
 use crate::clock::Clock;
 use crate::log::LogWriter;
-use crate::store::node_dirs::STORE_DIR;
-use crate::store::{identity, journal};
 
 /// The folder of the copy, in the node's store.
 const SLED_DIR: &str = "registry";
@@ -96,6 +96,7 @@ impl RegistryCopy {
         if !store.is_dir() && !node_dir.join(identity::FILE_NAME).exists() {
             return Err(RegistryCopyError::NoNode);
         }
+
         let folder = store.join(SLED_DIR);
         // A stopping service closes its journal before it has written the copy.
         for lock in [journal::fingerprint_file(&store), folder.join(SLED_LOCK_FILE)] {
@@ -106,6 +107,7 @@ impl RegistryCopy {
         if !folder.is_dir() {
             return Err(RegistryCopyError::NoCopy);
         }
+
         // sled writes to a store that it opens, and truncates a damaged one.
         let scratch = ScratchDir::new("wolfden-registry-")?;
         copy_files(&folder, scratch.path())?;
@@ -154,17 +156,22 @@ impl RegistryExporter {
     /// When the thread cannot be spawned.
     pub(super) fn start(folder: PathBuf, log: LogWriter) -> io::Result<RegistryExporter> {
         let latest: Arc<Mutex<Option<ExportSource>>> = Arc::default();
-        let ((wake, wakeups), (exit_guard, exited)) = (sync_channel(1), sync_channel(0));
+        let (wake, wakeups) = sync_channel(1);
+        let (exit_guard, exited) = sync_channel(0);
         let pending = Arc::clone(&latest);
+
         std::thread::Builder::new().name("readable copy".into()).spawn(move || {
             let _exit_guard = exit_guard;
             let mut pause = DEBOUNCE;
             while wakeups.recv().is_ok() {
                 let clock = Clock::start();
                 while wakeups.recv_timeout(pause.saturating_sub(clock.elapsed())).is_ok() {}
+
                 let source = pending.lock().unwrap_or_else(PoisonError::into_inner).take();
                 let started = Clock::start();
-                if let Some(Err(error)) = source.map(|source| write_copy(&folder, source)) {
+                if let Some(source) = source
+                    && let Err(error) = write_copy(&folder, source)
+                {
                     log.warning(
                         "DM",
                         format!(
@@ -175,6 +182,7 @@ impl RegistryExporter {
                 pause = DEBOUNCE.max(started.elapsed() * PAUSE_FACTOR);
             }
         })?;
+
         Ok(RegistryExporter { latest, wake, exited })
     }
 

@@ -19,9 +19,8 @@ use wolfden_engine::replica::{EntryBody, StoredState, StoredStateError};
 use wolfden_engine::state::{ClusterCopy, ClusterState, Inconsistency, LogBatch};
 
 use super::identity::{Identity, IdentityError};
-use super::{fork_cluster, journal, replace_store};
-use crate::store::StartError;
-use crate::store::node_dirs::NodeDirs;
+use super::node_dirs::NodeDirs;
+use super::{StartError, fork_cluster, journal, replace_store};
 
 /// Why a node's folder cannot be read or repaired.
 #[derive(Debug, thiserror::Error)]
@@ -90,6 +89,7 @@ impl Salvage {
             Err(StoreError::InUse { .. }) => return Err(RepairError::Running(folder.to_owned())),
             other => other?.ok_or_else(|| RepairError::NoJournal(folder.to_owned()))?,
         };
+
         let snapshot = stored.snapshot.index;
         if snapshot == 0 {
             return Err(StoredStateError::Empty.into());
@@ -97,11 +97,13 @@ impl Salvage {
         if let Some(until) = until.filter(|until| *until < snapshot) {
             return Err(RepairError::InsideSnapshot { until, snapshot });
         }
+
         let mut state = ClusterState::from_bytes(&stored.snapshot.data)
             .map_err(|_| StoredStateError::Unreadable(snapshot))?;
         // An inconsistency that came with the snapshot is no reason to give up the entries after
         // it.
         let was_consistent = state.check().is_ok();
+
         let mut entries = Vec::new();
         for entry in
             stored.entries.iter().take_while(|entry| until.is_none_or(|until| entry.index <= until))
@@ -122,6 +124,7 @@ impl Salvage {
                 panics,
             });
         }
+
         stored.entries.truncate(entries.len());
         stored.hard_state.commit = stored.hard_state.commit.min(stored.last_index());
         Ok(Salvage { entries, damage, folders, identity, stored })
@@ -163,6 +166,7 @@ impl Salvage {
             .fold(identity.lineage.number, u64::max);
         let lineage =
             Lineage { number: highest.saturating_add(1), tie_breaker: wolfden_os::random::u64() };
+
         let cluster = ClusterCopy {
             id: None,
             lineage,
@@ -171,9 +175,13 @@ impl Salvage {
             relocation: None,
         };
         replace_store::prepare(&folders, identity.voter, &cluster.to_stored_state(&stored)?)?;
-        others.iter().try_for_each(|other| fork_cluster::reset_node(other))?;
+        for other in others {
+            fork_cluster::reset_node(other)?;
+        }
+
         identity.lineage = lineage;
-        (identity.forced, identity.is_rolled_back) = (false, false);
+        identity.forced = false;
+        identity.is_rolled_back = false;
         replace_store::commit(&folders, &mut identity)?;
         Ok(replace_store::finish(&folders, &mut identity)?)
     }
@@ -200,11 +208,13 @@ fn replay(
         EntryBody::Change(change) => return Ok((vec![format!("{change:?}")], Vec::new())),
         EntryBody::Data(bytes) => bytes,
     };
+
     let batch = LogBatch::from_bytes(bytes).map_err(|_| ReplayError::Undecodable)?;
     let applied = state.apply_without_updates(index, &batch);
     if check_consistency {
         state.check()?;
     }
+
     let commands =
         batch.proposals.iter().zip(&applied.outcomes).map(
             |(proposal, (_, outcome))| match outcome {

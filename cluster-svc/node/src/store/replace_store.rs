@@ -17,11 +17,10 @@ use std::io;
 
 use wolfden_engine::replica::{StoredState, VoterId};
 
-use super::StoreFile;
 use super::copy_detection::Origin;
 use super::identity::Identity;
-use crate::store::StartError;
-use crate::store::node_dirs::NodeDirs;
+use super::node_dirs::NodeDirs;
+use super::{StartError, StoreFile};
 
 /// Creates the new store beside the current one, and reads it back to verify it.
 ///
@@ -35,6 +34,7 @@ pub(crate) fn prepare(
     remove_uncommitted_store(folders)?;
     let new_store = folders.new_store();
     StoreFile::create(&new_store, voter, stored)?;
+
     let (_, read_back) = StoreFile::open(&new_store, voter)?;
     if read_back == *stored {
         return Ok(());
@@ -73,6 +73,7 @@ pub fn finish(folders: &NodeDirs, identity: &mut Identity) -> Result<(), StartEr
         fs::rename(folders.new_store(), &folders.store)?;
         sync_node_dir(folders)?;
     }
+
     identity.is_replacing_store = false;
     identity.origin = Some(Origin::from_folders(folders)?);
     identity.save(&folders.directory)?;

@@ -50,6 +50,7 @@ fn strip(image: &[u8]) -> Option<Vec<u8>> {
         object::from_bytes_mut::<ImageFileHeader>(stripped.get_mut(header_offset..)?).ok()?;
     header.pointer_to_symbol_table.set(LittleEndian, 0);
     header.number_of_symbols.set(LittleEndian, 0);
+
     let table = stripped.get_mut(usize::try_from(table_offset).ok()?..)?;
     let (table, _) =
         object::slice_from_bytes_mut::<ImageSectionHeader>(table, sections.len()).ok()?;

@@ -57,7 +57,10 @@ pub enum WineError {
     VariableNotSet(&'static str),
     #[error("{SUBCOMMAND} run needs the run directory of a node and a program")]
     MissingRunArguments,
-    #[error("the Wine session of this node was not ready within {} s", SESSION_START_TIMEOUT.as_secs())]
+    #[error(
+        "the Wine session of this node was not ready within {} s",
+        SESSION_START_TIMEOUT.as_secs()
+    )]
     NodeSessionTimeout,
     #[error("{0}")]
     Session(io::Error),

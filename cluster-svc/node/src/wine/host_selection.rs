@@ -9,7 +9,7 @@ use super::error::WineError;
 use super::installation::{self, Installation};
 use super::prefix::CLUSTER_DIR;
 
-/// The folder beside the executable in which resource libraries lie.
+/// The folder beside the executable that contains resource libraries.
 const RESOURCES_DIR: &str = "resources";
 
 /// A directory with resource libraries, as for native ones.
@@ -122,7 +122,7 @@ impl WineHosting {
         &self.prefix
     }
 
-    /// The file of a name, as far as that can be told without Wine.
+    /// Finds the file of a `DllName`, as far as that is possible without Wine.
     pub(crate) fn find_dll(&self, dll_name: &str) -> Result<PathBuf, HostingError> {
         let candidates = candidate_paths(dll_name, &self.prefix, &self.search_dirs());
         let found = candidates.iter().find_map(|path| find_ignoring_case(path));
@@ -146,7 +146,9 @@ pub fn is_windows_dll(dll_name: &str) -> bool {
 /// The letter of `C:\...`, and the rest with `/`.
 fn split_drive(dll_name: &str) -> Option<(char, String)> {
     let mut chars = dll_name.chars();
-    let (letter, colon, slash) = (chars.next()?, chars.next()?, chars.next()?);
+    let letter = chars.next()?;
+    let colon = chars.next()?;
+    let slash = chars.next()?;
     let has_drive = letter.is_ascii_alphabetic() && colon == ':' && (slash == '\\' || slash == '/');
     has_drive.then(|| (letter.to_ascii_lowercase(), chars.as_str().replace('\\', "/")))
 }
@@ -156,6 +158,7 @@ fn find_ignoring_case(path: &Path) -> Option<PathBuf> {
     if path.is_file() {
         return Some(path.to_owned());
     }
+
     let found = path.components().try_fold(PathBuf::new(), |folder, part| {
         let exact = folder.join(part);
         if exact.exists() {
@@ -184,6 +187,7 @@ fn candidate_paths(dll_name: &str, prefix: &Path, directories: &[PathBuf]) -> Ve
             other => prefix.join("dosdevices").join(format!("{other}:")).join(rest),
         }];
     }
+
     let path = Path::new(dll_name);
     if path.is_absolute() {
         return vec![path.to_owned()];

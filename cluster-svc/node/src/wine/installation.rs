@@ -59,6 +59,7 @@ pub(crate) fn find(executable: &Path) -> Result<Installation, WineError> {
     if !is_supported && std::env::var_os(WINE_VARIABLE).is_none() {
         return Err(WineError::UnsupportedSystem);
     }
+
     let loader =
         find_loader(std::env::var_os(WINE_VARIABLE).map(PathBuf::from), std::env::var_os("PATH"))?;
     let exe_dir = executable.parent().unwrap_or(Path::new("."));
@@ -84,6 +85,7 @@ fn find_loader(
             Err(WineError::LoaderNotAFile(configured))
         };
     }
+
     let standard = LOADERS.iter().map(PathBuf::from);
     let dirs: Vec<PathBuf> =
         path.map(|path| std::env::split_paths(&path).collect()).unwrap_or_default();

@@ -70,6 +70,7 @@ fn exec_program(args: &[OsString]) -> Result<Infallible, WineError> {
     let [run_dir, program, arguments @ ..] = args else {
         return Err(WineError::MissingRunArguments);
     };
+
     // Wine takes no relative prefix.
     let prefix = std::path::absolute(run_dir)
         .unwrap_or_else(|_| run_dir.into())
@@ -78,10 +79,12 @@ fn exec_program(args: &[OsString]) -> Result<Infallible, WineError> {
         installation::find(&wolfden_os::current_exe().map_err(WineError::OwnExecutable)?)?;
     prefix::ensure(&prefix, &installation)?;
     prefix::copy_drives(Path::new(run_dir), &prefix);
+
     // Wolfden's own Windows programs are found by bare name.
     let bundled = installation.windows_dir.join(program);
     let is_host_path = Path::new(program).is_absolute() || bundled.is_file();
     let program = if is_host_path { windows_path(&bundled).into() } else { program.clone() };
+
     let mut wine = installation.loader_command();
     prefix::preload_resolver(prefix::set_wine_env(&mut wine, &prefix), &installation);
     let has_service = SessionClient::new(Path::new(run_dir)).start().map_err(WineError::Session)?;
@@ -90,6 +93,7 @@ fn exec_program(args: &[OsString]) -> Result<Infallible, WineError> {
         // The address is that of an earlier run, and may be another node's by now.
         wine.env(ENDPOINT_VARIABLE, NO_CLUSTER);
     }
+
     // Wine reports the node's name as the computer name; running through resmon.exe substitutes the
     // network name.
     if let Some(name) = std::env::var_os(NETWORK_NAME_VARIABLE).filter(|name| !name.is_empty()) {
@@ -99,6 +103,7 @@ fn exec_program(args: &[OsString]) -> Result<Infallible, WineError> {
             .arg(name)
             .arg(wrapper_command::SEPARATOR.trim());
     }
+
     let error = wine.arg(program).args(arguments).exec();
     Err(WineError::spawn(&installation.loader, error))
 }
@@ -113,6 +118,7 @@ fn exec_keeper() -> Result<Infallible, WineError> {
         prefix::copy_drives(run_dir, &prefix);
     }
     prefix::set_node_name(&prefix, &required_var(NODE_VARIABLE)?.to_string_lossy())?;
+
     let error = resmon_command(&installation, &prefix)
         .arg("--hold")
         .env("WINEDEBUG", KEEPER_DEBUG_CHANNELS)
@@ -124,21 +130,16 @@ fn exec_keeper() -> Result<Infallible, WineError> {
 fn exec_monitor(arguments: &[OsString]) -> Result<Infallible, WineError> {
     let (installation, prefix) = config_from_env()?;
     let ready = required_var(READY_VARIABLE)?;
+
     let polls = SESSION_START_TIMEOUT.as_millis() / POLL_INTERVAL.as_millis();
-    let is_ready = (0..polls).any(|_| {
-        let exists = ready.exists();
-        if !exists {
-            std::thread::sleep(POLL_INTERVAL);
+    for _ in 0..polls {
+        if ready.exists() {
+            let error = resmon_command(&installation, &prefix).args(arguments).exec();
+            return Err(WineError::spawn(&installation.loader, error));
         }
-        exists
-    });
-    if !is_ready {
-        return Err(WineError::NodeSessionTimeout);
+        std::thread::sleep(POLL_INTERVAL);
     }
-    Err(WineError::spawn(
-        &installation.loader,
-        resmon_command(&installation, &prefix).args(arguments).exec(),
-    ))
+    Err(WineError::NodeSessionTimeout)
 }
 
 /// The environment variables for these subcommands. `directories`: where bare DLL names are

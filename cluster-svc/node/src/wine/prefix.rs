@@ -79,8 +79,8 @@ pub(crate) fn ensure(prefix: &Path, installation: &Installation) -> Result<(), W
 /// Wolfden.
 fn install_cluster_files(prefix: &Path, windows_dir: &Path) -> io::Result<()> {
     for name in CLUSTER_LIBRARIES {
-        let (link, target) =
-            (prefix.join(SYSTEM_DIR).join(name), std::path::absolute(windows_dir.join(name))?);
+        let link = prefix.join(SYSTEM_DIR).join(name);
+        let target = std::path::absolute(windows_dir.join(name))?;
         if !fs::read_link(&link).is_ok_and(|current| current == target) {
             let staging = link.with_extension(wolfden_os::random::token());
             std::os::unix::fs::symlink(target, &staging)?;
@@ -119,6 +119,7 @@ pub(super) fn preload_resolver(command: &mut Command, installation: &Installatio
     if !folder.join(RESOLVER).is_file() {
         return;
     }
+
     // LD_PRELOAD cannot hold a path with a space.
     for (variable, entry) in
         [("LD_PRELOAD", RESOLVER.into()), ("LD_LIBRARY_PATH", folder.into_os_string())]
@@ -189,10 +190,9 @@ fn ensure_template(dir: &Path, installation: &Installation) -> Result<PathBuf, W
         .chars()
         .map(|c| if c.is_ascii_alphanumeric() || c == '.' || c == '-' { c } else { '_' })
         .collect();
-    let (template, staging) = (
-        dir.join(format!("{name}.{TEMPLATE_VERSION}")),
-        dir.join(format!("{name}.{TEMPLATE_VERSION}.new")),
-    );
+    let template = dir.join(format!("{name}.{TEMPLATE_VERSION}"));
+    let staging = dir.join(format!("{name}.{TEMPLATE_VERSION}.new"));
+
     let io_error = |error| WineError::directory(dir, error);
     private_files::create_dir(dir).map_err(io_error)?;
     let lock = OpenOptions::new()
@@ -205,6 +205,7 @@ fn ensure_template(dir: &Path, installation: &Installation) -> Result<PathBuf, W
     if template.join(REGISTRY_FILE).is_file() {
         return Ok(template);
     }
+
     remove_tree(&staging)?;
     private_files::create_dir(&staging).map_err(io_error)?;
     println!(
@@ -213,6 +214,7 @@ fn ensure_template(dir: &Path, installation: &Installation) -> Result<PathBuf, W
         template.display()
     );
     run_wineboot(&staging, installation)?;
+
     let system = staging.join(SYSTEM_DIR);
     for name in COMPAT_FILES.into_iter().filter(|name| !system.join(name).exists()) {
         let bundled = installation.windows_dir.join("compat").join(name);
@@ -222,6 +224,7 @@ fn ensure_template(dir: &Path, installation: &Installation) -> Result<PathBuf, W
     fs::create_dir_all(staging.join(CLUSTER_DIR)).map_err(io_error)?;
     debug_sections::strip_tree(&staging).map_err(io_error)?;
     detach_from_home(&staging.join("drive_c/users")).map_err(io_error)?;
+
     remove_tree(&template)?;
     fs::rename(&staging, &template).map_err(io_error)?;
     Ok(template)
@@ -238,7 +241,7 @@ fn wine_version(loader: &Path) -> Result<String, WineError> {
     }
 }
 
-/// Lets Wine make a prefix, and waits until all of it has ended.
+/// Lets Wine create a prefix, and waits until all of its processes have exited.
 fn run_wineboot(prefix: &Path, installation: &Installation) -> Result<(), WineError> {
     let status = set_wine_env(&mut installation.loader_command(), prefix)
         .args(["wineboot", "--init"])
@@ -247,6 +250,7 @@ fn run_wineboot(prefix: &Path, installation: &Installation) -> Result<(), WineEr
         .stderr(Stdio::null())
         .status();
     let status = status.map_err(|error| WineError::spawn(&installation.loader, error))?;
+
     let server = wineserver_path(&installation.loader);
     let waited = set_wine_env(&mut Command::new(&server), prefix).arg("-w").status();
     waited.map_err(|error| WineError::spawn(&server, error))?;
@@ -297,7 +301,8 @@ pub(crate) fn set_wine_env<'a>(command: &'a mut Command, prefix: &Path) -> &'a m
 /// has its own.
 fn detach_from_home(users: &Path) -> io::Result<()> {
     for entry in fs::read_dir(users)?.flatten() {
-        let (path, kind) = (entry.path(), entry.file_type()?);
+        let path = entry.path();
+        let kind = entry.file_type()?;
         if kind.is_symlink() {
             fs::remove_file(&path)?;
             fs::create_dir(&path)?;

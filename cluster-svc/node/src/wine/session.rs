@@ -15,14 +15,13 @@ use std::process::Stdio;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use resmon::wine_session::{KeeperLine, START_SIGNAL, failure_file, ready_file};
 use tokio::io::{AsyncBufReadExt, AsyncRead, BufReader};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::{Notify, oneshot, watch};
 use wolfden_engine::state::ClusterState;
 use wolfden_os::atomic_files::replace_without_sync;
-
-use resmon::wine_session::{KeeperLine, START_SIGNAL, failure_file, ready_file};
 
 use super::installation::Installation;
 use super::launch::{self, SESSION_START_TIMEOUT};
@@ -41,7 +40,7 @@ const MAX_MISSED_HEARTBEATS: u32 = 3;
 /// How long a session's leftover processes may outlive it before they are killed.
 const GRACE: Duration = Duration::from_millis(500);
 
-/// How long Wine may take to save its registry and end.
+/// How long Wine may take to save its registry and exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// How Wine marks a string that a program has given to ReportEvent.
@@ -106,20 +105,22 @@ pub enum WineEvent {
 /// Passes the requests of the node's other processes to start the session on to `inbox`, as long as
 /// the node runs. Called once per incarnation.
 pub(crate) fn listen_for_start_requests(run_dir: &Path, inbox: Inbox<WineEvent>, log: &LogWriter) {
-    // That of a node that was killed.
+    // A node that was killed leaves its ready file behind.
     clear_ready(run_dir);
     let mut requests = match signal(SignalKind::from_raw(START_SIGNAL.as_raw())) {
         Ok(requests) => requests,
         Err(error) => {
-            return log.error("RHS", format!("cannot start Wine for Windows programs: {error}"));
+            log.error("RHS", format!("cannot start Wine for Windows programs: {error}"));
+            return;
         }
     };
+
     tokio::spawn(async move {
         while requests.recv().await.is_some() && inbox.send(WineEvent::Wanted).await {}
     });
 }
 
-/// Tells the processes that wait for the session why it does not come.
+/// Reports to the processes that wait for the session why it failed to start.
 pub(crate) fn report_failure(run_dir: &Path, reason: &str) {
     // Otherwise they wait until their timeout.
     let _ = replace_without_sync(&failure_file(run_dir), reason.as_bytes());
@@ -163,8 +164,10 @@ impl WineSession {
             .stderr(Stdio::piped())
             .spawn()?;
         drop(file);
+
         lock.add_to_cgroup(child.id().unwrap_or(0), &config.log);
         let tree = lock.process_tree(child.id().unwrap_or(0));
+
         let state = State { has_exited: false, last_error: None, heartbeats: 0 };
         let shared = Arc::new(Shared { state: Mutex::new(state), stop: Notify::new() });
         let stdin = child.stdin.take();
@@ -205,6 +208,7 @@ async fn supervise(
         inbox.clone(),
     ));
     let event_reader = tokio::spawn(log_reported_events(child.stderr.take(), config.log.clone()));
+
     let start_timeout = async {
         tokio::time::sleep(SESSION_START_TIMEOUT).await;
         if !ready_file(&config.run_dir).exists() {
@@ -213,21 +217,29 @@ async fn supervise(
         std::future::pending::<()>().await;
     };
     let reason = tokio::select! {
-        exit = child.wait() => exit.map_or_else(|_| "ended".to_owned(), |status| format!("ended ({status})")),
+        exit = child.wait() => match exit {
+            Ok(status) => format!("ended ({status})"),
+            Err(_) => "ended".to_owned(),
+        },
         () = shared.stop.notified() => "is no longer needed".to_owned(),
         () = start_timeout => "did not get ready".to_owned(),
-        () = wait_for_heartbeat_loss(&shared) => "does not answer: its wineserver is gone".to_owned(),
+        () = wait_for_heartbeat_loss(&shared) => {
+            "does not answer: its wineserver is gone".to_owned()
+        }
     };
+
     let was_ready = ready_file(&config.run_dir).exists();
     clear_ready(&config.run_dir);
     config.log.info("RHS", format!("the Wine session of this node {reason}"));
     stop_wineserver(&config).await;
+
     // It may have exited already.
     let _ = child.start_kill();
     let _ = child.wait().await;
     lock.wait_until_gone(GRACE, &config.log).await;
     output_reader.abort();
     event_reader.abort();
+
     // It may have got ready while it was being stopped.
     clear_ready(&config.run_dir);
     if !was_ready {
@@ -249,11 +261,13 @@ async fn serve_keeper(
     inbox: Inbox<WineEvent>,
 ) {
     let (Some(stdin), Some(output)) = (stdin, output) else { return };
-    let (token, has_started, (syncs, requested_syncs)) =
-        (wolfden_os::random::token(), Notify::new(), watch::channel(0));
+    let token = wolfden_os::random::token();
+    let has_started = Notify::new();
+    let (syncs, requested_syncs) = watch::channel(0);
+
     let updates = async {
         has_started.notified().await;
-        // Its end closes standard input, which ends the keeper.
+        // When `keep_current` returns, it closes standard input, and the keeper exits.
         match session_updates::keep_current(&config, stdin, token.clone(), requested_syncs, &inbox)
             .await
         {
@@ -267,6 +281,7 @@ async fn serve_keeper(
             Ok(()) | Err(_) => {}
         }
     };
+
     let lines = async {
         let mut lines = BufReader::new(output).lines();
         while let Ok(Some(line)) = lines.next_line().await {
@@ -288,6 +303,7 @@ async fn serve_keeper(
             }
         }
     };
+
     tokio::join!(updates, lines);
 }
 
@@ -301,7 +317,7 @@ fn log_error(config: &WineSessionConfig, shared: &Shared, text: String) {
 async fn log_reported_events(output: Option<impl AsyncRead + Unpin>, log: LogWriter) {
     let Some(output) = output else { return };
     for_each_line(output, |line| {
-        // Behind the mark come A or W, and the string as a literal of C.
+        // The marker is followed by A or W, and then by the string as a C literal.
         if let Some((_, text)) =
             line.split_once(REPORTED_EVENT).and_then(|(_, rest)| rest.split_once(' '))
         {
@@ -315,7 +331,8 @@ async fn log_reported_events(output: Option<impl AsyncRead + Unpin>, log: LogWri
 /// until they call it. Several misses are required, because this service may have been frozen
 /// itself.
 async fn wait_for_heartbeat_loss(shared: &Shared) {
-    let (mut last, mut misses) = (0, 0);
+    let mut last = 0;
+    let mut misses = 0;
     while misses < MAX_MISSED_HEARTBEATS {
         tokio::time::sleep(HEARTBEAT_CHECK_INTERVAL).await;
         let heartbeats = shared.state().heartbeats;
@@ -340,7 +357,7 @@ fn clear_ready(run_dir: &Path) {
     let _ = std::fs::remove_file(ready_file(run_dir));
 }
 
-/// Asks Wine to save its registry and to end with everything in it.
+/// Asks Wine to save its registry, stop all of its programs and exit.
 async fn stop_wineserver(config: &WineSessionConfig) {
     let mut command =
         std::process::Command::new(prefix::wineserver_path(&config.installation.loader));

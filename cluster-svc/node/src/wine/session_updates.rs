@@ -1,8 +1,8 @@
 //! Keeps a node's Wine session current: the version of Windows, `HKLM\Cluster`, and the names that
 //! resolve.
 //!
-//! A task reads the cluster state as any client of the node does, and sends the keeper what has
-//! changed.
+//! A task requests the cluster state from the node ([`WineEvent::StateWanted`]), and sends the
+//! keeper what has changed.
 
 use std::fmt::Write;
 use std::io;
@@ -42,31 +42,41 @@ pub(super) async fn keep_current(
     inbox: &Inbox<WineEvent>,
 ) -> io::Result<()> {
     replace_without_sync(&config.prefix.join(ENDPOINT_FILE), config.api_address.as_bytes())?;
-    let (mut changed, mut listen) = (config.changed.clone(), Some(ToKeeper::Listen { token }));
-    let (mut hive, mut version, mut hosts, mut answered) = (Hive::new(), None, String::new(), 0);
+    let mut changed = config.changed.clone();
+    let mut listen = Some(ToKeeper::Listen { token });
+    let mut hive = Hive::new();
+    let mut version = None;
+    let mut hosts = String::new();
+    let mut answered = 0;
+
     loop {
         // Both before the state is read, so that it includes whatever came before them.
         changed.mark_unchanged();
         let requested = *syncs.borrow_and_update();
         let Some(state) = read_state(inbox).await else { return Ok(()) };
+
         let new_hosts = hosts_text(&state, &config.node);
         if new_hosts != hosts {
             replace_without_sync(&config.prefix.join(HOSTS_FILE), new_hosts.as_bytes())?;
             hosts = new_hosts;
         }
+
         let new_version = windows_version(&state.hive);
+        let has_version_changed = version.replace(new_version) != Some(new_version);
         let messages = [
-            (version.replace(new_version) != Some(new_version))
-                .then_some(ToKeeper::Version(new_version)),
+            has_version_changed.then_some(ToKeeper::Version(new_version)),
             registry_changes(&hive, &state.hive),
             (requested > answered).then_some(ToKeeper::Synced(requested)),
             listen.take(),
         ];
-        (hive, answered) = (state.hive.clone(), requested);
+        hive = state.hive.clone();
+        answered = requested;
         drop(state);
+
         for message in messages.into_iter().flatten() {
             keeper.write_all(&FRAMES.encode(&message).map_err(io::Error::other)?).await?;
         }
+
         let next_change = async {
             tokio::time::sleep(MIN_UPDATE_INTERVAL).await;
             changed.changed().await
@@ -89,7 +99,8 @@ async fn read_state(inbox: &Inbox<WineEvent>) -> Option<Arc<ClusterState>> {
 }
 
 fn registry_changes(old: &Hive, new: &Hive) -> Option<ToKeeper> {
-    let (mut removed, mut changed) = (Vec::new(), Vec::new());
+    let mut removed = Vec::new();
+    let mut changed = Vec::new();
     for difference in old.diff(new) {
         match difference {
             Difference::Removed { path } => removed.push(path),
@@ -114,18 +125,21 @@ fn hosts_text(state: &ClusterState, own_name: &str) -> String {
             .address
             .rsplit_once(':')
             .map_or("", |(host, _)| host.trim_matches(['[', ']']));
-        if !entries.iter().any(|(address, name)| {
+        let has_interface = entries.iter().any(|(address, name)| {
             names::same(name, &node.config.name) && address.parse::<IpAddr>().is_ok()
-        }) {
+        });
+        if !has_interface {
             entries.push((host.to_owned(), node.config.name.clone()));
         }
     }
     entries.sort_by_key(|(_, name)| !names::same(name, own_name));
+
     for view in NameView::all(state) {
         for name in std::iter::once(&view.name).chain(&view.aliases) {
             entries.extend(view.addresses.iter().map(|address| (address.clone(), name.clone())));
         }
     }
+
     let mut text = String::new();
     for (address, name) in entries {
         if address.parse::<IpAddr>().is_ok()

@@ -24,7 +24,7 @@ use super::prefix;
 /// What monitors of a command call their node.
 const NODE_NAME: &str = "n1";
 
-/// How long Wine may take to end.
+/// How long Wine may take to exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -59,7 +59,9 @@ impl StandaloneSession {
         let folder = create_session_dir(&cache.join("commands"))?;
         let prefix = folder.path().join(prefix::PREFIX_DIR);
         let wine = WineHosting::new(executable.clone(), prefix.clone());
-        dll_name.map(|name| wine.monitor_kind(name)).transpose()?;
+        if let Some(name) = dll_name {
+            wine.monitor_kind(name)?;
+        }
         let installation = wine.installation()?;
 
         let ready = folder.path().join("ready");
@@ -116,7 +118,7 @@ impl Drop for StandaloneSession {
     }
 }
 
-/// Waits for a program, and ends it when it takes too long.
+/// Waits for a program, and kills it when it takes too long.
 fn wait_or_kill(child: &mut Child) {
     for _ in 0..EXIT_TIMEOUT.as_millis() / POLL_INTERVAL.as_millis() {
         if !matches!(child.try_wait(), Ok(None)) {
@@ -149,6 +151,7 @@ fn start_keeper(
         .stderr(Stdio::null())
         .spawn()
         .map_err(|error| WineError::spawn(executable, error))?;
+
     let (sender, lines) = channel();
     if let Some(output) = keeper.stdout.take() {
         // Keep draining its liveness lines after the receiver is gone.
@@ -158,6 +161,7 @@ fn start_keeper(
             }
         });
     }
+
     let mut last_line = String::new();
     let error = loop {
         match lines.recv_timeout(SESSION_START_TIMEOUT) {
@@ -167,6 +171,7 @@ fn start_keeper(
             Err(RecvTimeoutError::Disconnected) => break WineError::KeeperExited { last_line },
         }
     };
+
     drop(keeper.stdin.take());
     wait_or_kill(&mut keeper);
     Err(error)

@@ -21,7 +21,7 @@ const STUB: &str = "compat/stub.exe";
 /// been replaced.
 const ORIGINAL_EXTENSION: &str = "exe.wine";
 
-/// What stands at offset 64 of each file that Wine has put into a prefix.
+/// The signature at offset 64 of each file that Wine has put into a prefix.
 const WINE_SIGNATURE: &[u8] = b"Wine builtin DLL";
 
 /// Programs that do none of their work, relative to System32.

@@ -71,11 +71,13 @@ impl CloudDevice {
         if self.account.get(&name)?.is_none() {
             self.write(VOTE, &Vote::default(), None, None)?;
         }
+
         let lease = uuid::Uuid::new_v4().to_string();
         self.account.break_lease(&name)?;
         if !self.account.acquire_lease(&name, &lease)? {
             return Err(DeviceError::LeaseLost);
         }
+
         let (etag, mut vote): (_, Vote) = self.read(VOTE)?;
         if !vote.stores.contains_key(&voter) {
             if !may_create {
@@ -86,6 +88,7 @@ impl CloudDevice {
             }
             vote.stores.insert(voter, StoredState::empty());
         }
+
         vote.epoch += 1;
         let etag = self
             .write(VOTE, &vote, etag.as_deref(), Some(&lease))?
@@ -102,7 +105,9 @@ impl CloudDevice {
         let host_heartbeat = match self.observe(voter)? {
             Observation::NoStore => None,
             Observation::Store { host_heartbeat } => {
-                request.map(|request| self.request_grace(request)).transpose()?;
+                if let Some(request) = request {
+                    self.request_grace(request)?;
+                }
                 host_heartbeat
             }
         };
@@ -162,6 +167,7 @@ impl CloudDevice {
     ) -> Result<(Option<String>, T), DeviceError> {
         let name = self.blob_name(extension)?;
         let Some(blob) = self.account.get(&name)? else { return Ok((None, T::default())) };
+
         let damaged = |_| DeviceError::DamagedBlob(name.clone());
         let (version, content) = postcard::take_from_bytes(&blob.content).map_err(damaged)?;
         format::check(version)
@@ -218,9 +224,15 @@ impl CloudStore {
                 Err(DeviceError::LeaseLost)
             };
         }
+
         let store = vote.stores.entry(*voter).or_default();
-        batches.iter().for_each(|writes| store.write(writes));
-        vote.heartbeat = heartbeat.map(|heartbeat| (vote.epoch, heartbeat)).or(vote.heartbeat);
+        for writes in batches {
+            store.write(writes);
+        }
+        if let Some(heartbeat) = heartbeat {
+            vote.heartbeat = Some((vote.epoch, heartbeat));
+        }
+
         *etag = device
             .write(VOTE, &*vote, Some(etag.as_str()), Some(lease.as_str()))?
             .ok_or(DeviceError::LeaseLost)?;

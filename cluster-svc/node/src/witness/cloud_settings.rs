@@ -1,8 +1,8 @@
 //! Where a Cloud Witness is, and its key, as the cluster registry has them.
 //!
-//! The key is encrypted with the cluster's secret and lies outside the resource's properties. Only
-//! the Cluster service decrypts it: the resource type, in its monitor, asks the service for each
-//! access.
+//! The key is encrypted with the cluster's secret and is stored outside the resource's properties.
+//! Only the Cluster service decrypts it: the resource type, in its monitor, asks the service for
+//! each access.
 
 use std::path::Path;
 
@@ -54,18 +54,20 @@ impl CloudSettings {
     #[must_use]
     pub fn read(hive: &Hive, resource: Guid) -> Option<CloudSettings> {
         let key = format!("Resources\\{resource}");
+        if !wolfden_api::names::same(&hive.sz(&key, "Type")?, clusres::CloudWitness::TYPE_NAME) {
+            return None;
+        }
+
         let text = |name| hive.sz(&format!("{key}\\Parameters"), name).unwrap_or_default();
         let encrypted_key = hive
             .value(&format!("{key}\\Credentials"), KEY_NAME)
             .map(|value| value.as_bytes().to_vec());
-        wolfden_api::names::same(&hive.sz(&key, "Type")?, clusres::CloudWitness::TYPE_NAME).then(
-            || CloudSettings {
-                resource,
-                account_name: text("AccountName"),
-                endpoint: text("EndPointInfo"),
-                encrypted_key: encrypted_key.unwrap_or_default(),
-            },
-        )
+        Some(CloudSettings {
+            resource,
+            account_name: text("AccountName"),
+            endpoint: text("EndPointInfo"),
+            encrypted_key: encrypted_key.unwrap_or_default(),
+        })
     }
 
     /// The change of the registry that stores the encrypted key.

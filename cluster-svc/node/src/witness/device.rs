@@ -24,20 +24,18 @@ use std::time::Duration;
 
 use clusreg::store::StoreError;
 use clusres::storage::device::StoragePath;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use wolfden_api::codes::win32;
 use wolfden_api::{NodeId, Refusal};
 use wolfden_engine::replica::{StoredState, VoterId};
 use wolfden_engine::{DeviceRecord, DeviceRecords};
-
-use serde::de::DeserializeOwned;
-use serde::{Deserialize, Serialize};
 use wolfden_os::atomic_files::{self, publish_new};
 
 use super::location::LocationError;
 use crate::blob::BlobError;
 use crate::format::OtherFormat;
-use crate::store::journal;
-use crate::store::{NodeStoreError, StoreFile};
+use crate::store::{NodeStoreError, StoreFile, journal};
 
 /// How many times copying a store is tried: its owner may have been writing meanwhile.
 const MAX_COPY_ATTEMPTS: u32 = 5;
@@ -105,7 +103,10 @@ pub(super) enum DeviceError {
     #[error("{}; {NEW_STORE_HINT}", describe_failure(.0))]
     Store(NodeStoreError),
     /// `error` is that of the last attempt.
-    #[error("{path} could not be copied {MAX_COPY_ATTEMPTS} times: {}; {NEW_STORE_HINT}", describe_failure(.error))]
+    #[error(
+        "{path} could not be copied {MAX_COPY_ATTEMPTS} times: {}; {NEW_STORE_HINT}",
+        describe_failure(.error)
+    )]
     CopyFailed { path: PathBuf, error: Box<NodeStoreError> },
     #[error(transparent)]
     Blob(#[from] BlobError),
@@ -199,11 +200,13 @@ impl Device {
     pub(super) fn claim(&self, host: NodeId) -> Result<Claim, DeviceError> {
         self.check_reachable()?;
         fs::create_dir_all(&self.folder).map_err(io_error_at(&self.folder))?;
+
         for attempt in 0..MAX_CLAIM_ATTEMPTS {
             if attempt > 0 {
                 let random = wolfden_os::random::u64() % CLAIM_BACKOFF_MICROS;
                 std::thread::sleep(Duration::from_micros(random * u64::from(attempt)));
             }
+
             let newest = self.newest_owner_epoch()?.unwrap_or(0).max(self.newest_store_epoch()?);
             let claim = Claim { epoch: newest + 1, host, key: wolfden_os::random::token() };
             let path = self.owner_path(claim.epoch);
@@ -238,6 +241,7 @@ impl Device {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(emptied()),
             Err(error) => return Err(DeviceError::Io { path, error }),
         };
+
         if owner == *claim {
             return Ok(());
         }
@@ -302,11 +306,13 @@ impl Device {
         self.check_reachable()?;
         let has_store = !self.store_epochs(voter)?.complete.is_empty();
         let names = names_in(&self.folder)?;
-        if let Some(request) = request.filter(|_| has_store) {
+
+        if has_store && let Some(request) = request {
             let prefix = format!("grace-{}-", request.node);
             let own_name = format!("{prefix}{}.json", request.incarnation);
             let path = self.folder.join(&own_name);
             atomic_files::replace(&path, &to_json(&request)).map_err(io_error_at(&path))?;
+
             // Nothing of an earlier incarnation runs any more. What cannot be removed does no harm.
             let incarnation_of =
                 |name: &str| name.strip_prefix(&prefix)?.strip_suffix(".json")?.parse::<u64>().ok();
@@ -316,6 +322,7 @@ impl Device {
                 let _ = fs::remove_file(self.folder.join(earlier));
             }
         }
+
         let host_heartbeat = self.newest_heartbeat(&names).filter(|_| has_store);
         Ok(DeviceRecords { host_heartbeat, grace_requests: self.grace_requests()? })
     }
@@ -363,6 +370,7 @@ impl Device {
         self.check_reachable()?;
         let folder = self.voter_folder(voter);
         fs::create_dir_all(&folder).map_err(io_error_at(&folder))?;
+
         let source = self.store_epochs(voter)?.complete.pop();
         let target = self.staging_path(voter, claim.epoch);
         let Some(source) = source else {
@@ -373,6 +381,7 @@ impl Device {
             StoreFile::create(&target, voter, &StoredState::empty()).map_err(DeviceError::Store)?;
             return Ok(CopiedStore { source: None });
         };
+
         let from = self.store_path(voter, source);
         let mut attempts = 0;
         loop {
@@ -382,6 +391,7 @@ impl Device {
             let Err(error) = copied.and_then(|()| StoreFile::open(&target, voter)) else {
                 return Ok(CopiedStore { source: Some(source) });
             };
+
             // The cause may be that the device is gone, or somebody else's by now.
             self.check_ownership(claim)?;
             if attempts == MAX_COPY_ATTEMPTS {
@@ -395,8 +405,8 @@ impl Device {
     /// # Errors
     /// [`DeviceError`].
     pub(super) fn complete_copy(&self, claim: &Claim, voter: VoterId) -> Result<(), DeviceError> {
-        let (from, to) =
-            (self.staging_path(voter, claim.epoch), self.store_path(voter, claim.epoch));
+        let from = self.staging_path(voter, claim.epoch);
+        let to = self.store_path(voter, claim.epoch);
         fs::rename(&from, &to).map_err(io_error_at(&from))?;
         let folder = self.voter_folder(voter);
         File::open(&folder).and_then(|folder| folder.sync_all()).map_err(io_error_at(&folder))

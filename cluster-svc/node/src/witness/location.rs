@@ -74,6 +74,7 @@ impl DeviceSpec {
         let number = |name| hive.dword(&parameters, name).unwrap_or_default();
         let type_name = hive.sz(&format!("Resources\\{resource}"), "Type").unwrap_or_default();
         let is_type = |name: &str| wolfden_api::names::same(&type_name, name);
+
         let device = if is_type("Physical Disk") {
             DeviceKind::Disk(DiskSelector::read(text, number))
         } else if is_type("File Share Witness") {
