@@ -31,7 +31,7 @@ pub enum Fault {
     },
     /// A part of one network is cut, or repaired.
     Network { network: String, part: NetworkPart, cut: bool },
-    /// All network cables of a node are pulled, or plugged in. It sees that at once.
+    /// All network cables of a node are pulled, or plugged in. The node notices at once.
     Cables {
         node: String,
         /// Pulled or plugged in.
@@ -331,6 +331,7 @@ impl fmt::Display for Fault {
         let on = |nodes: &[String]| {
             if nodes.is_empty() { String::new() } else { format!(" on {}", names(nodes)) }
         };
+
         match self {
             Fault::Service { kind, nodes } => write!(f, "{kind} {}", names(nodes)),
             Fault::Link { a, b, one_way: false, cut } => {

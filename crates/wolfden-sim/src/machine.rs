@@ -304,6 +304,7 @@ impl Machine {
         if self.drift == 0 {
             return Time(monotonic).max(START);
         }
+
         let since = i64::try_from(monotonic.saturating_sub(START.0)).unwrap_or(i64::MAX);
         let since = i128::from(since) * 1_000_000 / i128::from(1_000_000 + self.drift);
         // A little early; the loop finds the exact millisecond.
@@ -360,12 +361,14 @@ impl Machine {
                 limit_ms: u32::try_from(limit).unwrap_or(u32::MAX),
             })
         };
+
         if let Some(instance) = self.instances.get_mut(&resource) {
             instance.is_stopping |= matches!(entry, EntryPoint::Offline | EntryPoint::Terminate);
             if instance.blocks(entry) {
                 return Vec::new();
             }
         }
+
         match entry {
             EntryPoint::Open(spec) => {
                 if behaviour.fail_open {
@@ -395,6 +398,7 @@ impl Machine {
                 instance.is_running = true;
                 instance.call = Some((generation, Call::Online));
                 instance.online_generation = generation;
+
                 if behaviour.hang_online {
                     let limit = instance.timing.pending_timeout.0;
                     return vec![
@@ -454,6 +458,7 @@ impl Machine {
         if report.is_stray && call.is_none_or(|(generation, _)| generation != report.generation) {
             return true;
         }
+
         let Some(instance) = self.instances.get_mut(&report.resource) else {
             return match report.status {
                 Status::Closed
@@ -471,6 +476,7 @@ impl Machine {
                 | Status::Failed(_) => false,
             };
         };
+
         let is_current_call =
             instance.call.is_some_and(|(generation, _)| generation == report.generation);
         match report.status {
@@ -511,11 +517,13 @@ impl Machine {
                             | Cause::Misbehaved { .. }
                     )
                 );
+
                 let is_since_last_online = report.generation >= instance.online_generation;
                 let is_idle =
                     instance.call.is_none() && (instance.is_running || instance.is_falsely_online);
                 let is_accepted =
                     is_current_call || (is_spontaneous && is_since_last_online && is_idle);
+
                 if is_accepted && is_spontaneous {
                     self.unreported_failures.insert(report.resource);
                 }
@@ -538,7 +546,7 @@ impl Machine {
         }
     }
 
-    /// Ends the monitors, with all their resources, reservations and arbitrations.
+    /// Stops the monitors, with all their resources, reservations and arbitrations.
     pub fn end_resources(&mut self) {
         self.instances.clear();
         self.unreported_losses.clear();
@@ -548,15 +556,17 @@ impl Machine {
         self.isolated_until.clear();
     }
 
-    /// Ends all resources but those still in isolation, once the monitors notice that the service
+    /// Stops all resources but those still in isolation, once the monitors notice that the service
     /// is gone.
     pub(crate) fn end_resources_unless_isolated(&mut self, now: Time) {
-        let (mut isolated, mut instances) =
-            (std::mem::take(&mut self.isolated_until), std::mem::take(&mut self.instances));
+        let mut isolated = std::mem::take(&mut self.isolated_until);
+        let mut instances = std::mem::take(&mut self.instances);
         isolated.retain(|_, until| *until > now);
         instances.retain(|id, _| isolated.contains_key(id));
+
         self.end_resources();
-        (self.isolated_until, self.instances) = (isolated, instances);
+        self.isolated_until = isolated;
+        self.instances = instances;
     }
 
     /// The running resources that may continue in isolation, and until when, in world time.
@@ -579,7 +589,7 @@ impl Machine {
         self.recorded_leader_term = 0;
     }
 
-    /// Ends the service process, losing its unwritten data.
+    /// Stops the service process, losing its unwritten data.
     pub fn end_service(&mut self) {
         self.engine = None;
         self.restarts_after_stop = false;

@@ -255,8 +255,8 @@ pub type Observer = Box<dyn FnMut(&World, ObservationPoint)>;
 pub enum ObservationPoint {
     /// The clock is about to move.
     EndOfInstant,
-    /// An engine has taken a step, or a service is about to be thawed or to end. More may happen at
-    /// the same time.
+    /// An engine has taken a step, or a service is about to be thawed or to exit. More may happen
+    /// at the same time.
     Step,
 }
 
@@ -341,6 +341,7 @@ impl World {
         };
         let mut world = World::empty(seed, sabotage.into(), apply_mode);
         world.networks = networks;
+
         let spec = FormSpec {
             cluster_name: "WOLFDEN".to_owned(),
             cluster_id: world.next_guid(),
@@ -352,6 +353,7 @@ impl World {
             properties: profile.cluster_properties(),
             at: START,
         };
+
         let state = spec.initial_state();
         let node = state.nodes.values().next().expect("a new cluster has one node");
         let machine = world.new_machine(node.id, "n1", node.voter, spec.initial_store());
@@ -372,13 +374,15 @@ impl World {
         if let Some(source) = &mut self.random.guids {
             return Guid(u128::from(source.next_u64()) << 64);
         }
+
         loop {
             let id = numbered_guid(self.counters.next_guid);
             self.counters.next_guid += 1;
             // A world that began as a copy of a simulated one has such ids already.
-            if self.newest_state().is_none_or(|state| {
+            let is_unused = self.newest_state().is_none_or(|state| {
                 !state.groups.contains_key(&id) && !state.resources.contains_key(&id)
-            }) {
+            });
+            if is_unused {
                 return id;
             }
         }
@@ -491,6 +495,7 @@ impl World {
         let CommandOutput::Node { node, voter } = self.execute(command)? else {
             unreachable!("AddNode answers with a node")
         };
+
         let mut machine = self.new_machine(node, name, voter, StoredState::empty());
         machine.lineage = self.newest_lineage();
         self.machines.insert(node, machine);
@@ -543,6 +548,7 @@ impl World {
         else {
             return false;
         };
+
         let status = Status::Failed(wolfden_api::call::Cause::IsAlive);
         let report = StatusReport { at: self.now, resource, generation, status, is_stray: false };
         let incarnation = machine.incarnation;
@@ -581,6 +587,7 @@ impl World {
         let no_response = || RequestError::unknown("No node answers.");
         let node = self.responsive_node().ok_or_else(no_response)?;
         let ticket = self.submit(node, command);
+
         let limit = self.now + Millis(30_000);
         let mut index = 0;
         loop {
@@ -670,6 +677,7 @@ impl World {
         if self.next_at().is_none_or(|at| at > self.now) {
             self.finish_instant();
         }
+
         let Some((at, event)) = self.queue.pop() else { return false };
         self.now = self.now.max(at);
         self.handle_event(event);

@@ -82,9 +82,15 @@ pub enum Error {
     OtherVersion,
     #[error("the library has no type '{name}'; it has {}", .types.join(", "))]
     NoSuchType { name: String, types: Vec<String> },
-    #[error("{} cannot be the witness: set QUORUM_CAPABLE, and implement arbitrate and release", .0.join(", "))]
+    #[error(
+        "{} cannot be the witness: set QUORUM_CAPABLE, and implement arbitrate and release",
+        .0.join(", ")
+    )]
     NotQuorumCapable(Vec<String>),
-    #[error("the library has several quorum-capable types; choose one with --type: {}", .0.join(", "))]
+    #[error(
+        "the library has several quorum-capable types; choose one with --type: {}",
+        .0.join(", ")
+    )]
     SeveralTypes(Vec<String>),
     /// Its properties are wrong, or `open` has failed.
     #[error("the type cannot be opened: {0}")]
@@ -138,16 +144,22 @@ impl Algorithm {
             library,
             properties: BTreeMap::new(),
         };
-        let (mut types, mut named, mut capable) = (Vec::new(), Vec::new(), Vec::new());
+
+        let mut types = Vec::new();
+        let mut named = Vec::new();
+        let mut capable = Vec::new();
         for report in algorithm.send(Command::ListTypes)? {
             let Report::Type { name, is_quorum_capable, is_storage } = report else { continue };
             types.push(format!("'{name}'"));
             if type_name.is_none_or(|wanted| names::same(wanted, &name)) {
                 named.push(format!("'{name}'"));
                 let kind = if is_storage { Witness::Disk } else { Witness::FileShare };
-                capable.extend(is_quorum_capable.then_some((name, kind)));
+                if is_quorum_capable {
+                    capable.push((name, kind));
+                }
             }
         }
+
         match capable.as_slice() {
             [(name, kind)] => {
                 Ok(Algorithm { type_name: name.clone(), witness_kind: *kind, ..algorithm })

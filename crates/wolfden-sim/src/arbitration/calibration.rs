@@ -40,6 +40,7 @@ impl Algorithm {
         }
         let alone = Schedule::new(2).at(0, 1, Action::Challenge);
         let first_win_ms = self.run_watched(&alone)?.0.first_win(1).unwrap_or(0);
+
         let death_ms = first_win_ms + MIN_SCALE_MS;
         let takeover =
             alone.clone().at(death_ms, 1, Action::Kill).at(death_ms, 2, Action::Challenge);
@@ -49,6 +50,7 @@ impl Algorithm {
             takeover_ms.unwrap_or(0).max(longest_sleep_ms.min(MAX_SLEEP_MS)).max(MIN_SCALE_MS);
         let takeover_calls =
             outcome.calls.iter().rfind(|call| call.node == 2).map_or(1, |call| call.number);
+
         let release_ms = death_ms + 2 * scale_ms;
         let defence = alone.at(death_ms, 2, Action::Call(Entry::Arbitrate)).at(
             release_ms,
@@ -56,6 +58,7 @@ impl Algorithm {
             Action::Call(Entry::Release),
         );
         self.run_watched(&defence.until(release_ms + MIN_SCALE_MS))?;
+
         Ok(Calibration { first_win_ms, takeover_ms, scale_ms, takeover_calls })
     }
 
@@ -64,6 +67,7 @@ impl Algorithm {
         testbed.open_all(2);
         testbed.apply(1, Action::Call(Entry::Arbitrate));
         let alone = testbed.finish()?;
+
         let Some(first_win_ms) = alone.first_win(1) else {
             let lines = alone
                 .log
@@ -76,10 +80,12 @@ impl Algorithm {
                 lines.collect::<Vec<_>>().join("\n")
             )));
         };
+
         let death_ms = testbed.now_ms();
         testbed.apply(1, Action::Kill);
         testbed.apply(2, Action::Challenge);
         let takeover_ms = testbed.finish()?.first_win(2).map(|won_ms| won_ms - death_ms);
+
         let scale_ms = takeover_ms.unwrap_or(0).max(MIN_REAL_SCALE_MS);
         Ok(Calibration { first_win_ms, takeover_ms, scale_ms, takeover_calls: REAL_TAKEOVER_CALLS })
     }
@@ -96,6 +102,7 @@ impl Algorithm {
                 std::mem::take(&mut testbed.blocked),
             ))
         };
+
         let (outcome, longest_sleep_ms, mut blocked) = run()?;
         for _ in 1..BLOCKED_RUNS {
             let (again, _, blocked_again) = run()?;
@@ -105,6 +112,7 @@ impl Algorithm {
                 return Ok((outcome, longest_sleep_ms));
             }
         }
+
         Err(Error::Escaped(
             "it waits in real time, as in std::thread::sleep or for a file or a socket. Wait with \
              Context::clock, and keep what the nodes share on Context::device. To test it as it \
@@ -121,6 +129,7 @@ fn check_same(first: &[LogLine], second: &[LogLine]) -> Result<(), Error> {
     else {
         return Ok(());
     };
+
     let [first, second] = [first, second]
         .map(|log| log.get(index).map_or("  nothing".to_owned(), LogLine::to_string));
     Err(Error::Escaped(format!(

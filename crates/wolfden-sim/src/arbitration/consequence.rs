@@ -16,7 +16,7 @@ pub const CONSEQUENCE_RUNS: u64 = 60;
 /// Up to this scale an algorithm is tried with the heartbeats of a lab, and beyond it with those of
 /// Windows.
 const MAX_LAB_SCALE_MS: u64 = 3_000;
-/// Enough to miss a node, fence it and start its group, with either timing.
+/// Enough to declare a node down, fence it and start its group, with either timing.
 const LAB_FAILOVER_MS: u64 = 10_000;
 const REAL_FAILOVER_MS: u64 = 90_000;
 const ONE_HOST: &str = "one_host";
@@ -52,6 +52,7 @@ impl Algorithm {
     /// If the type cannot be opened, or escapes virtual time.
     pub fn consequence(&self, finding: &Finding) -> Result<Option<Consequence>, Error> {
         let calibration = self.calibrate()?;
+
         let mut found = None;
         for seed in 1..=CONSEQUENCE_RUNS {
             let text = |mode: &str| self.random_scenario(calibration, finding, seed, mode);
@@ -71,6 +72,7 @@ impl Algorithm {
                 break;
             }
         }
+
         Ok(found)
     }
 
@@ -83,12 +85,14 @@ impl Algorithm {
         seed: u64,
         mode: &str,
     ) -> String {
-        let (mut rng, scale_ms) = (Rng::new(seed).fork(), calibration.scale_ms);
+        let mut rng = Rng::new(seed).fork();
+        let scale_ms = calibration.scale_ms;
         let (timing, failover_ms) = if scale_ms <= MAX_LAB_SCALE_MS {
             ("lab", LAB_FAILOVER_MS)
         } else {
             ("real", REAL_FAILOVER_MS)
         };
+
         let mut lines = vec![
             format!("# What '{}' does to a cluster that trusts its Arbitrate.", self.type_name),
             format!("nodes 2 seed {seed} timing {timing}"),
@@ -96,20 +100,18 @@ impl Algorithm {
             self.witness_line(mode),
             "online Data\nbegin".to_owned(),
         ];
-        let drifts = finding
-            .schedule
-            .steps
-            .iter()
-            .filter(|step| matches!(step.action, Action::Drift { .. }));
-        lines.extend(
-            drifts
-                .filter(|step| step.node <= 2)
-                .map(|step| step.action.scenario_line(&format!("n{}", step.node))),
-        );
+
+        for step in &finding.schedule.steps {
+            if matches!(step.action, Action::Drift { .. }) && step.node <= 2 {
+                lines.push(step.action.scenario_line(&format!("n{}", step.node)));
+            }
+        }
+
         lines.push(
             if seed.is_multiple_of(2) { "kill n1 n2\ncut n1 n2\nstart n1 n2" } else { "cut n1 n2" }
                 .to_owned(),
         );
+
         if seed > 2 {
             let call = random_u32(
                 &mut rng,
@@ -123,6 +125,7 @@ impl Algorithm {
             };
             lines.push(stall.scenario_line(&format!("n{}", rng.between(1, 2))));
         }
+
         lines.push(format!("after {}ms\n", failover_ms + 6 * scale_ms));
         lines.join("\n")
     }
@@ -130,13 +133,13 @@ impl Algorithm {
     fn run_scenario(&self, text: &str) -> Damage {
         let mut runner = SimRunner::default();
         if let Ok(mut script) = scenario::parse(text) {
-            script
-                .custom_witness_mut()
-                .into_iter()
-                .for_each(|witness| witness.algorithm = Some(self.clone()));
+            if let Some(witness) = script.custom_witness_mut() {
+                witness.algorithm = Some(self.clone());
+            }
             // Its failures are read below, as invariants.
             run_script(&script, &mut runner);
         }
+
         let all: Vec<&str> =
             runner.broken_invariants().iter().map(|violation| violation.invariant).collect();
         let own = [
@@ -148,6 +151,7 @@ impl Algorithm {
         .map(Invariant::name);
         let cluster =
             all.iter().filter(|name| !own.contains(name)).map(|name| (*name).to_owned()).collect();
+
         let groups = runner.world_ref().map(|world| world.outages().groups).unwrap_or_default();
         let two_hosts_ms = groups
             .iter()

@@ -41,14 +41,17 @@ impl Algorithm {
         calibration: Calibration,
     ) -> Result<Finding, Error> {
         let Counterexample { mut schedule, mut outcome } = found;
+
         // Long enough to see an overlap end, and for the scenario to outlast a change that only
         // delays the violation.
         schedule.until_ms += 2 * calibration.scale_ms;
         if !self.is_real() {
             outcome = self.run_watched(&schedule)?.0;
         }
+
         outcome.violations.truncate(1);
         let violation = outcome.violations.first().ok_or(Error::NotRepeatable)?.clone();
+
         let end_ms = violation.at_ms + violation.overlap_ms;
         let margin_ms = (end_ms / 12).max(1);
         Ok(Finding {
@@ -70,6 +73,7 @@ impl Algorithm {
             ms => format!(" by hand within {ms}ms"),
         };
         let option = if self.is_real() { " --real" } else { "" };
+
         let mut lines = vec![
             format!(
                 "# Regression test: '{}' violated {} ({}).",
@@ -85,6 +89,7 @@ impl Algorithm {
             self.witness_line(&mode),
             "begin".to_owned(),
         ];
+
         let mut now_ms = 0;
         for step in &schedule.steps {
             if step.at_ms > now_ms {
@@ -108,6 +113,7 @@ fn describe(outcome: &Outcome, violation: &Violation) -> Vec<String> {
             hidden += 1;
             continue;
         }
+
         if hidden > 0 {
             lines.push(format!("{:>9}  ({hidden} more of the same)", ""));
             hidden = 0;
@@ -118,6 +124,7 @@ fn describe(outcome: &Outcome, violation: &Violation) -> Vec<String> {
             Some(_) | None => line.to_string(),
         });
     }
+
     let excess = lines.len().saturating_sub(MAX_SHOWN_LINES);
     if excess > 0 {
         lines.splice(
@@ -125,6 +132,7 @@ fn describe(outcome: &Outcome, violation: &Violation) -> Vec<String> {
             [format!("{:>9}  (replay the scenario to see the earlier lines)", "")],
         );
     }
+
     let length = match violation.overlap_ms {
         0 => String::new(),
         ms if violation.at_ms + ms >= outcome.ended_ms => format!(", for more than {ms} ms"),
@@ -147,6 +155,7 @@ fn find_repeated_calls(log: &[LogLine]) -> Vec<bool> {
             .chain(log[index..].iter().take_while(is_near));
         near.any(|other| other.node != line.node && other.kind == EventKind::Write)
     };
+
     let mut is_repeated = vec![false; log.len()];
     // The calls so far of each series, by node, source line and kind of request.
     let mut series: BTreeMap<_, Vec<usize>> = BTreeMap::new();
@@ -155,6 +164,7 @@ fn find_repeated_calls(log: &[LogLine]) -> Vec<bool> {
             series.retain(|(node, _, _), _| *node != line.node);
             continue;
         }
+
         let calls =
             series.entry((line.node, &line.location, line.text.split(' ').next())).or_default();
         if let [_first, .., previous] = calls[..] {

@@ -5,7 +5,7 @@
 //! without crashes, for example, reaches states that crashes would keep resetting. This is swarm
 //! testing (Groce et al., ISSTA 2012).
 //!
-//! The generator knows no flaws and has no plots. To find a flaw that it misses, add an operation
+//! The generator targets no specific flaws. To find a flaw that it misses, add an operation
 //! or widen a distribution.
 
 use super::testbed::Testbed;
@@ -178,15 +178,18 @@ impl Generator {
             if self.testbed.has_failed() {
                 break;
             }
+
             if has_idle_period && index == idle_index {
                 let idle_ms = self.rng.between(1, MAX_IDLE_SCALES) * scale_ms;
                 self.testbed.run_while(idle_ms, |_| true);
             }
+
             let (operation, node) = self.choose();
             self.perform(operation, node);
             if operation == Operation::DisturbCalls && (is_real || self.rng.chance_permille(400)) {
                 self.await_fault(node);
             }
+
             if self.rng.chance_permille(self.reaction_permille) {
                 if self.rng.chance_permille(400) {
                     self.wait();
@@ -198,6 +201,7 @@ impl Generator {
             }
             self.wait();
         }
+
         self.settle();
         self.schedule.until_ms = self.testbed.now_ms();
         let outcome = self.testbed.finish()?;
@@ -227,6 +231,7 @@ impl Generator {
         if self.testbed.has_failed() {
             return;
         }
+
         for node in self.nodes() {
             if self.testbed.awaits_release(node) {
                 if self.testbed.is_cut(node) {
@@ -236,6 +241,7 @@ impl Generator {
                 self.testbed.run_while(scale_ms / 2, |_| true);
             }
         }
+
         if self.nodes().all(|node| !self.testbed.believes(node)) {
             let node = random_u32(&mut self.rng, 1, self.schedule.nodes);
             if self.testbed.is_cut(node) {
@@ -329,6 +335,7 @@ impl Generator {
         if self.testbed.is_real() {
             return Action::AtCall { calls: Calls::nth(random_u32(rng, 1, last)), fault, ms };
         }
+
         let is_writes_only = rng.chance_permille(300);
         // The first and the last calls of an Arbitrate decide; those between mostly poll.
         let first = match rng.between(0, 9) {
@@ -363,10 +370,8 @@ impl Generator {
             Wait::BeforeTimer if !testbed.is_real() => {
                 let until_timer_ms =
                     self.rng.pick(&testbed.timers()).map_or(0, |at_ms| at_ms - testbed.now_ms());
-                testbed
-                    .run_while(until_timer_ms.saturating_sub(moment_ms).clamp(1, limit_ms), |_| {
-                        true
-                    });
+                let wait_ms = until_timer_ms.saturating_sub(moment_ms).clamp(1, limit_ms);
+                testbed.run_while(wait_ms, |_| true);
             }
             Wait::Random | Wait::AfterRequest | Wait::BeforeTimer => {
                 testbed.run_while(random_length(&mut self.rng, limit_ms), |_| true);

@@ -66,6 +66,7 @@ impl Algorithm {
                 i32::try_from(steps * DRIFT_STEP_PPM).unwrap_or(i32::MAX),
             )
         })?;
+
         // Both clocks drift, so each accounts for half of the time.
         let margin_ppm = 1_000_000 * CALL_TIME_MS / 2 / calibration.scale_ms;
         let drift_ppm =
@@ -83,8 +84,10 @@ impl Algorithm {
         calibration: Calibration,
     ) -> Result<Option<Takeover>, Error> {
         let Some(first_ms) = calibration.takeover_ms else { return Ok(None) };
+
         let mut times = vec![first_ms];
-        for sample in (0..TAKEOVER_SAMPLES).filter(|_| !self.is_real()) {
+        let samples = if self.is_real() { 0 } else { TAKEOVER_SAMPLES };
+        for sample in 0..samples {
             let death_ms =
                 calibration.first_win_ms + calibration.scale_ms * sample / TAKEOVER_SAMPLES;
             let outcome = self.probe(&owned().at(death_ms, 1, Action::Kill).at(
@@ -94,6 +97,7 @@ impl Algorithm {
             ))?;
             times.extend(outcome.first_win(2).map(|won_ms| won_ms - death_ms));
         }
+
         times.sort_unstable();
         Ok(Some(Takeover { median_ms: times[times.len() / 2], max_ms: times[times.len() - 1] }))
     }
@@ -114,6 +118,7 @@ impl Algorithm {
                     };
                     let resumes_ms = call.made_ms + ms;
                     let paused = paused.until(resumes_ms + calibration.scale_ms);
+
                     for begin_ms in challenge_times(previous_ms, resumes_ms, &leads) {
                         let outcome =
                             self.probe(&paused.clone().at(begin_ms, 2, Action::Challenge))?;
@@ -123,11 +128,9 @@ impl Algorithm {
                     }
                     Ok(true)
                 };
-                longest_ms = bisect(
-                    longest_ms.unwrap_or(MAX_PAUSE_SCALES * calibration.scale_ms),
-                    survives,
-                )?
-                .or(longest_ms);
+
+                let limit_ms = longest_ms.unwrap_or(MAX_PAUSE_SCALES * calibration.scale_ms);
+                longest_ms = bisect(limit_ms, survives)?.or(longest_ms);
             }
         }
         Ok(longest_ms)
@@ -143,13 +146,11 @@ impl Algorithm {
             let cut = connected.clone().at(previous_ms, 1, Action::Cut);
             let gives_up_ms =
                 self.probe(&cut)?.losses.first().map_or(cut.until_ms, |(_, at_ms)| *at_ms);
+
             for (schedule, deadline_ms) in [(cut, gives_up_ms), (connected, call.made_ms)] {
                 for begin_ms in challenge_times(previous_ms, deadline_ms, &leads) {
-                    if !self
-                        .probe(&schedule.clone().at(begin_ms, 2, Action::Challenge))?
-                        .violations
-                        .is_empty()
-                    {
+                    let challenged = schedule.clone().at(begin_ms, 2, Action::Challenge);
+                    if !self.probe(&challenged)?.violations.is_empty() {
                         return Ok(false);
                     }
                 }
@@ -163,9 +164,11 @@ impl Algorithm {
         let until_ms = 2 * calibration.first_win_ms + 5 * calibration.scale_ms;
         let outcome = self.probe(&owned.clone().until(until_ms))?;
         let won_ms = outcome.first_win(1).unwrap_or(until_ms);
+
         let pairs = outcome.calls.windows(2).filter(|pair| pair[1].made_ms >= won_ms).take(PHASES);
         let mut defences: Vec<_> =
             pairs.map(|pair| Defence { previous_ms: pair[0].arrives_ms, call: pair[1] }).collect();
+
         if defences.is_empty() {
             let call = DeviceCall {
                 node: 1,
@@ -236,7 +239,9 @@ fn bisect(limit: u64, survives: impl Fn(u64) -> Result<bool, Error>) -> Result<O
     if survives(limit)? {
         return Ok(None);
     }
-    let (mut low, mut high) = (0_u64, limit);
+
+    let mut low = 0_u64;
+    let mut high = limit;
     while low + 1 < high {
         let middle = low.midpoint(high);
         if survives(middle)? {

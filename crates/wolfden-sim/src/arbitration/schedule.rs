@@ -20,7 +20,7 @@ pub struct Schedule {
     pub nodes: u32,
     /// In the order of their times.
     pub steps: Vec<Step>,
-    /// It ends then, or once the device is won if a node is still trying.
+    /// The schedule ends at this time, or once the device is won if a node is still trying.
     pub until_ms: u64,
     /// The limit of [`Invariant::DeviceIsWon`].
     pub time_max_ms: u64,
@@ -43,19 +43,19 @@ pub enum Action {
     /// Calls Arbitrate, and again about a second after each failure, until it wins or a healthy
     /// node owns the device.
     Challenge,
-    /// It loses its power. Its requests on their way are lost, and its lock ends.
+    /// The node loses power. Its requests in flight are lost, and its lock is released.
     Kill,
-    /// It opens the resource again after a `Kill`.
+    /// The node opens the resource again after a `Kill`.
     Start,
     /// `Kill` and `Start` at once, after which its clock shows this time.
     Reboot { uptime_ms: u64 },
-    /// Its requests no longer reach the device, and its lock ends.
+    /// The node's requests no longer reach the device, and its lock is released.
     Cut,
-    /// They reach the device again.
+    /// The node's requests reach the device again.
     Restore,
     /// From now on its clock is this much faster than the device's, in parts per million.
     Drift { ppm: i32 },
-    /// The whole machine stands still. Its clock goes on.
+    /// The whole machine is paused, but its clock keeps running.
     Pause { ms: u64 },
     /// Ends its pause early.
     Resume,
@@ -191,7 +191,7 @@ pub struct LogLine {
     pub location: Option<String>,
 }
 
-/// What came of a schedule.
+/// The result of running a schedule.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Outcome {

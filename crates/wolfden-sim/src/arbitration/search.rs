@@ -125,6 +125,7 @@ impl Algorithm {
     ) -> Result<SeedResult, Error> {
         let (schedule, outcome) = self.generate(calibration, options, seed, Detail::Verdict)?;
         let mut broken = outcome.violations.first().map(|violation| violation.invariant);
+
         let mut counterexample = None;
         if self.is_real() && broken.is_some() {
             let mut replays =
@@ -133,6 +134,7 @@ impl Algorithm {
             broken =
                 counterexample.as_ref().map(|counterexample| counterexample.violation().invariant);
         }
+
         Ok(SeedResult {
             seed,
             broken,
@@ -161,6 +163,7 @@ impl Algorithm {
         results.sort_by_key(|result| result.seed);
         let mut report =
             TestReport { takeover: self.measure_takeover(calibration)?, ..TestReport::default() };
+
         for result in results {
             report.runs += 1;
             report.coverage.add(&result.coverage);
@@ -168,6 +171,7 @@ impl Algorithm {
             if result.is_unconfirmed {
                 report.unconfirmed.push(result.seed);
             }
+
             let Some(invariant) = result.broken else { continue };
             *report.broken.entry(invariant.name()).or_default() += 1;
             if report.finding.is_none() {
@@ -210,6 +214,7 @@ impl Algorithm {
                 break;
             }
         }
+
         let smallest = shrunk
             .into_iter()
             .min_by_key(|(_, found)| (found.schedule.nodes, found.schedule.steps.len()));
@@ -223,13 +228,8 @@ impl Algorithm {
         seed: u64,
         detail: Detail,
     ) -> Result<(Schedule, Outcome), Error> {
-        Generator::new(
-            Testbed::new(self.clone(), options.time_max_ms, detail),
-            calibration,
-            options,
-            seed,
-        )
-        .run()
+        let testbed = Testbed::new(self.clone(), options.time_max_ms, detail);
+        Generator::new(testbed, calibration, options, seed).run()
     }
 }
 

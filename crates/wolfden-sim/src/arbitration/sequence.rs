@@ -205,7 +205,8 @@ impl Event {
     /// An event without details, which leaves the device as it is.
     #[must_use]
     pub fn new(at_ms: u64, node: &str, kind: EventKind, text: &str) -> Event {
-        let (node, text) = (node.to_owned(), text.to_owned());
+        let node = node.to_owned();
+        let text = text.to_owned();
         Event { at_ms, node, kind, text, details: Vec::new(), content: None, location: None }
     }
 }
@@ -221,7 +222,7 @@ impl EventKind {
         matches!(self, EventKind::Heartbeat | EventKind::MissedHeartbeat)
     }
 
-    /// The words of its step on the axis; `None`: it is no step.
+    /// The label of the event's step on the axis; `None` if the event is not a numbered step.
     fn label(self, node: &str) -> Option<String> {
         let verb = match self {
             EventKind::Arbitrate => "arbitrates",
@@ -254,30 +255,34 @@ impl Sequence {
     pub fn new(events: &[Event], window: RangeInclusive<u64>, is_start_known: bool) -> Sequence {
         let (from, to) = window.into_inner();
         let events = &events[..events.partition_point(|event| event.at_ms <= to)];
+
         let mut nodes: Vec<&str> = Vec::new();
         for event in events {
             if !nodes.contains(&event.node.as_str()) {
                 nodes.push(&event.node);
             }
         }
+
         let mut lanes: Vec<Lane> =
             nodes.into_iter().map(|node| lane(events, node, from, to)).collect();
         let takes_part = |span: &Span| {
             matches!(span.state, LaneState::Waiting | LaneState::Owner | LaneState::Unknown)
         };
         lanes.retain(|lane| lane.spans.iter().any(takes_part));
+
         let is_shown = |event: &&Event| {
             let has_lane =
                 event.node.is_empty() || lanes.iter().any(|lane| lane.node == event.node);
             event.at_ms >= from && has_lane && !event.kind.is_heartbeat()
         };
         let shown: Vec<&Event> = events.iter().filter(is_shown).collect();
+
         let first_owner =
             events.iter().find(|event| matches!(event.kind, EventKind::Won | EventKind::Owns));
         let known_from =
             if is_start_known { 0 } else { first_owner.map_or(u64::MAX, |event| event.at_ms) };
-        let (owners, calls) =
-            (owners(&lanes, &shown, from..=to, known_from), calls(&lanes, &shown));
+        let owners = owners(&lanes, &shown, from..=to, known_from);
+        let calls = calls(&lanes, &shown);
         Sequence {
             from,
             to,
@@ -294,12 +299,14 @@ fn lane(events: &[Event], node: &str, from: u64, to: u64) -> Lane {
     let mut spans: Vec<Span> = Vec::new();
     // A span that has not ended has `u64::MAX` as its end.
     let end = |spans: &mut [Span], at: u64, states: &[LaneState]| {
-        spans
-            .iter_mut()
-            .filter(|span| span.to > at && states.contains(&span.state))
-            .for_each(|span| span.to = at);
+        for span in spans {
+            if span.to > at && states.contains(&span.state) {
+                span.to = at;
+            }
+        }
     };
     let beliefs = [LaneState::Waiting, LaneState::Owner, LaneState::Unknown, LaneState::Down];
+
     for event in events.iter().filter(|event| event.node == node) {
         let at = event.at_ms;
         let is_in =
@@ -332,6 +339,7 @@ fn lane(events: &[Event], node: &str, from: u64, to: u64) -> Lane {
             | EventKind::Heartbeat
             | EventKind::MissedHeartbeat => continue,
         };
+
         end(&mut spans, at, ended);
         let until = if let EventKind::Paused(Some(ms)) = event.kind {
             at.saturating_add(ms)
@@ -340,10 +348,12 @@ fn lane(events: &[Event], node: &str, from: u64, to: u64) -> Lane {
         };
         spans.extend(next.map(|state| Span { from: at, to: until, state }));
     }
+
     let clipped = spans.into_iter().filter(|span| span.to >= from);
     let spans = clipped
         .map(|span| Span { from: span.from.max(from), to: span.to.min(to), ..span })
         .collect();
+
     let heartbeats = (events.iter())
         .filter(|event| event.node == node && event.kind.is_heartbeat() && event.at_ms >= from)
         .map(|event| Heartbeat {
@@ -378,6 +388,7 @@ fn owners(
     let mut times: Vec<u64> = edges.chain([*window.start(), *window.end()]).collect();
     times.sort_unstable();
     times.dedup();
+
     let mut owners: Vec<Owners> = Vec::new();
     for (from, to) in times.iter().copied().zip(times.iter().copied().skip(1)) {
         let in_state = |state: LaneState| lanes.iter().filter(move |lane| lane.is_in(state, from));
@@ -390,6 +401,7 @@ fn owners(
             }
         }
     }
+
     for span in owners.iter_mut().filter(|span| span.nodes.len() > 1) {
         let times = span.from..=span.to;
         span.is_violation =
@@ -399,7 +411,7 @@ fn owners(
 }
 
 impl Lane {
-    /// A sentence on those that were due at these times, if there are any.
+    /// A sentence about the heartbeats that were missed at these times, if there are any.
     fn missed_heartbeats(&self, times: RangeInclusive<u64>) -> Option<String> {
         let missed: Vec<&Heartbeat> =
             self.heartbeats.iter().filter(|h| h.is_missed && times.contains(&h.at)).collect();
@@ -427,13 +439,14 @@ fn calls(lanes: &[Lane], events: &[&Event]) -> Vec<Call> {
         for (index, event) in
             own.iter().enumerate().filter(|(_, event)| event.kind.is_device_call())
         {
-            let (before, after) =
-                (index.checked_sub(1).map(|before| own[before]), own.get(index + 1).copied());
+            let before = index.checked_sub(1).map(|before| own[before]);
+            let after = own.get(index + 1).copied();
             let is_poll = [before, after]
                 .iter()
                 .all(|other| other.is_some_and(|other| other.text == event.text));
             let is_defence = lane.is_in(LaneState::Owner, event.at_ms)
                 && after.is_none_or(|next| !matches!(next.kind, EventKind::Lost | EventKind::Won));
+
             calls.push(Call {
                 at: event.at_ms,
                 node: event.node.clone(),
@@ -444,6 +457,7 @@ fn calls(lanes: &[Lane], events: &[&Event]) -> Vec<Call> {
             });
         }
     }
+
     calls.sort_by_key(|call| call.at);
     calls
 }
@@ -465,6 +479,7 @@ fn steps(lanes: &[Lane], events: &[&Event]) -> Vec<NumberedStep> {
             since.dedup();
             details.extend(since.into_iter().take(MAX_DETAILS).rev());
         }
+
         let own_calls =
             |other: &&&Event| other.node == event.node && other.kind == EventKind::Arbitrate;
         if event.kind == EventKind::Arbitrate {
@@ -473,8 +488,10 @@ fn steps(lanes: &[Lane], events: &[&Event]) -> Vec<NumberedStep> {
             let lane = lanes.iter().find(|lane| lane.node == event.node);
             details.extend(lane.and_then(|lane| lane.missed_heartbeats(since..=event.at_ms)));
         }
-        let (node, text, location) =
-            (event.node.clone(), event.text.clone(), event.location.clone());
+
+        let node = event.node.clone();
+        let text = event.text.clone();
+        let location = event.location.clone();
         let is_violation = event.kind == EventKind::Violation;
         Some(NumberedStep { at: event.at_ms, node, label, text, details, is_violation, location })
     };
@@ -516,6 +533,7 @@ impl Outcome {
             details: vec![format!("This breaks the invariant {}.", violation.invariant.name())],
             ..Event::new(violation.at_ms, "", EventKind::Violation, &violation.text)
         });
+
         let mut events: Vec<Event> = lines.chain(violations).collect();
         events.sort_by_key(|event| event.at_ms);
         Sequence::new(&events, 0..=until_ms, true)

@@ -42,6 +42,7 @@ impl Algorithm {
     ) -> Result<Counterexample, Error> {
         let mut testbed = Testbed::new(self.clone(), schedule.time_max_ms, Detail::Verdict);
         testbed.open_all(schedule.nodes);
+
         let mut taken = 0;
         for step in &schedule.steps {
             testbed.run_while(step.at_ms.saturating_sub(testbed.now_ms()), |_| true);
@@ -52,6 +53,7 @@ impl Algorithm {
             taken += 1;
         }
         schedule.steps.truncate(taken);
+
         // Without a step that was removed, the violation may come later.
         let end_ms = schedule.until_ms + 2 * calibration.scale_ms;
         testbed.run_while(end_ms.saturating_sub(testbed.now_ms()), |_| true);
@@ -59,6 +61,7 @@ impl Algorithm {
             // This run cannot be repeated exactly, so its log has to show how the overlap ends.
             testbed.run_until(testbed.now_ms() + calibration.scale_ms / 2);
         }
+
         let outcome = testbed.finish()?;
         if let Some(violation) = outcome.violations.first() {
             schedule.until_ms = violation.at_ms + 1;
@@ -75,11 +78,13 @@ impl Algorithm {
         let mut shrinker = Shrinker { algorithm: self, calibration, best, budget };
         shrinker.remove_nodes()?;
         shrinker.remove_steps()?;
+
         // In real time, a schedule with minimal times would fail only now and then.
         while !self.is_real() {
             for index in 0..shrinker.len() {
                 shrinker.simplify_step(index)?;
             }
+
             let before = shrinker.len();
             shrinker.remove_nodes()?;
             shrinker.remove_steps()?;
@@ -87,6 +92,7 @@ impl Algorithm {
                 break;
             }
         }
+
         shrinker.budget = budget;
         shrinker.renumber_nodes()?;
         Ok(shrinker.best)
@@ -111,6 +117,7 @@ impl Shrinker<'_> {
         if used.len() <= 2 {
             return Ok(());
         }
+
         for &node in &used {
             self.try_change(|schedule| schedule.steps.retain(|step| step.node != node))?;
             for other in self.used_nodes().into_iter().filter(|other| *other < node) {
@@ -137,6 +144,7 @@ impl Shrinker<'_> {
                     start = end;
                 }
             }
+
             if size == 1 && self.len() == before && !self.remove_pair()? {
                 return Ok(());
             }
@@ -149,6 +157,7 @@ impl Shrinker<'_> {
         if self.len() > MAX_STEPS_FOR_PAIRS || self.algorithm.is_real() {
             return Ok(false);
         }
+
         for second in 1..self.len() {
             for first in 0..second {
                 let remove_both = |schedule: &mut Schedule| {
@@ -171,7 +180,9 @@ impl Shrinker<'_> {
         let earliest_ms = index.checked_sub(1).map_or(0, |before| steps[before].at_ms);
         self.minimize(earliest_ms, step.at_ms, |schedule, at_ms| {
             let shift_ms = schedule.steps.get(index).map_or(0, |step| step.at_ms - at_ms);
-            schedule.steps.iter_mut().skip(index).for_each(|later| later.at_ms -= shift_ms);
+            for later in schedule.steps.iter_mut().skip(index) {
+                later.at_ms -= shift_ms;
+            }
         })?;
 
         let set = |schedule: &mut Schedule, action: Action| {
@@ -228,6 +239,7 @@ impl Shrinker<'_> {
         // A flaw may depend on which node has the later clock.
         let mut by_number = by_appearance.clone();
         by_number.sort_unstable();
+
         for used in [by_appearance, by_number] {
             let renumber = |schedule: &mut Schedule| {
                 for step in &mut schedule.steps {
@@ -269,24 +281,27 @@ impl Shrinker<'_> {
         if self.budget == 0 {
             return Ok(false);
         }
+
         let mut schedule = self.best.schedule.clone();
         change(&mut schedule);
         if schedule == self.best.schedule {
             return Ok(true);
         }
+
         if self.algorithm.is_real() {
             // Waiting for the first step would only use up the budget.
             let idle_ms = schedule.steps.first().map_or(schedule.until_ms, |step| step.at_ms);
-            schedule.steps.iter_mut().for_each(|step| step.at_ms -= idle_ms);
+            for step in &mut schedule.steps {
+                step.at_ms -= idle_ms;
+            }
             schedule.until_ms = schedule.until_ms.saturating_sub(idle_ms);
         }
+
         let run = self.algorithm.run_to_violation(schedule, self.calibration)?;
         let simulated_work = (run.outcome.calls.len() + run.schedule.steps.len()) as u64;
-        self.budget = self.budget.saturating_sub(if self.algorithm.is_real() {
-            run.outcome.ended_ms
-        } else {
-            simulated_work
-        });
+        let cost = if self.algorithm.is_real() { run.outcome.ended_ms } else { simulated_work };
+        self.budget = self.budget.saturating_sub(cost);
+
         let is_kept = run
             .outcome
             .violations

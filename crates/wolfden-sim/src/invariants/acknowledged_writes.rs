@@ -16,7 +16,8 @@ pub const KEY: &str = "Storm";
 /// keys, because changing one with thousands is slow.
 #[must_use]
 pub fn value_location(number: u64) -> (String, String) {
-    let (outer, inner) = (number / 1_024, number / 32);
+    let outer = number / 1_024;
+    let inner = number / 32;
     (format!("{KEY}\\{outer}\\{inner}"), format!("v{number}"))
 }
 
@@ -66,12 +67,14 @@ impl AcknowledgedWrites {
             self.acknowledged.clear();
             self.pending_reads.clear();
         }
+
         for observation in cx.observations {
             let (node, ticket, is_success) = match observation {
                 Observation::Reply { node, ticket, result } => (node, ticket, result.is_ok()),
                 Observation::Read { node, ticket, is_current } => (node, ticket, *is_current),
                 Observation::Notice { .. } | Observation::Action(_) => continue,
             };
+
             let is_current_lineage =
                 cx.world.machines().get(node).is_some_and(|m| m.lineage == self.lineage);
             let name = self.pending.remove(ticket);
@@ -79,10 +82,11 @@ impl AcknowledgedWrites {
             if !is_success || !is_current_lineage {
                 continue;
             }
+
             self.acknowledged.extend(name);
-            let (Some(count), Some(state)) = (writes_before_read, cx.world.state_of(*node)) else {
-                continue;
-            };
+            let Some(count) = writes_before_read else { continue };
+            let Some(state) = cx.world.state_of(*node) else { continue };
+
             // Only the most recent writes are likely to be missing.
             let recent = self.acknowledged.iter().take(count).rev().take(32);
             if let Some(lost) = recent.into_iter().find(|name| !has_value(state, name)) {

@@ -15,7 +15,8 @@ use crate::world::invariant_facts::Fact;
 pub(super) fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
     for fact in cx.facts {
         let Fact::Updated { node, update, deltas } = fact else { continue };
-        let (before, after) = (&*update.before, &*update.after);
+        let before = &*update.before;
+        let after = &*update.after;
         if let Some(problem) =
             missing_delta(before, after, deltas).or_else(|| wrong_transition(before, after, deltas))
         {
@@ -48,11 +49,13 @@ fn missing_delta(
             groups.chain(resources.map(|id| Object::Resource(*id))).map(|object| (object, delta)),
         );
     }
+
     for group in after.groups.values() {
         if before.groups.get(&group.id).is_some_and(|old| old.owner != group.owner) {
             expected.push((Object::Group(group.id), Delta::Owner));
         }
     }
+
     let (object, delta) = expected.iter().find(|change| !deltas.contains(change))?;
     Some(format!("{delta:?} of {object:?} is not notified"))
 }
@@ -72,14 +75,15 @@ fn wrong_transition(
             _ => None,
         })
     };
+
     after.resources.values().find_map(|resource| {
         let first =
             before.resources.get(&resource.id).map_or(ResourceState::Offline, |old| old.state);
         let last = transitions(resource.id)
             .try_fold(first, |state, (from, to)| (state == from).then_some(to));
         (last != Some(resource.state)).then(|| {
-            let (name, notified) =
-                (&resource.config.name, transitions(resource.id).collect::<Vec<_>>());
+            let name = &resource.config.name;
+            let notified = transitions(resource.id).collect::<Vec<_>>();
             format!(
                 "'{name}' went from {first:?} to {:?}, but {notified:?} is notified",
                 resource.state

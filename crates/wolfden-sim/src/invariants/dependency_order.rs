@@ -8,7 +8,9 @@ pub(super) fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
     for fact in cx.facts {
         let Fact::Called(call) = fact else { continue };
         let Some(other) = call.blocking_resource else { continue };
-        let (resource, node) = (call.resource, call.node);
+
+        let resource = call.resource;
+        let node = call.node;
         let message = match call.is_online {
             true => format!(
                 "{resource} comes online on node {node} and its provider {other} is not online \

@@ -21,18 +21,21 @@ impl DurableOwnership {
             if !call.is_online {
                 continue;
             }
+
             let group = call.group;
-            let (index, node) = (call.applied, call.node);
+            let index = call.applied;
+            let node = call.node;
             let last = self.last_online_call.entry((call.lineage, group)).or_insert((index, node));
-            if last.1 != node && index <= last.0 {
+            let (last_index, last_node) = *last;
+            if last_node != node && index <= last_index {
                 let message = format!(
                     "node {node} acts for group {group} at entry {index}, node {} did so at entry \
                      {} before",
-                    last.1, last.0
+                    last_node, last_index
                 );
                 return Err(Violation::new("owner_durable", message));
             }
-            *last = (index.max(last.0), node);
+            *last = (index.max(last_index), node);
         }
         Ok(())
     }

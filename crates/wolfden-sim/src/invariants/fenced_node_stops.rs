@@ -17,14 +17,12 @@ pub(super) fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
             let Some(machine) = world.machines().get(&node.id) else { continue };
             let is_fenced_incarnation =
                 machine.incarnation == node.incarnation && machine.lineage == observer.lineage;
+            let Some(engine) = &machine.engine else { continue };
             // A node whose state is newer than the observer's may have rejoined.
-            let Some(engine) = machine
-                .engine
-                .as_ref()
-                .filter(|own| is_fenced_incarnation && own.state().applied <= state.applied)
-            else {
+            if !is_fenced_incarnation || engine.state().applied > state.applied {
                 continue;
-            };
+            }
+
             let is_member = engine
                 .state()
                 .nodes
@@ -36,6 +34,7 @@ pub(super) fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
                     format!("node {} is fenced and still in grace", node.id),
                 ));
             }
+
             let group = |id| state.groups.get(&state.resources.get(id)?.group);
             let mut running = machine
                 .instances

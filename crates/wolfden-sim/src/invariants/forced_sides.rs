@@ -28,6 +28,7 @@ impl ForcedSides {
         if world.output().force_count == 0 {
             return;
         }
+
         let newest =
             world.machines().values().map(|machine| machine.lineage).max().unwrap_or_default();
         let forced = || {
@@ -39,11 +40,13 @@ impl ForcedSides {
         let misses_device = forced().any(|machine| {
             world.devices().keys().any(|device| !world.can_reach_device(machine.id, *device))
         });
+
         for machine in world.machines().values().filter(|machine| machine.lineage < newest) {
             if misses_device || machine.holds_lease(world.now()) {
                 self.independent.insert(machine.lineage);
             }
         }
+
         if self.independent.is_empty() || self.checked_version == world.output().running_version {
             return;
         }
@@ -55,7 +58,8 @@ impl ForcedSides {
         }
     }
 
-    /// Takes the changes since the last call: from when on which groups run on several sides.
+    /// Takes the changes since the last call: each is a time, and the groups that run on several
+    /// sides from then on.
     pub fn take_changes(&mut self) -> Vec<(Time, SplitGroups)> {
         std::mem::take(&mut self.changes)
     }
@@ -68,6 +72,7 @@ fn split_groups(world: &World) -> SplitGroups {
         let Some(state) = world.state_of(machine.id).or_else(|| world.newest_state()) else {
             continue;
         };
+
         let running = machine.instances.iter().filter(|(_, instance)| instance.is_running);
         for group in running.filter_map(|(id, _)| state.groups.get(&state.resources.get(id)?.group))
         {
@@ -77,6 +82,7 @@ fn split_groups(world: &World) -> SplitGroups {
             }
         }
     }
+
     hosts.retain(|_, names| names.len() > 1);
     hosts
 }

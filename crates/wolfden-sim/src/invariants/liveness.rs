@@ -20,10 +20,10 @@ const SHORT_PENDING_TIMEOUT: Millis = Millis(10_000);
 pub fn unsettled(world: &World) -> String {
     let mut problems = describe_unsettled_nodes(world);
     let Some(newest) = world.newest_state() else { return problems };
-    newest
-        .groups
-        .values()
-        .for_each(|group| check_group_settled(world, newest, group, &mut problems));
+
+    for group in newest.groups.values() {
+        check_group_settled(world, newest, group, &mut problems);
+    }
     for resource in
         newest.resources.values().filter(|resource| is_waiting_to_start(newest, resource))
     {
@@ -43,15 +43,19 @@ pub fn unsettled_under_any_policy(world: &World) -> String {
         resource.state.has_call()
             && resource.config.pending_timeout.is_none_or(|limit| limit > SHORT_PENDING_TIMEOUT)
     };
-    let groups =
-        newest.groups.values().filter(|group| !newest.resources_of(group.id).any(may_hang));
-    groups.for_each(|group| check_group_settled(world, newest, group, &mut problems));
+
+    for group in newest.groups.values() {
+        if !newest.resources_of(group.id).any(may_hang) {
+            check_group_settled(world, newest, group, &mut problems);
+        }
+    }
     problems
 }
 
 fn describe_unsettled_nodes(world: &World) -> String {
     let mut problems = String::new();
     let Some(newest) = world.newest_state() else { return "no node has a state".to_owned() };
+
     for machine in
         world.machines().values().filter(|machine| newest.nodes.contains_key(&machine.id))
     {
@@ -59,6 +63,7 @@ fn describe_unsettled_nodes(world: &World) -> String {
             let _ = write!(problems, "node {} has no state; ", machine.id);
             continue;
         };
+
         if state.applied != newest.applied {
             let _ = write!(
                 problems,
@@ -71,6 +76,7 @@ fn describe_unsettled_nodes(world: &World) -> String {
             let _ = write!(problems, "node {} holds no lease; ", machine.id);
         }
     }
+
     let mut clocks: Vec<Time> = world.machines().values().map(|m| m.clock(world.now())).collect();
     clocks.sort_unstable();
     // Of two median clocks, the leader may use the later one.
@@ -83,6 +89,7 @@ fn describe_unsettled_nodes(world: &World) -> String {
             newest.at.since(*median).0
         );
     }
+
     for node in newest.nodes.values().filter(|n| n.state != NodeState::Up) {
         let _ = write!(problems, "node {} is {:?}; ", node.id, node.state);
     }
@@ -95,17 +102,20 @@ fn check_group_settled(world: &World, newest: &ClusterState, group: &Group, prob
     if group.moving.is_some() {
         let _ = write!(problems, "group {} is moving; ", group.config.name);
     }
+
     for resource in newest.resources_of(group.id) {
         let name = &resource.config.name;
         if resource.state.has_call() || resource.state == ResourceState::WaitingToGoOffline {
             let _ = write!(problems, "{name} is {}; ", resource.state.name());
         }
+
         let host = world
             .machines()
             .values()
             .find(|m| m.instances.get(&resource.id).is_some_and(|i| i.is_running));
         let host = host.map(|m| m.id);
-        if host != (resource.state == ResourceState::Online).then_some(group.owner) {
+        let expected_host = (resource.state == ResourceState::Online).then_some(group.owner);
+        if host != expected_host {
             let _ = write!(
                 problems,
                 "{name} is shown as {} but runs on {host:?}; ",
@@ -122,6 +132,7 @@ fn is_waiting_to_start(newest: &ClusterState, resource: &Resource) -> bool {
     let group_failed = group.is_some_and(|g| newest.group_state(g.id) == GroupState::Failed);
     let is_online =
         |id| newest.resources.get(&id).is_some_and(|r| r.state == ResourceState::Online);
+
     // A group stays offline while each node is paused or no possible owner (MS-CMRP 3.1.4.2.25).
     let is_host = |node: &Node| {
         !node.paused && newest.resource_excluding_node(resource.group, node.id).is_none()
@@ -131,10 +142,14 @@ fn is_waiting_to_start(newest: &ClusterState, resource: &Resource) -> bool {
         && !on_paused
         && !group_failed
         && resource.config.dependencies.providers().all(is_online);
-    resource.state == ResourceState::DelayRestartingResource
-        || resource.state == ResourceState::WaitingToComeOnline && !on_paused
-        || newest.is_wanted(resource)
-            && can_start
-            && !is_online(resource.id)
-            && !newest.unused_alternatives(resource.group).contains(&resource.id)
+
+    let is_start_queued = resource.state == ResourceState::DelayRestartingResource
+        || (resource.state == ResourceState::WaitingToComeOnline && !on_paused);
+    if is_start_queued {
+        return true;
+    }
+    newest.is_wanted(resource)
+        && can_start
+        && !is_online(resource.id)
+        && !newest.unused_alternatives(resource.group).contains(&resource.id)
 }

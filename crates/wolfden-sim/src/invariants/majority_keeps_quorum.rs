@@ -40,6 +40,7 @@ impl MajorityKeepsQuorum {
     pub(super) fn check(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
         let world = cx.world;
         self.record_faults(world);
+
         let lost = cx.observations.iter().find_map(|observation| match observation {
             Observation::Notice { node, notice } if notice.event == Some(QUORUM_LOST) => {
                 Some(*node)
@@ -50,6 +51,7 @@ impl MajorityKeepsQuorum {
             | Observation::Action(_) => None,
         });
         let Some(node) = lost else { return Ok(()) };
+
         // A node that was still joining, or is itself stopping, is not on the surviving side.
         let is_member = |record: &Node| {
             record.state == NodeState::Up
@@ -59,23 +61,27 @@ impl MajorityKeepsQuorum {
         if !world.state_of(node).and_then(|state| state.nodes.get(&node)).is_some_and(is_member) {
             return Ok(());
         }
+
         let detection =
             world.state_of(node).map_or(Millis(0), |state| state.config.detection_time());
         let is_recent = |at: &Time| world.now().since(*at).0 < detection.0 * RECENT_DETECTION_TIMES;
         let recent: Vec<&(Time, NodeId)> =
             self.deaths.iter().filter(|(at, _)| is_recent(at)).collect();
+
         if world.storm().is_slowness_the_only_fault {
             return Err(Violation::new(
                 "majority_keeps",
                 format!("node {node} lost its lease because of slow disks"),
             ));
         }
-        if self.last_other_fault.as_ref().is_some_and(is_recent)
+
+        let is_excused = self.last_other_fault.as_ref().is_some_and(is_recent)
             || recent.len() > 1
-            || recent.iter().any(|(_, id)| *id == node)
-        {
+            || recent.iter().any(|(_, id)| *id == node);
+        if is_excused {
             return Ok(());
         }
+
         let reason = match recent.first() {
             Some((at, dead)) => format!("{} ms after node {dead} died", world.now().since(*at).0),
             None => "although nobody had died".to_owned(),
@@ -101,12 +107,14 @@ impl MajorityKeepsQuorum {
         if !is_healthy || self.responsive.is_empty() {
             self.last_other_fault = Some(world.now());
         }
+
         let incarnations = || {
             world.machines().values().filter(|m| m.is_responsive()).map(|m| (m.id, m.incarnation))
         };
         if self.responsive.iter().copied().eq(incarnations()) {
             return;
         }
+
         let before = std::mem::replace(&mut self.responsive, incarnations().collect());
         for (id, _) in before.iter().filter(|incarnation| !self.responsive.contains(incarnation)) {
             self.deaths.push_back((world.now(), *id));
@@ -114,6 +122,7 @@ impl MajorityKeepsQuorum {
                 self.last_other_fault = Some(world.now());
             }
         }
+
         while self.deaths.len() > 2 {
             self.deaths.pop_front();
         }
@@ -131,9 +140,10 @@ impl MajorityKeepsQuorum {
             let voters: VecSet<_> =
                 state.nodes.values().filter(has_joined).map(|node| node.voter).collect();
             let votes = &state.quorum.voters.voters;
-            let witness =
+            let witness_has_vote =
                 state.quorum.witness.as_ref().is_some_and(|witness| votes.contains(&witness.voter));
-            2 * (votes.intersection(&voters).count() + usize::from(witness)) > votes.len()
+            let present_votes = votes.intersection(&voters).count() + usize::from(witness_has_vote);
+            2 * present_votes > votes.len()
         })
     }
 }

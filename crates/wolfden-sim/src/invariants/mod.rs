@@ -54,9 +54,8 @@ pub struct CheckContext<'a> {
 impl<'a> CheckContext<'a> {
     /// The machines whose engine or store may have changed.
     fn changed_machines(self) -> impl Iterator<Item = &'a Machine> {
-        self.stepped
-            .into_iter()
-            .chain(self.world.machines().values().take_while(move |_| self.stepped.is_none()))
+        let all = self.stepped.is_none().then(|| self.world.machines().values());
+        self.stepped.into_iter().chain(all.into_iter().flatten())
     }
 }
 
@@ -106,39 +105,40 @@ impl Invariants {
     }
 
     fn check_step(&mut self, world: &World) -> Result<(), Violation> {
-        let observations = &world.output().observations[self
-            .observations_checked
-            .saturating_sub(world.output().observations_taken)
-            .min(world.output().observations.len())..];
-        let facts = &world.output().facts[self
-            .facts_checked
-            .saturating_sub(world.output().facts_taken)
-            .min(world.output().facts.len())..];
+        let output = world.output();
+        let first_observation = self.observations_checked.saturating_sub(output.observations_taken);
+        let observations = &output.observations[first_observation.min(output.observations.len())..];
+        let first_fact = self.facts_checked.saturating_sub(output.facts_taken);
+        let facts = &output.facts[first_fact.min(output.facts.len())..];
+
         let is_unchanged =
-            self.steps == world.output().steps && observations.is_empty() && facts.is_empty();
-        let is_one_step = self.steps + 1 == world.output().steps
+            self.steps == output.steps && observations.is_empty() && facts.is_empty();
+        let is_one_step = self.steps + 1 == output.steps
             && !observations
                 .iter()
                 .any(|observation| matches!(observation, Observation::Action(_)));
-        self.observations_checked =
-            world.output().observations_taken + world.output().observations.len();
-        self.facts_checked = world.output().facts_taken + world.output().facts.len();
-        self.steps = world.output().steps;
+
+        self.observations_checked = output.observations_taken + output.observations.len();
+        self.facts_checked = output.facts_taken + output.facts.len();
+        self.steps = output.steps;
+
         if let Some(sides) = &mut self.forced_sides {
             sides.observe(world);
         }
         if is_unchanged || self.is_disabled {
             return Ok(());
         }
+
         let cx = CheckContext {
             world,
             facts,
             observations,
-            stepped: match world.output().last_stepped {
+            stepped: match output.last_stepped {
                 Some(node) if is_one_step => world.machines().get(&node),
                 _ => None,
             },
         };
+
         no_panic::check(cx)?;
         shared_volumes::check(cx)?;
         self.single_host.check(

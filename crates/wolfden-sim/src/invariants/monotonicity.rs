@@ -36,6 +36,7 @@ impl Monotonicity {
             self.check_store(machine)?;
             self.check_node(machine)?;
         }
+
         for (id, device) in cx.world.devices() {
             let current = (device.wipe_count, device.epoch.map_or(0, |e| e.number));
             let before = self.epochs.insert(*id, current).unwrap_or_default();
@@ -55,6 +56,7 @@ impl Monotonicity {
             // The node's store was discarded; its next store belongs to another voter.
             return Ok(());
         }
+
         let hard = machine.stored.hard_state;
         let last = machine.stored.snapshot.index;
         let current = [hard.term, hard.commit, last];
@@ -62,6 +64,7 @@ impl Monotonicity {
             .stores
             .entry((machine.voter, machine.lineage, machine.restore_count))
             .or_insert(current);
+
         let names =
             ["the term of the store", "the commit index of the store", "the snapshot of the store"];
         for (name, (current, before)) in names.iter().zip(current.iter().zip(before.iter())) {
@@ -69,6 +72,7 @@ impl Monotonicity {
                 return Err(regression(&format!("{name} of node {}", machine.id), before, current));
             }
         }
+
         *before = current;
         Ok(())
     }
@@ -84,6 +88,7 @@ impl Monotonicity {
                 &machine.incarnation,
             ));
         }
+
         if marks.incarnation != machine.incarnation {
             *marks = IncarnationMarks {
                 incarnation: machine.incarnation,
@@ -97,6 +102,7 @@ impl Monotonicity {
                 ));
             }
         }
+
         let state = engine.state();
         if !engine.has_state() || state.applied == marks.applied {
             return Ok(());
@@ -109,6 +115,7 @@ impl Monotonicity {
             ));
         }
         marks.applied = state.applied;
+
         // A larger step back is a correction of a wrong clock.
         if state.at < marks.at && marks.at.since(state.at) <= MAX_CLOCK_SKEW {
             return Err(regression(
@@ -118,6 +125,7 @@ impl Monotonicity {
             ));
         }
         marks.at = state.at;
+
         for pair in marks.resources.diff(&state.resources) {
             if let (Some(before), Some(resource)) = pair
                 && resource.generation < before.generation

@@ -32,6 +32,7 @@ impl PendingBounded {
             return Ok(());
         }
         self.next_check = world.now() + CHECK_INTERVAL;
+
         let before = std::mem::take(&mut self.since);
         for machine in world.machines().values() {
             let engine =
@@ -44,6 +45,7 @@ impl PendingBounded {
             let Some(state) = state.filter(|s| s.nodes.get(&machine.id).is_some_and(is_up)) else {
                 continue;
             };
+
             let owned = state.groups.values().filter(|group| group.owner == machine.id);
             for resource in owned.flat_map(|group| state.resources_of(group.id)) {
                 let is_blocked =
@@ -54,11 +56,13 @@ impl PendingBounded {
                 {
                     continue;
                 }
+
                 let key = (machine.id, resource.id);
                 let previous =
                     before.get(&key).filter(|(generation, _)| *generation == resource.generation);
                 let since = previous.map_or(world.now(), |(_, since)| *since);
                 self.since.insert(key, (resource.generation, since));
+
                 let resource_type =
                     || state.types.get(&wolfden_api::names::fold(&resource.config.type_name));
                 let limit = resource
@@ -71,6 +75,7 @@ impl PendingBounded {
                         + SLACK.0
                         + state.longest_grace_timeout().0,
                 );
+
                 let waited = world.now().since(since);
                 if waited > limit {
                     let message = format!(

@@ -5,19 +5,16 @@ use super::{CheckContext, Violation};
 use crate::world::invariant_facts::Fact;
 
 pub(super) fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
-    let calls = cx
-        .facts
-        .iter()
-        .filter_map(|fact| if let Fact::Called(call) = fact { Some(call) } else { None });
-    match calls.into_iter().find(|call| !call.is_quorate) {
-        Some(call) => {
+    for fact in cx.facts {
+        let Fact::Called(call) = fact else { continue };
+        if !call.is_quorate {
             let entry_point = if call.is_online { "Online" } else { "Offline" };
             let message = format!(
                 "{entry_point} of {} was called on node {}, which holds no lease",
                 call.resource, call.node
             );
-            Err(Violation::new("quorum_first", message))
+            return Err(Violation::new("quorum_first", message));
         }
-        None => Ok(()),
     }
+    Ok(())
 }

@@ -24,8 +24,8 @@ impl RefusalChangesNothing {
     pub(super) fn check_replies(&mut self, cx: CheckContext<'_>) {
         for observation in cx.observations {
             let Observation::Reply { ticket, result, .. } = observation else { continue };
-            if let (Some(name), Err(RequestError::Refused(_))) =
-                (self.pending.remove(ticket), result)
+            if let Some(name) = self.pending.remove(ticket)
+                && matches!(result, Err(RequestError::Refused(_)))
             {
                 self.refused.insert(name);
             }

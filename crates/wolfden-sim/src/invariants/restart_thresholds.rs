@@ -37,22 +37,21 @@ pub struct RestartThresholds {
 impl RestartThresholds {
     pub(super) fn check(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
         self.sync_resets(cx);
+
         for observation in cx.observations {
             let Observation::Notice { node, notice } = observation else { continue };
-            let (Some(position), Some(subject)) = (notice.position, &notice.subject) else {
-                continue;
-            };
-            let Some((lineage, replay_end)) =
-                cx.world.machines().get(node).map(|m| (m.lineage, m.replay_end))
-            else {
-                continue;
-            };
-            if position.index <= replay_end
-                || self.last_position.get(&lineage).is_some_and(|last| position <= *last)
-            {
+            let Some(position) = notice.position else { continue };
+            let Some(subject) = &notice.subject else { continue };
+            let Some(machine) = cx.world.machines().get(node) else { continue };
+            let lineage = machine.lineage;
+
+            let is_repeated = position.index <= machine.replay_end
+                || self.last_position.get(&lineage).is_some_and(|last| position <= *last);
+            if is_repeated {
                 continue;
             }
             self.last_position.insert(lineage, position);
+
             // A forced cluster continues from the time of its old log, and later jumps to the
             // present. Failures age by that jump.
             let before = self.times.insert(lineage, (notice.at, cx.world.now()));
@@ -62,6 +61,7 @@ impl RestartThresholds {
             if lineage != Lineage::default() && before.is_some_and(has_jumped) {
                 self.restarts.retain(|(key_lineage, _), _| *key_lineage != lineage);
             }
+
             let Some(state) = cx.world.state_of(*node) else { continue };
             // Without quorum, an entry is committed long after the failure that it records. And
             // cluster time, by which failures age, stays behind while a node is isolated and then
@@ -99,6 +99,7 @@ impl RestartThresholds {
         let Some(resource) = state.find_resource(name) else { return Ok(()) };
         let period = Millis(resource.config.restart_period.0.saturating_sub(MAX_CLOCK_SKEW.0));
         let threshold = usize::try_from(resource.config.restart_threshold).unwrap_or(usize::MAX);
+
         let times = self.restarts.entry((lineage, name.to_owned())).or_default();
         push_in_window(times, now, period);
         if times.len() > threshold && period.0 > 0 {
@@ -124,6 +125,7 @@ impl RestartThresholds {
         let threshold = usize::try_from(group.config.failover_threshold.unwrap_or(others))
             .unwrap_or(usize::MAX);
         let period = Millis(group.config.failover_period.0.saturating_sub(MAX_CLOCK_SKEW.0));
+
         let times = self.failovers.entry((lineage, name.to_owned())).or_default();
         push_in_window(times, now, period);
         if times.len() > threshold {
@@ -150,6 +152,7 @@ impl RestartThresholds {
             if std::mem::replace(applied, state.applied) == state.applied {
                 continue;
             }
+
             let previous = std::mem::replace(previous, state.resources.clone());
             let counted = self.restarts.iter_mut().filter(|((key_lineage, _), times)| {
                 *key_lineage == machine.lineage && !times.is_empty()

@@ -39,6 +39,7 @@ impl SameState {
                 self.check_state(*node, *lineage, state)?;
             }
         }
+
         for observation in cx.observations {
             let Observation::Notice { node, notice } = observation else { continue };
             let Some(position) = notice.position else { continue };
@@ -90,6 +91,7 @@ impl SameState {
                     }
                     None => state == expected,
                 };
+
                 if !is_same {
                     let message = format!(
                         "after entry {index}, node {node} has another state than node {first} had"
@@ -99,6 +101,7 @@ impl SameState {
                 Arc::clone(expected)
             }
         };
+
         self.verified.insert(node, [Arc::clone(state), expected]);
         if self.states.len() > MAX_STATES {
             self.states.pop_first();
@@ -113,10 +116,12 @@ impl SameState {
             .filter_map(|id| world.state_of(*id).map(|s| (*id, s)))
             .collect();
         for pair in states.windows(2) {
-            if !std::ptr::eq(pair[0].1, pair[1].1) && pair[0].1 != pair[1].1 {
+            let (first_id, first) = pair[0];
+            let (second_id, second) = pair[1];
+            if !std::ptr::eq(first, second) && first != second {
                 let message = format!(
                     "nodes {} and {} have different states (applied {} and {})",
-                    pair[0].0, pair[1].0, pair[0].1.applied, pair[1].1.applied
+                    first_id, second_id, first.applied, second.applied
                 );
                 return Err(Violation::new("same_state", message));
             }

@@ -16,6 +16,7 @@ pub fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
         else {
             continue;
         };
+
         // The two sides of a forced quorum know nothing of each other.
         let peers =
             || world.machines().values().filter(|machine| machine.lineage == observer.lineage);
@@ -34,11 +35,11 @@ pub fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
                 return Err(Violation::new("one_coordinator", text));
             }
         }
+
         for machine in peers() {
-            let Some((engine, member)) = machine.engine.as_ref().zip(state.nodes.get(&machine.id))
-            else {
-                continue;
-            };
+            let Some(engine) = &machine.engine else { continue };
+            let Some(member) = state.nodes.get(&machine.id) else { continue };
+
             // An observer that lags may not know that the node has rejoined.
             let is_current = member.incarnation == machine.incarnation
                 && state.applied >= engine.state().applied;

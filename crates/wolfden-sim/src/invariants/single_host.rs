@@ -41,36 +41,31 @@ impl SingleHost {
         {
             self.newest = ((state.quorum.lineage, state.applied), state.resources.clone());
         }
+
         let is_call = |fact: &Fact| matches!(fact, Fact::Called(_));
         let can_wait =
             self.is_large && world.now() < self.next_full_check && !cx.facts.iter().any(is_call);
         if self.checked_version == world.output().running_version || can_wait {
             return Ok(());
         }
-        let mut hosts: VecMap<(Guid, Option<Lineage>), NodeId> = VecMap::new();
+
         self.is_large = world.shares_state()
             && newest_state
                 .is_some_and(|state| state.resources.len() > MAX_RESOURCES_FOR_FULL_CHECK);
-        let called = newest_state
-            .filter(|_| self.is_large && world.now() < self.next_full_check)
-            .map(|state| {
-                let group = |fact: &Fact| {
-                    if let Fact::Called(called) = fact {
-                        state.groups.get(&called.group)
-                    } else {
-                        None
-                    }
-                };
-                cx.facts
-                    .iter()
-                    .filter_map(group)
-                    .flat_map(|group| &group.resources)
-                    .collect::<Vec<_>>()
+        let is_partial_check = self.is_large && world.now() < self.next_full_check;
+        let called = if is_partial_check && let Some(state) = newest_state {
+            let groups = cx.facts.iter().filter_map(|fact| {
+                let Fact::Called(called) = fact else { return None };
+                state.groups.get(&called.group)
             });
-        if called.is_none() {
-            (self.checked_version, self.next_full_check) =
-                (world.output().running_version, world.now() + FULL_CHECK_INTERVAL);
-        }
+            Some(groups.flat_map(|group| &group.resources).collect::<Vec<_>>())
+        } else {
+            self.checked_version = world.output().running_version;
+            self.next_full_check = world.now() + FULL_CHECK_INTERVAL;
+            None
+        };
+
+        let mut hosts: VecMap<(Guid, Option<Lineage>), NodeId> = VecMap::new();
         for machine in world.machines().values() {
             let side = independent.contains(&machine.lineage).then_some(machine.lineage);
             let selected =

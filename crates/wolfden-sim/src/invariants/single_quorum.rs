@@ -28,6 +28,7 @@ impl SingleQuorum {
                     if log.len() <= position {
                         log.resize(position + 1, None);
                     }
+
                     let recorded = log[position].get_or_insert((term, digest));
                     recorded.1 = recorded.1.or(digest);
                     if recorded.0 != term || (digest.is_some() && recorded.1 != digest) {

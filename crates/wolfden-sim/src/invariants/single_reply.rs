@@ -27,6 +27,7 @@ impl SingleReply {
                 self.waiting.insert(ticket, (node, incarnation, cx.world.now()));
             }
         }
+
         for observation in cx.observations {
             let (Observation::Reply { ticket, .. } | Observation::Read { ticket, .. }) =
                 observation
@@ -41,6 +42,7 @@ impl SingleReply {
                 ));
             }
         }
+
         if cx.world.now() < self.next_check {
             return Ok(());
         }
@@ -49,13 +51,14 @@ impl SingleReply {
     }
 
     pub(super) fn check_settled(&mut self, world: &World) -> Result<(), Violation> {
-        // A service that has ended owes no replies.
+        // A service that has exited owes no replies.
         self.waiting.retain(|_, (node, incarnation, _)| {
             world
                 .machines()
                 .get(node)
                 .is_some_and(|m| m.incarnation == *incarnation && m.engine.is_some())
         });
+
         for (ticket, (node, _, submitted_at)) in &self.waiting {
             let Some(machine) = world.machines().get(node).filter(|m| m.is_responsive()) else {
                 continue;

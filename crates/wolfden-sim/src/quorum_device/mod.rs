@@ -92,17 +92,15 @@ impl Device {
         }
     }
 
-    /// An empty device for a resource of a cluster, with the timing that its private properties
-    /// give. Without those it has a lab's if the heartbeats are a lab's, and otherwise that of
-    /// Windows.
+    /// An empty device for a cluster resource, with the timing from its private properties. The
+    /// default is lab timing if the cluster uses lab heartbeats, and Windows timing otherwise.
     #[must_use]
     pub fn for_resource(state: &ClusterState, resource: Guid, kind: Witness) -> Device {
         let is_lab = state.config.same_subnet.delay.to_u32() == LAB_HEARTBEAT_DELAY_MS;
         Device::new(kind, Device::configured_timing(state, resource, kind, is_lab))
     }
 
-    /// The timing that a resource's private properties give; without those a lab's or that of
-    /// Windows.
+    /// The timing from a resource's private properties. The default is lab or Windows timing.
     pub(crate) fn configured_timing(
         state: &ClusterState,
         resource: Guid,
@@ -115,6 +113,7 @@ impl Device {
         let span_ms = |in_ms: &str, in_seconds: &str| {
             number(in_ms).or_else(|| Some(number(in_seconds)? * 1_000))
         };
+
         let (configured, lab, real) = match kind {
             Witness::Disk => (
                 span_ms("ArbitrationIntervalMs", "DiskArbInterval").map(ArbitrationTiming::disk),
@@ -218,6 +217,7 @@ impl Device {
             }
             (Witness::Disk, Some(_)) | (Witness::Cloud, _) => return cause,
         };
+
         Cause::Explained {
             message: format!("{problem}: {text}"),
             event: Some(FailureEvent::new(event, &[])),

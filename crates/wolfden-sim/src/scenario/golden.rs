@@ -23,7 +23,7 @@ pub fn split(text: &str) -> (&str, Option<Vec<&str>>) {
 }
 
 /// Whether the description names a source, as `# source: ADDRESS`. Such a scenario is judged by
-/// what the source says, so no log of the program's own is ever written into it.
+/// what the source says, so a generated log is never written into it.
 #[must_use]
 pub fn names_a_source(text: &str) -> bool {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
@@ -51,6 +51,7 @@ pub fn diff(expected: &[&str], actual: &[String]) -> Option<String> {
     if expected.len() == actual.len() && expected.iter().zip(actual).all(|(e, p)| e == p) {
         return None;
     }
+
     let lines = diff_lines(expected, actual);
     let is_near = |index: usize| {
         let from = index.saturating_sub(CONTEXT_LINES);
@@ -58,6 +59,7 @@ pub fn diff(expected: &[&str], actual: &[String]) -> Option<String> {
             .iter()
             .any(|(mark, _)| *mark != ' ')
     };
+
     let mut text = String::new();
     let mut is_gap = false;
     for (index, (mark, line)) in lines.iter().enumerate() {

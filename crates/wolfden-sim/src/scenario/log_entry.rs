@@ -115,6 +115,7 @@ impl Entry {
                 format!("{:<6} {event:>4}  {}", notice.component, notice.message())
             }
         };
+
         let time = format_seconds(self.at_ms);
         let reasons = self.reasons.iter().map(|reason| format!("{INDENT}{reason}"));
         std::iter::once(format!("{time:<9} {text}")).chain(reasons).collect()

@@ -137,8 +137,8 @@ pub struct Report {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct RunHistory {
-    /// When `begin` was reached, by the clock of the history. That of a lab begins earlier, with
-    /// the setup.
+    /// When `begin` was reached, by the history's clock. A lab's history begins earlier, with the
+    /// setup.
     pub began: u64,
     pub history: History,
 }
@@ -147,7 +147,8 @@ impl Report {
     /// The report of a file that cannot be read, parsed or run.
     #[must_use]
     pub fn unreadable(failures: Vec<Failure>) -> Report {
-        let (entries, log) = (Vec::new(), Vec::new());
+        let entries = Vec::new();
+        let log = Vec::new();
         Report {
             verdict: Verdict::Unreadable,
             history: None,
@@ -200,8 +201,10 @@ fn replicas_for(script: &Script) -> Replicas {
     let kinds = || script.steps.iter().map(|step| &step.kind);
     let resources =
         kinds().filter(|kind| matches!(kind, StepKind::Setup(Setup::Resource { .. }))).count();
-    let has_many_nodes = kinds()
-        .any(|kind| matches!(kind, StepKind::Setup(Setup::Nodes { count, .. }) if *count > MAX_INDEPENDENT_NODES));
+    let has_many_nodes = kinds().any(|kind| {
+        let StepKind::Setup(Setup::Nodes { count, .. }) = kind else { return false };
+        *count > MAX_INDEPENDENT_NODES
+    });
     if has_many_nodes || resources > MAX_INDEPENDENT_RESOURCES {
         Replicas::Shared
     } else {
@@ -250,6 +253,7 @@ pub fn run_with<R: Runner>(
     {
         return Report::unreadable(vec![failure]);
     }
+
     let mut report = if script.is_by_hand() {
         let mut runner = TestbedRunner::default();
         let failures = run_script(&script, &mut runner);
@@ -258,6 +262,7 @@ pub fn run_with<R: Runner>(
         let mut runner = new_runner(&script);
         Report::from_runner(run_script(&script, &mut runner), &runner)
     };
+
     let (script_text, expected) = golden::split(text);
     report.diff = expected.and_then(|expected| golden::diff(&expected, &report.log));
     if report.diff.is_some() {

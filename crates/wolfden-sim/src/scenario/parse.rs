@@ -44,8 +44,7 @@ enum VerbParser {
     Operation,
     /// By this function, which gets the tokens after the verb.
     Custom(fn(&mut Tokens, &mut SymbolTable) -> ParseResult),
-    /// By this function, which records what the line says of the whole cluster. The line is no
-    /// step.
+    /// By this function, which records a setting of the whole cluster. The line is not a step.
     Declaration(fn(&mut Tokens, &mut SymbolTable) -> Result<(), SyntaxError>),
 }
 
@@ -417,14 +416,17 @@ pub fn parse(text: &str) -> Result<Script, Vec<Failure>> {
             ));
             break;
         }
+
         let code = strip_comment(raw);
         if code.is_empty() {
-            if let Some(comment) = raw.trim().strip_prefix('#').filter(|_| script.steps.is_empty())
+            if script.steps.is_empty()
+                && let Some(comment) = raw.trim().strip_prefix('#')
             {
                 script.description.push(comment.strip_prefix(' ').unwrap_or(comment).to_owned());
             }
             continue;
         }
+
         match parse_step(code, &mut symbols, &mut has_begun) {
             Ok(None) => {}
             Ok(Some(ParsedLine { kind, sequel })) => {
@@ -441,6 +443,7 @@ pub fn parse(text: &str) -> Result<Script, Vec<Failure>> {
             Err(error) => failures.push(error.at_line(line)),
         }
     }
+
     if let Some(profile) = script.profile_mut() {
         *profile = symbols.profile;
     }
@@ -543,6 +546,7 @@ pub fn parse_steps(line: &str, names: Names) -> Result<Vec<Step>, Failure> {
         sites,
         ..SymbolTable::default()
     };
+
     let parsed = parse_step(strip_comment(line), &mut symbols, &mut true)
         .map_err(|error| error.at_line(1))?;
     let parsed = parsed.expect("a declaration is refused after 'begin'");
@@ -586,15 +590,18 @@ fn parse_tokens(
     symbols: &mut SymbolTable,
     has_begun: &mut bool,
 ) -> Result<Option<ParsedLine>, SyntaxError> {
-    let first = tokens
-        .peek()
-        .map(str::to_ascii_lowercase)
-        .filter(|_| !actions::is_behaviour_line(tokens, symbols));
-    let Some(verb) = first.and_then(|first| VERBS.iter().find(|v| v.keyword == first)) else {
+    let verb = match tokens.peek().map(str::to_ascii_lowercase) {
+        Some(first) if !actions::is_behaviour_line(tokens, symbols) => {
+            VERBS.iter().find(|v| v.keyword == first)
+        }
+        Some(_) | None => None,
+    };
+    let Some(verb) = verb else {
         return actions::parse_behaviour_line(tokens, symbols)
             .and_then(|kind| parse_end(kind, tokens))
             .map(Some);
     };
+
     match verb.section {
         // As in `group move SQL`, whose first word also declares a group.
         Section::Before if *has_begun && is_shell_noun_and_verb(tokens) => {
@@ -608,6 +615,7 @@ fn parse_tokens(
         }
         Section::Before | Section::After | Section::Anywhere => {}
     }
+
     let is_declaration = matches!(verb.parser, VerbParser::Declaration(_));
     if symbols.nodes.is_empty() && verb.keyword != "nodes" && !is_declaration {
         return Err(SyntaxError::NodesNotDeclared);
@@ -630,15 +638,17 @@ fn parse_tokens(
             tokens.expect_next("a verb").and_then(|_| parser(tokens, symbols)).map(|()| None)
         }
     };
+
     let parsed = kind.and_then(|kind| match kind {
         Some(kind) => {
             symbols.learn(&kind);
+
             // Whichever verb has declared a quorum device, its site may follow.
             let device = symbols.devices.get(device_count).map(|(name, _)| name.clone());
-            let place = device
-                .map(|device| sites::parse_device_site(device, tokens, symbols))
-                .transpose()?
-                .flatten();
+            let place = match device {
+                Some(device) => sites::parse_device_site(device, tokens, symbols)?,
+                None => None,
+            };
             let mut line = parse_end(kind, tokens)?;
             line.sequel.extend(place);
             Ok(Some(line))
@@ -657,11 +667,17 @@ fn is_shell_noun_and_verb(tokens: &Tokens) -> bool {
 
 /// The one among the many forms of `expect` that has the line's second word.
 fn matching_form(verb: &Verb, tokens: &Tokens) -> Option<&'static str> {
-    let word = tokens.get(1).filter(|_| verb.keyword == "expect")?;
+    if verb.keyword != "expect" {
+        return None;
+    }
+
+    let word = tokens.get(1)?;
     let has_word =
         |form: &&str| form.split(' ').skip(1).find(|part| !part.starts_with('[')) == Some(word);
     let mut forms = verb.syntax.split(" | ").filter(has_word);
-    forms.next().filter(|_| forms.next().is_none())
+    let form = forms.next()?;
+    let is_unique = forms.next().is_none();
+    is_unique.then_some(form)
 }
 
 /// The verbs of all operations, comma-separated.

@@ -100,6 +100,7 @@ pub fn run_script(script: &Script, runner: &mut impl Runner) -> Vec<Failure> {
     for step in &script.steps {
         let Err(error) = run_step(step, runner) else { continue };
         failures.push(Failure::at(step.line, format!("{}: {error}", step.text)));
+
         let is_expectation = matches!(step.kind, StepKind::Expect(_) | StepKind::ExpectNot(_));
         let is_fatal = match error {
             StepError::Runner(_) => !is_expectation,
@@ -110,6 +111,7 @@ pub fn run_script(script: &Script, runner: &mut impl Runner) -> Vec<Failure> {
             return failures;
         }
     }
+
     if let Err(error) = runner.end() {
         failures.push(Failure::at(
             script.steps.last().map_or(1, |step| step.line),

@@ -75,7 +75,7 @@ pub enum Setup {
     },
     /// A site with these nodes, which get its name as their FaultDomainId.
     Site { name: String, nodes: Vec<String> },
-    /// A quorum device stands at a site, which need not have nodes.
+    /// A quorum device is located at a site, which need not have nodes.
     DeviceSite { device: String, site: String },
     /// A group, offline.
     Group {
@@ -148,10 +148,10 @@ impl CustomWitness {
     }
 }
 
-/// What the cluster makes of a custom witness.
+/// How the cluster uses a custom witness.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum WitnessMode {
-    /// It is the cluster's witness, whose host is fenced by epochs as ever.
+    /// It is the cluster's witness, whose host is fenced by epochs as usual.
     Fenced,
     /// The same without that check: whoever has won Arbitrate has the vote.
     Trusted,
@@ -177,9 +177,9 @@ pub fn default_device_interval(kind: Witness, timing: Timing) -> Millis {
     }
 }
 
-/// The seed of a scenario that names none. With it the nodes join, and the scenario begins, without
-/// a pause; every other seed draws pauses, so that faults meet heartbeats and arbitration at any
-/// point of their intervals.
+/// The seed of a scenario that names none. With this seed the nodes join, and the scenario begins,
+/// without a pause. Every other seed adds random pauses, so that faults can occur at any point in
+/// the heartbeat and arbitration intervals.
 pub const DEFAULT_SEED: u64 = 1;
 
 impl Script {
@@ -205,7 +205,10 @@ impl Script {
     /// Whether it has no cluster, and only calls the entry points of a custom witness.
     #[must_use]
     pub fn is_by_hand(&self) -> bool {
-        self.steps.iter().any(|step| matches!(&step.kind, StepKind::Setup(Setup::CustomWitness(witness)) if witness.mode == WitnessMode::ByHand))
+        self.steps.iter().any(|step| {
+            let StepKind::Setup(Setup::CustomWitness(witness)) = &step.kind else { return false };
+            witness.mode == WitnessMode::ByHand
+        })
     }
 
     /// Loads the type of its `witness` line, if it has one.

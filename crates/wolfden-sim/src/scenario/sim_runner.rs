@@ -57,7 +57,7 @@ pub struct SimRunner {
 
     /// The invariants that `expect broken` has named.
     expected_violations: Vec<String>,
-    /// Draws the pauses of the setup; `None` with [`DEFAULT_SEED`].
+    /// Generates the random pauses of the setup; `None` with [`DEFAULT_SEED`].
     phases: Option<Rng>,
     /// The `link` lines before `begin`. Their packet loss starts at `begin`, so that it cannot
     /// disturb the setup.
@@ -106,10 +106,12 @@ impl Runner for SimRunner {
     fn begin(&mut self) -> Result<(), SimError> {
         self.wait(&Condition::Settled, SETUP_TIMEOUT)?;
         self.shift_phase()?;
+
         self.world()?.measure_outages();
         for (site, other, quality) in std::mem::take(&mut self.initial_links) {
             self.world()?.sites_mut().set_quality(&site, &other, quality);
         }
+
         let now = self.world()?.now();
         self.transcript.begin(now);
         self.world()?.record_activity();
@@ -127,6 +129,7 @@ impl Runner for SimRunner {
             Moment::After(duration) => now + duration,
             Moment::Clock(minutes) => next_time_of_day(now, minutes),
         };
+
         if until < now {
             return Err(SimError::MomentHasPassed { elapsed: now.since(start) });
         }
@@ -140,12 +143,14 @@ impl Runner for SimRunner {
     ) -> Result<Result<(), RequestError>, SimError> {
         let now = self.world()?.now();
         self.record_action(now, text);
+
         let mut response = Ok(());
         for command in &operation.commands {
             if response.is_ok() {
                 response = self.run_command(command, operation.from.as_deref())?;
             }
         }
+
         if let Err(error) = &response {
             let now = self.world()?.now();
             self.transcript.record_error(now, error);
@@ -157,6 +162,7 @@ impl Runner for SimRunner {
     fn inject_fault(&mut self, fault: &Fault, text: &str) -> Result<(), SimError> {
         let now = self.world()?.now();
         self.record_action(now, text);
+
         let mut fault = fault.clone();
         if let Fault::Service { kind: ServiceFault::ForceQuorum, .. } = fault {
             self.invariants.forced_sides.get_or_insert_default();
@@ -167,12 +173,14 @@ impl Runner for SimRunner {
             self.initial_links.push((site.clone(), other.clone(), *quality));
             quality.loss_ppm = 0;
         }
+
         self.world()?.inject(&fault)?;
         if fault == Fault::Heal {
             for sentence in self.world()?.unhealed().sentences() {
                 self.transcript.record_response(now, &sentence);
             }
         }
+
         self.world()?.poll_custom_witness();
         self.observe()
     }
@@ -186,6 +194,7 @@ impl Runner for SimRunner {
             if self.world()?.now() >= limit {
                 return Err(SimError::Timeout { timeout, actual });
             }
+
             if !self.world()?.advance() {
                 // The event queue is empty.
                 self.world()?.jump_to(limit);
@@ -219,15 +228,14 @@ impl Runner for SimRunner {
             .set_value(name.as_str(), Value::dword(self.writes));
         let now = self.world()?.now();
         self.record_action(now, text);
-        let outcome = match self.submit_tracked(
-            Operation::Registry { batch }.into(),
-            Some(node),
-            Some(name),
-        )? {
+
+        let command = Operation::Registry { batch }.into();
+        let outcome = match self.submit_tracked(command, Some(node), Some(name))? {
             Ok(_) => WriteOutcome::Acknowledged,
             Err(RequestError::Refused(refusal)) => WriteOutcome::Refused(Some(refusal.code)),
             Err(RequestError::Unknown(_)) => WriteOutcome::Unanswered,
         };
+
         let now = self.world()?.now();
         self.transcript.record_response(now, &outcome.to_string());
         self.world()?.record_activity();
@@ -285,7 +293,8 @@ impl SimRunner {
     /// Records the history from `begin` on, or from now if that is past.
     pub fn record_history(&mut self) {
         self.records_history = true;
-        if let Some(world) = self.world.as_mut().filter(|_| self.transcript.started_at().is_some())
+        if self.transcript.started_at().is_some()
+            && let Some(world) = &mut self.world
         {
             world.record_history();
         }
@@ -421,6 +430,7 @@ impl SimRunner {
         }
         self.world = Some(world);
         self.phases = (seed != DEFAULT_SEED).then(|| Rng::new(seed).fork());
+
         self.wait_node_up("n1")?;
         self.wait_for_interfaces(1, networks)?;
         for number in 2..=count {
@@ -437,9 +447,8 @@ impl SimRunner {
     /// heartbeat interval.
     fn shift_phase(&mut self) -> Result<(), SimError> {
         let world = self.world.as_ref().ok_or(SimError::NotFormed)?;
-        let (Some(phases), Some(state)) = (&mut self.phases, world.newest_state()) else {
-            return Ok(());
-        };
+        let Some(phases) = &mut self.phases else { return Ok(()) };
+        let Some(state) = world.newest_state() else { return Ok(()) };
         let until = world.now() + Millis(phases.between(1, state.config.detection_time().0));
         self.run_until(until)
     }
@@ -447,10 +456,19 @@ impl SimRunner {
     /// Waits until a node has reported its subnets, so that the networks are numbered as the layout
     /// has them.
     fn wait_for_interfaces(&mut self, node: u32, layout: &NetworkLayout) -> Result<(), SimError> {
-        layout.networks_of(node).filter(|_| layout.has_subnets()).try_for_each(|network| {
-            let (network, node) = (NetworkLayout::name(network), Some(format!("n{node}")));
-            self.wait(&Condition::Network { network, node, state: "Up".to_owned() }, SETUP_TIMEOUT)
-        })
+        if !layout.has_subnets() {
+            return Ok(());
+        }
+
+        for network in layout.networks_of(node) {
+            let network = NetworkLayout::name(network);
+            let node = Some(format!("n{node}"));
+            self.wait(
+                &Condition::Network { network, node, state: "Up".to_owned() },
+                SETUP_TIMEOUT,
+            )?;
+        }
+        Ok(())
     }
 
     fn wait_node_up(&mut self, name: &str) -> Result<(), SimError> {
@@ -470,6 +488,7 @@ impl SimRunner {
             Operation::CreateGroup { id, name: name.to_owned(), group_type: None },
             Some(on),
         )?;
+
         if !preferred.is_empty() {
             let nodes = preferred
                 .iter()
@@ -497,18 +516,22 @@ impl SimRunner {
             }
             self.world()?.set_hosted(id, true);
         }
-        let (name, type_name) = (name.to_owned(), type_name.unwrap_or("Simulated").to_owned());
-        let (group, type_name) = (group.into(), type_name.into());
+
+        let name = name.to_owned();
+        let group = group.into();
+        let type_name = type_name.unwrap_or("Simulated").to_owned().into();
         self.submit_setup(
             Operation::CreateResource { id, group, name, type_name, separate_monitor: false },
             None,
         )?;
+
         if !depends.is_empty() {
             self.submit_setup(
                 Operation::SetDependencies { dependent: id.into(), expression: depends.to_owned() },
                 None,
             )?;
         }
+
         if !possible.is_empty() {
             let possible_ids: Vec<NodeId> =
                 possible.iter().map(|n| self.find_node(n)).collect::<Result<_, _>>()?;
@@ -520,6 +543,7 @@ impl SimRunner {
                 )?;
             }
         }
+
         self.set_properties(Object::Resource(id), values)
     }
 
@@ -536,6 +560,7 @@ impl SimRunner {
             Witness::Cloud => (CLOUD_TYPE, ArbitrationTiming::share(span.0)),
             Witness::FileShare => (SHARE_TYPE, ArbitrationTiming::share(span.0)),
         };
+
         // A new cluster lacks the type of a cloud witness, and the copy of a real cluster lacks the
         // simulator's own types.
         if !self.world()?.current_state()?.types.contains_key(&wolfden_api::names::fold(type_name))
@@ -553,7 +578,8 @@ impl SimRunner {
         let id = self.world()?.next_guid();
         let group = self.find_group(DEVICE_GROUP)?;
         self.world()?.add_device(id, kind, timing);
-        let (name, type_name) = (name.to_owned(), type_name.to_owned());
+        let name = name.to_owned();
+        let type_name = type_name.to_owned();
         let create = Operation::CreateResource {
             id,
             group: group.into(),
@@ -562,6 +588,7 @@ impl SimRunner {
             separate_monitor: false,
         };
         self.submit_setup(create, None)?;
+
         self.submit_setup(
             Operation::OnlineResource { resource: id.into(), options: Default::default() },
             None,
@@ -623,10 +650,12 @@ impl SimRunner {
                 "{node_label} is not running, so it cannot respond."
             ))));
         }
+
         let ticket = self.world()?.submit(node, command);
         if let Some(name) = value_name {
             self.invariants.on_write(ticket, name);
         }
+
         let limit = self.world()?.now() + RESPONSE_TIMEOUT;
         loop {
             self.observe()?;
@@ -643,7 +672,8 @@ impl SimRunner {
 
     fn run_until(&mut self, until: Time) -> Result<(), SimError> {
         let world = self.world.as_mut().ok_or(SimError::NotFormed)?;
-        let (invariants, violation) = (&mut self.invariants, &mut self.violation);
+        let invariants = &mut self.invariants;
+        let violation = &mut self.violation;
         let mut timestamps = Vec::new();
         world.run_until(until, |world| {
             if violation.is_none() {
@@ -651,6 +681,7 @@ impl SimRunner {
             }
             timestamps.resize(world.output().observations.len(), world.now());
         });
+
         self.drain_observations(&timestamps);
         self.observe()
     }
@@ -662,6 +693,7 @@ impl SimRunner {
             self.violation = self.invariants.check(world).err();
         }
         self.drain_observations(&[]);
+
         let Some(world) = &self.world else { return Ok(()) };
         if let Some(violation) = &self.violation {
             return Err(SimError::Violated(violation.clone()));
@@ -681,6 +713,7 @@ impl SimRunner {
         if self.violation.is_none() {
             self.violation = self.invariants.check(world).err();
         }
+
         for (index, observation) in world.take_observations().into_iter().enumerate() {
             match observation {
                 Observation::Notice { node, notice } => {
@@ -697,10 +730,11 @@ impl SimRunner {
                 Observation::Action(_) | Observation::Read { .. } => {}
             }
         }
-        for (at, groups) in
-            self.invariants.forced_sides.iter_mut().flat_map(|sides| sides.take_changes())
-        {
-            self.transcript.record_split_groups(at, &groups);
+
+        if let Some(sides) = &mut self.invariants.forced_sides {
+            for (at, groups) in sides.take_changes() {
+                self.transcript.record_split_groups(at, &groups);
+            }
         }
     }
 

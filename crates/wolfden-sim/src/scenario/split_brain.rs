@@ -23,15 +23,15 @@ pub enum Length {
 /// For how long each group has run on both sides.
 #[derive(Clone, Debug, Default)]
 pub struct SplitBrain {
-    /// Since when those that do so now have.
+    /// When each group's current split brain began.
     since: VecMap<String, Time>,
     /// The sum of each group's periods that are over.
     past: VecMap<String, Millis>,
 }
 
 impl SplitBrain {
-    /// Records which groups run on both sides from now on. Returns a log entry for each that begins
-    /// or ceases to.
+    /// Records which groups run on both sides from now on. Returns a log entry for each split brain
+    /// that begins or ends.
     pub fn update(&mut self, now: Time, groups: &SplitGroups) -> Vec<NoticeEntry> {
         let mut entries = Vec::new();
         self.since.retain(|group, since| {
@@ -46,6 +46,7 @@ impl SplitBrain {
             }
             !is_over
         });
+
         for (group, nodes) in groups {
             if !self.since.contains_key(group) {
                 self.since.insert(group.clone(), now);
@@ -89,7 +90,7 @@ impl SplitBrain {
             Some(Length::Above(limit)) => length > limit,
             Some(Length::Below(limit)) => length < limit,
         };
-        holds.then_some(()).ok_or(SplitBrainMismatch::Lasted(length))
+        if holds { Ok(()) } else { Err(SplitBrainMismatch::Lasted(length)) }
     }
 }
 
@@ -103,6 +104,7 @@ pub enum SplitBrainMismatch {
 }
 
 fn entry(group: &str, text: String) -> NoticeEntry {
-    let (component, subject) = (COMPONENT.to_owned(), Some(Subject::Group(group.to_owned())));
+    let component = COMPONENT.to_owned();
+    let subject = Some(Subject::Group(group.to_owned()));
     NoticeEntry { component, event: None, source: None, subject, step: None, change: None, text }
 }

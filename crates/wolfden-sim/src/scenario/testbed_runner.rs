@@ -59,6 +59,7 @@ impl TestbedRunner {
                 reasons: Vec::new(),
             });
         }
+
         self.copied_lines = testbed.outcome.log.len();
         testbed.error.clone().map_or(Ok(()), |error| Err(error.into()))
     }
@@ -130,12 +131,14 @@ impl Runner for TestbedRunner {
             }
             _ => return Err(SimError::NoCluster),
         };
+
         let at_ms = self.testbed()?.now_ms();
         self.entries.push(Entry {
             at_ms,
             kind: EntryKind::Action(text.to_owned()),
             reasons: Vec::new(),
         });
+
         for node in (1..=self.nodes).filter(|node| nodes.contains(&format!("n{node}"))) {
             self.testbed()?.apply(node, action);
         }

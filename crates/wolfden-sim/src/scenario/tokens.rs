@@ -81,7 +81,9 @@ impl NameList {
 impl FromIterator<String> for NameList {
     fn from_iter<T: IntoIterator<Item = String>>(names: T) -> NameList {
         let mut list = NameList::default();
-        names.into_iter().for_each(|name| list.push(name));
+        for name in names {
+            list.push(name);
+        }
         list
     }
 }
@@ -115,7 +117,10 @@ pub fn strip_comment(line: &str) -> &str {
         let mut before_hashes = line.match_indices(" #").map(|(index, _)| &line[..index]);
         return before_hashes.find(|code| shlex::split(code).is_some()).unwrap_or(line).trim_end();
     }
-    let (mut quoted, mut in_bracket, mut after_space) = (false, false, true);
+
+    let mut quoted = false;
+    let mut in_bracket = false;
+    let mut after_space = true;
     for (index, c) in line.char_indices() {
         match c {
             '#' if after_space && !quoted && !in_bracket => return line[..index].trim_end(),
@@ -176,10 +181,16 @@ impl Tokens {
                 completions: None,
             });
         }
+
         let mut tokens: Vec<Token> = Vec::new();
-        let (mut text, mut quoted, mut in_quotes, mut in_bracket) =
-            (String::new(), false, false, false);
-        let (mut start_column, mut open_column, mut end_column) = (1, 1, 1);
+        let mut text = String::new();
+        let mut quoted = false;
+        let mut in_quotes = false;
+        let mut in_bracket = false;
+        let mut start_column = 1;
+        let mut open_column = 1;
+        let mut end_column = 1;
+
         for (index, c) in line.chars().chain([' ']).enumerate() {
             let column = index + 1;
             if text.is_empty() && !quoted {
@@ -187,7 +198,8 @@ impl Tokens {
             }
             match c {
                 '"' if !in_bracket => {
-                    if !in_quotes && quoted && open_column + 1 == column {
+                    let is_doubled = !in_quotes && quoted && open_column + 1 == column;
+                    if is_doubled {
                         text.push('"');
                     }
                     in_quotes = !in_quotes;
@@ -206,14 +218,17 @@ impl Tokens {
                     }
                 }
                 c => {
-                    if !in_quotes {
-                        open_column = if c == '[' { column } else { open_column };
-                        in_bracket = (in_bracket || c == '[') && c != ']';
+                    if c == '[' && !in_quotes {
+                        open_column = column;
+                        in_bracket = true;
+                    } else if c == ']' && !in_quotes {
+                        in_bracket = false;
                     }
                     text.push(c);
                 }
             }
         }
+
         if in_quotes || in_bracket {
             let kind =
                 if in_quotes { SyntaxError::UnclosedQuote } else { SyntaxError::UnclosedBracket };
@@ -226,6 +241,7 @@ impl Tokens {
                 kind: SyntaxError::TokenTooLong { start },
             });
         }
+
         let error_column = tokens.first().map_or(1, |w| w.column);
         Ok(Tokens { tokens, position: 0, error_column, end_column, completions: None })
     }
@@ -247,10 +263,11 @@ impl Tokens {
 
     /// Notes that these words may come next, if this is the end of an unfinished line.
     pub(super) fn suggest<'a>(&mut self, words: impl IntoIterator<Item = &'a str>) {
-        let is_after_last_token = self.position >= self.tokens.len();
-        let Some(completions) = self.completions.as_mut().filter(|_| is_after_last_token) else {
+        if self.position < self.tokens.len() {
             return;
-        };
+        }
+        let Some(completions) = &mut self.completions else { return };
+
         let quote =
             |word: &str| if word.contains(' ') { format!("\"{word}\"") } else { word.to_owned() };
         completions.extend(words.into_iter().map(quote));

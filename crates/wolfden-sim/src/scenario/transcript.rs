@@ -66,7 +66,8 @@ impl Transcript {
                     && notice.event == Some(*id)
                     && at.as_ref().is_none_or(|node| notice.is_at(node))
                 {
-                    let (seconds, ms) = (entry.at_ms / 1000, entry.at_ms % 1000);
+                    let seconds = entry.at_ms / 1000;
+                    let ms = entry.at_ms % 1000;
                     return format!(
                         "event {id} was logged at {seconds}.{ms:03} s: {}",
                         notice.text
@@ -178,10 +179,14 @@ impl Transcript {
         notice: NoticeEntry,
         reasons: Vec<String>,
     ) {
-        if position.is_some_and(|position| {
-            !self.recorded.insert((position, digest(DIGEST_BASIS, notice.text.as_bytes())))
-        }) || self.started_at.is_some_and(|start| at < start)
-        {
+        if let Some(position) = position {
+            let is_new =
+                self.recorded.insert((position, digest(DIGEST_BASIS, notice.text.as_bytes())));
+            if !is_new {
+                return;
+            }
+        }
+        if self.started_at.is_some_and(|start| at < start) {
             return;
         }
         self.insert(at, EntryKind::Notice(notice), reasons);

@@ -147,6 +147,7 @@ impl CommandGenerator<'_> {
             3 => "Quorum".to_owned(),
             _ => object.key(),
         };
+
         match self.rng.between(0, 5) {
             0 => Batch::at("").delete_tree(key),
             1 => Batch::at("").create_key(key).delete_value(self.value_name(object.kind())),
@@ -201,7 +202,9 @@ impl CommandGenerator<'_> {
                 let type_name =
                     if self.rng.chance_permille(100) { SHARE_TYPE } else { self.pick(&TYPES) }
                         .to_owned();
-                let (id, group, name) = (self.new_id(), self.group(), self.name());
+                let id = self.new_id();
+                let group = self.group();
+                let name = self.name();
                 Operation::CreateResource {
                     id,
                     group: group.into(),
@@ -288,10 +291,9 @@ impl CommandGenerator<'_> {
             },
             5 if self.rng.chance_permille(200) => Operation::EvictNode { node: self.node().into() },
             6 | 7 => {
-                let (kind, size) = (
-                    self.pick(&[Witness::Disk, Witness::FileShare]),
-                    self.pick(&[HYBRID_SIZE, LEGACY_SIZE]),
-                );
+                let kind = self.pick(&[Witness::Disk, Witness::FileShare]);
+                let size = self.pick(&[HYBRID_SIZE, LEGACY_SIZE]);
+
                 // A real client has checked with the DLL that the type can be a witness of this
                 // kind.
                 let is_capable = |resource: &&wolfden_engine::state::Resource| {
@@ -303,6 +305,7 @@ impl CommandGenerator<'_> {
                     .values()
                     .filter(is_capable)
                     .map(|resource| Some(resource.id));
+
                 Operation::SetQuorum {
                     resource: self.one_of(capable, None).map(Into::into),
                     kind: Some(kind),

@@ -34,6 +34,7 @@ pub fn run_benchmark(seed: u64, seconds: u64) -> Outcome {
         heartbeat_threshold: 4,
         ..Settings::new(seed, Kind::Any)
     };
+
     let burst = WRITES_PER_S / BURSTS_PER_S;
     let action = |number: u64| {
         let node = NodeId(u32::try_from(1 + number % NODES).unwrap_or(1));

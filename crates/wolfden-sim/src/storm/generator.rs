@@ -71,6 +71,7 @@ impl ActionGenerator {
         if self.fault_next {
             return self.rng.between(1, MAX_RECONFIGURE_FAULT_DELAY_MS);
         }
+
         let interval = match (self.is_burst, self.owner_fault_next) {
             (true, _) => MAX_OWNER_FAULT_DELAY_MS / 4 * settings.time_scale(),
             (false, true) => MAX_OWNER_FAULT_DELAY_MS / 2,
@@ -88,6 +89,7 @@ impl ActionGenerator {
         targets: &Targets,
     ) -> Option<Action> {
         let mut action = self.choose_action(settings, world, targets)?;
+
         // The loss of only the service is harder for the cluster, because its resources keep
         // running, so that comes more often.
         if let Action::Faults(faults) = &mut action
@@ -111,12 +113,14 @@ impl ActionGenerator {
         let other = self.rng.pick(&nodes).copied()?;
         let group = self.rng.pick(&targets.groups).copied()?;
         let (resource, resource_name) = self.rng.pick(&targets.resources).cloned()?;
+
         if settings.networks > 1 && node != other && self.rng.chance_permille(700) {
             return self.next_network_action(settings, world, node, other);
         }
         if settings.kind == Kind::SplitBrain {
             return self.next_split_action(settings, world, targets, (node, other), group);
         }
+
         if settings.rolling_crashes {
             let is_stopping = |node: &Node| node.state == NodeState::Up && node.leaving;
             if world.newest_state()?.nodes.values().any(is_stopping)
@@ -126,6 +130,7 @@ impl ActionGenerator {
             }
             return Some(self.restart_or_kill(settings, world, node));
         }
+
         if settings.kind == Kind::Administering && !self.fault_next && self.rng.chance_permille(600)
         {
             self.fault_next = self.rng.chance_permille(100);
@@ -134,6 +139,7 @@ impl ActionGenerator {
                 super::admin_commands::random_command(&mut self.rng, world.newest_state()?),
             ));
         }
+
         if std::mem::take(&mut self.owner_fault_next) {
             return self.random_owner_fault(settings, world, targets);
         }
@@ -153,6 +159,7 @@ impl ActionGenerator {
                 _ => node_fault(world, KillService, node),
             });
         }
+
         if settings.kind == Kind::Reconfiguring && self.rng.chance_permille(150) {
             self.fault_next = self.rng.chance_permille(600);
             return Some(Action::Client(
@@ -160,6 +167,7 @@ impl ActionGenerator {
                 self.random_reconfiguration(settings, node, group, targets).into(),
             ));
         }
+
         if settings.backups && self.rng.chance_permille(BACKUPS_PER_MILLE) {
             let fault = if self.rng.chance_permille(600) {
                 StoreFault::BackUp
@@ -168,6 +176,7 @@ impl ActionGenerator {
             };
             return Some(Fault::Store { node: name(world, node), fault }.into());
         }
+
         let is_running = world.machines().get(&node).is_some_and(|m| m.engine.is_some());
         // After forced quorum, the other nodes start with prevent quorum, and no links are cut.
         let may_cut = settings.cuts && !self.has_forced && node != other;
@@ -257,48 +266,45 @@ impl ActionGenerator {
         if self.faults_left == 0 {
             let up = world.newest_state()?.up_nodes();
             self.is_burst = false;
-            return Some(
-                match (
-                    world.machines().values().find(|m| !m.is_responsive()),
-                    world.storage_cuts().first(),
-                ) {
-                    _ if !world.cuts().is_empty() => Fault::RepairLinks.into(),
-                    (Some(machine), _) if machine.frozen => node_fault(world, Thaw, machine.id),
-                    (Some(machine), _) => node_fault(world, Start, machine.id),
-                    (None, Some(cut)) => cut_storage(world, *cut, false),
-                    (None, None) if host.is_none() || up.len() < world.machines().len() => {
-                        Action::Write(node, 1)
-                    }
-                    (None, None) => {
-                        (self.faults_left, self.is_burst) = (self.rng.between(4, 16), true);
-                        Action::Client(
-                            other,
-                            Operation::MoveGroup {
-                                group: group.into(),
-                                to: Some(node.into()),
-                                options: Default::default(),
-                            }
-                            .into(),
-                        )
-                    }
-                },
-            );
+
+            let unresponsive = world.machines().values().find(|m| !m.is_responsive());
+            let action = if !world.cuts().is_empty() {
+                Fault::RepairLinks.into()
+            } else if let Some(machine) = unresponsive {
+                node_fault(world, if machine.frozen { Thaw } else { Start }, machine.id)
+            } else if let Some(cut) = world.storage_cuts().first() {
+                cut_storage(world, *cut, false)
+            } else if host.is_none() || up.len() < world.machines().len() {
+                Action::Write(node, 1)
+            } else {
+                self.faults_left = self.rng.between(4, 16);
+                self.is_burst = true;
+                let move_group = Operation::MoveGroup {
+                    group: group.into(),
+                    to: Some(node.into()),
+                    options: Default::default(),
+                };
+                Action::Client(other, move_group.into())
+            };
+            return Some(action);
         }
+
         self.faults_left -= 1;
         let host = host.unwrap_or(node);
-        let was_burst = std::mem::replace(
-            &mut self.is_burst,
-            world.cuts().is_empty() || self.rng.chance_permille(400),
-        );
+        let was_burst = self.is_burst;
+        self.is_burst = world.cuts().is_empty() || self.rng.chance_permille(400);
+
         if world.cuts().is_empty() && was_burst {
-            let side = self.rng.between(1, (1 << world.machines().len()) - 2);
+            // One bit for each node. All zeros and all ones are excluded, so neither side is empty.
+            let mask = self.rng.between(1, (1 << world.machines().len()) - 2);
             let members =
-                |bit| world.machines().values().filter(move |m| (side >> (m.id.0 - 1)) & 1 == bit);
+                |bit| world.machines().values().filter(move |m| (mask >> (m.id.0 - 1)) & 1 == bit);
             let sides = [1, 0]
                 .map(|bit| members(bit).map(|machine| machine.name.clone()).collect())
                 .to_vec();
             return Some(Fault::Partition { sides }.into());
         }
+
         Some(match self.rng.between(0, 15) {
             0 | 1 => node_fault(world, FreezeService, host),
             2..=4 => node_fault(
@@ -354,6 +360,7 @@ impl ActionGenerator {
                 _ => return Some(Fault::RepairLinks.into()),
             },
         };
+
         let part = NetworkPart::Link(name(world, a), name(world, b));
         Some(Fault::Network { network: network.name.clone(), part, cut: true }.into())
     }
@@ -364,6 +371,7 @@ impl ActionGenerator {
         if let Some(machine) = world.machines().values().find(|m| m.engine.is_none()) {
             return node_fault(world, Start, machine.id);
         }
+
         let victim = world
             .machines()
             .values()
@@ -396,7 +404,8 @@ impl ActionGenerator {
         Some(match self.rng.between(0, 4) {
             0 | 1 if settings.kills => node_fault(world, KillService, victim),
             2 if settings.freezes => node_fault(world, FreezeService, victim),
-            3 => targets.device.map(|_| device_fault(DeviceFault::LosesReservation))?,
+            3 if targets.device.is_none() => return None,
+            3 => device_fault(DeviceFault::LosesReservation),
             _ => cut_storage(world, victim, true),
         })
     }
@@ -454,16 +463,14 @@ impl ActionGenerator {
             0 => (None, 0),
             1 if kind == Witness::Disk => (targets.device, LEGACY_SIZE),
             2 if settings.model != Model::DiskOnly => {
-                let values = vec![(
-                    common::node::NODE_WEIGHT.to_owned(),
-                    Some(wolfden_api::registry::Value::dword(u32::from(
-                        self.rng.chance_permille(500),
-                    ))),
-                )];
+                let weight = u32::from(self.rng.chance_permille(500));
+                let value = wolfden_api::registry::Value::dword(weight);
+                let values = vec![(common::node::NODE_WEIGHT.to_owned(), Some(value))];
                 return Operation::SetProperties { object: Object::Node(node), values };
             }
             _ => (targets.device, HYBRID_SIZE),
         };
+
         Operation::SetQuorum {
             resource: resource.map(Into::into),
             kind: Some(kind),

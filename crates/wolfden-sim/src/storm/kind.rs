@@ -187,6 +187,7 @@ impl Settings {
                 ..base
             },
         };
+
         Settings {
             action_interval_ms: settings.action_interval_ms * settings.time_scale(),
             duration_ms: settings.duration_ms * settings.time_scale(),
@@ -224,7 +225,8 @@ impl Settings {
 
     fn for_witness_survival(self) -> Settings {
         let nodes = if self.seed.is_multiple_of(3) { 4 } else { 2 };
-        let (model, dynamic_quorum) = (self.hybrid_model(), self.dynamic_quorum);
+        let model = self.hybrid_model();
+        let dynamic_quorum = self.dynamic_quorum;
         Settings {
             nodes,
             model,
@@ -236,7 +238,8 @@ impl Settings {
     }
 
     fn for_split_brain(self) -> Settings {
-        let (nodes, model) = (if self.seed.is_multiple_of(3) { 2 } else { 4 }, self.hybrid_model());
+        let nodes = if self.seed.is_multiple_of(3) { 2 } else { 4 };
+        let model = self.hybrid_model();
         Settings {
             nodes,
             model,
@@ -415,6 +418,7 @@ impl Settings {
         } else {
             self.model
         };
+
         Settings {
             nodes,
             model,

@@ -134,8 +134,8 @@ pub fn build_cluster(settings: &Settings, replicas: Replicas) -> Result<World, V
     }
 }
 
-/// Runs a storm, and returns its world too. `prepare` gets that when the cluster is built, before
-/// the first fault.
+/// Runs a storm, and returns its world too. `prepare` gets the world when the cluster is built,
+/// before the first fault.
 pub fn run_observed(
     settings: Settings,
     trace: bool,
@@ -144,7 +144,7 @@ pub fn run_observed(
     let mut storm = Storm::new(&settings, Sabotage::default(), Replicas::Independent, trace);
     storm.build(&settings);
     prepare(&mut storm.world);
-    play(storm, settings, None)
+    run_phases(storm, settings, None)
 }
 
 /// Runs a storm with these actions or, with `None`, actions generated from its seed.
@@ -157,11 +157,15 @@ pub fn run_with_actions(
 ) -> Run {
     let mut storm = Storm::new(&settings, sabotage, Replicas::Independent, trace);
     storm.build(&settings);
-    play(storm, settings, actions).0
+    run_phases(storm, settings, actions).0
 }
 
 /// Runs both phases of a storm whose cluster is built.
-fn play(mut storm: Storm, settings: Settings, actions: Option<&[TimedAction]>) -> (Run, World) {
+fn run_phases(
+    mut storm: Storm,
+    settings: Settings,
+    actions: Option<&[TimedAction]>,
+) -> (Run, World) {
     let mut settled_after_ms = 0;
     let mut performed = Vec::new();
     storm.started_at = storm.world.now();
@@ -174,11 +178,13 @@ fn play(mut storm: Storm, settings: Settings, actions: Option<&[TimedAction]>) -
             }
         }
     }
+
     let violated_at_ms =
         if storm.violation.is_some() { storm.world.now().since(storm.started_at).0 } else { 0 };
     if storm.violation.is_none() {
         settled_after_ms = storm.run_liveness_phase(&settings);
     }
+
     let outcome = Outcome {
         settings,
         acknowledged: storm.invariants.acknowledged.count(),
@@ -221,10 +227,12 @@ impl Storm {
         self.run_for(2_000);
         for n in 2..=settings.nodes {
             if let Err(refusal) = self.world.join(&format!("n{n}")) {
-                return self.fail("heals", format!("n{n} cannot join: {refusal}"));
+                self.fail("heals", format!("n{n} cannot join: {refusal}"));
+                return;
             }
             self.run_for(1_000);
         }
+
         let device = self.world.next_guid();
         assert_eq!(
             device, FIRST_ID,
@@ -233,6 +241,7 @@ impl Storm {
         for g in 1..=settings.groups {
             self.build_group(g, settings, &mut rng);
         }
+
         let values = vec![(
             common::cluster::DYNAMIC_QUORUM_ENABLED.to_owned(),
             Some(Value::dword(u32::from(settings.dynamic_quorum))),
@@ -242,8 +251,11 @@ impl Storm {
             self.build_quorum(device, kind, settings);
         }
         if settings.kind == Kind::SharedVolumes {
-            VOLUME_DISKS.into_iter().for_each(|name| self.build_volume(name));
+            for name in VOLUME_DISKS {
+                self.build_volume(name);
+            }
         }
+
         let quarantine =
             (!settings.quarantines).then_some((common::cluster::QUARANTINE_THRESHOLD, 0));
         let heartbeats = [
@@ -258,10 +270,12 @@ impl Storm {
             object: Object::Cluster,
             values: values.collect(),
         });
+
         if settings.rolling_crashes || settings.skew {
             self.restart_all(settings, &mut rng);
         }
         self.run_for(2_000 * settings.time_scale());
+
         self.world.set_storm(StormConditions {
             fault_rates: settings.fault_rates,
             is_setup_done: true,
@@ -270,6 +284,7 @@ impl Storm {
             wrong_clocks: settings.kind == Kind::WrongClocks,
         });
         self.world.remember_resources();
+
         if let Some(mut timing) = self.world.devices().get(&device).map(|device| device.timing) {
             let fault = DeviceFault::Slow(Millis(settings.witness_latency_ms));
             if let Err(error) =
@@ -277,6 +292,7 @@ impl Storm {
             {
                 self.fail("heals", format!("before any fault was injected, {error}"));
             }
+
             if matches!(settings.kind, Kind::WitnessSurvival | Kind::SplitBrain) {
                 // An arbitration may last longer than a lease.
                 timing.min_wait_ms = *rng.pick(&[300, 600, 1_500]).unwrap_or(&0);
@@ -291,7 +307,10 @@ impl Storm {
     /// Kills all services and restarts them in the same millisecond.
     fn restart_all(&mut self, settings: &Settings, rng: &mut Rng) {
         let ids: Vec<NodeId> = self.world.machines().keys().copied().collect();
-        ids.iter().for_each(|id| self.world.kill_service(*id));
+        for id in &ids {
+            self.world.kill_service(*id);
+        }
+
         // The monotonic clock of a running service never jumps.
         if settings.skew {
             for id in &ids {
@@ -303,7 +322,10 @@ impl Storm {
                 });
             }
         }
-        ids.iter().for_each(|id| self.world.start(*id));
+
+        for id in &ids {
+            self.world.start(*id);
+        }
         self.run_for(5_000 * settings.time_scale());
     }
 
@@ -315,6 +337,7 @@ impl Storm {
             name: format!("G{number}"),
             group_type: None,
         });
+
         if number == 1 && settings.seed.is_multiple_of(ISOLATION_EVERY_NTH_SEED) {
             // It keeps running without a lease, and still must not run twice.
             let values = vec![(
@@ -323,6 +346,7 @@ impl Storm {
             )];
             self.submit_setup(Operation::SetProperties { object: Object::Group(group), values });
         }
+
         let mut previous = None;
         for index in 1..=MAX_RESOURCES_PER_GROUP {
             // Ids do not depend on the number of resources, so that a list of actions fits a
@@ -331,6 +355,7 @@ impl Storm {
             if index > settings.resources {
                 continue;
             }
+
             let name = format!("G{number}R{index}");
             self.targets.resources.push((id, name.clone()));
             let type_name = "Simulated".to_owned();
@@ -341,7 +366,8 @@ impl Storm {
                 type_name: type_name.into(),
                 separate_monitor: false,
             });
-            // Several restarts in a row and long periods try more than the defaults do.
+
+            // Several restarts in a row and long periods exercise more cases than the defaults do.
             let values = [
                 (common::resource::PENDING_TIMEOUT, 1_000),
                 (common::resource::RESTART_THRESHOLD, 3),
@@ -354,6 +380,7 @@ impl Storm {
             let values =
                 values.map(|(name, value)| (name.to_owned(), Some(Value::dword(value)))).to_vec();
             self.submit_setup(Operation::SetProperties { object: Object::Resource(id), values });
+
             if settings.nodes > 2 && rng.chance_permille(100) {
                 let node = NodeId(u32::try_from(rng.between(2, settings.nodes)).unwrap_or(2));
                 self.submit_setup(Operation::RemovePossibleOwner {
@@ -368,6 +395,7 @@ impl Storm {
                 });
             }
         }
+
         self.submit_setup(Operation::OnlineGroup {
             group: group.into(),
             node: None,
@@ -378,7 +406,8 @@ impl Storm {
     fn build_volume(&mut self, name: &str) {
         let id = self.world.next_guid();
         let group = wolfden_api::GroupRef::Name("Available Storage".to_owned());
-        let (name, type_name) = (name.to_owned(), DISK_TYPE.to_owned().into());
+        let name = name.to_owned();
+        let type_name = DISK_TYPE.to_owned().into();
         self.submit_setup(Operation::CreateResource {
             id,
             group,
@@ -386,6 +415,7 @@ impl Storm {
             type_name,
             separate_monitor: false,
         });
+
         self.submit_setup(Operation::OnlineResource {
             resource: id.into(),
             options: Default::default(),
@@ -399,10 +429,13 @@ impl Storm {
         let Some(group) =
             self.world.newest_state().and_then(|s| s.find_group("Cluster Group")).map(|g| g.id)
         else {
-            return self.fail("heals", "there is no core group".to_owned());
+            self.fail("heals", "there is no core group".to_owned());
+            return;
         };
+
         let type_name = if kind == Witness::Disk { DISK_TYPE } else { SHARE_TYPE };
-        let (name, type_name) = (WITNESS.to_owned(), type_name.to_owned());
+        let name = WITNESS.to_owned();
+        let type_name = type_name.to_owned();
         self.submit_setup(Operation::CreateResource {
             id,
             group: group.into(),
@@ -410,6 +443,7 @@ impl Storm {
             type_name: type_name.into(),
             separate_monitor: false,
         });
+
         self.submit_setup(Operation::OnlineResource {
             resource: id.into(),
             options: Default::default(),
@@ -423,13 +457,15 @@ impl Storm {
         while self.violation.is_none() && !is_online(&self.world) {
             self.run_for(50);
             if self.world.now() > limit {
-                return self.fail(
+                self.fail(
                     "heals",
                     "the quorum resource does not come online before any fault was injected"
                         .to_owned(),
                 );
+                return;
             }
         }
+
         let size = if settings.model == Model::DiskOnly { LEGACY_SIZE } else { HYBRID_SIZE };
         self.submit_setup(Operation::SetQuorum {
             resource: Some(id.into()),
@@ -439,6 +475,7 @@ impl Storm {
         });
         self.targets.device = Some(id);
         self.run_for(QUORUM_SETUP_TIMEOUT_MS);
+
         let is_hosted =
             self.world.newest_state().and_then(|s| s.quorum.witness.as_ref()?.host).is_some();
         if !is_hosted {
@@ -480,6 +517,7 @@ impl Storm {
         if let Err(violation) = self.invariants.check(&self.world) {
             self.violation.get_or_insert(violation);
         }
+
         for observation in self.world.take_observations() {
             let line = format!("{} {observation:?}", self.world.now().0);
             for byte in line.bytes() {
@@ -535,8 +573,16 @@ impl Storm {
                 self.world.record_action(action.to_string());
                 self.world.submit(*node, command.clone());
             }
-            Action::Write(node, count) => (0..*count).for_each(|_| self.write(*node)),
-            Action::Read(node, count) => (0..*count).for_each(|_| self.read(*node)),
+            Action::Write(node, count) => {
+                for _ in 0..*count {
+                    self.write(*node);
+                }
+            }
+            Action::Read(node, count) => {
+                for _ in 0..*count {
+                    self.read(*node);
+                }
+            }
         }
         self.observe();
     }
@@ -564,6 +610,7 @@ impl Storm {
                 .set_storm(StormConditions { fault_rates: FaultRates::NONE, ..self.world.storm() });
         }
         self.world.repair_hardware();
+
         let ids: Vec<NodeId> = self.world.machines().keys().copied().collect();
         for id in &ids {
             self.world.thaw(*id);
@@ -575,10 +622,12 @@ impl Storm {
             }
             self.world.start(*id);
         }
+
         let default = Behaviour::healthy();
         for (resource, _) in &self.targets.resources {
             self.world.change_behaviour(*resource, &[], |behaviour| *behaviour = default);
         }
+
         let start = self.world.now();
         let mut clear_at = start;
         // What a majority has lost to restored backups is gone for good.
@@ -591,18 +640,19 @@ impl Storm {
         } else {
             liveness::unsettled
         };
+
         // Settling takes a number of detection times and a number of flushes.
         let mut scale =
             settings.time_scale().max(self.world.storm().fault_rates.max_disk_ms / 1_000);
         while self.violation.is_none() {
-            scale = scale.max(
-                self.world
-                    .newest_state()
-                    .map_or(0, |state| state.longest_grace_timeout().0 / 1_000),
-            );
+            let grace_s = self
+                .world
+                .newest_state()
+                .map_or(0, |state| state.longest_grace_timeout().0 / 1_000);
+            scale = scale.max(grace_s);
             self.run_for(200 * scale);
-            // A service that was stopped in an orderly way during the storm ends now at the latest;
-            // it starts again.
+
+            // A service that was asked to stop during the storm may have exited only now.
             for id in &ids {
                 self.world.start(*id);
             }
@@ -614,6 +664,7 @@ impl Storm {
                 may_force = false;
                 self.force_quorum_on_newest();
             }
+
             if unsettled(&self.world).is_empty() {
                 self.run_for(1_000 * scale);
                 // Vote changes may still have been in progress; then it has not settled yet.
@@ -624,6 +675,7 @@ impl Storm {
                     break;
                 }
             }
+
             if self.world.now().since(start).0 > SETTLE_LIMIT.0 * scale {
                 let unsettled = unsettled(&self.world);
                 let message = format!(
@@ -639,20 +691,25 @@ impl Storm {
     /// If no node has quorum, forces it on the node with the newest log; the others join that node.
     fn force_quorum_on_newest(&mut self) {
         let is_quorate = |m: &Machine| m.holds_lease(self.world.now());
+        if self.world.machines().values().any(is_quorate) {
+            return;
+        }
+
         let newest = self
             .world
             .machines()
             .values()
             .max_by_key(|m| (m.lineage, raft_log::last_position(&m.stored)));
-        let Some(newest) =
-            newest.filter(|_| !self.world.machines().values().any(is_quorate)).map(|m| m.id)
-        else {
-            return;
-        };
+        let Some(newest) = newest.map(|m| m.id) else { return };
+
         let ids: Vec<NodeId> = self.world.machines().keys().copied().collect();
-        ids.iter().for_each(|id| self.world.kill_service(*id));
+        for id in &ids {
+            self.world.kill_service(*id);
+        }
         self.world.start_with_force_quorum(newest);
-        ids.iter().for_each(|id| self.world.start_with_prevent_quorum(*id));
+        for id in &ids {
+            self.world.start_with_prevent_quorum(*id);
+        }
     }
 
     /// Releases all quarantined nodes.

@@ -48,6 +48,7 @@ pub fn to_scenario(shrunk: &ShrunkStorm) -> String {
             violation.message.trim_end_matches("; ")
         );
     }
+
     let _ = writeln!(
         text,
         "# {} of {original_action_count} actions of the storm are left. It is replayed, and shrunk \
@@ -58,6 +59,7 @@ pub fn to_scenario(shrunk: &ShrunkStorm) -> String {
     for (name, value) in settings.to_pairs() {
         let _ = writeln!(text, "# {name} {value}");
     }
+
     let networks = if settings.networks > 1 {
         format!(" networks {}", settings.networks)
     } else {
@@ -71,6 +73,7 @@ pub fn to_scenario(shrunk: &ShrunkStorm) -> String {
             let _ = writeln!(text, "resource G{g}R{r} in G{g}{depends} set PendingTimeout 1000");
         }
     }
+
     text.push_str(match settings.model {
         Model::NodeMajority => "",
         Model::NodeAndDiskMajority => "disk Witness\nquorum node and disk Witness\n",
@@ -86,6 +89,7 @@ pub fn to_scenario(shrunk: &ShrunkStorm) -> String {
             );
         }
     }
+
     let _ = writeln!(text, "dynamic quorum {}", if settings.dynamic_quorum { "on" } else { "off" });
     let _ = writeln!(
         text,
@@ -95,10 +99,12 @@ pub fn to_scenario(shrunk: &ShrunkStorm) -> String {
     if !settings.quarantines {
         text.push_str("set QuarantineThreshold 0\n");
     }
-    (1..=settings.groups).for_each(|g| {
+
+    for g in 1..=settings.groups {
         let _ = writeln!(text, "online G{g}");
-    });
+    }
     text.push_str("after 10s\nbegin\n");
+
     let names = object_names(settings, super::FIRST_ID);
     let mut last = 0;
     for TimedAction { at_ms: at, action } in actions {
@@ -114,6 +120,7 @@ pub fn to_scenario(shrunk: &ShrunkStorm) -> String {
         }
         text.push('\n');
     }
+
     let _ = writeln!(
         text,
         "at {}ms\n# faults off: everything has to settle",
@@ -152,6 +159,7 @@ fn request_line(node: &NodeId, command: &Command, names: &VecMap<Guid, String>) 
         Some(NodeRef::Id(id)) => format!(" {word} n{id}"),
         Some(NodeRef::Name(name)) => format!(" {word} {name}"),
     };
+
     let text = match operation {
         Operation::MoveGroup { group, to, options } if *options == ChangeOptions::default() => {
             format!("move {}{}", group_name(group)?, node_clause("to", to))

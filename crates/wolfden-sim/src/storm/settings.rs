@@ -54,7 +54,7 @@ pub struct Settings {
     pub storage_faults: bool,
     /// A quorum device that is wiped.
     pub wipes: bool,
-    /// Disks of nodes that are slow, or fail and end the service.
+    /// Disks of nodes that are slow, or fail and stop the service.
     pub disk_faults: bool,
     /// The quorum model changes, and a fault hits its owner while it does.
     pub quorum_changes: bool,
@@ -90,6 +90,7 @@ impl Settings {
             65..=79 => Model::NodeAndFileShareMajority,
             _ => Model::NodeMajority,
         };
+
         let nodes =
             *rng.pick(&[1, 2, 2, 2, 2, 2, 2, 2, 3, 3, 3, 4, 4, 4, 5, 5, 6, 7]).unwrap_or(&2);
         // The commonest real cluster is two nodes and a witness that votes beside them.
@@ -98,12 +99,14 @@ impl Settings {
             2 if nodes == 2 => Model::NodeAndDiskMajority,
             _ => model,
         };
-        // Those of a lab, and the defaults of Windows Server 2016 and of its successors.
+
+        // A lab's heartbeats, or the defaults of Windows Server 2016 and of its successors.
         let (heartbeat_delay, heartbeat_threshold) = match rng.between(0, 9) {
             0 => (1_000, 10),
             1 => (1_000, 20),
             _ => (250, 4),
         };
+
         let has_witness = model.witness().is_some();
         let storage = has_witness && rng.chance_permille(600);
         let wipes = storage && rng.chance_permille(200);

@@ -47,12 +47,14 @@ pub fn shrink(
         run_with_actions(settings, sabotage, None, false);
     let invariant = outcome.violation.as_ref()?.invariant;
     let original_action_count = actions.len();
+
     let mut search =
         Search { sabotage, invariant, settings, actions, outcome, runs: 1, max_runs, progress };
     if violated_at_ms > 0 && search.outcome.settled_after_ms == 0 {
         // Cut the storm off after the violation.
         search.try_settings(Settings { duration_ms: violated_at_ms + 1, ..settings });
     }
+
     loop {
         let before = (search.actions.len(), search.settings);
         search.shrink_actions();
@@ -61,6 +63,7 @@ pub fn shrink(
             break;
         }
     }
+
     let Search { settings, actions, outcome, runs, .. } = search;
     Some(ShrunkStorm { settings, actions, outcome, original_action_count, runs })
 }
@@ -75,6 +78,7 @@ impl Search<'_> {
         if self.is_exhausted() {
             return false;
         }
+
         self.runs += 1;
         let run = run_with_actions(settings, self.sabotage, Some(&actions), false);
         let reproduces =
@@ -87,6 +91,7 @@ impl Search<'_> {
             self.settings = settings;
             self.outcome = run.outcome;
         }
+
         (self.progress)(self.runs, self.actions.len());
         reproduces
     }
@@ -112,6 +117,7 @@ impl Search<'_> {
                     from = until;
                 }
             }
+
             if chunk_len == 1 && !has_shrunk {
                 break;
             }
@@ -135,6 +141,7 @@ impl Search<'_> {
                 self.try_settings(Settings { resources, ..self.settings });
             }
         }
+
         self.try_settings(Settings { fault_rates: FaultRates::NONE, ..self.settings });
         let rates = self.settings.fault_rates;
         self.try_settings(Settings {
@@ -143,6 +150,7 @@ impl Search<'_> {
         });
         self.try_settings(Settings { witness_latency_ms: 0, ..self.settings });
         self.try_settings(Settings { skew: false, ..self.settings });
+
         // The storm may end soon after its last action.
         let last = self.actions.last().map_or(0, |timed| timed.at_ms);
         for duration_ms in [last + 1, last + 2_000, last + 10_000] {

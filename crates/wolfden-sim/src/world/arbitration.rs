@@ -46,7 +46,7 @@ pub struct Arbitration {
     pub attempt: u64,
     pub monitor: MonitorKey,
     pub challenge: Challenge<NodeId>,
-    /// The record that is on its way to the device.
+    /// The record that is being written to the device.
     pub proposed: Option<Reservation<NodeId>>,
     /// The calls that wait for the result.
     pub requesters: Vec<Requester>,
@@ -71,6 +71,7 @@ impl World {
         let Some(state) = self.state_of(node) else { return false };
         let Some(record) = state.resources.get(&resource) else { return false };
         let Some(kind) = Device::kind_of(&record.config.type_name) else { return false };
+
         let device = Device::for_resource(state, resource, kind);
         self.devices.insert(resource, device);
         true
@@ -93,7 +94,7 @@ impl World {
             0 => 1,
             slow => self.random.devices.between(1, slow),
         };
-        Millis(device_ms + self.draw_device_delay(node, resource).0)
+        Millis(device_ms + self.random_device_delay(node, resource).0)
     }
 
     /// Handles the device-specific part of an entry point. `online_ms`: the delay of the Online
@@ -165,6 +166,7 @@ impl World {
         let Some(machine) = self.machines.get(&node) else { return };
         let name =
             self.state_of(node).map_or_else(|| resource.to_string(), |s| s.resource_name(resource));
+
         let line = Notice::new(
             machine.clock(self.now),
             Level::Information,
@@ -191,6 +193,7 @@ impl World {
         let now = self.now;
         let Some(timing) = self.devices.get(&resource).map(|d| d.timing) else { return };
         let Some(machine) = self.machines.get_mut(&node) else { return };
+
         let monotonic_ms = machine.monotonic_ms(now);
         if let Some(reservation) = machine
             .reservations
@@ -198,8 +201,10 @@ impl World {
             .filter(|d| !d.timer(timing).is_lost(monotonic_ms))
         {
             reservation.is_arbitrated |= matches!(requester, Requester::Arbitrate(_));
-            return self.on_arbitration_won(node, resource, &[requester]);
+            self.on_arbitration_won(node, resource, &[requester]);
+            return;
         }
+
         if let Some(arbitration) = machine.arbitrations.get_mut(&resource) {
             // A later round of arbitration replaces an earlier one.
             arbitration
@@ -208,6 +213,7 @@ impl World {
             arbitration.requesters.push(requester);
             return;
         }
+
         let challenge = Challenge::new(Contender { node, key: machine.incarnation }, timing);
         machine.arbitrations.insert(
             resource,
@@ -219,6 +225,7 @@ impl World {
                 requesters: vec![requester],
             },
         );
+
         let incarnation = machine.incarnation;
         let at = now + self.access_time(node, resource);
         self.schedule(
@@ -239,29 +246,35 @@ impl World {
         let is_reachable = self.can_reach_device(node, resource);
         let Some(device) = self.devices.get_mut(&resource) else { return };
         let Some(machine) = self.machines.get_mut(&node) else { return };
-        let (incarnation, monotonic_ms) = (machine.incarnation, machine.monotonic_ms(now));
+        let incarnation = machine.incarnation;
+        let monotonic_ms = machine.monotonic_ms(now);
         let Some(arbitration) =
             machine.arbitrations.get_mut(&resource).filter(|c| c.attempt == attempt)
         else {
             return;
         };
+
         if !is_reachable {
             let requesters = arbitration.requesters.clone();
             machine.arbitrations.remove(&resource);
-            return self.on_arbitration_lost(
+            self.on_arbitration_lost(
                 node,
                 resource,
                 &requesters,
                 ERROR_NOT_READY,
                 "the device cannot be reached",
             );
+            return;
         }
+
         if let Some((serial, write_started)) = pending_write
-            && let Some(proposed) =
-                arbitration.proposed.take().filter(|_| serial == device.record_serial)
+            && let Some(proposed) = arbitration.proposed.take()
+            && serial == device.record_serial
         {
             let tenure = proposed.generation;
-            (device.record, device.record_serial) = (proposed, serial + 1);
+            device.record = proposed;
+            device.record_serial = serial + 1;
+
             let requesters = arbitration.requesters.clone();
             let is_arbitrated = requesters.iter().any(|p| matches!(p, Requester::Arbitrate(_)));
             let reservation = HeldReservation {
@@ -272,6 +285,7 @@ impl World {
             };
             machine.arbitrations.remove(&resource);
             machine.reservations.insert(resource, reservation);
+
             let due = now + Millis(device.timing.interval_ms);
             self.schedule(
                 due,
@@ -279,11 +293,14 @@ impl World {
             );
             self.record_write(node, resource, TAKES_RESERVATION);
             self.log_resource(node, resource, "the reservation is ours.");
-            return self.on_arbitration_won(node, resource, &requesters);
+            self.on_arbitration_won(node, resource, &requesters);
+            return;
         }
+
         // No write was pending, or another node wrote meanwhile: poll again.
         let was_watching = arbitration.challenge.is_watching();
-        let (serial, wait_ms) = (device.record_serial, device.timing.challenge_wait_ms());
+        let serial = device.record_serial;
+        let wait_ms = device.timing.challenge_wait_ms();
         let other_holder =
             device.record.holder.as_ref().map(|h| h.node).filter(|holder| *holder != node);
         match arbitration.challenge.observe(monotonic_ms, &device.record) {
@@ -296,6 +313,7 @@ impl World {
                     );
                     self.log_resource(node, resource, &text);
                 }
+
                 let at = now + self.access_time(node, resource);
                 let pending_write = Some((serial, monotonic_ms));
                 self.schedule(
@@ -309,6 +327,7 @@ impl World {
                     let text = format!("node {holder} has it; waiting {wait_ms} ms for a defence.");
                     self.log_resource(node, resource, &text);
                 }
+
                 let at = now + Millis(ms);
                 self.schedule(
                     at,
@@ -417,18 +436,21 @@ impl World {
                 .state_of(node)
                 .and_then(|s| s.resources.get(&resource))
                 .is_some_and(|r| r.config.in_maintenance);
+
         let Some(device) = self.devices.get_mut(&resource) else { return };
         let timing = device.timing;
         let Some(machine) = self.machines.get_mut(&node) else { return };
-        let (incarnation, monotonic_ms) = (machine.incarnation, machine.monotonic_ms(now));
+        let incarnation = machine.incarnation;
+        let monotonic_ms = machine.monotonic_ms(now);
         let Some(reservation) =
             machine.reservations.get_mut(&resource).filter(|d| d.tenure == tenure)
         else {
             return;
         };
+
         let Some(write_started) = write_started else {
             let at = now + self.access_time(node, resource);
-            return self.schedule(
+            self.schedule(
                 at,
                 SimEvent::Defend {
                     node,
@@ -438,39 +460,41 @@ impl World {
                     write_started: Some(monotonic_ms),
                 },
             );
+            return;
         };
+
         if !is_reachable {
-            // Like the real type, a disk in maintenance mode outlasts its absence, unless it is the
-            // quorum resource.
+            // Like the real type, a disk in maintenance mode does not fail while it is unreachable,
+            // unless it is the quorum resource.
             let is_tolerated = is_in_maintenance
                 && device.kind == wolfden_api::Witness::Disk
                 && !reservation.is_arbitrated;
             if reservation.timer(timing).is_lost(monotonic_ms) && !is_tolerated {
-                return self.lose_device(node, resource, "it could not be defended in time");
+                self.lose_device(node, resource, "it could not be defended in time");
+                return;
             }
             let at = now + Millis(reservation.timer(timing).retry_ms());
-            return self.schedule(
+            self.schedule(
                 at,
                 SimEvent::Defend { node, incarnation, resource, tenure, write_started: None },
             );
+            return;
         }
+
         if device.record.defend(&Contender { node, key: incarnation }).is_err() {
             let text = match &device.record.holder {
                 Some(holder) => format!("node {} has taken the reservation", holder.node),
                 None => "the reservation was removed externally".to_owned(),
             };
             self.record_read(node, resource);
-            return self.lose_device(node, resource, &text);
+            self.lose_device(node, resource, &text);
+            return;
         }
+
         device.record_serial += 1;
         reservation.defended_ms = write_started;
-        let due = now
-            + Millis(
-                timing
-                    .interval_ms
-                    .saturating_sub(monotonic_ms.saturating_sub(write_started))
-                    .max(1),
-            );
+        let write_ms = monotonic_ms.saturating_sub(write_started);
+        let due = now + Millis(timing.interval_ms.saturating_sub(write_ms).max(1));
         self.record_write(node, resource, "defends");
         self.schedule(
             due,
@@ -486,6 +510,7 @@ impl World {
             machine.instances.get(&resource).is_some_and(|i| i.is_running && i.call.is_none());
         let generation =
             self.state_of(node).and_then(|s| s.resources.get(&resource)).map(|r| r.generation);
+
         self.record_device_event(
             node,
             resource,
@@ -494,6 +519,7 @@ impl World {
             None,
         );
         self.log_resource(node, resource, &format!("the reservation is lost: {text}."));
+
         // Notify the Cluster service first: it has to stop everything on this node.
         if reservation.is_arbitrated {
             let event = Event::QuorumResourceLost { resource };
@@ -502,7 +528,7 @@ impl World {
                 SimEvent::Deliver { node, incarnation, event: Box::new(event) },
             );
         }
-        if let Some(generation) = generation.filter(|_| runs) {
+        if runs && let Some(generation) = generation {
             self.report_device_failure(node, resource, generation, Cause::EventSignalled, text);
         }
     }
@@ -514,8 +540,10 @@ impl World {
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let arbitration = machine.arbitrations.remove(&resource);
         let contender = Contender { node, key: machine.incarnation };
+
         if machine.reservations.remove(&resource).is_some()
-            && let Some(device) = self.devices.get_mut(&resource).filter(|_| is_reachable)
+            && is_reachable
+            && let Some(device) = self.devices.get_mut(&resource)
         {
             if device.record.is_held_by(&contender) {
                 device.record.release(&contender);
@@ -524,6 +552,7 @@ impl World {
             self.record_write(node, resource, "releases the reservation");
             self.log_resource(node, resource, "the reservation is given up.");
         }
+
         if let Some(arbitration) = arbitration {
             self.abort_arbitration(node, resource, arbitration);
         }
@@ -557,6 +586,7 @@ impl World {
             .filter(|(_, instance)| instance.is_running || instance.is_falsely_online)
             .map(|(id, _)| *id);
         machine.unreported_losses.extend(lost);
+
         machine.instances.retain(|_, instance| instance.monitor != monitor);
         machine.reservations.retain(|_, reservation| reservation.monitor != monitor);
         machine.arbitrations.retain(|_, arbitration| arbitration.monitor != monitor);

@@ -38,6 +38,7 @@ impl World {
         for node in nodes {
             change(self.behaviours.by_node.entry((resource, *node)).or_insert(*common));
         }
+
         for node in self.machines.keys().copied().collect::<Vec<_>>() {
             self.schedule_health_check(node, resource);
         }

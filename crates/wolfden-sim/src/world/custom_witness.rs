@@ -25,7 +25,7 @@ pub(super) struct CustomWitness {
     resource: Guid,
     /// The world time at which the testbed's time is 0.
     origin: Time,
-    /// When the world will come by next.
+    /// When the next poll is scheduled.
     poll_at: Option<Time>,
     /// The nodes whose service has called Arbitrate, and not yet Release.
     arbitrated: VecSet<NodeId>,
@@ -81,16 +81,17 @@ impl World {
         &self,
     ) -> Result<&[arbitration::Violation], &arbitration::Error> {
         let Some(witness) = &self.custom_witness else { return Ok(&[]) };
-        witness
-            .testbed
-            .error
-            .as_ref()
-            .map_or(Ok(witness.testbed.outcome.violations.as_slice()), Err)
+        match &witness.testbed.error {
+            Some(error) => Err(error),
+            None => Ok(witness.testbed.outcome.violations.as_slice()),
+        }
     }
 
     pub(crate) fn apply_to_custom_witness(&mut self, node: NodeId, action: Action) {
         self.poll_custom_witness();
-        self.custom_witness.iter_mut().for_each(|witness| witness.testbed.apply(node.0, action));
+        if let Some(witness) = &mut self.custom_witness {
+            witness.testbed.apply(node.0, action);
+        }
     }
 
     /// Passes an entry point on, if the resource is the custom witness. Returns whether it is.
@@ -106,6 +107,7 @@ impl World {
         else {
             return false;
         };
+
         witness.testbed.run_until(self.now.since(witness.origin).0);
         let entry = match entry {
             EntryPoint::Open(_) => {
@@ -155,6 +157,7 @@ impl World {
         let Some(mut witness) = self.custom_witness.take() else { return };
         witness.testbed.run_until(self.now.since(witness.origin).0);
         self.update_testbed(&mut witness);
+
         witness.testbed.outcome.calls.clear();
         for line in std::mem::take(&mut witness.testbed.outcome.log) {
             self.log_custom_witness(&witness, line);
@@ -162,6 +165,7 @@ impl World {
         for (node, notification) in std::mem::take(&mut witness.testbed.notifications) {
             self.notify_service(NodeId(node), witness.resource, notification);
         }
+
         if let Some(at) =
             witness.testbed.next_at().map(|at| Time(witness.origin.0.saturating_add(at)))
             && witness.poll_at.is_none_or(|scheduled| at < scheduled || scheduled <= self.now)
@@ -169,15 +173,20 @@ impl World {
             witness.poll_at = Some(at);
             self.schedule(at, SimEvent::PollHost);
         }
+
         let is_paused = |id: &NodeId| witness.testbed.is_paused(id.0);
         let paused: VecSet<NodeId> = self.machines.keys().copied().filter(is_paused).collect();
         let before = std::mem::replace(&mut witness.paused, paused.clone());
         self.custom_witness = Some(witness);
-        paused.iter().filter(|id| !before.contains(*id)).for_each(|id| self.freeze_service(*id));
-        before.iter().filter(|id| !paused.contains(*id)).for_each(|id| self.thaw(*id));
+        for id in paused.iter().filter(|id| !before.contains(*id)) {
+            self.freeze_service(*id);
+        }
+        for id in before.iter().filter(|id| !paused.contains(*id)) {
+            self.thaw(*id);
+        }
     }
 
-    /// An instance ends with its service, as in a power failure.
+    /// An instance is killed with its service, as in a power failure.
     fn update_testbed(&mut self, witness: &mut CustomWitness) {
         let open = witness.testbed.open_nodes();
         for node in open.iter().copied().map(NodeId) {
@@ -186,14 +195,16 @@ impl World {
                 witness.testbed.apply(node.0, Action::Kill);
             }
         }
+
         for node in self.machines.keys().copied().collect::<Vec<_>>() {
             let resource = witness.resource;
-            let distance = self.draw_device_delay(node, resource);
+            let distance = self.random_device_delay(node, resource);
             witness.testbed.set_path(node.0, !self.can_reach_device(node, resource), distance.0);
         }
     }
 
-    /// A defence never ends, so its device calls would keep a cluster from settling.
+    /// Device calls are logged at debug level: a defence never ends, so they would otherwise keep a
+    /// cluster from settling.
     fn log_custom_witness(&mut self, witness: &CustomWitness, line: LogLine) {
         let node = NodeId(line.node);
         let Some(machine) = self.machines.get(&node) else { return };
@@ -229,7 +240,8 @@ impl World {
                 )
             }
             Notification::QuorumLost => {
-                return self.deliver_hosted_event(node, Event::QuorumResourceLost { resource });
+                self.deliver_hosted_event(node, Event::QuorumResourceLost { resource });
+                return;
             }
             Notification::ResourceFailed => {
                 let Some(record) =

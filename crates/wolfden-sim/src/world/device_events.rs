@@ -51,8 +51,8 @@ impl World {
         }
     }
 
-    /// The record, in world time. Heartbeats stand just before the challenge that follows them; the
-    /// rest is in order.
+    /// The record, in world time. Heartbeats are listed just before the challenge that follows
+    /// them; the rest is in order.
     pub fn device_events(&self) -> impl Iterator<Item = &Event> {
         self.recorders.device_events.iter().flat_map(|record| &record.events)
     }
@@ -78,17 +78,21 @@ impl World {
     pub(super) fn record_missed_heartbeats(&mut self, node: NodeId, resource: Guid) {
         let events = self.take_heartbeats(node, resource).unwrap_or_default();
         if let Some(record) = &mut self.recorders.device_events {
-            events.into_iter().for_each(|event| record.push(event));
+            for event in events {
+                record.push(event);
+            }
         }
     }
 
     /// The holder's last heartbeats at this node, and those that were due since, up to the
-    /// threshold. `None` if none was.
+    /// threshold. `None` if no heartbeat was missed.
     fn take_heartbeats(&mut self, node: NodeId, resource: Guid) -> Option<Vec<Event>> {
         let holder = self.devices.get(&resource)?.record.holder.as_ref()?.node;
         let arrived = self.recorders.device_events.as_mut()?.heartbeats.remove(&(holder, node))?;
         let settings = self.state_of(node)?.heartbeats_between(node, holder);
-        let (name, sender) = (&self.machines.get(&node)?.name, &self.machines.get(&holder)?.name);
+        let name = &self.machines.get(&node)?.name;
+        let sender = &self.machines.get(&holder)?.name;
+
         let last = *arrived.last()?;
         let due = (1..=u64::from(settings.threshold)).map(|count| last + count * settings.delay.0);
         let missed =
@@ -134,11 +138,9 @@ impl World {
         {
             return;
         }
-        let (Some(record), Some(machine)) =
-            (&mut self.recorders.device_events, self.machines.get(&node))
-        else {
-            return;
-        };
+
+        let Some(record) = &mut self.recorders.device_events else { return };
+        let Some(machine) = self.machines.get(&node) else { return };
         record.push(Event { content, ..Event::new(self.now.0, &machine.name, kind, text) });
     }
 

@@ -35,6 +35,7 @@ impl World {
         let Some(engine) = &mut machine.engine else { return };
         self.output.steps += 1;
         self.output.last_stepped = Some(id);
+
         // A real node checks its storage path periodically, and so notices a cut about as late.
         let event = if engine.state().shared_volumes().next().is_none() {
             event
@@ -48,6 +49,7 @@ impl World {
         };
         let effects = engine.step(now, event);
         follow_configuration(&mut self.sites, engine.state());
+
         if id == APPLY_AHEAD_NODE
             && matches!(self.apply_mode, ApplyMode::Traced)
             && let Some(job) = engine.next_apply_job()
@@ -57,6 +59,7 @@ impl World {
         let incarnation = machine.incarnation;
         self.record_leader(id);
         self.record_step(id, &effects);
+
         for effect in effects {
             let may_end_service =
                 !matches!(effect, Effect::Notice(_) | Effect::Send { .. } | Effect::Call { .. });
@@ -71,8 +74,10 @@ impl World {
                 break;
             }
         }
+
         self.notify_observer(ObservationPoint::Step);
         self.run_watchdog(id);
+
         let Some(machine) = self.machines.get(&id) else { return };
         let Some(engine) = &machine.engine else { return };
         if let Some(due) = engine.next_deadline() {
@@ -90,11 +95,12 @@ impl World {
     /// The real watchdog also kills monitors whose Terminate has returned. A simulated Terminate
     /// leaves nothing behind.
     pub(super) fn run_watchdog(&mut self, id: NodeId) {
-        let Some(machine) = self.machines.get_mut(&id).filter(|_| !self.sabotage.no_watchdog)
-        else {
+        if self.sabotage.no_watchdog {
             return;
-        };
+        }
+        let Some(machine) = self.machines.get_mut(&id) else { return };
         let Some(engine) = &machine.engine else { return };
+
         let mut overdue = Vec::new();
         let mut next_check: Option<Time> = None;
         for monitor in engine.monitors_running_without_lease() {
@@ -105,6 +111,7 @@ impl World {
                 overdue.push(monitor);
             }
         }
+
         if std::mem::replace(&mut machine.next_watchdog_check, next_check) != next_check
             && let Some(at) = next_check
         {
@@ -123,7 +130,7 @@ impl World {
                 self.call_resource(id, resource, monitor, generation, &entry, arguments);
             }
             Effect::KillMonitor { monitor, culprit } => {
-                // The process ends at once, with everything that it started; the service is
+                // The process exits at once, with everything that it started; the service is
                 // notified a moment later.
                 self.kill_monitor(id, monitor, culprit);
             }
@@ -190,6 +197,7 @@ impl World {
                 if self.machines.get(&id).is_some_and(|machine| machine.restarts_after_stop) {
                     self.schedule(self.now + Millis(1), SimEvent::Start { node: id });
                 }
+
                 self.notify_observer(ObservationPoint::Step);
                 self.output.running_version += 1;
                 if let Some(machine) = self.machines.get_mut(&id) {
@@ -205,9 +213,10 @@ impl World {
 
     /// Crashes a monitor process, if it hosts any resource.
     pub fn crash_monitor(&mut self, id: NodeId, monitor: MonitorKey) {
-        if self.machines.get(&id).is_some_and(|m| {
+        let hosts_resources = self.machines.get(&id).is_some_and(|m| {
             m.engine.is_some() && m.instances.values().any(|i| i.monitor == monitor)
-        }) {
+        });
+        if hosts_resources {
             self.kill_monitor(id, monitor, None);
         }
     }
@@ -231,7 +240,9 @@ impl World {
             .values()
             .find(|m| m.instances.get(&resource).is_some_and(|i| i.is_online));
         let Some(machine) = host else { return false };
-        let (id, monitor) = (machine.id, machine.instances[&resource].monitor);
+
+        let id = machine.id;
+        let monitor = machine.instances[&resource].monitor;
         let resources = machine
             .instances
             .iter()
@@ -256,8 +267,8 @@ impl World {
         );
     }
 
-    /// Ends a monitor process with all its resources, and schedules `loss`, the notification of the
-    /// service.
+    /// Kills a monitor process with all its resources, and schedules `loss`, the notification of
+    /// the service.
     fn end_monitor(&mut self, id: NodeId, monitor: MonitorKey, loss: Event) {
         self.output.running_version += 1;
         self.on_monitor_exit(id, monitor);
@@ -270,24 +281,26 @@ impl World {
     }
 
     fn persist(&mut self, id: NodeId, n: u64, mut writes: Vec<Write>) {
-        let mut delay = Millis(
-            self.random
-                .main
-                .between(self.storm.fault_rates.min_disk_ms, self.storm.fault_rates.max_disk_ms),
-        );
+        let rates = self.storm.fault_rates;
+        let mut delay = Millis(self.random.main.between(rates.min_disk_ms, rates.max_disk_ms));
         let Some(machine) = self.machines.get_mut(&id) else { return };
         if machine.disk_fails {
             self.output.observations.push(Observation::Action(format!(
                 "the disk of node {id} fails; its service ends"
             )));
-            return self.end_abruptly(id, Process::Crashed);
+            self.end_abruptly(id, Process::Crashed);
+            return;
         }
+
         if machine.extra_disk_latency_ms > 0 {
             delay = Millis(delay.0 + self.random.devices.between(0, machine.extra_disk_latency_ms));
         }
         if self.sabotage.entries_altered && id == TAMPERED_NODE {
-            writes.iter_mut().for_each(alter_entries);
+            for write in &mut writes {
+                alter_entries(write);
+            }
         }
+
         let after = machine.pending_writes.back().map_or(self.now, |(_, _, at)| *at);
         let at = after.max(self.now + delay);
         machine.pending_writes.push_back((n, writes, at));
@@ -301,22 +314,16 @@ impl World {
 
     /// Sends a message. It may be lost, delayed or duplicated.
     pub(super) fn send(&mut self, from: NodeId, to: NodeId, mut message: PeerMessage) {
-        let copies = if self.random.main.chance_permille(self.storm.fault_rates.duplication) {
-            2
-        } else {
-            1
-        };
+        let rates = self.storm.fault_rates;
+        let copies = if self.random.main.chance_permille(rates.duplication) { 2 } else { 1 };
         if self.sabotage.snapshot_altered && to == TAMPERED_NODE {
             alter_snapshot(&mut message);
         }
+
         for message in std::iter::repeat_n(message, copies) {
-            let delay =
-                Millis(self.random.main.between(
-                    self.storm.fault_rates.min_delay_ms,
-                    self.storm.fault_rates.max_delay_ms,
-                ));
-            if !self.random.main.chance_permille(self.storm.fault_rates.loss)
-                && let Some(distance) = self.draw_link_delay(from, to)
+            let delay = Millis(self.random.main.between(rates.min_delay_ms, rates.max_delay_ms));
+            if !self.random.main.chance_permille(rates.loss)
+                && let Some(distance) = self.random_link_delay(from, to)
             {
                 self.schedule(self.now + delay + distance, SimEvent::Message { from, to, message });
             }
@@ -335,13 +342,18 @@ impl World {
         let id = self.executing_node(caller, resource, entry);
         self.record_call(caller, id, resource, entry);
         self.output.running_version += 1;
+
         let mut behaviour = self.behaviour_on(id, resource);
-        let is_non_device_open = matches!(entry, EntryPoint::Open(spec) if Device::kind_of(&spec.resource_type.name).is_none());
+        let is_non_device_open = matches!(
+            entry,
+            EntryPoint::Open(spec) if Device::kind_of(&spec.resource_type.name).is_none()
+        );
         let is_device = if is_non_device_open {
             self.devices.contains_key(&resource)
         } else {
             self.ensure_device(caller, resource)
         };
+
         let sabotage = self.sabotage;
         let Some(machine) = self.machines.get_mut(&id) else { return };
         let incarnation = machine.incarnation;
@@ -354,8 +366,10 @@ impl World {
                 status: Status::Terminated,
                 is_stray: true,
             };
-            return self.schedule(at, SimEvent::Report { node: id, incarnation, report });
+            self.schedule(at, SimEvent::Report { node: id, incarnation, report });
+            return;
         }
+
         if self.external.resources.contains(&resource) {
             // Only for bookkeeping: the real reports come from the external host.
             let _ = machine.call(resource, monitor, generation, entry, &mut Behaviour::default());
@@ -370,6 +384,7 @@ impl World {
             });
             return;
         }
+
         let mut reports = machine.call(resource, monitor, generation, entry, &mut behaviour);
         if *entry == EntryPoint::Terminate && sabotage.terminate_report_lost {
             reports.clear();
@@ -378,6 +393,7 @@ impl World {
             let at = self.now + DEADLOCK_TIMEOUT;
             self.schedule(at, SimEvent::Hung { node: id, incarnation, resource });
         }
+
         self.store_behaviour(id, resource, behaviour);
         if matches!(entry, EntryPoint::Configure(_)) {
             self.schedule_health_check(id, resource);
@@ -386,6 +402,7 @@ impl World {
             let online_ms = take_online(&mut reports);
             self.call_quorum_device(id, resource, monitor, generation, entry, online_ms);
         }
+
         if sabotage.online_too_soon && *entry == EntryPoint::Online {
             let at = self.now + Millis(1);
             let report =
@@ -414,8 +431,9 @@ impl World {
             is_final && matches!(status, Status::Online | Status::Offline | Status::Failed(_));
         let delay = if is_call_result { delay + behaviour.report_delay_ms } else { delay };
         let at = self.now + Millis(delay.max(1));
+
         if status == Status::Opened {
-            return match self.queue.last_pushed_at(at) {
+            match self.queue.last_pushed_at(at) {
                 Some(SimEvent::Opened {
                     node: queued_node,
                     incarnation: queued_incarnation,
@@ -427,8 +445,10 @@ impl World {
                     at,
                     SimEvent::Opened { node, incarnation, calls: vec![(resource, generation)] },
                 ),
-            };
+            }
+            return;
         }
+
         let report = StatusReport { at, resource, generation, status, is_stray: false };
         if is_call_result && (behaviour.duplicate_reports || behaviour.report_delay_ms > 0) {
             // A duplicate, which is delivered even if no call is waiting for it.
@@ -448,6 +468,7 @@ impl World {
             .state_of(caller)
             .and_then(|s| s.resources.get(&resource)?.config.possible_owners.clone());
         let Some(possible) = possible else { return caller };
+
         let other = self
             .machines
             .values()

@@ -48,7 +48,7 @@ pub(super) enum SimEvent {
         node: NodeId,
         resource: Guid,
     },
-    /// A monitor has ended.
+    /// A monitor has exited.
     MonitorGone {
         node: NodeId,
         incarnation: u64,
@@ -143,6 +143,7 @@ impl World {
                 {
                     return;
                 }
+
                 if machine.frozen {
                     // The write is durable; the process is notified when it is thawed.
                     self.schedule(
@@ -169,10 +170,11 @@ impl World {
                     );
                     return;
                 }
+
                 self.output.running_version += 1;
                 // The sabotage's premature report leaves the resource as it is.
-                if report.is_stray && self.sabotage.online_too_soon || machine.apply_report(&report)
-                {
+                let is_premature = report.is_stray && self.sabotage.online_too_soon;
+                if is_premature || machine.apply_report(&report) {
                     if report.status == Status::Failed(wolfden_api::call::Cause::LeaseLost) {
                         machine.unreported_losses.remove(&report.resource);
                     }
@@ -190,11 +192,13 @@ impl World {
                     return;
                 };
                 if machine.frozen {
-                    return self.schedule(
+                    self.schedule(
                         self.now + FROZEN_RETRY_INTERVAL,
                         SimEvent::Opened { node, incarnation, calls },
                     );
+                    return;
                 }
+
                 let open = calls
                     .into_iter()
                     .filter(|(resource, _)| machine.instances.contains_key(resource));
@@ -231,9 +235,10 @@ impl World {
                 else {
                     return;
                 };
+
                 if machine.is_responsive() {
-                    let (monitor, culprit) =
-                        (instance.monitor, Some((resource, "Terminate".to_owned())));
+                    let monitor = instance.monitor;
+                    let culprit = Some((resource, "Terminate".to_owned()));
                     self.step(node, Event::MonitorHung { monitor, culprit });
                 }
             }
@@ -301,7 +306,7 @@ impl World {
         self.machines.get(&node).is_some_and(|m| m.incarnation == incarnation)
     }
 
-    /// Marks the losses of this monitor as reported. Those of another monitor that ended at the
+    /// Marks the losses of this monitor as reported. Those of another monitor that exited at the
     /// same time are reported later.
     fn clear_reported_losses(&mut self, node: NodeId, monitor: MonitorKey) {
         let Some(machine) = self.machines.get_mut(&node) else { return };
@@ -325,6 +330,7 @@ impl World {
                 machine.stored.write(&writes);
             }
         }
+
         let hard = machine.stored.hard_state;
         machine.confirmed = (hard.term, hard.commit);
         self.record_commits(node);
@@ -333,7 +339,7 @@ impl World {
         }
     }
 
-    /// Ends the resources of a machine whose service is gone, or frozen beyond its lease.
+    /// Stops the resources of a machine whose service is gone, or frozen beyond its lease.
     fn check_orphans(&mut self, node: NodeId, incarnation: u64) {
         let now = self.now;
         self.output.running_version += 1;
@@ -341,16 +347,18 @@ impl World {
         else {
             return;
         };
+
         if machine.engine.is_none() {
             machine.end_resources_unless_isolated(now);
-            let next = machine.isolated_until.values().min().copied();
-            return next
-                .into_iter()
-                .for_each(|at| self.schedule(at, SimEvent::CheckOrphans { node, incarnation }));
+            if let Some(at) = machine.isolated_until.values().min().copied() {
+                self.schedule(at, SimEvent::CheckOrphans { node, incarnation });
+            }
+            return;
         }
         if !machine.frozen {
             return;
         }
+
         let lease = machine
             .engine
             .as_ref()
@@ -366,14 +374,12 @@ impl World {
             .filter(|(id, i)| i.is_running && *isolated.get(id).unwrap_or(&lease) <= now);
         let lost: Vec<(Guid, u64)> =
             expired.map(|(id, i)| (*id, i.call.map_or(0, |c| c.0))).collect();
-        let (reservations, arbitrations) = match lease <= now {
-            true => (
-                std::mem::take(&mut machine.reservations),
-                std::mem::take(&mut machine.arbitrations),
-            ),
-            false => Default::default(),
-        };
+
+        let mut reservations = VecMap::new();
+        let mut arbitrations = VecMap::new();
         if lease <= now {
+            reservations = std::mem::take(&mut machine.reservations);
+            arbitrations = std::mem::take(&mut machine.arbitrations);
             self.abandon_custom_witness(node);
         }
         let arbitrated: Vec<Guid> =
@@ -381,9 +387,11 @@ impl World {
         for (resource, arbitration) in arbitrations {
             self.abort_arbitration(node, resource, arbitration);
         }
+
         if let Some(at) = isolated.values().copied().chain([lease]).filter(|end| *end > now).min() {
             self.schedule(at, SimEvent::CheckOrphans { node, incarnation });
         }
+
         for (resource, generation) in lost {
             let Some(machine) = self.machines.get_mut(&node) else { return };
             if let Some(instance) = machine.instances.get_mut(&resource) {
@@ -392,6 +400,7 @@ impl World {
                 instance.stop();
                 instance.call = None;
             }
+
             let record = machine.engine.as_ref().and_then(|e| e.state().resources.get(&resource));
             let generation = record.map_or(generation, |r| r.generation);
             let status = Status::Failed(wolfden_api::call::Cause::LeaseLost);
@@ -401,6 +410,7 @@ impl World {
                 SimEvent::Report { node, incarnation, report },
             );
         }
+
         for resource in arbitrated {
             let event = Box::new(Event::QuorumResourceLost { resource });
             self.schedule(

@@ -98,6 +98,7 @@ impl World {
         let Some(mut host) = self.external.host.take() else { return };
         let deadline = host.poll(self);
         self.external.host = Some(host);
+
         let Some(at) = deadline.map(|at| at.max(self.now)) else { return };
         if self.external.deadline.is_none_or(|scheduled| at < scheduled || scheduled <= self.now) {
             self.external.deadline = Some(at);

@@ -46,6 +46,7 @@ impl World {
             World::empty(seed, Sabotage::default(), ApplyMode::Shared(apply_cache.clone()));
         world.now = START.max(Time(state.at.0 + 1));
         follow_configuration(&mut world.sites, state);
+
         let index = state.applied.max(1);
         let data = apply_cache.encode(state.clone());
         let stored = |data: Bytes, voters: &Voters| StoredState {
@@ -53,6 +54,7 @@ impl World {
             snapshot: RaftSnapshot { index, term: 1, voters: voters.clone(), data },
             ..StoredState::default()
         };
+
         let voters = &state.quorum.voters;
         if let Some(witness) = &state.quorum.witness {
             let mut device = Device::for_resource(state, witness.resource, witness.kind);
@@ -69,9 +71,11 @@ impl World {
             }
             world.devices.insert(witness.resource, device);
         }
+
+        // Request ids must not collide with those that the copy remembers.
         world.counters.next_incarnation =
             1 + state.nodes.values().map(|n| n.incarnation).max().unwrap_or(0);
-        // Request ids must not collide with those that the copy remembers.
+
         for node in state.nodes.values() {
             let mut machine = world.new_machine(
                 node.id,
@@ -89,8 +93,11 @@ impl World {
     /// `None`: no node runs, or code outside the simulator takes part.
     #[must_use]
     pub fn snapshot(&self) -> Option<Snapshot> {
-        let state =
-            self.newest_state().filter(|_| !self.has_host() && self.custom_witness.is_none())?;
+        if self.has_host() || self.custom_witness.is_some() {
+            return None;
+        }
+        let state = self.newest_state()?;
+
         let devices = self
             .devices
             .iter()
@@ -127,24 +134,28 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
-    /// A copy, as [`World::from_state`] makes it; or, of a world that continues a running cluster,
-    /// one that does so too.
+    /// A copy, as [`World::from_state`] makes it. If the original world continues a running
+    /// cluster, so does the copy.
     #[must_use]
     pub fn world(&self, seed: u64) -> World {
-        let (state, is_resumed) = (&self.state, self.resumed.is_some());
+        let state = &self.state;
+        let is_resumed = self.resumed.is_some();
         let mut copy = if is_resumed {
             World::for_resuming(seed, state)
         } else {
             World::from_state(seed, state)
         };
+
         copy.networks = self.networks.clone();
         copy.sites = self.sites.clone();
         copy.faults = self.faults.clone();
         copy.behaviours = self.behaviours.clone();
         for (resource, kind, timing, is_broken) in self.devices.iter().copied() {
             let device = copy.devices.entry(resource).or_insert_with(|| Device::new(kind, timing));
-            (device.timing, device.is_broken) = (timing, is_resumed && is_broken);
+            device.timing = timing;
+            device.is_broken = is_resumed && is_broken;
         }
+
         if let Some(running) = &self.resumed {
             copy.resume_members(state);
             for (node, is_frozen) in running.iter().copied() {

@@ -42,7 +42,7 @@ pub struct CheckFault {
     pub hangs: bool,
 }
 
-/// Where the health checks of an instance stand. Times are world time.
+/// The state of an instance's health checks. Times are world time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CheckState {
     Unscheduled,
@@ -50,7 +50,7 @@ pub enum CheckState {
         check: HealthCheck,
         at: Time,
     },
-    /// Nothing ends this but the end of the monitor, at the latest when DeadlockTimeout expires.
+    /// Lasts until the monitor exits, at the latest when DeadlockTimeout expires.
     Hung {
         check: HealthCheck,
         deadline: Time,
@@ -61,7 +61,8 @@ impl World {
     /// Schedules the next health check of a resource, if it is online on this node and a check has
     /// a fault there.
     pub(super) fn schedule_health_check(&mut self, node: NodeId, resource: Guid) {
-        let (behaviour, now) = (self.behaviour_on(node, resource), self.now);
+        let behaviour = self.behaviour_on(node, resource);
+        let now = self.now;
         if [behaviour.looks_alive, behaviour.is_alive] == [CheckFault::default(); 2] {
             return;
         }
@@ -70,6 +71,7 @@ impl World {
         else {
             return;
         };
+
         let (check, elapsed) = next_check(instance.timing, now.since(instance.online_since));
         let at = instance.online_since + elapsed;
         instance.health_check = CheckState::Scheduled { check, at };
@@ -89,8 +91,8 @@ impl World {
                 }
             }
             CheckState::Hung { check, deadline } if deadline <= now => {
-                let (monitor, culprit) =
-                    (instance.monitor, Some((resource, check.entry_point().to_owned())));
+                let monitor = instance.monitor;
+                let culprit = Some((resource, check.entry_point().to_owned()));
                 if self.machines[&node].frozen {
                     self.schedule(
                         now + FROZEN_RETRY_INTERVAL,
@@ -108,11 +110,14 @@ impl World {
         let mut behaviour = self.behaviour_on(node, resource);
         let fault = behaviour.check_mut(check);
         if fault.hangs {
-            return self.hang_in_check(node, resource, check);
+            self.hang_in_check(node, resource, check);
+            return;
         }
         if fault.failures == 0 {
-            return self.schedule_health_check(node, resource);
+            self.schedule_health_check(node, resource);
+            return;
         }
+
         fault.failures -= 1;
         self.store_behaviour(node, resource, behaviour);
         match check {

@@ -18,7 +18,7 @@ use super::ActiveFaults;
 use super::World;
 use crate::machine::Machine;
 
-/// A history in the making.
+/// A history that is being recorded.
 #[derive(Default)]
 pub(super) struct HistoryRecorder {
     builder: HistoryBuilder,
@@ -34,7 +34,7 @@ struct Service {
     observer: NodeObserver,
     /// The resources that it has last reported as not stopped.
     active: BTreeSet<Guid>,
-    /// It has reported a fatal error, so its end was not asked for.
+    /// The service has reported a fatal error, so its exit counts as a crash.
     has_failed: bool,
 }
 
@@ -65,14 +65,18 @@ impl World {
             recorder.add_process(self, machine, process);
         }
         recorder.observe_faults(self);
+
         // The lanes begin with the replicated state, so what comes before it is no incident.
         let mut machines: Vec<&Machine> = self.machines.values().collect();
         machines.sort_by_key(|machine| {
             Reverse((machine.lineage, self.state_of(machine.id).map(|state| state.applied)))
         });
-        machines.into_iter().for_each(|machine| recorder.observe_state(self.now, machine, &[]));
-        // This completes the starting point: what follows in the same millisecond has happened to
-        // it.
+        for machine in machines {
+            recorder.observe_state(self.now, machine, &[]);
+        }
+
+        // This completes the initial state: later records of the same millisecond are changes to
+        // that state.
         recorder.add_cuts(self);
         self.recorders.history = Some(Box::new(RefCell::new(recorder)));
     }
@@ -117,22 +121,20 @@ impl World {
 
     /// Records a step of an engine, before its effects are executed.
     pub(super) fn record_step(&self, id: NodeId, effects: &[Effect]) {
-        let (Some(recorder), Some(machine)) = (&self.recorders.history, self.machines.get(&id))
-        else {
-            return;
-        };
+        let Some(recorder) = &self.recorders.history else { return };
+        let Some(machine) = self.machines.get(&id) else { return };
+
         let mut recorder = recorder.borrow_mut();
         recorder.observe_faults(self);
         recorder.observe_state(self.now, machine, effects);
         recorder.observe_node(self.now, machine, effects);
     }
 
-    /// Records that a service is about to start, or has been frozen, thawed or ended.
+    /// Records that a service is about to start, has been frozen or thawed, or has exited.
     pub(super) fn record_process(&self, id: NodeId, process: Process) {
-        let (Some(recorder), Some(machine)) = (&self.recorders.history, self.machines.get(&id))
-        else {
-            return;
-        };
+        let Some(recorder) = &self.recorders.history else { return };
+        let Some(machine) = self.machines.get(&id) else { return };
+
         let mut recorder = recorder.borrow_mut();
         recorder.observe_cuts(self);
         recorder.add_process(self, machine, process);
@@ -150,6 +152,7 @@ impl HistoryRecorder {
         let has_failed = self.services.get(&node).is_some_and(|service| service.has_failed);
         let state =
             if process == Process::Stopped && has_failed { Process::Crashed } else { process };
+
         if state == Process::Running {
             self.orphans.remove(&node);
         } else if let Some(service) = self.services.get(&node) {
@@ -170,14 +173,17 @@ impl HistoryRecorder {
         };
         let service = self.services.entry(machine.name.clone()).or_insert_with(new_service);
         service.has_failed |= effects.iter().any(|effect| matches!(effect, Effect::Fatal(_)));
+
         let mut records = Vec::new();
         service.observer.observe(at, machine.clock(at), engine, effects, &mut records);
         for record in records {
             match record.fact {
                 Fact::Resource { resource, activity: Activity::Stopped, .. } => {
-                    _ = service.active.remove(&resource)
+                    service.active.remove(&resource);
                 }
-                Fact::Resource { resource, .. } => _ = service.active.insert(resource),
+                Fact::Resource { resource, .. } => {
+                    service.active.insert(resource);
+                }
                 _ => {}
             }
             self.builder.add(record);
@@ -188,7 +194,9 @@ impl HistoryRecorder {
         let Some(engine) = &machine.engine else { return };
         let mut records = Vec::new();
         self.states.entry(machine.lineage).or_default().observe(at, engine, effects, &mut records);
-        records.into_iter().for_each(|record| self.builder.add(record));
+        for record in records {
+            self.builder.add(record);
+        }
     }
 
     fn observe_faults(&mut self, world: &World) {
@@ -199,7 +207,7 @@ impl HistoryRecorder {
     fn observe_orphans(&mut self, world: &World) {
         for (node, resources) in &mut self.orphans {
             let machine = world.machines.values().find(|machine| machine.name == *node);
-            // The monitors of a dead service end within moments, and nobody is served meanwhile.
+            // The monitors of a dead service exit within moments, and nobody is served meanwhile.
             let is_kept = |machine: &Machine, id: &Guid| {
                 machine.engine.is_some() || machine.isolated_until.contains_key(id)
             };
@@ -209,6 +217,7 @@ impl HistoryRecorder {
                         && m.instances.get(id).is_some_and(|instance| instance.is_running)
                 })
             };
+
             for resource in resources.extract_if(.., |id| !runs(id)) {
                 let fact = Fact::Resource {
                     node: node.clone(),
@@ -227,12 +236,13 @@ impl HistoryRecorder {
         let broken_devices =
             || world.devices.iter().filter(|(_, device)| device.is_broken).map(|(id, _)| id);
         let RawCuts { connections, sites, devices } = &self.cuts;
-        if *connections == world.faults
+        let is_unchanged = *connections == world.faults
             && sites.iter().eq(down_sites())
-            && devices.iter().map(|(id, _)| id).eq(broken_devices())
-        {
+            && devices.iter().map(|(id, _)| id).eq(broken_devices());
+        if is_unchanged {
             return;
         }
+
         let with_name = |id: &Guid| {
             let known = devices.iter().find(|(known, _)| known == id).cloned();
             known.unwrap_or_else(|| (*id, world.resource_name(*id)))
@@ -247,13 +257,16 @@ impl HistoryRecorder {
 
     fn add_cuts(&mut self, world: &World) {
         let name = |id: &NodeId| world.machines.get(id).map(|machine| machine.name.clone());
-        let ends = |(from, to): (NodeId, NodeId)| name(&from).zip(name(&to)).filter(|_| from != to);
+        let ends = |(from, to): (NodeId, NodeId)| {
+            if from == to { None } else { name(&from).zip(name(&to)) }
+        };
         let partial = world
             .faults
             .network_cuts
             .iter()
             .map(|(from, to, _)| (*from, *to))
             .filter(|link| !world.faults.cuts.contains(link));
+
         let cuts = Cuts {
             links: world.faults.cuts.iter().copied().filter_map(ends).collect(),
             partial_links: partial.filter_map(ends).collect(),

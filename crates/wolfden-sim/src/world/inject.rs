@@ -52,6 +52,7 @@ impl World {
                 {
                     self.require_site(other)?;
                 }
+
                 match fault {
                     SiteFault::Power { is_on: true } => self.start_site(site),
                     SiteFault::Power { is_on: false } => {
@@ -72,6 +73,7 @@ impl World {
                     .values()
                     .map(|machine| (machine.id, side_of(&machine.name)))
                     .collect();
+
                 self.sites.repair_links();
                 self.faults.network_cuts.clear();
                 for (a, side_a) in &sides {
@@ -87,10 +89,9 @@ impl World {
             }
             Fault::Witness { cut } => {
                 let witness = self.current_state()?.quorum_resource().map(|resource| resource.id);
-                witness
-                    .and_then(|id| self.devices.get_mut(&id))
-                    .ok_or(SimError::NoWitness)?
-                    .is_broken = *cut;
+                let device =
+                    witness.and_then(|id| self.devices.get_mut(&id)).ok_or(SimError::NoWitness)?;
+                device.is_broken = *cut;
             }
             Fault::Device { device: name, fault } => {
                 let id = self.find_resource(name)?;

@@ -93,13 +93,13 @@ impl World {
             | EntryPoint::Cancel
             | EntryPoint::CheckDrain => return,
         };
-        let (Some(caller), Some(host)) = (self.machines.get(&caller_id), self.machines.get(&node))
-        else {
-            return;
-        };
+
+        let Some(caller) = self.machines.get(&caller_id) else { return };
+        let Some(host) = self.machines.get(&node) else { return };
         let Some(engine) = &caller.engine else { return };
         let state = engine.state();
         let Some(record) = state.resources.get(&resource) else { return };
+
         let call = ResourceCall {
             node,
             resource,
@@ -125,10 +125,12 @@ impl World {
     /// Records the entries that a machine's store has newly committed.
     pub(super) fn record_commits(&mut self, node: NodeId) {
         let Some(machine) = self.machines.get_mut(&node) else { return };
-        let (commit, lineage) = (machine.stored.hard_state.commit, machine.lineage);
+        let commit = machine.stored.hard_state.commit;
+        let lineage = machine.lineage;
         for index in machine.recorded_commit + 1..=commit {
             if let Some(entry) = raft_log::entry(&machine.stored, index) {
-                let (term, digest) = (entry.term, Some(raft_log::digest(entry)));
+                let term = entry.term;
+                let digest = Some(raft_log::digest(entry));
                 self.output.facts.push(Fact::Committed { node, lineage, index, term, digest });
             }
         }
@@ -140,7 +142,9 @@ impl World {
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let Some(engine) = &machine.engine else { return };
         if engine.is_leader() && engine.term() != machine.recorded_leader_term {
-            let (voter, lineage, term) = (machine.voter, machine.lineage, engine.term());
+            let voter = machine.voter;
+            let lineage = machine.lineage;
+            let term = engine.term();
             machine.recorded_leader_term = term;
             self.output.facts.push(Fact::BecameLeader { voter, lineage, term });
         }

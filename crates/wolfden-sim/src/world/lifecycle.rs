@@ -58,17 +58,18 @@ impl World {
     /// lineage. If the store never belonged to a cluster, it cannot be forced and the service does
     /// not start.
     pub fn start_with_force_quorum(&mut self, id: NodeId) {
-        let draw = self.random.devices.next_u64();
+        let tie_breaker = self.random.devices.next_u64();
         let Some(machine) = self.machines.get_mut(&id).filter(|m| m.engine.is_none()) else {
             return;
         };
         machine.end_resources();
+
         let mut stored = machine.stored.clone();
         match stored.force_sole_voter(machine.voter) {
             Ok(()) => {
                 // Raise the lineage first: a forced store that kept its old lineage would form a
                 // second majority.
-                machine.lineage = Lineage { number: machine.lineage.number + 1, tie_breaker: draw };
+                machine.lineage = Lineage { number: machine.lineage.number + 1, tie_breaker };
                 machine.rejoining = None;
                 machine.stored = stored;
                 machine.reset_recorded_progress();
@@ -82,21 +83,26 @@ impl World {
     }
 
     fn start_with(&mut self, id: NodeId, mode: StartMode) {
-        let (incarnation, seed, sabotage) =
-            (self.counters.next_incarnation, self.random.seed, self.sabotage.engine);
-        let networks = self.networks.networks_of(id.0).filter(|_| self.networks.has_several());
-        let interfaces = networks.map(|network| format!("10.{network}.0.{id}/16")).collect();
-        if self
-            .machines
-            .get(&id)
-            .is_none_or(|machine| machine.engine.is_some() || machine.rejoining.is_some())
-        {
+        let incarnation = self.counters.next_incarnation;
+        let seed = self.random.seed;
+        let sabotage = self.sabotage.engine;
+        let interfaces = if self.networks.has_several() {
+            let networks = self.networks.networks_of(id.0);
+            networks.map(|network| format!("10.{network}.0.{id}/16")).collect()
+        } else {
+            Vec::new()
+        };
+
+        let Some(machine) = self.machines.get(&id) else { return };
+        if machine.engine.is_some() || machine.rejoining.is_some() {
             return;
         }
+
         self.record_process(id, Process::Running);
         let Some(machine) = self.machines.get_mut(&id) else { return };
         self.counters.next_incarnation += 1;
         self.output.running_version += 1;
+
         machine.end_resources();
         machine.end_service();
         machine.incarnation = incarnation;
@@ -107,6 +113,7 @@ impl World {
         }
         machine.replay_end = machine.stored.last_index();
         machine.stopped = false;
+
         let config = EngineConfig {
             node: id,
             voter: machine.voter,
@@ -124,6 +131,7 @@ impl World {
         let engine =
             Engine::with_apply_mode(self.apply_mode.clone(), config, machine.stored.clone(), now);
         machine.engine = Some(engine.expect("a store that the engine wrote is valid"));
+
         let minutes = machine.utc_offset_minutes;
         self.step(id, self.media_sense(id));
         self.step(id, Event::UtcOffset { minutes });
@@ -164,13 +172,14 @@ impl World {
         self.end_abruptly(id, Process::ServiceKilled);
     }
 
-    /// Like [`World::kill_service`]; `end` is what the history says of it.
+    /// Like [`World::kill_service`]; `end` is the process state that the history records.
     pub(super) fn end_abruptly(&mut self, id: NodeId, end: Process) {
         self.notify_observer(ObservationPoint::Step);
         let linger = self.random.main.between(0, 50);
         let now = self.now;
         let rolls_back = self.sabotage.store_rolls_back;
         let Some(machine) = self.machines.get_mut(&id) else { return };
+
         let lease =
             machine.engine.as_ref().and_then(Engine::runs_until).map(|l| machine.to_world_time(l));
         if machine.engine.is_some() {
@@ -180,6 +189,7 @@ impl World {
         if rolls_back && let Some(before) = machine.previous_store.take() {
             machine.stored = *before;
         }
+
         self.wakeups.remove(&id);
         let noticed_at = lease.map_or(now, |l| l.min(now + Millis(linger)).max(now));
         let incarnation = machine.incarnation;
@@ -209,6 +219,7 @@ impl World {
         };
         machine.frozen = true;
         let process = if machine.is_suspended { Process::Frozen } else { Process::ServiceFrozen };
+
         let lease =
             machine.engine.as_ref().and_then(Engine::runs_until).map(|l| machine.to_world_time(l));
         let incarnation = machine.incarnation;
@@ -227,6 +238,7 @@ impl World {
         machine.is_suspended = false;
         self.output.running_version += 1;
         machine.thawed_at = now;
+
         self.record_faults();
         self.record_process(id, Process::Running);
         self.step(id, self.media_sense(id));
@@ -239,7 +251,7 @@ impl World {
         }
     }
 
-    /// Tells the service that the whole cluster is to stop, as a lab tells each at its end.
+    /// Notifies the service that the whole cluster is stopping, as a lab does when it shuts down.
     pub fn stop_with_cluster(&mut self, id: NodeId) {
         if self.machines.get(&id).is_some_and(Machine::is_responsive) {
             self.step(id, Event::StopCluster);
@@ -254,11 +266,14 @@ impl World {
             .values_mut()
             .find(|machine| machine.is_leader())
             .filter(|machine| machine.id != id);
-        if let Some(from) = leader.and_then(|machine| {
-            machine.engine.as_mut()?.transfer_leadership(id).then_some(machine.id)
-        }) {
+        if let Some(leader) = leader
+            && let Some(engine) = &mut leader.engine
+            && engine.transfer_leadership(id)
+        {
+            let from = leader.id;
             self.step(from, Event::Tick);
         }
+
         self.run_until(self.now + Millis(1_000), |_| {});
         self.machines.get(&id).is_some_and(Machine::is_leader)
     }
@@ -281,7 +296,8 @@ impl World {
         let Some(machine) = self.machines.get(&id).filter(|m| m.rejoining.is_none()) else {
             return;
         };
-        let (voter, lineage) = (machine.voter, machine.lineage);
+        let voter = machine.voter;
+        let lineage = machine.lineage;
         let Some((backup_voter, backup_lineage, stored)) = machine.backup.as_deref().cloned()
         else {
             return;
@@ -289,6 +305,7 @@ impl World {
         if machine.stored.log_position() == stored.log_position() || backup_lineage != lineage {
             return;
         }
+
         let detects_rollback = |other: &Machine| {
             let recorded = other.stored.peer_records.get(&voter);
             recorded.is_some_and(|recorded| !stored.log_position().covers(recorded.position))
@@ -299,6 +316,7 @@ impl World {
         }
         let is_detectable = backup_voter == voter
             && self.machines.values().all(|m| m.id == id || detects_rollback(m));
+
         self.kill_service(id);
         let Some(machine) = self.machines.get_mut(&id) else { return };
         machine.restore_count += 1;
@@ -316,18 +334,20 @@ impl World {
     // ---- rejoining ----
 
     /// `Effect::Rejoin`: the store belongs to a lineage that forced quorum has superseded. The
-    /// service ends, the store is discarded, and the node joins with an empty one.
+    /// service exits, the store is discarded, and the node joins with an empty one.
     pub(super) fn rejoin(&mut self, id: NodeId, lineage: Lineage, via: NodeId) {
         self.notify_observer(ObservationPoint::Step);
         self.counters.rejoins += 1;
         let attempt = self.counters.rejoins;
         let Some(machine) = self.machines.get_mut(&id) else { return };
+
         machine.end_service();
         machine.end_resources();
         machine.is_rolled_back = false;
         machine.stored = StoredState::empty();
         machine.reset_recorded_progress();
         machine.rejoining = Some(Rejoining { attempt, lineage, via, pending_request: None });
+
         self.wakeups.remove(&id);
         self.output.running_version += 1;
         self.record_process(id, Process::Stopped);
@@ -343,6 +363,7 @@ impl World {
             return;
         };
         let name = machine.name.clone();
+
         let is_waiting = pending_request.is_some_and(|(_, contact, incarnation, at)| {
             let is_running = self
                 .machines
@@ -350,6 +371,7 @@ impl World {
                 .is_some_and(|m| m.incarnation == incarnation && m.engine.is_some());
             is_running && self.now.since(at) < REJOIN_TIMEOUT
         });
+
         let is_reachable = |other: NodeId| self.is_connected(id, other);
         let is_candidate = |m: &&Machine| {
             m.id != id && m.is_responsive() && m.lineage >= lineage && is_reachable(m.id)
@@ -359,10 +381,9 @@ impl World {
             .values()
             .filter(is_candidate)
             .max_by_key(|m| (m.lineage, m.id == via, m.id));
+
         let may_ask = !is_waiting || self.sabotage.rejoins_twice;
-        if let Some((contact, incarnation)) =
-            contact.filter(|_| may_ask).map(|m| (m.id, m.incarnation))
-        {
+        if may_ask && let Some((contact, incarnation)) = contact.map(|m| (m.id, m.incarnation)) {
             let ticket = self.counters.next_ticket;
             let pending_request = Some((ticket, contact, incarnation, self.now));
             if !is_waiting
@@ -371,10 +392,12 @@ impl World {
             {
                 rejoining.pending_request = pending_request;
             }
+
             let command = NodeCommand::AddNode { name: name.clone(), address: name };
             let assigned = self.submit(contact, command);
             assert_eq!(assigned, ticket, "tickets are sequential");
         }
+
         self.schedule(self.now + REJOIN_RETRY_INTERVAL, SimEvent::Rejoin { node: id, attempt });
     }
 
@@ -389,6 +412,7 @@ impl World {
             m.rejoining.is_some_and(|r| r.pending_request.is_some_and(|(t, ..)| t == ticket))
         };
         let Some(id) = self.machines.values().find(is_requester).map(|m| m.id) else { return };
+
         let lineage = self.machines.get(&contact).map(|m| m.lineage);
         let (Ok(CommandOutput::Node { node, voter }), Some(lineage)) = (result, lineage) else {
             // Refused: the next attempt retries.
@@ -400,6 +424,7 @@ impl World {
         if *node != id && self.machines.contains_key(node) {
             return;
         }
+
         let Some(mut machine) = self.machines.remove(&id) else { return };
         machine.rejoining = None;
         machine.id = *node;

@@ -1,8 +1,8 @@
 //! The links between machines and their cables: what is cut, and whether a message gets through.
 //!
-//! Nobody is told of a cut link; only heartbeats reveal it. A machine sees at once that its own
-//! cable is pulled. Which machine is on which network is taken from the cluster's state, so that it
-//! also holds for a copy of another cluster.
+//! No node is notified of a cut link; only heartbeats reveal it. A machine sees at once that its
+//! own cable is pulled. Which machine is on which network is taken from the cluster's state, so
+//! that it also holds for a copy of another cluster.
 
 use clusreg::VecSet;
 use wolfden_api::{Guid, NodeId};
@@ -53,6 +53,7 @@ impl World {
         } else {
             self.faults.unplugged.retain(|(other, network)| *other != node || !is_meant(network));
         }
+
         self.output.running_version += 1;
         if self.faults.unplugged.len() != count
             && self.machines.get(&node).is_some_and(Machine::is_responsive)
@@ -107,9 +108,12 @@ impl World {
         if self.faults.cuts.contains(&(from, to)) {
             return false;
         }
-        if from == to || self.faults.network_cuts.is_empty() && self.faults.unplugged.is_empty() {
+        let has_network_faults =
+            !self.faults.network_cuts.is_empty() || !self.faults.unplugged.is_empty();
+        if from == to || !has_network_faults {
             return true;
         }
+
         let route = self
             .routes(from, to)
             .find(|route| network.is_none_or(|network| network == route.remote.id));
@@ -120,6 +124,7 @@ impl World {
                 (to, network.or_else(|| self.networks_of(to).next())),
             ],
         };
+
         let is_broken = |end, network| {
             self.faults.unplugged.contains(&(end, network))
                 || self.faults.network_cuts.contains(&(from, to, network))

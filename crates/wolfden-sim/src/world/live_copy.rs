@@ -1,8 +1,8 @@
 //! A world that continues a running cluster, under the conditions that are in force there.
 //!
-//! The members go on in the incarnations that the state knows, and take over what is online. Had
+//! The members continue in the incarnations that the state knows, and take over what is online. Had
 //! they restarted, failure counts would be reset, groups would fail back and paused nodes would
-//! lose theirs.
+//! lose their groups.
 
 use wolfden_api::call::EntryPoint;
 use wolfden_api::{Guid, Millis, NodeId, Witness, names};
@@ -42,16 +42,16 @@ impl World {
                 let mut world = World::from_state(seed, state);
                 world.copy_custom_witness(state, witness);
                 world.add_devices(state, conditions);
-                state
-                    .resources
-                    .values()
-                    .for_each(|resource| world.set_call_times(resource, conditions));
+                for resource in state.resources.values() {
+                    world.set_call_times(resource, conditions);
+                }
                 world
             }
             ConditionSource::Nodes | ConditionSource::Lab => {
                 World::resume(seed, state, conditions, witness)
             }
         };
+
         // A cluster that keeps changing is copied as it is at the time limit.
         let _ = world.settle();
         if let Some(leader) = conditions.leader.as_deref().and_then(|name| state.find_node(name)) {
@@ -97,8 +97,9 @@ impl World {
                 });
             }
         }
-        // Without quorum the state is that from before the last faults, so these come once it has
-        // been taken over.
+
+        // Without quorum, the state predates the last faults, so they are injected only after the
+        // members have resumed.
         if !conditions.lacks_quorum {
             world.break_paths(state, conditions);
             for (id, device) in world.devices.iter_mut() {
@@ -114,10 +115,12 @@ impl World {
                     .retain(|node| state.groups.get(&held.group).is_none_or(|g| g.owner != *node));
             }
         }
+
         world.resume_members(state);
         world.break_paths(state, conditions);
         for node in state.nodes.values() {
-            let (name, id) = (&node.config.name, node.id);
+            let name = &node.config.name;
+            let id = node.id;
             if conditions.frozen.contains(name) {
                 world.start(id);
                 world.freeze(id);
@@ -127,6 +130,7 @@ impl World {
                 world.kill(id);
             }
         }
+
         for (name, resource) in &conditions.resources {
             let Some(id) = state.find_resource(name).map(|resource| resource.id) else { continue };
             for fault in &resource.faults {
@@ -142,10 +146,11 @@ impl World {
     pub(super) fn resume_members(&mut self, state: &ClusterState) {
         let mut members: Vec<_> =
             state.nodes.values().filter(|node| node.state == NodeState::Up).collect();
-        // The holder of the witness is first to ask for it.
+        // The holder of the witness starts first, so that it is the first to arbitrate.
         members.sort_by_key(|node| Some(node.id) != state.quorum_owner());
-        let (next_incarnation, max_gap_ms) =
-            (self.counters.next_incarnation, MAX_START_GAP_MS / members.len().max(1) as u64);
+
+        let next_incarnation = self.counters.next_incarnation;
+        let max_gap_ms = MAX_START_GAP_MS / members.len().max(1) as u64;
         for node in &members {
             self.counters.next_incarnation = node.incarnation;
             self.start(node.id);
@@ -153,6 +158,7 @@ impl World {
             self.run_for(gap_ms);
         }
         self.counters.next_incarnation = next_incarnation;
+
         let deadline = self.now + LEASE_TIMEOUT;
         while !members.is_empty() && self.now < deadline {
             self.run_for(POLL_INTERVAL_MS);
@@ -168,13 +174,18 @@ impl World {
         else {
             return false;
         };
+
         let mut devices = Vec::new();
         for id in resources {
             let Some(instance) = machine.instances.get_mut(&id) else { continue };
-            (instance.is_running, instance.is_online, instance.online_since) =
-                (true, true, self.now);
-            devices.extend(self.devices.contains_key(&id).then_some((id, instance.monitor)));
+            instance.is_running = true;
+            instance.is_online = true;
+            instance.online_since = self.now;
+            if self.devices.contains_key(&id) {
+                devices.push((id, instance.monitor));
+            }
         }
+
         for (id, monitor) in devices {
             self.call_quorum_device(node, id, monitor, 0, &EntryPoint::Online, Some(1));
         }
@@ -190,7 +201,11 @@ impl World {
         state: &ClusterState,
         resource: &Resource,
     ) -> Option<&mut Device> {
-        let kind = device_kind(resource).filter(|_| self.is_resumed)?;
+        if !self.is_resumed {
+            return None;
+        }
+
+        let kind = device_kind(resource)?;
         let timing = Device::configured_timing(state, resource.id, kind, false);
         let device = self.devices.entry(resource.id).or_insert_with(|| Device::new(kind, timing));
         device.timing = timing;
@@ -204,10 +219,13 @@ impl World {
                 device.is_broken = is_out_of_order(state, resource, conditions);
             }
         }
+
         for site in &conditions.sites {
             self.sites.add_site(&site.name);
-            for device in self.devices.keys().filter(|_| site.witness) {
-                self.sites.place_device(&site.name, *device);
+            if site.witness {
+                for device in self.devices.keys() {
+                    self.sites.place_device(&site.name, *device);
+                }
             }
         }
         for link in &conditions.site_links {
@@ -228,6 +246,7 @@ impl World {
                 None => self.faults.cuts.extend([(from, to)]),
             }
         }
+
         let cables = conditions.unplugged.iter();
         self.faults.unplugged.extend(
             cables.filter_map(|(node, number)| id_of(node).zip(lab_network(state, *number))),
@@ -238,13 +257,16 @@ impl World {
             self.faults.network_cuts.extend(state.lost_links.iter().flat_map(both_ways));
             self.faults.unplugged.extend(state.disconnected.iter().copied());
         }
+
         for resource in conditions.cut_devices.iter().filter_map(|name| state.find_resource(name)) {
             if let Some(device) = self.devices.get_mut(&resource.id) {
                 device.is_broken = true;
             }
         }
         self.faults.storage_cuts.extend(node_ids(state, &conditions.storage_cut));
-        conditions.sites.iter().for_each(|site| self.sites.set_down(&site.name, site.down));
+        for site in &conditions.sites {
+            self.sites.set_down(&site.name, site.down);
+        }
     }
 
     /// Gives a resource one of its measured times, unless it has a behaviour already.
@@ -252,9 +274,13 @@ impl World {
         let Some(measured) = conditions.resources.get(&resource.config.name) else { return };
         let index = usize::try_from(self.random.seed.wrapping_sub(1)).unwrap_or(0);
         let pick = |samples: &[u64]| samples.get(index.checked_rem(samples.len())?).copied();
+
         // The wait for a dead holder's reservation is simulated, and must not count twice.
-        let device = self.devices.get(&resource.id).filter(|_| !measured.is_estimate);
-        let wait_ms = device.map_or(0, |device| device.timing.challenge_wait_ms());
+        let wait_ms = match self.devices.get(&resource.id) {
+            Some(device) if !measured.is_estimate => device.timing.challenge_wait_ms(),
+            Some(_) | None => 0,
+        };
+
         let default = Behaviour::healthy();
         let online_ms = pick(&measured.online_ms)
             .map_or(default.online_ms, |ms| ms.checked_sub(wait_ms).unwrap_or(ms));
@@ -278,10 +304,10 @@ pub fn device_kind(resource: &Resource) -> Option<Witness> {
 /// The quorum resource, if its type is not built in.
 #[must_use]
 pub fn custom_witness(state: &ClusterState) -> Option<&Resource> {
-    let resource = state.quorum_resource().filter(|_| state.quorum.witness.is_some())?;
+    let resource = state.quorum_resource()?;
     let is_built_in =
         device_kind(resource).is_some() || Device::kind_of(&resource.config.type_name).is_some();
-    (!is_built_in).then_some(resource)
+    (state.quorum.witness.is_some() && !is_built_in).then_some(resource)
 }
 
 /// Whether this is the witness, has failed, and is not reached although no storage path is cut.
@@ -296,8 +322,8 @@ pub fn is_out_of_order(state: &ClusterState, resource: &Resource, conditions: &C
 /// Changes a behaviour as an injected fault changes a library. False if simulated resources have no
 /// such fault.
 pub fn apply_fault(behaviour: &mut Behaviour, fault: &EntryPointFault) -> bool {
-    let (times, delay_ms) =
-        (if fault.once { 1 } else { u32::MAX }, u64::from(fault.delay_ms.unwrap_or(0)));
+    let times = if fault.once { 1 } else { u32::MAX };
+    let delay_ms = u64::from(fault.delay_ms.unwrap_or(0));
     match (fault.entry_point.as_str(), fault.fault) {
         ("Open", FaultKind::Fail) => behaviour.fail_open = true,
         ("Online", FaultKind::Fail) => behaviour.fail_online = times,
@@ -321,10 +347,11 @@ fn node_ids(state: &ClusterState, names: &[String]) -> Vec<NodeId> {
     names.iter().filter_map(|name| state.find_node(name)).map(|node| node.id).collect()
 }
 
-/// The network that a lab numbers so: it has the addresses 127.NUMBER.0.0, unless it is the only
+/// The lab network with this number: it has the addresses 127.NUMBER.0.0, unless it is the only
 /// one.
 fn lab_network(state: &ClusterState, number: u8) -> Option<Guid> {
-    let (networks, address) = (&state.config.networks, format!("127.{number}.0.1"));
+    let networks = &state.config.networks;
+    let address = format!("127.{number}.0.1");
     let is_meant = |network: &&Network| {
         networks.len() == 1 || network.subnet.is_some_and(|net| net.contains(&address))
     };

@@ -2,10 +2,10 @@
 //! studies all use this measure.
 //!
 //! It is taken from what runs on the machines, not from the cluster's state, which keeps showing a
-//! dead node's groups as online until that node is missed. A group is available while its top-level
-//! resources are online and not stopping, on a machine that is not frozen and has a client network.
-//! Top-level resources that were offline beside an online one when the measurement began do not
-//! count.
+//! dead node's groups as online until that node is declared down. A group is available while its
+//! top-level resources are online and not stopping, on a machine that is not frozen and has a
+//! client network. Top-level resources that were offline beside an online one when the measurement
+//! began do not count.
 
 use clusreg::VecSet;
 use serde::Serialize;
@@ -60,7 +60,7 @@ pub(super) struct OutageMeter {
     started_at: Time,
     /// The sums cover the time up to here. Since then the groups have been as they were last found.
     counted_until: Time,
-    /// [`super::Output::running_version`] when they were.
+    /// [`super::Output::running_version`] when the groups were last observed.
     seen_version: u64,
     duration_ms: u64,
     /// Every node reports a removal, and reports it again when it replays its log.
@@ -129,12 +129,16 @@ impl World {
     pub fn reset_outages(&mut self) {
         let Some(mut meter) = self.recorders.outage_meter.take() else { return };
         meter.update(self);
+
         meter.duration_ms = 0;
         meter.false_removals = 0;
         meter.partition_removals = 0;
         for MeasuredGroup { current_ms, outage, .. } in &mut meter.groups {
-            (*current_ms, outage.total_ms, outage.longest_ms, outage.count, outage.two_owners_ms) =
-                (0, 0, 0, 0, 0);
+            *current_ms = 0;
+            outage.total_ms = 0;
+            outage.longest_ms = 0;
+            outage.count = 0;
+            outage.two_owners_ms = 0;
         }
         self.recorders.outage_meter = Some(meter);
     }
@@ -161,24 +165,28 @@ impl World {
     /// Counts a notice if it reports the removal of a node whose service has been running all
     /// along.
     pub(super) fn count_false_removal(&mut self, notice: &Notice) {
-        let (Some(Change::Member(false)), Some(Subject::Node(name)), Some(position)) =
-            (&notice.change, &notice.subject, notice.position)
-        else {
-            return;
-        };
+        let Some(Change::Member(false)) = &notice.change else { return };
+        let Some(Subject::Node(name)) = &notice.subject else { return };
+        let Some(position) = notice.position else { return };
+
         let removed = self.newest_state().and_then(|state| state.find_node(name));
         let is_running = removed.is_some_and(|node| {
             self.machines
                 .get(&node.id)
                 .is_some_and(|m| m.is_responsive() && m.incarnation == node.incarnation)
         });
+
         let is_connected = self.is_fully_connected();
         if let Some(meter) = &mut self.recorders.outage_meter
             && notice.at >= meter.started_at
             && meter.removals.insert(position)
+            && is_running
         {
-            meter.false_removals += u64::from(is_running && is_connected);
-            meter.partition_removals += u64::from(is_running && !is_connected);
+            if is_connected {
+                meter.false_removals += 1;
+            } else {
+                meter.partition_removals += 1;
+            }
         }
     }
 }
@@ -186,14 +194,18 @@ impl World {
 impl OutageMeter {
     fn update(&mut self, world: &World) {
         self.count(world.now.since(self.counted_until));
-        (self.counted_until, self.seen_version) = (world.now, world.output.running_version);
-        self.groups.iter_mut().for_each(|group| group.observe(world));
+        self.counted_until = world.now;
+        self.seen_version = world.output.running_version;
+        for group in &mut self.groups {
+            group.observe(world);
+        }
     }
 
     fn count(&mut self, Millis(span_ms): Millis) {
         if span_ms == 0 {
             return;
         }
+
         let elapsed_ms = self.duration_ms;
         self.duration_ms += span_ms;
         for MeasuredGroup { has_two_owners, current_ms, outage, .. } in &mut self.groups {
@@ -202,7 +214,9 @@ impl OutageMeter {
             }
             if outage.is_down {
                 outage.first_down_ms.get_or_insert(elapsed_ms);
-                outage.count += u64::from(*current_ms == 0);
+                if *current_ms == 0 {
+                    outage.count += 1;
+                }
                 outage.total_ms += span_ms;
                 *current_ms += span_ms;
                 outage.longest_ms = outage.longest_ms.max(*current_ms);
@@ -221,12 +235,14 @@ impl MeasuredGroup {
         if resources.is_empty() {
             return None;
         }
+
         let is_online_somewhere =
             |id: &Guid| world.machines.values().any(|machine| is_online(machine, id));
         let was_online = resources.iter().any(is_online_somewhere);
         if was_online {
             resources.retain(is_online_somewhere);
         }
+
         let outage =
             GroupOutage { name: group.config.name.clone(), was_online, ..GroupOutage::default() };
         let mut measured =
@@ -239,11 +255,11 @@ impl MeasuredGroup {
         let mut owners = 0;
         self.outage.node = None;
         for machine in world.machines.values() {
-            if self
+            let runs_here = self
                 .resources
                 .iter()
-                .any(|id| machine.instances.get(id).is_some_and(|instance| instance.is_running))
-            {
+                .any(|id| machine.instances.get(id).is_some_and(|instance| instance.is_running));
+            if runs_here {
                 owners += 1;
                 let is_reachable =
                     !machine.is_suspended && !world.is_cut_off_from_clients(machine.id);
@@ -252,6 +268,7 @@ impl MeasuredGroup {
                 }
             }
         }
+
         self.has_two_owners = owners > 1;
         self.outage.is_down = self.outage.node.is_none();
     }

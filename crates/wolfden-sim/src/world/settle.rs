@@ -88,7 +88,9 @@ impl LastActivity {
         }
         if self.lost_arbitrations < MAX_COUNTED_LOSSES {
             self.at = self.at.max(at);
-            self.lost_arbitrations += u32::from(step == Some(Lost));
+            if step == Some(Lost) {
+                self.lost_arbitrations += 1;
+            }
         }
     }
 
@@ -96,6 +98,7 @@ impl LastActivity {
         if notice.level < Level::Information {
             return;
         }
+
         if let Some(position) = notice.position {
             if self.positions.get(&lineage).is_some_and(|newest| position <= *newest) {
                 return;
@@ -123,6 +126,7 @@ impl World {
             self.run_for(POLL_INTERVAL.0);
             self.take_observations();
             observe(self);
+
             let is_overdue = self.now >= deadline + self.quiet_time();
             // `pending` looks at every object, so it is called only when its answer matters.
             if self.now.since(self.recorders.last_activity.at) < self.quiet_time() && !is_overdue {
@@ -153,6 +157,7 @@ impl World {
                 return Some(Pending::Node { name: machine.name.clone(), activity });
             }
         }
+
         if let Some(pending) = state.and_then(pending_in_state) {
             return Some(pending);
         }
@@ -190,6 +195,7 @@ fn pending_in_state(state: &ClusterState) -> Option<Pending> {
             state: resource.state,
         });
     }
+
     if let Some(group) =
         state.groups.values().find(|group| group.moving.is_some() || group.deleting)
     {
@@ -214,13 +220,18 @@ fn pending_monitor_activity(
     {
         return Some("still runs resources without quorum");
     }
-    let state = world.state_of(machine.id).filter(|_| machine.is_responsive())?;
+
+    if !machine.is_responsive() {
+        return None;
+    }
+    let state = world.state_of(machine.id)?;
     if !has_quorum
         && !machine.arbitrations.is_empty()
         && world.recorders.last_activity.lost_arbitrations < MAX_COUNTED_LOSSES
     {
         return Some("is still arbitrating");
     }
+
     let mut devices = machine.reservations.keys().filter_map(|id| state.resources.get(id));
     let will_fail = |device: &Resource| {
         !device.config.in_maintenance && !world.can_reach_device(machine.id, device.id)
@@ -237,13 +248,12 @@ fn can_be_quorate(world: &World) -> bool {
     let Some(votes) = states.max_by_key(|s| s.applied).map(ClusterState::votes) else {
         return false;
     };
+
     let device = world.newest_state().and_then(|s| s.quorum_resource()).map(|r| r.id);
-    let access = match device
-        .is_some_and(|device| reachable.iter().any(|node| world.can_reach_device(*node, device)))
-    {
-        true => WitnessAccess::Owned,
-        false => WitnessAccess::Unreachable,
-    };
+    let is_device_reachable = device
+        .is_some_and(|device| reachable.iter().any(|node| world.can_reach_device(*node, device)));
+    let access =
+        if is_device_reachable { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
     world.is_fully_connected()
         && quorum::quorum_status(&votes, &reachable, access) == QuorumStatus::Quorate
 }
@@ -266,6 +276,7 @@ fn pending_node_activity(
     if quorate && world.state_of(machine.id).is_none_or(|local| local.applied != state.applied) {
         return Some("is behind");
     }
+
     let node = state.nodes.get(&machine.id)?;
     let is_cut = || world.machines.keys().any(|other| !world.is_connected(machine.id, *other));
     let can_join = || {

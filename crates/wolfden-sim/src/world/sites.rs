@@ -1,7 +1,7 @@
 //! Sites: distance on the links and on the paths to quorum devices, and the faults of a whole site.
 //!
-//! Distance draws from a generator of its own, and only where it is set, so it changes no other
-//! random number.
+//! Distance uses a separate random number generator, and only where it is set, so it changes no
+//! other random number.
 
 use wolfden_api::{Guid, Millis, NodeId};
 use wolfden_engine::state::ClusterState;
@@ -31,7 +31,7 @@ impl World {
         }
     }
 
-    /// A site loses its power: its machines end with all that they run, and its devices do not
+    /// A site loses its power: its machines stop with all that they run, and its devices do not
     /// answer.
     pub fn kill_site(&mut self, site: &str) {
         self.sites.set_down(site, true);
@@ -43,7 +43,9 @@ impl World {
     /// The power of a site returns: its devices answer, and its services start.
     pub fn start_site(&mut self, site: &str) {
         self.sites.set_down(site, false);
-        self.sites.nodes_at(site).into_iter().for_each(|node| self.start(node));
+        for node in self.sites.nodes_at(site) {
+            self.start(node);
+        }
     }
 
     /// Cuts or repairs the link between two sites, or with `None` all links of a site, with the
@@ -55,8 +57,8 @@ impl World {
         }
     }
 
-    /// What distance adds to the time of a message; `None`: it is lost on the way.
-    pub(super) fn draw_link_delay(&mut self, from: NodeId, to: NodeId) -> Option<Millis> {
+    /// What distance adds to the time of a message; `None` if the message is lost.
+    pub(super) fn random_link_delay(&mut self, from: NodeId, to: NodeId) -> Option<Millis> {
         self.sites
             .quality_between(&from, &to)
             .draw_delay_ms(&mut || self.random.distances.next_u64())
@@ -69,7 +71,7 @@ impl World {
     }
 
     /// What distance adds to one access to a device: a round trip.
-    pub fn draw_device_delay(&mut self, node: NodeId, resource: Guid) -> Millis {
+    pub fn random_device_delay(&mut self, node: NodeId, resource: Guid) -> Millis {
         let path = self.sites.path_to_device(&node, &resource).unwrap_or_default();
         Millis(path.draw_round_trip_ms(&mut || self.random.distances.next_u64()))
     }

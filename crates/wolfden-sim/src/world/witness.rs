@@ -16,7 +16,7 @@ use super::World;
 use super::events::SimEvent;
 use super::invariant_facts::Fact;
 use crate::machine::Machine;
-use crate::quorum_device::Epoch;
+use crate::quorum_device::{Device, Epoch};
 use crate::raft_log;
 use crate::sabotage::Sabotage;
 
@@ -121,6 +121,7 @@ impl World {
             batch: None,
             is_busy: false,
         };
+
         self.witness_end(node);
         let Some(machine) = self.machines.get_mut(&node) else { return };
         machine.hosted_witness = Some(witness);
@@ -169,12 +170,15 @@ impl World {
         let DevicePoll { request, resource, voter, requests_grace } = poll;
         let DeviceRecord { node, incarnation, stamp, .. } = request;
         let Some(machine) = self.machines.get(&node) else { return };
+
         // Half of the time, the process was frozen just before it wrote.
         if machine.frozen && stamp.0.is_multiple_of(2) {
-            return self.schedule(self.now + FROZEN_RETRY_INTERVAL, SimEvent::Poll(poll));
+            self.schedule(self.now + FROZEN_RETRY_INTERVAL, SimEvent::Poll(poll));
+            return;
         }
-        let (lineage, is_reachable) = (machine.lineage, self.can_reach_device(node, resource));
-        let records = self.devices.get_mut(&resource).filter(|_| is_reachable).map(|device| {
+
+        let lineage = machine.lineage;
+        let records = self.reachable_device_mut(node, resource).map(|device| {
             let has_store = device.stores.contains_key(&(lineage, voter));
             if requests_grace && has_store {
                 let latest = device.grace_requests.entry(node).or_insert(request);
@@ -183,12 +187,13 @@ impl World {
                 });
             }
             let host_heartbeat =
-                device.host_heartbeats.values().next_back().copied().filter(|_| has_store);
+                if has_store { device.host_heartbeats.values().next_back().copied() } else { None };
             DeviceRecords {
                 host_heartbeat,
                 grace_requests: device.grace_requests.values().copied().collect(),
             }
         });
+
         let event = Box::new(Event::WitnessPolled { resource, voter, stamp, records });
         let at = self.now + self.access_time(node, resource);
         self.schedule(at, SimEvent::Deliver { node, incarnation, event });
@@ -199,16 +204,16 @@ impl World {
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let lineage = machine.lineage;
         let Some(witness) = machine.hosted_witness.take() else { return };
+
         // A write in flight is not cancelled: the writer thread learns of the end afterwards.
         let in_flight = witness.batch.filter(|batch| witness.is_busy && !batch.is_written);
-        if let Some(batch) = in_flight.filter(|_| self.can_reach_device(node, witness.device)) {
-            let stores =
-                self.devices.get_mut(&witness.device).filter(|d| !d.is_full).map(|d| &mut d.stores);
-            let stored = stores
-                .and_then(|s| s.get_mut(&(lineage, witness.voter))?.get_mut(&witness.store_epoch));
-            if let Some(stored) = stored {
-                write_all(stored, &batch.tasks);
-            }
+        if let Some(batch) = in_flight
+            && let Some(device) = self.reachable_device_mut(node, witness.device)
+            && !device.is_full
+            && let Some(stores) = device.stores.get_mut(&(lineage, witness.voter))
+            && let Some(stored) = stores.get_mut(&witness.store_epoch)
+        {
+            write_all(stored, &batch.tasks);
         }
     }
 
@@ -229,6 +234,7 @@ impl World {
             let Some(witness) = machine.hosted_witness.as_mut().filter(|h| !h.is_busy) else {
                 return;
             };
+
             let is_take = matches!(
                 witness.queue.front(),
                 Some(Task::RaiseEpoch { .. } | Task::CopyStore { .. })
@@ -237,6 +243,7 @@ impl World {
                 witness.queue.front(),
                 Some(Task::CopyStore { .. } | Task::RaiseEpoch { copied: Some(_), .. })
             );
+
             if witness.batch.is_none() && !is_take && !witness.queue.is_empty() {
                 let tasks = Vec::from(std::mem::take(&mut witness.queue));
                 let is_written = !tasks.iter().any(Task::is_flush);
@@ -245,10 +252,9 @@ impl World {
                 witness.batch = Some(Batch { tasks, is_written });
                 if let Some((heartbeat, epoch)) = heartbeat {
                     // The host heartbeat is written first; the ownership is read some time later.
-                    let is_reachable = self.can_reach_device(node, device);
-                    let Some(device) = self.devices.get_mut(&device).filter(|_| is_reachable)
-                    else {
-                        return self.lose_witness(node, "the quorum device cannot be reached");
+                    let Some(device) = self.reachable_device_mut(node, device) else {
+                        self.lose_witness(node, "the quorum device cannot be reached");
+                        return;
                     };
                     device.host_heartbeats.insert(epoch.number, heartbeat);
                     device.host_heartbeats.retain(|number, _| number + 1 >= epoch.number);
@@ -258,7 +264,10 @@ impl World {
             if witness.batch.is_none() && !is_take {
                 return;
             }
-            let (device, number, batch) = (witness.device, witness.number, witness.batch.as_ref());
+
+            let device = witness.device;
+            let number = witness.number;
+            let batch = witness.batch.as_ref();
             let is_flush = batch.is_some_and(|b| !b.is_written);
             let has_flush = batch.is_some_and(|b| b.tasks.iter().any(Task::is_flush));
             let is_slow = self.devices.get(&device).is_some_and(|d| d.max_latency_ms > 0)
@@ -267,43 +276,48 @@ impl World {
                 self.run_witness_task(node);
                 continue;
             }
+
             let mut wait = self.access_time(node, device);
             if is_copy {
-                wait = Millis(
-                    wait.0
-                        + (1..COPY_ACCESSES).map(|_| self.access_time(node, device).0).sum::<u64>(),
-                );
+                for _ in 1..COPY_ACCESSES {
+                    wait.0 += self.access_time(node, device).0;
+                }
             }
             if is_flush {
-                wait = wait.max(Millis(self.random.devices.between(
-                    self.storm.fault_rates.min_disk_ms,
-                    self.storm.fault_rates.max_disk_ms,
-                )));
+                let rates = self.storm.fault_rates;
+                let flush_ms = self.random.devices.between(rates.min_disk_ms, rates.max_disk_ms);
+                wait = wait.max(Millis(flush_ms));
             }
+
             if let Some(witness) = self.hosted_witness_mut(node) {
                 witness.is_busy = true;
             }
-            return self.schedule(self.now + wait, SimEvent::Witness { node, incarnation, number });
+            self.schedule(self.now + wait, SimEvent::Witness { node, incarnation, number });
+            return;
         }
     }
 
     /// Completes the task in progress.
     pub(super) fn finish_witness_task(&mut self, node: NodeId, number: u64) {
         let Some(machine) = self.machines.get_mut(&node) else { return };
-        let (is_responsive, incarnation) = (machine.is_responsive(), machine.incarnation);
+        let is_responsive = machine.is_responsive();
+        let incarnation = machine.incarnation;
         let Some(witness) = machine.hosted_witness.as_mut().filter(|h| h.number == number) else {
             return;
         };
+
         // While the service is frozen, a flush is either already with the device, or is written
         // after the thaw. Everything else needs the process.
         let is_with_device = witness.batch.as_ref().is_some_and(|b| !b.is_written)
             && witness.number.is_multiple_of(2);
         if !is_responsive && !is_with_device {
-            return self.schedule(
+            self.schedule(
                 self.now + FROZEN_RETRY_INTERVAL,
                 SimEvent::Witness { node, incarnation, number },
             );
+            return;
         }
+
         witness.is_busy = false;
         self.run_witness_task(node);
         self.start_next_witness_task(node);
@@ -322,13 +336,15 @@ impl World {
     fn advance_witness_takeover(&mut self, node: NodeId) {
         let sabotage = self.sabotage;
         let Some(machine) = self.machines.get_mut(&node) else { return };
-        let (incarnation, lineage) = (machine.incarnation, machine.lineage);
+        let incarnation = machine.incarnation;
+        let lineage = machine.lineage;
         let Some(witness) = machine.hosted_witness.as_mut() else { return };
         let Some(task) = witness.queue.pop_front() else { return };
-        let (id, epoch, voter) = (witness.device, witness.epoch, (lineage, witness.voter));
-        let is_reachable = self.can_reach_device(node, id);
-        let device = self.devices.get_mut(&id).filter(|_| is_reachable);
-        match (task, device) {
+        let id = witness.device;
+        let epoch = witness.epoch;
+        let voter = (lineage, witness.voter);
+
+        match (task, self.reachable_device_mut(node, id)) {
             (Task::RaiseEpoch { round, .. } | Task::CopyStore { round, .. }, None) => {
                 self.refuse_witness_takeover(
                     node,
@@ -362,18 +378,22 @@ impl World {
                 let Some(Epoch { number, .. }) = epoch.filter(|epoch| device.is_owned(*epoch))
                 else {
                     let text = "another node has taken the quorum device meanwhile";
-                    return self.refuse_witness_takeover(node, round, false, text.to_owned());
+                    self.refuse_witness_takeover(node, round, false, text.to_owned());
+                    return;
                 };
+
                 let newest = device.newest_store(voter, number).map(|(key, _)| key);
-                let shared_store = newest.filter(|_| sabotage.witness_shares_store);
+                let shared_store = if sabotage.witness_shares_store { newest } else { None };
                 let stored = match copied.flatten() {
                     Some(stored) => stored,
                     None if may_create => StoredState::empty(),
                     None => {
                         let text = format!("there is no store of {} on the device", voter.1);
-                        return self.refuse_witness_takeover(node, round, true, text);
+                        self.refuse_witness_takeover(node, round, true, text);
+                        return;
                     }
                 };
+
                 let previous_heartbeat = device.host_heartbeats.get(&(number - 1)).copied();
                 if shared_store.is_none() {
                     device.add_store(voter, number, stored.clone());
@@ -381,6 +401,7 @@ impl World {
                 if let Some(witness) = self.hosted_witness_mut(node) {
                     witness.store_epoch = shared_store.unwrap_or(number);
                 }
+
                 self.deliver_event(
                     node,
                     Event::WitnessTaken {
@@ -402,28 +423,29 @@ impl World {
         let Some(machine) = self.machines.get(&node) else { return };
         let lineage = machine.lineage;
         let Some(witness) = machine.hosted_witness.as_ref() else { return };
-        let (id, voter, key, recorded_commit) = (
-            witness.device,
-            (lineage, witness.voter),
-            witness.store_epoch,
-            witness.recorded_commit,
-        );
-        let is_reachable = self.can_reach_device(node, id);
-        let Some(device) = self.devices.get_mut(&id).filter(|_| is_reachable) else {
-            return self.lose_witness(node, "the quorum device cannot be reached");
+        let id = witness.device;
+        let voter = (lineage, witness.voter);
+        let key = witness.store_epoch;
+        let recorded_commit = witness.recorded_commit;
+
+        let Some(device) = self.reachable_device_mut(node, id) else {
+            self.lose_witness(node, "the quorum device cannot be reached");
+            return;
         };
-        let is_full = device.is_full;
+
+        if device.is_full {
+            self.lose_witness(node, "the quorum device is full");
+            return;
+        }
+
         // A share stores only log positions, so there are no payloads to compare.
         let has_data = device.kind == wolfden_api::Witness::Disk;
         let stored = device.stores.get_mut(&voter).and_then(|stores| stores.get_mut(&key));
-        let Some(stored) = stored.filter(|_| !is_full) else {
-            let text = if is_full {
-                "the quorum device is full"
-            } else {
-                "the store is gone from the device"
-            };
-            return self.lose_witness(node, text);
+        let Some(stored) = stored else {
+            self.lose_witness(node, "the store is gone from the device");
+            return;
         };
+
         write_all(stored, &tasks);
         let commit = stored.hard_state.commit;
         let entries =
@@ -433,6 +455,7 @@ impl World {
         for (index, term, digest) in entries {
             self.output.facts.push(Fact::Committed { node, lineage, index, term, digest });
         }
+
         if let Some(witness) = self.hosted_witness_mut(node) {
             witness.recorded_commit = recorded_commit.max(commit);
             witness.batch = Some(Batch { tasks, is_written: true });
@@ -444,15 +467,19 @@ impl World {
     fn complete_witness_batch(&mut self, node: NodeId, tasks: Vec<Task>) {
         let sabotage = self.sabotage;
         let Some(witness) = self.hosted_witness_mut(node) else { return };
-        let (id, epoch) = (witness.device, witness.epoch);
-        let is_reachable = self.can_reach_device(node, id);
-        let Some(device) = self.devices.get(&id).filter(|_| is_reachable) else {
-            return self.lose_witness(node, "the quorum device cannot be reached");
+        let id = witness.device;
+        let epoch = witness.epoch;
+
+        let Some(device) = self.reachable_device_mut(node, id) else {
+            self.lose_witness(node, "the quorum device cannot be reached");
+            return;
         };
         let is_owned = epoch.is_some_and(|epoch| device.is_owned(epoch));
         if !is_owned && !tasks.iter().all(|task| task.is_unchecked(sabotage)) {
-            return self.lose_witness(node, "another node owns the quorum device");
+            self.lose_witness(node, "another node owns the quorum device");
+            return;
         }
+
         let epoch = epoch.map_or(0, |e| e.number);
         let requests: Vec<DeviceRecord> = device.grace_requests.values().copied().collect();
         for task in tasks {
@@ -486,7 +513,7 @@ impl World {
         self.deliver_event(node, Event::WitnessRefused { round, missing, text });
     }
 
-    /// Ends the hosted witness at once and drops its queued tasks (R6 of
+    /// Stops the hosted witness at once and drops its queued tasks (R6 of
     /// docs/internals/witness.md).
     fn lose_witness(&mut self, node: NodeId, text: &str) {
         let Some(witness) = self.machines.get_mut(&node).and_then(|m| m.hosted_witness.take())
@@ -495,6 +522,10 @@ impl World {
         };
         let epoch = witness.epoch.map_or(0, |e| e.number);
         self.deliver_event(node, Event::WitnessLost { epoch, text: text.to_owned() });
+    }
+
+    fn reachable_device_mut(&mut self, node: NodeId, resource: Guid) -> Option<&mut Device> {
+        if self.can_reach_device(node, resource) { self.devices.get_mut(&resource) } else { None }
     }
 
     fn hosted_witness_mut(&mut self, node: NodeId) -> Option<&mut HostedWitness> {

@@ -1,4 +1,4 @@
-//! The way of a device call: from the code to the device and back, with the fault that it meets.
+//! The path of a device call: from the code to the device and back, with any injected fault.
 
 use wolfden_api::device::DeviceRequest;
 use wolfden_api::simulation::Outcome;
@@ -37,13 +37,17 @@ impl Testbed {
         node.calls += 1;
         node.location = Some(location.clone());
         let number = node.calls;
-        node.instance.iter_mut().for_each(|instance| instance.calls_since_win += 1);
+        if let Some(instance) = &mut node.instance {
+            instance.calls_since_win += 1;
+        }
+
         let fault = node.take_fault(request.is_write());
         let call = Call { wait, request, location, fault };
         let pause_ms = call.fault_ms(CallFault::PauseBefore);
         let arrives_ms =
             made_ms + pause_ms.or(call.fault_ms(CallFault::DelayRequest)).unwrap_or(0) + ONE_WAY_MS;
         self.outcome.calls.push(DeviceCall { node: id, number, made_ms, arrives_ms });
+
         if let Some(ms) = pause_ms {
             self.pause(id, ms);
         }
@@ -124,7 +128,8 @@ impl Testbed {
         if let Some(ms) = call.fault_ms(CallFault::PauseAfter) {
             call.fault = None;
             self.pause(id, ms);
-            return self.schedule(self.now_ms, id, Event::Answer(call, outcome));
+            self.schedule(self.now_ms, id, Event::Answer(call, outcome));
+            return;
         }
         self.wake(id, call.wait, outcome);
     }

@@ -54,7 +54,8 @@ impl Testbed {
     }
 
     pub(super) fn start_calls(&mut self, id: u32) {
-        let (at_ms, now_ms) = (self.now_ms, self.local_ms(id));
+        let at_ms = self.now_ms;
+        let now_ms = self.local_ms(id);
         let is_undisturbed = self.node(id).is_healthy(at_ms);
         while let Some(state) = self.instance(id)
             && let Some(entry) = state.start_next(at_ms, is_undisturbed)
@@ -71,6 +72,7 @@ impl Testbed {
                 Entry::Online => (EventKind::Note, "Online"),
                 Entry::IsAlive => (EventKind::Log, "IsAlive"),
             };
+
             self.count(name);
             self.log(id, kind, format_args!("calls {entry:?}"));
             match &mut self.monitors {
@@ -94,6 +96,7 @@ impl Testbed {
             instance.queued.push_front((Entry::Release, NO_TICKET));
             code = ERROR_OPERATION_ABORTED;
         }
+
         let has_succeeded = code == ERROR_SUCCESS;
         let kind = match entry {
             Entry::Arbitrate if has_succeeded => EventKind::Won,
@@ -117,6 +120,7 @@ impl Testbed {
             Entry::Release | Entry::Online | Entry::Offline | Entry::Terminate | Entry::IsAlive => {
             }
         }
+
         // A Cluster service that has made the call reacts to the failure itself.
         if !has_succeeded && !call.is_aborted && call.ticket == NO_TICKET {
             match entry {
@@ -141,11 +145,13 @@ impl Testbed {
             code,
         });
         self.changes += 1;
+
         if code != ERROR_SUCCESS {
             self.end_ownership(id, "owned the device and has failed another Arbitrate");
         } else if !self.believes(id) {
             self.begin_ownership(id, call.began_ms);
         }
+
         let has_healthy_owner = self.has_healthy_owner();
         let Some(instance) = self.instance(id) else { return };
         instance.is_unreleased |= code == ERROR_SUCCESS;
@@ -171,7 +177,9 @@ impl Testbed {
         self.log(id, EventKind::Lost, "reports that the device is lost");
         self.end_ownership(id, "has lost the device");
         // The loss is newer than whatever an Arbitrate in progress has found out.
-        self.instance(id).into_iter().for_each(Instance::abort_arbitration);
+        if let Some(instance) = self.instance(id) {
+            instance.abort_arbitration();
+        }
         self.notifications.push((id, Notification::QuorumLost));
     }
 
@@ -179,7 +187,9 @@ impl Testbed {
         if self.believes(id) {
             self.on_lost(id);
         }
-        self.instance(id).into_iter().for_each(|instance| instance.is_online = false);
+        if let Some(instance) = self.instance(id) {
+            instance.is_online = false;
+        }
         self.notifications.push((id, Notification::ResourceFailed));
     }
 }

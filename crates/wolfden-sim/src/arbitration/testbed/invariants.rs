@@ -105,6 +105,7 @@ impl Testbed {
             );
             self.violate(Invariant::OwnerKeeps, self.now_ms, text);
         }
+
         self.outcome.losses.push((id, self.now_ms));
         self.changes += 1;
     }
@@ -126,6 +127,7 @@ impl Testbed {
             self.watch.is_overlapping = false;
             return;
         }
+
         let since_ms = *self.watch.overlap_since.get_or_insert(self.now_ms);
         let mut owners: Vec<(u64, &str)> = (self.owners())
             .map(|(node, instance)| {
@@ -133,7 +135,9 @@ impl Testbed {
             })
             .collect();
         owners.sort_unstable();
-        let (first, (excused_until, second)) = (owners[0].1, owners[1]);
+        let first = owners[0].1;
+        let (excused_until, second) = owners[1];
+
         let resolution_ms = if self.is_real() { REAL_RESOLUTION_MS } else { 0 };
         let violated_ms = excused_until.max(since_ms + resolution_ms).max(self.now_ms);
         if violated_ms >= until_ms {
@@ -147,20 +151,25 @@ impl Testbed {
             self.violate(Invariant::OneOwner, violated_ms, text);
             self.watch.is_overlapping = true;
         }
+
         let recorded = self
             .outcome
             .violations
             .iter_mut()
             .find(|violation| violation.invariant == Invariant::OneOwner);
-        if let Some(violation) = recorded.filter(|_| self.watch.is_overlapping) {
+        if self.watch.is_overlapping
+            && let Some(violation) = recorded
+        {
             violation.overlap_ms = until_ms - violation.at_ms;
         }
     }
 
     fn check_device_is_won(&mut self, until_ms: u64) {
         if !self.is_contested() || self.is_any_stalled() {
-            return self.watch.restart_wait();
+            self.watch.restart_wait();
+            return;
         }
+
         let time_max_ms = self.watch.time_max_ms;
         let deadline =
             self.watch.contested_since.get_or_insert(self.now_ms).saturating_add(time_max_ms);

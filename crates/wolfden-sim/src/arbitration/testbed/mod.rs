@@ -39,7 +39,7 @@ pub(crate) enum Detail {
     Watched,
 }
 
-/// What a node's Cluster service is told.
+/// A notification for a node's Cluster service.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Notification {
     Returned { entry: Entry, ticket: u64, code: u32 },
@@ -66,14 +66,14 @@ enum Event {
     Answer(Call, simulation::Outcome),
 }
 
-/// Dropping it ends the threads of its instances.
+/// Dropping a testbed stops the threads of its instances.
 pub(crate) struct Testbed {
     algorithm: Algorithm,
     /// `None` in virtual time.
     monitors: Option<Box<dyn Monitors>>,
     now_ms: u64,
     device: DeviceState,
-    /// What it held at the last line of the log.
+    /// What the device held at the last line of the log.
     logged_content: String,
     nodes: BTreeMap<u32, Node>,
     /// By time and sequence number, each with its node.
@@ -92,7 +92,7 @@ pub(crate) struct Testbed {
     pub(super) longest_sleep_ms: u64,
     pub(crate) outcome: Outcome,
     pub(crate) notifications: Vec<(u32, Notification)>,
-    /// Nothing more happens after it.
+    /// Once this is set, no more events are handled.
     pub(crate) error: Option<Error>,
 }
 
@@ -127,13 +127,17 @@ impl Testbed {
 
     pub(super) fn run(&mut self, schedule: &Schedule) -> Result<Outcome, Error> {
         self.open_all(schedule.nodes);
-        schedule.steps.iter().for_each(|step| self.run_step(*step));
+        for step in &schedule.steps {
+            self.run_step(*step);
+        }
         self.run_until(schedule.until_ms);
         self.finish()
     }
 
     pub(crate) fn open_all(&mut self, nodes: u32) {
-        (1..=nodes).for_each(|node| self.open(node, &format!("n{node}")));
+        for node in 1..=nodes {
+            self.open(node, &format!("n{node}"));
+        }
     }
 
     pub(super) fn run_step(&mut self, step: Step) {
@@ -159,7 +163,10 @@ impl Testbed {
             self.run_while(super::DEFAULT_TIME_MAX_MS, Testbed::is_contested);
         }
         self.outcome.ended_ms = self.now_ms;
-        self.error.take().map_or_else(|| Ok(std::mem::take(&mut self.outcome)), Err)
+        match self.error.take() {
+            Some(error) => Err(error),
+            None => Ok(std::mem::take(&mut self.outcome)),
+        }
     }
 
     /// Whether an invariant has been violated, or the type cannot run.
@@ -187,7 +194,10 @@ impl Testbed {
     }
 
     pub(crate) fn next_at(&self) -> Option<u64> {
-        self.queue.keys().next().map(|(at, _)| *at).filter(|_| self.error.is_none())
+        if self.error.is_some() {
+            return None;
+        }
+        self.queue.keys().next().map(|(at, _)| *at)
     }
 
     /// The nodes that have an instance.
@@ -240,13 +250,16 @@ impl Testbed {
         if self.error.is_some() {
             return;
         }
+
         self.destroy(id);
         self.last_connection += 1;
         let initiator = Initiator { node: name.to_owned(), connection: self.last_connection };
-        let (type_name, properties) =
-            (self.algorithm.type_name.clone(), self.algorithm.properties.clone());
-        let (now_ms, is_watched) = (self.local_ms(id), self.detail == Detail::Watched);
+        let type_name = self.algorithm.type_name.clone();
+        let properties = self.algorithm.properties.clone();
+        let now_ms = self.local_ms(id);
+        let is_watched = self.detail == Detail::Watched;
         self.node(id).initiator = initiator.clone();
+
         if let Some(monitors) = &mut self.monitors {
             match monitors.start(id) {
                 Ok(()) => self.node(id).instance = Some(Instance::default()),
@@ -254,6 +267,7 @@ impl Testbed {
             }
             return;
         }
+
         self.exchange(id, Command::Open { type_name, initiator, properties, now_ms, is_watched });
         if self.node(id).instance.is_none() {
             self.error
@@ -266,6 +280,7 @@ impl Testbed {
             self.error = Some(Error::SimulatedOnly);
             return;
         }
+
         let now_ms = self.now_ms;
         let node = self.node(id);
         match action {
@@ -275,7 +290,9 @@ impl Testbed {
                 }
             }
             Action::Challenge => {
-                node.instance.iter_mut().for_each(|instance| instance.is_challenging = true);
+                if let Some(instance) = &mut node.instance {
+                    instance.is_challenging = true;
+                }
                 self.apply(id, Action::Call(Entry::Arbitrate));
             }
             Action::Kill if node.instance.is_some() => {
@@ -387,7 +404,11 @@ impl Testbed {
     fn exchange(&mut self, id: u32, command: Command) {
         self.exchanges += 1;
         match self.algorithm.send(command) {
-            Ok(reports) => reports.into_iter().for_each(|report| self.on_report(id, report)),
+            Ok(reports) => {
+                for report in reports {
+                    self.on_report(id, report);
+                }
+            }
             Err(error) => self.error = Some(error),
         }
     }
@@ -425,6 +446,7 @@ impl Testbed {
         if let Some(monitors) = &mut self.monitors {
             monitors.set_paused(id, true);
         }
+
         self.disturb(id);
         self.changes += 1;
         self.count("pauses");
@@ -446,7 +468,9 @@ impl Testbed {
     }
 
     fn disturb(&mut self, id: u32) {
-        self.instance(id).into_iter().for_each(|instance| instance.is_undisturbed = false);
+        if let Some(instance) = self.instance(id) {
+            instance.is_undisturbed = false;
+        }
         self.watch.restart_wait();
     }
 
@@ -457,13 +481,16 @@ impl Testbed {
         node.delayed_until = 0;
         node.deferred.clear();
         node.call_faults.clear();
+
         let initiator = node.initiator.clone();
         self.device.disconnect(&initiator);
         self.watch.restart_wait();
         self.queue.retain(|_, (node, _)| *node != id);
+
         match &mut self.monitors {
             Some(monitors) => monitors.kill(id),
-            // What its code does now, a machine without power would not have done.
+            // The reports are ignored, because a machine without power would not have run that
+            // code.
             None => drop(self.algorithm.send(Command::Destroy { instance: instance.number })),
         }
     }
@@ -499,6 +526,7 @@ impl Testbed {
         if let Some(content) = &content {
             self.logged_content.clone_from(content);
         }
+
         if kind == EventKind::Arbitrate {
             self.node(node).location = None;
         }
@@ -506,9 +534,12 @@ impl Testbed {
             kind,
             EventKind::Won | EventKind::Failed | EventKind::Lost | EventKind::Paused(_)
         );
-        let location = (follows_call || kind.is_device_call())
-            .then(|| self.node(node).location.clone())
-            .flatten();
+        let location = if follows_call || kind.is_device_call() {
+            self.node(node).location.clone()
+        } else {
+            None
+        };
+
         self.outcome.log.push(LogLine {
             at_ms: self.now_ms,
             node,
@@ -550,6 +581,8 @@ fn describe_device(device: &DeviceState) -> String {
 
 impl Drop for Testbed {
     fn drop(&mut self) {
-        self.open_nodes().into_iter().for_each(|id| self.destroy(id));
+        for id in self.open_nodes() {
+            self.destroy(id);
+        }
     }
 }

@@ -179,7 +179,9 @@ impl Instance {
     }
 
     pub(super) fn abort_arbitration(&mut self) {
-        self.running.iter_mut().for_each(|call| call.is_aborted |= call.entry == Entry::Arbitrate);
+        for call in &mut self.running {
+            call.is_aborted |= call.entry == Entry::Arbitrate;
+        }
     }
 
     pub(super) fn is_arbitrating(&self) -> bool {
@@ -190,7 +192,10 @@ impl Instance {
     /// Returns the calls that will no longer be made.
     pub(super) fn enqueue(&mut self, entry: Entry, ticket: u64) -> Vec<(Entry, u64)> {
         self.is_challenging &= acquires(entry) || entry == Entry::IsAlive;
-        self.running.iter_mut().for_each(|call| call.is_aborted |= aborts(entry, call.entry));
+        for call in &mut self.running {
+            call.is_aborted |= aborts(entry, call.entry);
+        }
+
         let dropped =
             self.queued.iter().copied().filter(|(other, _)| aborts(entry, *other)).collect();
         self.queued.retain(|(other, _)| !aborts(entry, *other));
@@ -205,8 +210,10 @@ impl Instance {
         if !self.running.iter().all(|call| may_overlap && acquires(call.entry)) {
             return None;
         }
+
         self.queued.pop_front();
         self.running.push(RunningCall { entry, ticket, began_ms: now_ms, is_aborted: false });
+
         if acquires(entry) && !self.believes() && !self.is_online {
             self.is_undisturbed = is_undisturbed;
         }

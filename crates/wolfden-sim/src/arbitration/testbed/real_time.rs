@@ -11,6 +11,7 @@ impl Testbed {
         let Some(monitors) = &mut self.monitors else { return false };
         let Some((at_ms, id, event)) = monitors.next_event(until_ms) else { return false };
         self.pass_time(at_ms);
+
         match event {
             // A real library needs no defender of ours.
             MonitorEvent::Returned { entry, code } => self.on_returned(id, entry, code, true),

@@ -81,6 +81,7 @@ pub(super) fn parse_operation(
                 "DifferentFaultDomain" => RuleType::DifferentFaultDomain,
                 _ => RuleType::DifferentNode,
             };
+
             let mut commands = vec![AdminCommand::AffinityRule(AffinityRuleChange::Create {
                 name: name.clone(),
                 rule_type,
@@ -95,6 +96,7 @@ pub(super) fn parse_operation(
         }
         _ => vec![parse_command(verb, tokens, symbols)?],
     };
+
     Ok(AdminRequest::new(commands, parse_node_after("from", tokens, symbols)?))
 }
 
@@ -159,10 +161,12 @@ fn parse_command(
         }
         "resume" => {
             let name = tokens.node(symbols)?;
-            let failback = match () {
-                () if tokens.accept("failback") => FailbackMode::Immediate,
-                () if tokens.accept("policy") => FailbackMode::Policy,
-                () => FailbackMode::NoFailback,
+            let failback = if tokens.accept("failback") {
+                FailbackMode::Immediate
+            } else if tokens.accept("policy") {
+                FailbackMode::Policy
+            } else {
+                FailbackMode::NoFailback
             };
             AdminCommand::Node(NodeChange::Resume { name, failback })
         }
@@ -170,6 +174,7 @@ fn parse_command(
         "set" => {
             let is_private = tokens.accept("private");
             let values = property_values(tokens)?;
+
             let mut kind = Kind::Cluster;
             let mut name = String::new();
             if tokens.accept("of") {
@@ -178,6 +183,7 @@ fn parse_command(
                 name = tokens.defined_name("a group, resource, node or network", &lists)?;
                 kind = symbols.kind_of(&name);
             }
+
             if is_private {
                 AdminCommand::set_parameters(kind, name, &values)
             } else {
@@ -225,6 +231,7 @@ fn parse_quorum(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<AdminComma
             _ => Model::NodeAndFileShareMajority,
         }
     };
+
     let witness =
         model.witness().map(|kind| parse_device_name(tokens, symbols, kind)).transpose()?;
     Ok(AdminCommand::set_quorum(model, witness))
@@ -259,6 +266,7 @@ pub(super) fn parse_fail(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pars
     if tokens.accept("permanently") {
         return Ok(fault_step(Fault::FailPermanently(resource)));
     }
+
     tokens.expect_keyword("on")?;
     tokens.expect_keyword("request")?;
     let from = parse_node_after("from", tokens, symbols)?;
@@ -281,6 +289,7 @@ pub(super) fn parse_entry_point_fault(
         "lie" => call::Fault::Lie,
         _ => call::Fault::Delay(Duration::from_millis(tokens.duration()?.0)),
     };
+
     let once = tokens.accept("once");
     Ok(fault_step(Fault::EntryPoint {
         resource,
@@ -310,6 +319,7 @@ pub(super) fn parse_kill(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pars
     if !tokens.accept("monitor") {
         return parse_service_fault(tokens, symbols, ServiceFault::Kill);
     }
+
     if let Some(node) = parse_node_after("on", tokens, symbols)? {
         return Ok(fault_step(Fault::KillNodeMonitor { node, is_core: tokens.accept("core") }));
     }
@@ -381,6 +391,7 @@ pub(super) fn parse_cut(tokens: &mut Tokens, symbols: &SymbolTable, cut: bool) -
     if tokens.accept("network") {
         return parse_network_cut(tokens, symbols, cut);
     }
+
     let a = tokens.node(symbols)?;
     let one_way = tokens.accept("to");
     let b = tokens.node(symbols)?;
@@ -479,13 +490,16 @@ pub(super) fn parse_partition(tokens: &mut Tokens, symbols: &mut SymbolTable) ->
         if sides.iter().flatten().any(|n| *n == node) {
             return Err(SyntaxError::NodeOnTwoSides { node });
         }
-        sides.last_mut().into_iter().for_each(|side| side.push(node.clone()));
+        if let Some(side) = sides.last_mut() {
+            side.push(node);
+        }
         if tokens.accept("|") {
             sides.push(Vec::new());
         } else if tokens.is_at_end() {
             break;
         }
     }
+
     if let Some(missing) = symbols.nodes.iter().find(|n| !sides.iter().flatten().any(|s| s == *n)) {
         return Err(SyntaxError::NodeOnNoSide { node: missing.clone() });
     }
@@ -514,10 +528,12 @@ pub(super) fn parse_behaviour_line(tokens: &mut Tokens, symbols: &SymbolTable) -
             resources: symbols.resources.to_vec(),
         });
     }
+
     let resource = tokens.resource(symbols)?;
     if symbols.devices.iter().any(|(device, _)| *device == resource) {
         return Err(SyntaxError::BehaviourOfDevice { device: resource });
     }
+
     let keywords: Vec<&str> = BEHAVIOURS.iter().map(|m| m.0).collect();
     let keyword = tokens.one_of("a resource behaviour", &keywords)?;
     let syntax = BEHAVIOURS.iter().find(|m| m.0 == keyword).map_or("", |m| m.1);

@@ -14,14 +14,19 @@ pub(super) fn parse_witness(tokens: &mut Tokens, symbols: &mut SymbolTable) -> P
     tokens.expect_keyword("type")?;
     let type_name = tokens.expect_next("the name of a resource type")?;
     let library =
-        tokens.accept("library").then(|| tokens.expect_next("a library file")).transpose()?;
-    let mode = match () {
-        () if tokens.accept("trusted") => WitnessMode::Trusted,
-        () if tokens.accept("by") => tokens.expect_keyword("hand").map(|()| WitnessMode::ByHand)?,
-        () => WitnessMode::Fenced,
+        if tokens.accept("library") { Some(tokens.expect_next("a library file")?) } else { None };
+
+    let mode = if tokens.accept("trusted") {
+        WitnessMode::Trusted
+    } else if tokens.accept("by") {
+        tokens.expect_keyword("hand")?;
+        WitnessMode::ByHand
+    } else {
+        WitnessMode::Fenced
     };
     let time_max =
         if tokens.accept("within") { tokens.duration()? } else { Millis(DEFAULT_TIME_MAX_MS) };
+
     let mut values = Vec::new();
     if tokens.accept("set") {
         while values.is_empty() || !(tokens.is_at_end() || tokens.peek() == Some("at")) {
@@ -30,6 +35,7 @@ pub(super) fn parse_witness(tokens: &mut Tokens, symbols: &mut SymbolTable) -> P
             values.push((property, value));
         }
     }
+
     if mode != WitnessMode::ByHand {
         symbols.resources.push(name.clone());
         // Its kind is known only when its type has been loaded.
@@ -37,6 +43,7 @@ pub(super) fn parse_witness(tokens: &mut Tokens, symbols: &mut SymbolTable) -> P
             .devices
             .extend([Witness::Disk, Witness::FileShare].map(|kind| (name.clone(), kind)));
     }
+
     Ok(StepKind::Setup(Setup::CustomWitness(CustomWitness {
         name,
         type_name,
@@ -101,6 +108,7 @@ pub(super) fn parse_stall(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Par
     if tokens.is_at_end() {
         return Ok(step(node, arbitration::Action::Pause { ms }));
     }
+
     let is_before = tokens.one_of("a moment", &["before", "after"])? == "before";
     let fault = if is_before { CallFault::PauseBefore } else { CallFault::PauseAfter };
     tokens.expect_keyword("call")?;

@@ -31,16 +31,20 @@ pub fn keywords() -> impl Iterator<Item = Keyword> {
 #[must_use]
 pub fn complete(text: &str) -> Vec<String> {
     let (earlier, line) = text.rsplit_once('\n').unwrap_or(("", text));
-    let (mut symbols, mut has_begun) = (SymbolTable::with_core_groups(), false);
+    let mut symbols = SymbolTable::with_core_groups();
+    let mut has_begun = false;
     for code in
         earlier.lines().take(MAX_SCRIPT_LINES).map(strip_comment).filter(|code| !code.is_empty())
     {
         let _ = parse_step(code, &mut symbols, &mut has_begun);
     }
+
     let is_in_comment = strip_comment(line) != line.trim_end();
-    let Some(mut tokens) = Tokens::split(line).ok().filter(|_| !is_in_comment) else {
+    if is_in_comment {
         return Vec::new();
-    };
+    }
+    let Ok(mut tokens) = Tokens::split(line) else { return Vec::new() };
+
     let is_first_word = tokens.is_at_end();
     tokens.start_completing();
     if is_first_word {
@@ -54,8 +58,8 @@ pub fn complete(text: &str) -> Vec<String> {
 
 fn suggest_first_words(tokens: &mut Tokens, symbols: &SymbolTable, has_begun: bool) {
     let verbs = VERBS.iter().filter(|verb| {
-        let is_in_section =
-            verb.section != if has_begun { Section::Before } else { Section::After };
+        let other_section = if has_begun { Section::Before } else { Section::After };
+        let is_in_section = verb.section != other_section;
         let is_declaration = matches!(verb.parser, VerbParser::Declaration(_));
         is_in_section && (is_declaration || symbols.nodes.is_empty() == (verb.keyword == "nodes"))
     });

@@ -36,15 +36,18 @@ pub(super) fn parse_after(tokens: &mut Tokens, _: &mut SymbolTable) -> ParseResu
 }
 
 pub(super) fn parse_until(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
-    let condition = match () {
-        () if tokens.accept("settled") => Condition::Settled,
-        () if tokens.accept("event") => parse_event(tokens, symbols, false)?,
-        () if tokens.accept("step") => parse_arbitration_step(tokens, symbols)?,
-        () => match parse_cluster_condition(tokens, symbols)? {
-            Some(condition) => condition,
-            None => parse_object_condition(tokens, symbols, true)?,
-        },
+    let condition = if tokens.accept("settled") {
+        Condition::Settled
+    } else if tokens.accept("event") {
+        parse_event(tokens, symbols, false)?
+    } else if tokens.accept("step") {
+        parse_arbitration_step(tokens, symbols)?
+    } else if let Some(condition) = parse_cluster_condition(tokens, symbols)? {
+        condition
+    } else {
+        parse_object_condition(tokens, symbols, true)?
     };
+
     let default_timeout = match symbols.profile.effective_timing() {
         Timing::Lab if symbols.sites.sites().len() < 2 => DEFAULT_UNTIL_TIMEOUT,
         // Heartbeats between sites have their real times in a lab too.
@@ -67,34 +70,40 @@ pub(super) fn parse_expect(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pa
     if tokens.accept("unanswered") {
         return Ok(StepKind::Expect(Condition::Write(WriteOutcome::Unanswered)));
     }
+
     if tokens.accept("no") {
         if sites::accept_split(tokens) {
             return sites::parse_split_brain(tokens, symbols).map(StepKind::ExpectNot);
         }
-        let condition = match () {
-            () if tokens.accept("step") => parse_arbitration_step(tokens, symbols)?,
-            () if tokens.accept("file") => parse_file(tokens)?,
-            () => {
-                tokens.expect_keyword("event").and_then(|()| parse_event(tokens, symbols, false))?
-            }
+        let condition = if tokens.accept("step") {
+            parse_arbitration_step(tokens, symbols)?
+        } else if tokens.accept("file") {
+            parse_file(tokens)?
+        } else {
+            tokens.expect_keyword("event")?;
+            parse_event(tokens, symbols, false)?
         };
         return Ok(StepKind::ExpectNot(condition));
     }
+
     let is_negated = tokens.accept("not");
-    let condition = match () {
-        () if tokens.accept("event") => parse_event(tokens, symbols, true)?,
-        () if accept_unless_name(tokens, symbols, "file") => parse_file(tokens)?,
-        () if tokens.accept("outage") => parse_outage(tokens, symbols)?,
-        () if tokens.accept("step") => parse_arbitration_step(tokens, symbols)?,
-        () => match parse_cluster_condition(tokens, symbols)? {
-            Some(condition) => condition,
-            None => parse_object_condition(tokens, symbols, false)?,
-        },
+    let condition = if tokens.accept("event") {
+        parse_event(tokens, symbols, true)?
+    } else if accept_unless_name(tokens, symbols, "file") {
+        parse_file(tokens)?
+    } else if tokens.accept("outage") {
+        parse_outage(tokens, symbols)?
+    } else if tokens.accept("step") {
+        parse_arbitration_step(tokens, symbols)?
+    } else if let Some(condition) = parse_cluster_condition(tokens, symbols)? {
+        condition
+    } else {
+        parse_object_condition(tokens, symbols, false)?
     };
     Ok(if is_negated { StepKind::ExpectNot(condition) } else { StepKind::Expect(condition) })
 }
 
-/// Accepts a keyword, unless a group or a resource is called so.
+/// Accepts a keyword, unless a group or a resource has that name.
 fn accept_unless_name(tokens: &mut Tokens, symbols: &SymbolTable, keyword: &'static str) -> bool {
     tokens
         .peek_name()
@@ -112,10 +121,12 @@ fn parse_refused(tokens: &mut Tokens, symbols: &SymbolTable) -> ParseResult {
     if tokens.is_at_end() {
         return Ok(StepKind::Expect(Condition::Write(WriteOutcome::Refused(None))));
     }
+
     let word = tokens.expect_next("an error code")?;
     let code = word.strip_suffix(':').unwrap_or(&word).parse();
     let code =
         code.map_err(|_| SyntaxError::invalid_token("an error code, as in 5071 or 5071:,", &word))?;
+
     if !word.ends_with(':') {
         return match tokens.is_at_end() {
             true => Ok(StepKind::Expect(Condition::Write(WriteOutcome::Refused(Some(code))))),
@@ -143,10 +154,12 @@ fn parse_event(
 fn parse_outage(tokens: &mut Tokens, symbols: &SymbolTable) -> Result<Condition, SyntaxError> {
     tokens.expect_keyword("of")?;
     let group = tokens.group(symbols)?;
-    let ordering = match () {
-        () if tokens.accept("below") => Ordering::Less,
-        () if tokens.accept("above") => Ordering::Greater,
-        () => Ordering::Equal,
+    let ordering = if tokens.accept("below") {
+        Ordering::Less
+    } else if tokens.accept("above") {
+        Ordering::Greater
+    } else {
+        Ordering::Equal
     };
     Ok(Condition::Outage { group, ordering, span: tokens.duration()? })
 }
@@ -181,14 +194,17 @@ fn parse_cluster_condition(
         };
         return Ok(Some(Condition::Network { network, node, state }));
     }
+
     if sites::accept_split(tokens) {
         return sites::parse_split_brain(tokens, symbols).map(Some);
     }
+
     if tokens.accept("votes") {
         let nodes =
             if tokens.peek() == Some("witness") { Vec::new() } else { tokens.nodes(symbols)? };
         return Ok(Some(Condition::Votes { nodes, witness: tokens.accept("witness") }));
     }
+
     if tokens.accept("witness") {
         let on = match tokens.one_of("a witness location", &["on", "nowhere"])?.as_str() {
             "on" => Some(tokens.node(symbols)?),
@@ -196,6 +212,7 @@ fn parse_cluster_condition(
         };
         return Ok(Some(Condition::Witness { on }));
     }
+
     if tokens.accept("quorum") {
         let has_quorum = tokens.one_of("a quorum outcome", &["kept", "lost"])? == "kept";
         tokens.expect_keyword("at")?;
@@ -223,6 +240,7 @@ fn parse_object_condition(
             tokens.one_of("a shared volume state", &wolfden_engine::state::VolumeState::NAMES)?;
         return Ok(Condition::Volume { node: name, volume, state });
     }
+
     if requires_is {
         tokens.expect_keyword("is")?;
     } else {
@@ -232,6 +250,7 @@ fn parse_object_condition(
         let state = tokens.one_of("a node state", &NODE_STATES)?;
         return Ok(Condition::Node { node: name, state });
     }
+
     let state = tokens.one_of("a group or resource state", &STATES)?;
     let on = if tokens.accept("on") { Some(tokens.node(symbols)?) } else { None };
     Ok(Condition::State { name, state, on })

@@ -16,6 +16,7 @@ pub(super) fn parse_nodes(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Par
     if !(1..=MAX_SCRIPT_NODES).contains(&count) {
         return Err(SyntaxError::CountOutOfRange { noun: "nodes", limit: MAX_SCRIPT_NODES, count });
     }
+
     symbols.nodes = (1..=count).map(|n| format!("n{n}")).collect();
     let networks = parse_layout(tokens, symbols, count)?;
     let seed = if tokens.accept("seed") { tokens.number("a number")? } else { DEFAULT_SEED };
@@ -30,11 +31,13 @@ pub(super) fn parse_nodes(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Par
         }
         false => None,
     };
+
     if tokens.accept("windows") {
         parse_windows(tokens, symbols)?;
     } else if tokens.accept("timing") {
         parse_timing(tokens, symbols)?;
     }
+
     symbols.networks = networks.networks().map(NetworkLayout::name).collect();
     Ok(StepKind::Setup(Setup::Nodes { count, seed, clock, networks, profile: symbols.profile }))
 }
@@ -69,7 +72,7 @@ fn parse_layout(
     nodes: u32,
 ) -> Result<NetworkLayout, SyntaxError> {
     let shared: Option<u32> =
-        tokens.accept("networks").then(|| tokens.number("a number of networks")).transpose()?;
+        if tokens.accept("networks") { Some(tokens.number("a number of networks")?) } else { None };
     if let Some(count) = shared.filter(|count| !(1..=MAX_SCRIPT_NETWORKS).contains(count)) {
         return Err(SyntaxError::CountOutOfRange {
             noun: "networks",
@@ -77,6 +80,7 @@ fn parse_layout(
             count,
         });
     }
+
     let mut subnets = Vec::new();
     while tokens.accept(if subnets.is_empty() { "subnets" } else { "|" }) {
         let names = tokens.nodes(symbols)?;
@@ -98,12 +102,14 @@ pub(super) fn parse_group(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Par
 
 pub(super) fn parse_resource(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
     let name = parse_new_name(tokens, symbols, "resource")?;
-    let type_name = tokens
-        .accept("of")
-        .then(|| tokens.expect_next("the name of a resource type"))
-        .transpose()?;
+    let type_name = if tokens.accept("of") {
+        Some(tokens.expect_next("the name of a resource type")?)
+    } else {
+        None
+    };
     tokens.expect_keyword("in")?;
     let group = tokens.group(symbols)?;
+
     let depends = if tokens.accept("depends") {
         tokens.take_until(&["possible", "set"])
     } else {
@@ -111,6 +117,7 @@ pub(super) fn parse_resource(tokens: &mut Tokens, symbols: &mut SymbolTable) -> 
     };
     let possible = if tokens.accept("possible") { tokens.nodes(symbols)? } else { Vec::new() };
     let values = if tokens.accept("set") { property_values(tokens)? } else { Vec::new() };
+
     symbols.resources.push(name.clone());
     Ok(StepKind::Setup(Setup::Resource { name, type_name, group, depends, possible, values }))
 }
@@ -145,6 +152,7 @@ fn parse_device(
             found: duration,
         });
     }
+
     symbols.resources.push(name.clone());
     symbols.devices.push((name.clone(), kind));
     Ok(StepKind::Setup(Setup::Device { name, kind, interval: duration }))

@@ -31,6 +31,7 @@ pub(super) fn parse(
             .map(|number| format!("n{number}"))
             .find(|name| symbols.nodes.find(name).is_none());
     }
+
     let Some(fault) = fault_line(&line.command, symbols) else {
         let kind =
             StepKind::Action(Action::Operation(AdminRequest { commands: vec![line], from: None }));

@@ -1,5 +1,5 @@
-//! Parses the lines about sites: where things stand, the links between sites, and the faults of a
-//! whole site.
+//! Parses the lines about sites: the locations of nodes and devices, the links between sites, and
+//! the faults of a whole site.
 
 use wolfden_api::names;
 use wolfden_api::rpc::Kind;
@@ -59,7 +59,8 @@ pub(super) fn parse_device_site(
 }
 
 pub(super) fn parse_link(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
-    let (site, other) = (parse_known_site(tokens, symbols)?, parse_known_site(tokens, symbols)?);
+    let site = parse_known_site(tokens, symbols)?;
+    let other = parse_known_site(tokens, symbols)?;
     let quality = tokens.take_until(&[]).parse()?;
     symbols.sites.set_quality(&site, &other, quality);
     Ok(fault_step(site, SiteFault::Distance { other, quality }))
@@ -88,10 +89,12 @@ pub(super) fn parse_split_brain(
 ) -> Result<Condition, SyntaxError> {
     tokens.expect_keyword("brain")?;
     let group = if tokens.accept("of") { Some(tokens.group(symbols)?) } else { None };
-    let length = match () {
-        () if tokens.accept("above") => Some(Length::Above(tokens.duration()?)),
-        () if tokens.accept("below") => Some(Length::Below(tokens.duration()?)),
-        () => None,
+    let length = if tokens.accept("above") {
+        Some(Length::Above(tokens.duration()?))
+    } else if tokens.accept("below") {
+        Some(Length::Below(tokens.duration()?))
+    } else {
+        None
     };
     Ok(Condition::SplitBrain { group, length })
 }

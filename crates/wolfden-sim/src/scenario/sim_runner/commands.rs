@@ -35,6 +35,7 @@ impl SimRunner {
         {
             return Ok(Err(error));
         }
+
         let command = &line.command;
         if let AdminCommand::Lab(LabChange::Add { name: Some(name), .. }) = command {
             let response = self.world()?.join(name);
@@ -57,6 +58,7 @@ impl SimRunner {
             self.run_while(limit, |state| state.find_object(kind, name).is_err())?;
         }
         self.apply_to_machines(command)?;
+
         if let Ok(state) = self.newest_state() {
             let target = command.wait_target(state);
             let is_stopping = *command == AdminCommand::StopCluster;
@@ -142,23 +144,17 @@ fn translate(world: &mut World, command: &AdminCommand) -> Result<Command, Reque
 
 /// Refuses the private properties that the library of the built-in types would refuse.
 fn check_parameters(state: &ClusterState, command: &AdminCommand) -> Result<(), Refusal> {
-    let (type_name, values) = if let AdminCommand::Resource(ResourceChange::Create {
-        resource_type: type_name,
-        parameters,
-        ..
-    }) = command
-    {
-        (type_name, parameters)
-    } else if let AdminCommand::Object(
-        Kind::Resource,
-        ObjectChange::Params(Assign { name, values }),
-    ) = command
-        && let Some(resource) = state.find_resource(name)
-    {
-        (&resource.config.type_name, values)
-    } else {
-        return Ok(());
+    let (type_name, values) = match command {
+        AdminCommand::Resource(ResourceChange::Create { resource_type, parameters, .. }) => {
+            (resource_type, parameters)
+        }
+        AdminCommand::Object(Kind::Resource, ObjectChange::Params(Assign { name, values })) => {
+            let Some(resource) = state.find_resource(name) else { return Ok(()) };
+            (&resource.config.type_name, values)
+        }
+        _ => return Ok(()),
     };
+
     let checked = assignments::to_pairs(values)
         .iter()
         .try_for_each(|(name, text)| built_in_values::check_typed(type_name, name, text));

@@ -28,11 +28,11 @@ impl SimRunner {
                     self.transcript.count_events(*id, at.as_deref())
                 };
                 let holds = times.map_or(count > 0, |times| count == times);
-                holds.then_some(()).ok_or(Mismatch::EventCount { id: *id, count })
+                if holds { Ok(()) } else { Err(Mismatch::EventCount { id: *id, count }) }
             }
             Condition::Step { step, at } => {
                 let holds = self.transcript.count_steps(*step, at.as_deref()) > 0;
-                holds.then_some(()).ok_or(Mismatch::NoArbitrationStep(*step))
+                if holds { Ok(()) } else { Err(Mismatch::NoArbitrationStep(*step)) }
             }
             Condition::Volume { node, volume, state: expected } => {
                 let state = quorate_state(world)?;
@@ -48,9 +48,11 @@ impl SimRunner {
             Condition::Runs { node, resource } => check_running(world, node, resource.as_deref()),
             Condition::Node { node, state } => {
                 let actual = node_state_name(quorate_state(world)?, node)?;
-                (actual == state)
-                    .then_some(())
-                    .ok_or_else(|| Mismatch::NodeState { node: node.clone(), state: actual })
+                if actual == state {
+                    Ok(())
+                } else {
+                    Err(Mismatch::NodeState { node: node.clone(), state: actual })
+                }
             }
             Condition::State { name, state, on } => {
                 check_state(quorate_state(world)?, name, state, on.as_deref())
@@ -61,7 +63,7 @@ impl SimRunner {
             Condition::Witness { on } => {
                 let state = quorate_state(world)?;
                 let actual = witness_host(state);
-                (actual == *on).then_some(()).ok_or(Mismatch::WitnessHost { host: actual })
+                if actual == *on { Ok(()) } else { Err(Mismatch::WitnessHost { host: actual }) }
             }
             Condition::Quorum { node, has_quorum: expected } => {
                 let machine = world
@@ -77,15 +79,17 @@ impl SimRunner {
             }
             Condition::Network { network, node, state } => {
                 let actual = network_state_name(quorate_state(world)?, network, node.as_deref())?;
-                (actual == state).then_some(()).ok_or(Mismatch::NetworkState { state: actual })
+                if actual == state { Ok(()) } else { Err(Mismatch::NetworkState { state: actual }) }
             }
             Condition::Outage { group, ordering, span } => {
                 let outage =
                     world.outages().groups.into_iter().find(|outage| outage.name == *group);
                 let total_ms = outage.ok_or(Mismatch::OutageNotMeasured)?.total_ms;
-                (total_ms.cmp(&span.0) == *ordering)
-                    .then_some(())
-                    .ok_or(Mismatch::Outage { total_ms })
+                if total_ms.cmp(&span.0) == *ordering {
+                    Ok(())
+                } else {
+                    Err(Mismatch::Outage { total_ms })
+                }
             }
             Condition::SplitBrain { group, length } => {
                 Ok(self.transcript.split_brain().check(world.now(), group.as_deref(), *length)?)
@@ -136,12 +140,15 @@ fn check_votes(state: &ClusterState, nodes: &[String], witness: bool) -> Result<
         .filter(|id| votes.has_vote(**id))
         .map(|id| state.node_name(*id).clone())
         .collect();
+
     let mut expected = nodes.to_vec();
     expected.sort_by_key(|name| actual.iter().position(|p| p == name));
     let holds = actual == expected && votes.witness_has_vote() == witness;
-    holds
-        .then_some(())
-        .ok_or_else(|| Mismatch::Votes { nodes: actual, witness: votes.witness_has_vote() })
+    if holds {
+        Ok(())
+    } else {
+        Err(Mismatch::Votes { nodes: actual, witness: votes.witness_has_vote() })
+    }
 }
 
 fn witness_host(state: &ClusterState) -> Option<String> {
@@ -167,13 +174,14 @@ fn check_state(
         }
         (None, None) => return Err(Mismatch::ObjectDeleted { name: name.to_owned() }),
     };
+
     let owner = state.node_name(owner);
     let holds = actual == expected && on.is_none_or(|on| on == owner);
-    holds.then_some(()).ok_or_else(|| Mismatch::ObjectState {
-        name: name.to_owned(),
-        state: actual,
-        owner,
-    })
+    if holds {
+        Ok(())
+    } else {
+        Err(Mismatch::ObjectState { name: name.to_owned(), state: actual, owner })
+    }
 }
 
 /// Checks that `resource` actually runs in the node's monitors; with `None`, that nothing does.
@@ -184,9 +192,12 @@ fn check_running(world: &World, node: &str, resource: Option<&str>) -> Result<()
         |id: &Guid| world.newest_state().map_or_else(|| id.to_string(), |s| s.resource_name(*id));
     let running: Vec<String> =
         machine.instances.iter().filter(|(_, i)| i.is_running).map(|(id, _)| name(id)).collect();
+
     let holds =
         resource.map_or(running.is_empty(), |expected| running.iter().any(|r| r == expected));
-    holds
-        .then_some(())
-        .ok_or_else(|| Mismatch::Running { node: node.to_owned(), resources: running })
+    if holds {
+        Ok(())
+    } else {
+        Err(Mismatch::Running { node: node.to_owned(), resources: running })
+    }
 }

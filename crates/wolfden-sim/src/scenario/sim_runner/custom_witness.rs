@@ -1,7 +1,8 @@
 //! A custom witness in a scenario, and the invariants that a scenario may expect to be broken.
 //!
-//! Those of arbitration never end a run, nor does any other once the witness is `trusted`. The
-//! scenario fails at its end for each that it has not expected.
+//! A violated arbitration invariant never stops a run, nor does any other violation once the
+//! witness is `trusted`. Instead, the scenario fails at its end if it has not expected the
+//! violation.
 
 use wolfden_api::Operation;
 use wolfden_engine::quorum::HYBRID_SIZE;
@@ -61,6 +62,7 @@ impl SimRunner {
         if witness.mode == WitnessMode::ByHand {
             return Err(SimError::NoCluster);
         }
+
         let algorithm = witness.algorithm.clone().ok_or(SimError::NoLoader)?;
         let type_name = algorithm.type_name.clone();
         let kind = algorithm.witness_kind;
@@ -73,16 +75,21 @@ impl SimRunner {
             self.invariants.tolerated = Some(Vec::new());
         }
         self.world()?.add_device(id, kind, ArbitrationTiming::DISK);
+
         if !self.newest_state()?.types.contains_key(&wolfden_api::names::fold(&type_name)) {
-            let (name, display_name, dll_name) =
-                (type_name.clone(), type_name.clone(), "simulated.dll".to_owned());
-            let (looks_alive_ms, is_alive_ms) = (LOOKS_ALIVE_MS, IS_ALIVE_MS);
+            let name = type_name.clone();
+            let display_name = type_name.clone();
+            let dll_name = "simulated.dll".to_owned();
+            let looks_alive_ms = LOOKS_ALIVE_MS;
+            let is_alive_ms = IS_ALIVE_MS;
             self.submit_setup(
                 Operation::CreateType { name, display_name, dll_name, looks_alive_ms, is_alive_ms },
                 None,
             )?;
         }
-        let (group, name) = (self.find_group(DEVICE_GROUP)?.into(), witness.name.clone());
+
+        let group = self.find_group(DEVICE_GROUP)?.into();
+        let name = witness.name.clone();
         let create = Operation::CreateResource {
             id,
             group,
@@ -91,6 +98,7 @@ impl SimRunner {
             separate_monitor: false,
         };
         self.submit_setup(create, None)?;
+
         self.submit_setup(
             Operation::OnlineResource { resource: id.into(), options: Default::default() },
             None,
@@ -99,7 +107,9 @@ impl SimRunner {
             &Condition::State { name: witness.name.clone(), state: "Online".to_owned(), on: None },
             SETUP_TIMEOUT,
         )?;
-        let (resource, kind) = (Some(id.into()), Some(kind));
+
+        let resource = Some(id.into());
+        let kind = Some(kind);
         self.submit_setup(
             Operation::SetQuorum { resource, kind, size: HYBRID_SIZE, path: String::new() },
             None,

@@ -18,8 +18,12 @@ impl SimRunner {
         self.world()?.sites_mut().add_site(site);
         let present = self.world()?.sites().nodes_at(site);
         nodes.retain(|node| !present.contains(node));
+
         let values = [(FAULT_DOMAIN_ID.to_owned(), site.to_owned())];
-        nodes.into_iter().try_for_each(|node| self.set_properties(Object::Node(node), &values))
+        for node in nodes {
+            self.set_properties(Object::Node(node), &values)?;
+        }
+        Ok(())
     }
 
     pub(super) fn place_device(&mut self, device: &str, site: &str) -> Result<(), SimError> {
