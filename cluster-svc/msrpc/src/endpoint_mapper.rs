@@ -63,9 +63,9 @@ pub fn call(
     result.map_err(|_| fault::BAD_STUB)
 }
 
-/// Returns the next entries that match. After a full page the handle says where to go on, and a
-/// call that finds nothing fails: some clients stop at the null handle, others only at that
-/// failure.
+/// Returns the next entries that match. After a full page, the handle holds the position at which
+/// to continue. A call that finds nothing fails, because some clients stop at the null handle and
+/// others only at that failure.
 fn ept_lookup(
     stub: &[u8],
     interfaces: &[Syntax],
@@ -80,22 +80,23 @@ fn ept_lookup(
         Some((reader.array()?, u32::decode(&mut reader)?))
     };
     let (version_option, handle, max_entries) = <(u32, Handle, u32)>::decode(&mut reader)?;
+
     let is_match = |interface: &&Syntax| {
         let is_wanted =
             wanted.is_some_and(|wanted| matches_interface(**interface, wanted, version_option));
         (inquiry & MATCH_BY_INTERFACE == 0 || is_wanted)
             && (inquiry & MATCH_BY_OBJECT == 0 || object == NIL_UUID)
     };
-    let (position, page_size) = (
-        usize::from(handle.0[HANDLE_POSITION]),
-        usize::try_from(max_entries).unwrap_or(usize::MAX),
-    );
+    let position = usize::from(handle.0[HANDLE_POSITION]);
+    let page_size = usize::try_from(max_entries).unwrap_or(usize::MAX);
     let page: Vec<&Syntax> =
         interfaces.iter().filter(is_match).skip(position).take(page_size).collect();
+
     let mut next = Handle::default();
     if !page.is_empty() && page.len() == page_size {
         next.0[HANDLE_POSITION] = u8::try_from(position + page.len()).unwrap_or(u8::MAX);
     }
+
     let count = u32::try_from(page.len()).unwrap_or(u32::MAX);
     let mut writer = Writer::default();
     (next, count, max_entries, 0u32, count).encode(&mut writer);
@@ -110,6 +111,7 @@ fn ept_lookup(
     for interface in &page {
         write_tower(&new_tower(**interface, address), &mut writer);
     }
+
     writer.u32(if page.is_empty() { NOT_REGISTERED } else { 0 });
     Ok(writer.bytes)
 }
@@ -120,7 +122,8 @@ fn matches_interface(
     option: u32,
 ) -> bool {
     let major_and_minor = |version: u32| (version & 0xFFFF, version >> 16);
-    let (served, wanted) = (major_and_minor(version), major_and_minor(wanted_version));
+    let served = major_and_minor(version);
+    let wanted = major_and_minor(wanted_version);
     id == wanted_id
         && match option {
             VERSION_ALL => true,
@@ -146,6 +149,7 @@ fn new_tower(interface: Syntax, address: SocketAddrV4) -> Vec<u8> {
         [vec![FLOOR_TCP], address.port().to_be_bytes().to_vec()],
         [vec![FLOOR_IP], address.ip().octets().to_vec()],
     ];
+
     let length = |length: usize| u16::try_from(length).unwrap_or(u16::MAX).to_le_bytes();
     let mut tower = length(floors.len()).to_vec();
     for side in floors.into_iter().flatten() {
@@ -178,8 +182,10 @@ fn ept_map(
         tower = reader.take(usize::try_from(length).unwrap_or(usize::MAX))?.to_vec();
     }
     let (_, max_towers) = <(Handle, u32)>::decode(&mut reader)?;
+
     let result_tower = fill_tower(&tower, interfaces, address);
     let count = u32::from(result_tower.is_some());
+
     let mut writer = Writer::default();
     (Handle::default(), count, max_towers, 0u32, count).encode(&mut writer);
     if let Some(tower) = &result_tower {
@@ -201,9 +207,11 @@ fn fill_tower(tower: &[u8], interfaces: &[Syntax], address: SocketAddrV4) -> Opt
         rest = tail;
         Some(side.to_vec())
     };
+
     let mut filled = count.to_vec();
     for floor in 0..u16::from_le_bytes(*count) {
-        let (lhs, mut rhs) = (next_side()?, next_side()?);
+        let lhs = next_side()?;
+        let mut rhs = next_side()?;
         let is_served = interfaces.iter().any(|(interface, version)| {
             // After the protocol id: the UUID of the interface, and its major version.
             lhs.get(1..17) == Some(interface)
@@ -212,12 +220,14 @@ fn fill_tower(tower: &[u8], interfaces: &[Syntax], address: SocketAddrV4) -> Opt
         if floor == 0 && !is_served {
             return None;
         }
+
         match *lhs.first()? {
             // The port is the only big-endian number.
             FLOOR_TCP => rhs = address.port().to_be_bytes().to_vec(),
             FLOOR_IP => rhs = address.ip().octets().to_vec(),
             _ => {}
         }
+
         for side in [lhs, rhs] {
             filled.extend(u16::try_from(side.len()).ok()?.to_le_bytes());
             filled.extend(side);

@@ -102,8 +102,12 @@ impl Writer {
 
     /// Writes a unique pointer: a fresh referent id, or 0 for null.
     pub fn referent(&mut self, is_present: bool) {
-        self.referents += if is_present { 4 } else { 0 };
-        self.u32(if is_present { REFERENT_ID_BASE + self.referents } else { 0 });
+        if is_present {
+            self.referents += 4;
+            self.u32(REFERENT_ID_BASE + self.referents);
+        } else {
+            self.u32(0);
+        }
     }
 }
 
@@ -140,11 +144,16 @@ numbers!(u16 u32 u64 i32);
 
 macro_rules! tuples { ($($name:ident)*) => {
     impl<$($name: Decode),*> Decode for ($($name,)*) {
-        fn decode(_reader: &mut Reader<'_>) -> Result<Self, DecodeError> { Ok(($($name::decode(_reader)?,)*)) }
+        fn decode(_reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
+            Ok(($($name::decode(_reader)?,)*))
+        }
     }
     impl<$($name: Encode),*> Encode for ($($name,)*) {
         #[allow(non_snake_case)]
-        fn encode(&self, _writer: &mut Writer) { let ($($name,)*) = self; $($name.encode(_writer);)* }
+        fn encode(&self, _writer: &mut Writer) {
+            let ($($name,)*) = self;
+            $($name.encode(_writer);)*
+        }
     }
 } }
 tuples!();
@@ -189,10 +198,13 @@ impl Encode for FileTime {
 /// `[in, string] LPCWSTR`.
 impl Decode for String {
     fn decode(reader: &mut Reader<'_>) -> Result<Self, DecodeError> {
-        let (max_count, offset, count) = (reader.length()?, reader.length()?, reader.length()?);
+        let max_count = reader.length()?;
+        let offset = reader.length()?;
+        let count = reader.length()?;
         if offset != 0 || count > max_count || count == 0 {
             return Err(DecodeError::InconsistentStringLengths);
         }
+
         let units = reader.utf16_units(count)?;
         match units.split_last() {
             Some((0, text)) if !text.contains(&0) => {
@@ -278,7 +290,9 @@ impl Decode for StringArray {
         let count = reader.length()?;
         let mut pointers = 0;
         for _ in 0..count {
-            pointers += usize::from(u32::decode(reader)? != 0);
+            if u32::decode(reader)? != 0 {
+                pointers += 1;
+            }
         }
         Ok(StringArray((0..pointers).map(|_| String::decode(reader)).collect::<Result<_, _>>()?))
     }
@@ -305,6 +319,7 @@ impl Encode for EnumList {
     fn encode(&self, writer: &mut Writer) {
         writer.referent(self.0.is_some());
         let Some(entries) = &self.0 else { return };
+
         writer.length(entries.len());
         writer.length(entries.len());
         for (kind, _) in entries {

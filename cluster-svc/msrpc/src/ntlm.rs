@@ -122,13 +122,12 @@ impl Acceptor {
     /// Creates an acceptor that authenticates these accounts. `challenge` must be unpredictable.
     #[must_use]
     pub fn new(accounts: Vec<Account>, challenge: [u8; 8]) -> Acceptor {
-        let (messages, mechanisms) = (Vec::new(), Vec::new());
         Acceptor {
             accounts,
             challenge,
-            messages,
+            messages: Vec::new(),
             is_spnego: false,
-            mechanisms,
+            mechanisms: Vec::new(),
             user: None,
             sealer: None,
         }
@@ -155,11 +154,13 @@ impl Acceptor {
             .position(|part| part == SIGNATURE)
             .ok_or(AuthError::InvalidToken)?;
         self.is_spnego |= offset != 0;
+
         let mech_types =
             [tag::INITIAL_CONTEXT_TOKEN, tag::NEG_TOKEN_INIT, tag::SEQUENCE, tag::MECH_TYPES];
         if let Some(list) = find_der(token, &mech_types) {
             self.mechanisms = list.to_vec();
         }
+
         let message = &token[offset..];
         match message.get(offset::MESSAGE_TYPE).copied() {
             Some(NEGOTIATE_MESSAGE) => {
@@ -179,6 +180,7 @@ impl Acceptor {
     /// for bare NTLM.
     fn finish(&mut self, token: &[u8], message: &[u8]) -> Result<Vec<u8>, AuthError> {
         let mut sealer = self.authenticate(message)?;
+
         let mut response = Vec::new();
         if self.is_spnego {
             let mut parts = neg_state(ACCEPT_COMPLETED);
@@ -190,6 +192,7 @@ impl Acceptor {
                 {
                     return Err(AuthError::Tampered(self.user.take().unwrap_or_default()));
                 }
+
                 let server_mic =
                     sealer.outgoing.signature(&self.mechanisms, sealer.has_key_exchange);
                 parts.extend(der_tlv(tag::MECH_LIST_MIC, &der_tlv(tag::OCTET_STRING, &server_mic)));
@@ -199,6 +202,7 @@ impl Acceptor {
             }
             response = der_tlv(tag::NEG_TOKEN_RESP, &der_tlv(tag::SEQUENCE, &parts));
         }
+
         self.sealer = Some(sealer);
         Ok(response)
     }
@@ -217,6 +221,7 @@ impl Acceptor {
             info.extend(value);
         }
         info.extend([0; 4]);
+
         let field = |length: usize, offset: usize| {
             [u16_le(length).to_vec(), u16_le(length).to_vec(), u16_le(offset).to_vec(), vec![0, 0]]
                 .concat()
@@ -238,11 +243,12 @@ impl Acceptor {
     /// Verifies an AUTHENTICATE message and derives the session keys.
     fn authenticate(&mut self, message: &[u8]) -> Result<Sealer, AuthError> {
         let field = |offset: usize| {
-            let (length, start) =
-                (message.get(offset..offset + 2)?, read_u32(message, offset + 4)?);
+            let length = message.get(offset..offset + 2)?;
+            let start = read_u32(message, offset + 4)?;
             let start = usize::try_from(start).ok()?;
             message.get(start..start + usize::from(u16::from_le_bytes([length[0], length[1]])))
         };
+
         let fields =
             [offset::NT_RESPONSE, offset::DOMAIN_NAME, offset::USER_NAME, offset::SESSION_KEY]
                 .map(field);
@@ -251,6 +257,7 @@ impl Acceptor {
         };
         let flags = read_u32(message, offset::AUTHENTICATE_FLAGS).ok_or(AuthError::InvalidToken)?;
         let name = String::from_utf16_lossy(&utf16_units(user));
+
         // An NTLMv1 response has only 24 bytes.
         let (proof, blob) = response
             .split_at_checked(16)
@@ -259,6 +266,7 @@ impl Acceptor {
         if flags & EXTENDED_SESSION_SECURITY == 0 {
             return Err(AuthError::InvalidToken);
         }
+
         let upper = name.to_uppercase();
         let account = self.accounts.iter().find(|account| account.name.to_uppercase() == upper);
         // An unknown user takes as long to reject as a wrong password.
@@ -269,14 +277,17 @@ impl Acceptor {
         if !is_valid || account.is_none() {
             return Err(AuthError::WrongPassword(name));
         }
+
         let base_key = hmac_md5(&response_key, &[proof]);
         let mut session_key = base_key;
         if flags & KEY_EXCHANGE != 0 {
             session_key = key.try_into().map_err(|_| AuthError::InvalidToken)?;
             new_cipher(&base_key).apply_keystream(&mut session_key);
         }
+
         let av_flags = find_av_pair(&blob[CLIENT_CHALLENGE_HEADER_BYTES..], AV_FLAGS);
-        if av_flags.is_some_and(|flags| flags.first().is_some_and(|f| f & HAS_MIC != 0)) {
+        let has_mic = av_flags.is_some_and(|flags| flags.first().is_some_and(|f| f & HAS_MIC != 0));
+        if has_mic {
             let mic = message.get(MIC).ok_or(AuthError::InvalidToken)?;
             let mut blank = message.to_vec();
             blank[MIC].fill(0);
@@ -284,6 +295,7 @@ impl Acceptor {
                 return Err(AuthError::Tampered(name));
             }
         }
+
         self.user = Some(name);
         Ok(Sealer::new(session_key, flags & KEY_EXCHANGE != 0))
     }
@@ -298,8 +310,8 @@ fn ntowf_v2(password: &str, upper_name: &str, domain: &[u8]) -> [u8; 16] {
 /// Finds an attribute in a list of AV_PAIRs (id, length, value).
 fn find_av_pair(mut list: &[u8], wanted_id: u16) -> Option<&[u8]> {
     while let [a, b, c, d, rest @ ..] = list {
-        let (id, length) =
-            (u16::from_le_bytes([*a, *b]), usize::from(u16::from_le_bytes([*c, *d])));
+        let id = u16::from_le_bytes([*a, *b]);
+        let length = usize::from(u16::from_le_bytes([*c, *d]));
         let (value, more) = rest.split_at_checked(length)?;
         if id == wanted_id {
             return Some(value);
@@ -323,7 +335,9 @@ fn utf16_le(text: &str) -> Vec<u8> {
 
 fn hmac_md5_state(key: &[u8], parts: &[&[u8]]) -> Hmac<Md5> {
     let mut mac = Hmac::<Md5>::new_from_slice(key).expect("HMAC accepts keys of any length");
-    parts.iter().for_each(|part| mac.update(part));
+    for part in parts {
+        mac.update(part);
+    }
     mac
 }
 
@@ -342,6 +356,7 @@ fn find_der<'a>(mut bytes: &'a [u8], path: &[u8]) -> Option<&'a [u8]> {
             _ => return None,
         };
         let body = bytes.get(head..head + length)?;
+
         if tag == *wanted_tag {
             return if path.is_empty() { Some(body) } else { find_der(body, path) };
         }
@@ -404,6 +419,7 @@ impl DirectionState {
     fn signature(&mut self, message: &[u8], has_key_exchange: bool) -> [u8; 16] {
         let sequence = self.sequence.to_le_bytes();
         self.sequence = self.sequence.wrapping_add(1);
+
         // Version 1 in bytes 0..4, the checksum in 4..12, the sequence number in 12..16 (MS-NLMP
         // 2.2.2.9.1).
         let mut signature = [0; 16];
@@ -426,10 +442,8 @@ pub struct Sealer {
 
 impl Sealer {
     fn new(session_key: [u8; 16], has_key_exchange: bool) -> Sealer {
-        let (incoming, outgoing) = (
-            DirectionState::new(&session_key, "client-to-server"),
-            DirectionState::new(&session_key, "server-to-client"),
-        );
+        let incoming = DirectionState::new(&session_key, "client-to-server");
+        let outgoing = DirectionState::new(&session_key, "server-to-client");
         Sealer { has_key_exchange, incoming, outgoing }
     }
 

@@ -15,7 +15,8 @@ pub type Syntax = ([u8; 16], u32);
 pub const HEADER_BYTES: usize = 16;
 /// Maximum size of a reassembled request.
 pub const MAX_REQUEST_BYTES: usize = 4 << 20;
-/// The same where anybody may call. A request to an endpoint mapper has about 150 bytes.
+/// Maximum size of a reassembled request on a public connection. A request to an endpoint mapper
+/// has about 150 bytes.
 const MAX_PUBLIC_REQUEST_BYTES: usize = 16 << 10;
 /// How many presentation contexts a connection may have. A client needs one or two for each
 /// interface.
@@ -69,7 +70,8 @@ const TRANSFER_SYNTAXES_NOT_SUPPORTED: u16 = 2;
 const LOCAL_LIMIT_EXCEEDED: u16 = 3;
 /// In place of the reason of a `NEGOTIATE_ACK`: the bind-time features that are supported.
 const NO_FEATURES: u16 = 0;
-/// The reason of a `BIND_NAK` for a client that authenticates where nobody does (MS-RPCE 2.2.2.5).
+/// The reason of a `BIND_NAK` for a client that authenticates although authentication is disabled
+/// (MS-RPCE 2.2.2.5).
 const AUTHENTICATION_TYPE_NOT_RECOGNIZED: u16 = 8;
 const NULL_SYNTAX: Syntax = ([0; 16], 0);
 
@@ -239,9 +241,11 @@ impl Connection {
     ) -> Result<Option<Request>, ProtocolError> {
         let head: &[u8; HEADER_BYTES] = pdu.first_chunk().ok_or(ProtocolError::NotDceRpc)?;
         pdu_length(head)?;
-        let (kind, flags) = (head[2], head[3]);
+        let kind = head[2];
+        let flags = head[3];
         let token_len = usize::from(u16::from_le_bytes([head[10], head[11]]));
         let call_id = u32::from_le_bytes([head[12], head[13], head[14], head[15]]);
+
         match kind {
             BIND if token_len > 0 && self.acceptor.is_none() => out.extend(bind_nak(call_id)),
             BIND | ALTER => self.handle_bind(pdu, kind, flags, call_id, token_len, out)?,
@@ -254,7 +258,7 @@ impl Connection {
                 let acceptor = self.acceptor.as_mut().ok_or(ProtocolError::UnexpectedToken)?;
                 acceptor.step(&pdu[offset..])?;
                 let sealer = acceptor.take_sealer();
-                self.sealer = sealer.filter(|_| self.is_signing());
+                self.sealer = if self.is_signing() { sealer } else { None };
             }
             REQUEST => return self.handle_request(pdu, flags, call_id, token_len, out),
             // Cancel and orphaned PDUs are ignored: the call still gets its response.
@@ -274,13 +278,16 @@ impl Connection {
         let start = CALL_HEADER_BYTES + if flags & HAS_OBJECT != 0 { OBJECT_UUID_BYTES } else { 0 };
         let too_short = DecodeError::Truncated;
         let mut end = pdu.len();
+
         // With authentication enabled, every call must be sealed, unless the connection is public.
-        let (is_sealing, is_signing) = (self.is_sealing(), self.is_signing());
+        let is_sealing = self.is_sealing();
+        let is_signing = self.is_signing();
         let needs_signature = is_signing || (self.acceptor.is_some() && !self.is_public);
         if needs_signature && (token_len == 0 || !is_signing) {
             self.write_fault(call_id, 0, fault::DENIED, out);
             return Ok(None);
         }
+
         if token_len > 0 {
             let trailer = end
                 .checked_sub(token_len + TRAILER_BYTES)
@@ -295,14 +302,15 @@ impl Connection {
             if !is_valid {
                 return Err(ProtocolError::BadSignature);
             }
-            end = trailer
-                .checked_sub(usize::from(pdu[trailer + 2]))
-                .filter(|end| *end >= start)
-                .ok_or(too_short)?;
+
+            let padding = usize::from(pdu[trailer + 2]);
+            end = trailer.checked_sub(padding).filter(|end| *end >= start).ok_or(too_short)?;
         }
+
         let body = pdu.get(start..end).ok_or(too_short)?;
         let context = u16::from_le_bytes([pdu[20], pdu[21]]);
         let opnum = u16::from_le_bytes([pdu[22], pdu[23]]);
+
         if flags & FIRST_FRAG != 0 {
             self.stub.clear();
         }
@@ -311,6 +319,7 @@ impl Connection {
             return Err(ProtocolError::TooLong(limit));
         }
         self.stub.extend_from_slice(body);
+
         if flags & LAST_FRAG == 0 {
             return Ok(None);
         }
@@ -341,8 +350,11 @@ impl Connection {
         let [contexts, ..] = reader.array::<4>()?;
         if kind == BIND {
             self.max_fragment = receive.clamp(MIN_FRAGMENT_BYTES, MAX_FRAGMENT_BYTES);
-            self.group = if group == 0 { self.group } else { group };
+            if group != 0 {
+                self.group = group;
+            }
         }
+
         let mut results = Writer::default();
         results.bytes.extend([contexts, 0, 0, 0]);
         for _ in 0..contexts {
@@ -353,6 +365,7 @@ impl Connection {
                 (0..syntaxes).map(|_| Ok((reader.array::<16>()?, u32::decode(&mut reader)?)));
             let transfer_syntaxes =
                 transfer_syntaxes.collect::<Result<Vec<Syntax>, DecodeError>>()?;
+
             let (result, reason, (chosen, version)) =
                 if transfer_syntaxes.iter().any(|(id, _)| id.starts_with(&FEATURE_NEGOTIATION)) {
                     (NEGOTIATE_ACK, NO_FEATURES, NULL_SYNTAX)
@@ -366,10 +379,12 @@ impl Connection {
                 } else {
                     (PROVIDER_REJECTION, TRANSFER_SYNTAXES_NOT_SUPPORTED, NULL_SYNTAX)
                 };
+
             (result, reason).encode(&mut results);
             results.bytes.extend(chosen);
             results.u32(version);
         }
+
         let mut body = Writer::default();
         (receive.min(MAX_FRAGMENT_BYTES), send.min(MAX_FRAGMENT_BYTES), self.group)
             .encode(&mut body);
@@ -378,6 +393,7 @@ impl Connection {
         body.bytes.extend(port.as_bytes());
         body.align(4);
         body.bytes.extend(results.bytes);
+
         let response_token =
             if token_len > 0 { self.authenticate(pdu, token_len)? } else { Vec::new() };
         let kind = if kind == BIND { BIND_ACK } else { ALTER_ACK };
@@ -389,6 +405,7 @@ impl Connection {
             self.write_trailer(&mut ack, padding);
             ack.extend(&response_token);
         }
+
         set_lengths(&mut ack, response_token.len(), 0);
         out.extend(ack);
         Ok(())
@@ -403,11 +420,15 @@ impl Connection {
         let (trailer, token) = pdu[offset.ok_or(DecodeError::Truncated)?..].split_at(TRAILER_BYTES);
         let context = u32::from_le_bytes([trailer[4], trailer[5], trailer[6], trailer[7]]);
         self.trailer = Some(SecurityTrailer { kind: trailer[0], level: trailer[1], context });
+
         // Authentication is disabled, so there is no password to check.
         let Some(acceptor) = &mut self.acceptor else { return Err(AuthError::NotEnabled.into()) };
         let response_token = acceptor.step(token)?;
-        let sealer = acceptor.take_sealer().filter(|_| self.is_signing());
-        self.sealer = sealer.or(self.sealer.take());
+        if let Some(sealer) = acceptor.take_sealer()
+            && self.is_signing()
+        {
+            self.sealer = Some(sealer);
+        }
         Ok(response_token)
     }
 
@@ -438,19 +459,20 @@ impl Connection {
             (usize::from(self.max_fragment) - CALL_HEADER_BYTES - TRAILER_BYTES - SIGNATURE_BYTES)
                 & !15;
         let count = stub.len().div_ceil(max_stub_bytes).max(1);
+
         for index in 0..count {
-            let chunk = &stub[index * max_stub_bytes..stub.len().min((index + 1) * max_stub_bytes)];
-            let flags = if index == 0 { FIRST_FRAG } else { 0 }
-                | if index + 1 == count { LAST_FRAG } else { 0 };
-            let mut pdu = new_header(RESPONSE, flags, request.call_id);
-            pdu.extend(
-                u32::try_from(stub.len() - index * max_stub_bytes)
-                    .unwrap_or(u32::MAX)
-                    .to_le_bytes(),
-            );
+            let start = index * max_stub_bytes;
+            let chunk = &stub[start..stub.len().min(start + max_stub_bytes)];
+            let remaining_bytes = u32::try_from(stub.len() - start).unwrap_or(u32::MAX);
+            let first_flag = if index == 0 { FIRST_FRAG } else { 0 };
+            let last_flag = if index + 1 == count { LAST_FRAG } else { 0 };
+
+            let mut pdu = new_header(RESPONSE, first_flag | last_flag, request.call_id);
+            pdu.extend(remaining_bytes.to_le_bytes());
             pdu.extend(request.context_id.to_le_bytes());
             pdu.extend([0, 0]);
             pdu.extend(chunk);
+
             if let Some(mut sealer) = self.sealer.take() {
                 let padding = chunk.len().next_multiple_of(16) - chunk.len();
                 pdu.resize(pdu.len() + padding, 0);
@@ -493,6 +515,7 @@ fn new_header(kind: u8, flags: u8, call_id: u32) -> Vec<u8> {
 fn set_lengths(pdu: &mut [u8], token_len: usize, pending_bytes: usize) {
     const FRAGMENT_LENGTH: std::ops::Range<usize> = 8..10;
     const TOKEN_LENGTH: std::ops::Range<usize> = 10..12;
+
     let length = u16::try_from(pdu.len() + pending_bytes).expect("a fragment is short");
     pdu[FRAGMENT_LENGTH].copy_from_slice(&length.to_le_bytes());
     pdu[TOKEN_LENGTH]

@@ -65,11 +65,13 @@ async fn upgrade_connection(
         return (StatusCode::BAD_REQUEST, "this connection cannot be upgraded; use HTTP/1.1")
             .into_response();
     };
+
     if principal.require_write_access().is_ok()
         && let Err(response) = http::assign_pool(request.headers(), http::CLUSAPI)
     {
         return *response;
     }
+
     tokio::spawn(http::keep_connection(async move {
         match upgrade.await {
             Ok(connection) => service.serve_connection(TokioIo::new(connection), &principal).await,
@@ -109,9 +111,11 @@ impl ClusapiService {
                     Some(Ok(Ok(Some(request)))) => request,
                     Some(Ok(Ok(None) | Err(FrameError::Io(_))) | Err(_)) | None => return,
                     Some(Ok(Err(error))) => {
-                        return tracing::warn!("a program that calls clusapi: {error}");
+                        tracing::warn!("a program that calls clusapi: {error}");
+                        return;
                     }
                 };
+
             let frame = match principal.require_write_access() {
                 Err(refusal) if !request.is_allowed_with_read_access() => {
                     Some(encode(&refusal_response(refusal)).into())
@@ -119,6 +123,7 @@ impl ClusapiService {
                 Ok(()) | Err(_) => principal.while_valid(self.handle_request(request)).await.ok(),
             };
             let Some(frame) = frame else { return };
+
             if connection.write_all(&frame).await.is_err() || connection.flush().await.is_err() {
                 return;
             }
@@ -130,6 +135,7 @@ impl ClusapiService {
         if !requests::is_state_query(&request) {
             return encode(&self.handler.handle(request).await).into();
         }
+
         let backend = self.handler.backend();
         let is_current =
             tokio::time::timeout(CATCH_UP_TIMEOUT, backend.catch_up()).await.unwrap_or(false);
@@ -137,6 +143,7 @@ impl ClusapiService {
             Ok(snapshot) => snapshot.state,
             Err(stopped) => return encode(&refusal_response(stopped.into())).into(),
         };
+
         let estimated_bytes = requests::estimate_response_bytes(&state, &request);
         let render = move || {
             let response = requests::query_state(&state, request).unwrap_or_else(refusal_response);

@@ -88,6 +88,7 @@ impl FakeBackend {
             let monitors = Arc::new(BTreeMap::from([(MonitorKey::Shared, 2000 + n)]));
             (NodeId(n), NodeProcesses { process_id: Some(1000 + n), api_address: None, monitors })
         });
+
         let mut cluster = Fixture::default();
         cluster.updates.clear();
         let inner = Inner {
@@ -205,6 +206,7 @@ impl FakeBackend {
         if type_name.as_deref() != Some("Generic Application") {
             return Vec::new();
         }
+
         let number = |name, default| Description {
             default: Some(property_list::Value::Dword(default)),
             ..Description::new(name, Format::Dword)
@@ -223,7 +225,9 @@ impl FakeBackend {
     /// Mutates the state, publishes its updates and wakes waiters.
     fn mutate<R>(&self, change: impl FnOnce(&mut Inner) -> R) -> R {
         let result = change(&mut self.lock());
-        self.lock().cluster.updates.drain(..).for_each(|update| drop(self.updates.send(update)));
+        for update in self.lock().cluster.updates.drain(..) {
+            let _ = self.updates.send(update);
+        }
         self.changed.send_modify(|n| *n += 1);
         result
     }
@@ -245,7 +249,9 @@ impl Backend for FakeBackend {
 
     fn catch_up(&self) -> BoxFuture<'_, bool> {
         let unapplied = std::mem::take(&mut self.lock().unapplied);
-        unapplied.into_iter().for_each(|command| self.must_apply(command));
+        for command in unapplied {
+            self.must_apply(command);
+        }
         let is_quorate = self.lock().status.quorate;
         Box::pin(async move { is_quorate })
     }
@@ -256,6 +262,7 @@ impl Backend for FakeBackend {
             inner.submitted.push(command.clone());
             (inner.drops_responses, inner.status.quorate)
         };
+
         let result = if is_quorate {
             self.apply(command).map_err(RequestError::from)
         } else {
@@ -328,6 +335,7 @@ impl Backend for FakeBackend {
                     };
                     return Box::pin(async { Ok(reply) });
                 }
+
                 let mut batch =
                     Batch::at("").create_key(format!("Resources\\{resource}\\Parameters"));
                 for property in &list {
@@ -440,6 +448,7 @@ impl TestServer {
         let listener =
             tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("loopback has a free port");
         let url = format!("http://{}", listener.local_addr().expect("it is bound"));
+
         let backend = Arc::clone(fake) as Arc<dyn Backend>;
         let port = listener.local_addr().expect("it is bound").port();
         let auth = Authenticator::new(
@@ -448,6 +457,7 @@ impl TestServer {
             read_only_token_check(Arc::clone(&backend)),
         );
         let router = router_for(backend, &auth);
+
         let task = tokio::spawn(async move {
             axum::serve(listener, router).await.expect("the server runs until it is aborted");
         });

@@ -1,6 +1,6 @@
 //! A server for the part of the Azure Blob protocol that a Cloud Witness uses
 //! ([`wolfden_node::blob`]): containers, block blobs with `If-Match` and `If-None-Match: *`, and
-//! leases without end that are broken at once. Anything else is refused.
+//! infinite leases that are broken immediately. Anything else is refused.
 //!
 //! One key serves every account name. A blob is one file, `blobs/<account>/<container>/<blob>`,
 //! with its ETag and lease in the first line. It is durable before a change is answered, so a vote
@@ -69,6 +69,7 @@ impl WitnessServer {
             )
         };
         let folder_lock = LockedFile::try_lock(&folder.join("lock"))?.ok_or_else(in_use)?;
+
         let key_file = folder.join(KEY_FILE);
         if !key_file.try_exists()? {
             private_files::replace(&key_file, AccountKey::generate_text() + "\n")?;
@@ -80,6 +81,7 @@ impl WitnessServer {
             ))
         };
         let key = AccountKey::parse(&key_text).ok_or_else(malformed)?;
+
         Ok(WitnessServer {
             blobs: folder.join("blobs"),
             key,
@@ -127,6 +129,7 @@ impl WitnessServer {
         if !names.iter().all(is_name) {
             return Err(Rejection(StatusCode::BAD_REQUEST, "InvalidResourceName"));
         }
+
         let path = names.iter().fold(self.blobs.clone(), |path, name| path.join(name));
         match (names.len(), head.query) {
             (2, "restype=container") if head.method == Method::PUT => create_container(&path),
@@ -159,6 +162,7 @@ async fn handle(State(server): State<Arc<WitnessServer>>, request: Request) -> R
     if let Err(busy) = http::assign_pool(&parts.headers, http::OWNER) {
         return busy.into_response();
     }
+
     let Ok(body) = to_bytes(body, MAX_BLOB_BYTES).await else {
         return Rejection(StatusCode::PAYLOAD_TOO_LARGE, "RequestBodyTooLarge").into_response();
     };
@@ -168,7 +172,8 @@ async fn handle(State(server): State<Arc<WitnessServer>>, request: Request) -> R
 }
 
 fn head_of(parts: &Parts) -> RequestHead<'_> {
-    let (path, query) = (parts.uri.path(), parts.uri.query().unwrap_or_default());
+    let path = parts.uri.path();
+    let query = parts.uri.query().unwrap_or_default();
     RequestHead { method: &parts.method, path, query, headers: &parts.headers }
 }
 
@@ -190,6 +195,7 @@ fn access_blob(path: &Path, head: &RequestHead<'_>, body: &[u8]) -> Result<Respo
     if is_put && head.query.is_empty() {
         return put_blob(path, head, stored.map(|(properties, _)| properties), body);
     }
+
     let (mut properties, content) =
         stored.ok_or(Rejection(StatusCode::NOT_FOUND, "BlobNotFound"))?;
     if head.query.is_empty() && [Method::GET, Method::HEAD].contains(head.method) {
@@ -198,6 +204,7 @@ fn access_blob(path: &Path, head: &RequestHead<'_>, body: &[u8]) -> Result<Respo
         }
         return Ok(([("etag", properties.etag)], content).into_response());
     }
+
     if !is_put || head.query != "comp=lease" {
         return Err(UNSUPPORTED);
     }
@@ -214,7 +221,9 @@ fn put_blob(
 ) -> Result<Response, Rejection> {
     let (etag, lease) =
         previous.map_or((None, None), |previous| (Some(previous.etag), previous.lease));
-    let (if_match, if_none_match) = (head.header("if-match"), head.header("if-none-match"));
+    let if_match = head.header("if-match");
+    let if_none_match = head.header("if-none-match");
+
     if head.header("x-ms-blob-type") != "BlockBlob" || !["", "*"].contains(&if_none_match) {
         return Err(UNSUPPORTED);
     }
@@ -225,6 +234,7 @@ fn put_blob(
         return Err(Rejection(StatusCode::PRECONDITION_FAILED, "ConditionNotMet"));
     }
     check_lease(head, lease.as_deref())?;
+
     let properties =
         BlobProperties { etag: format!("\"0x{:016X}\"", wolfden_os::random::u64()), lease };
     store(path, &properties, content)?;

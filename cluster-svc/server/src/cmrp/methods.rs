@@ -38,7 +38,7 @@ const MAX_HANDLES: usize = 10_000;
 /// The `rpc_status` result of every method. The client's RPC runtime overwrites it if the call
 /// itself fails.
 const RPC_S_OK: u32 = 0;
-/// The state of an object that cannot be read: ClusterNodeStateUnknown and its like.
+/// The state of an object that cannot be read, such as ClusterNodeStateUnknown.
 const STATE_UNKNOWN: i32 = -1;
 
 /// What a handle stands for.
@@ -112,6 +112,7 @@ impl Dispatcher {
         if self.user != user {
             user.clone_into(&mut self.user);
         }
+
         tracing::debug!("{user} calls method {opnum} of the cluster protocol");
         DISPATCH_FUNCTIONS.iter().find_map(|dispatch| dispatch(self, opnum, stub)).unwrap_or_else(
             || {
@@ -134,6 +135,7 @@ impl Dispatcher {
             tracing::warn!("{} sent malformed parameters: {error}", self.user);
             fault::BAD_STUB
         })?;
+
         let mut writer = Writer::default();
         handler(self, input).encode(&mut writer);
         Ok(writer.bytes)
@@ -151,6 +153,7 @@ impl Dispatcher {
         if handles.len() >= MAX_HANDLES {
             return Handle::default();
         }
+
         let mut handle = Handle::default();
         handle.0[4..].copy_from_slice(&wolfden_os::random::bytes::<16>());
         handles.insert(handle, target);
@@ -168,6 +171,7 @@ impl Dispatcher {
         if !handles.get(&handle).is_some_and(is_expected) {
             return (handle, ERROR_INVALID_HANDLE);
         }
+
         if let Some(HandleTarget::Port(_, port)) = handles.remove(&handle) {
             port.lock().unwrap_or_else(PoisonError::into_inner).is_closed = true;
         }
@@ -325,7 +329,10 @@ fn check_enum_mask<T>(mask: u32, kinds: &[(u32, T)]) -> Result<(), u32> {
 
 /// The results of a method whose flags are checked before it is executed.
 fn with_checked_flags(check: Result<(), u32>, execute: impl FnOnce() -> (u32, u32)) -> (u32, u32) {
-    check.map_or_else(|code| (RPC_S_OK, code), |()| execute())
+    match check {
+        Ok(()) => execute(),
+        Err(code) => (RPC_S_OK, code),
+    }
 }
 
 /// The results of a method that returns a string: the string, `rpc_status` and the Win32 code.

@@ -157,14 +157,18 @@ impl ForeignClients {
     /// The command line that gives these options.
     #[must_use]
     pub fn to_args(&self) -> Vec<std::ffi::OsString> {
-        let mut args = Vec::new();
+        let mut args: Vec<std::ffi::OsString> = Vec::new();
         for (option, address) in [("--cmrp", self.cmrp), ("--cmrp-mapper", self.cmrp_mapper)] {
-            args.extend(
-                address.into_iter().flat_map(|address| [option.into(), address.to_string().into()]),
-            );
+            if let Some(address) = address {
+                args.extend([option.into(), address.to_string().into()]);
+            }
         }
-        args.extend(self.cmrp_users.iter().flat_map(|file| ["--cmrp-users".into(), file.into()]));
-        args.extend(self.cmrp_open.then(|| "--cmrp-open".into()));
+        if let Some(file) = &self.cmrp_users {
+            args.extend(["--cmrp-users".into(), file.into()]);
+        }
+        if self.cmrp_open {
+            args.push("--cmrp-open".into());
+        }
         args
     }
 
@@ -173,9 +177,11 @@ impl ForeignClients {
     #[must_use]
     pub fn with_demo_defaults(self) -> ForeignClients {
         let address = CLUSTER_ADDRESS.parse().ok().map(wolfden_os::network::loopback_fallback);
-        let Some(std::net::IpAddr::V4(address)) = address.filter(|_| self.cmrp.is_none()) else {
+        let Some(std::net::IpAddr::V4(address)) = address else { return self };
+        if self.cmrp.is_some() {
             return self;
-        };
+        }
+
         ForeignClients {
             cmrp: Some(SocketAddrV4::new(address, 0)),
             cmrp_mapper: Some(SocketAddrV4::new(address, MAPPER_PORT)),
@@ -197,6 +203,7 @@ impl ForeignClients {
         if self.cmrp_open && !address.ip().is_loopback() {
             return Err(CmrpError::Open(address));
         }
+
         let users = match &self.cmrp_users {
             _ if self.cmrp_open => Users::Anonymous,
             Some(file) => Users::Named(read_users_file(file)?),
@@ -208,11 +215,13 @@ impl ForeignClients {
             groups: Mutex::default(),
             next_group: AtomicU32::new(FIRST_ASSOCIATION_GROUP),
         });
+
         let Some((listener, local_address)) = self.listen(address)? else { return Ok(None) };
         let for_clients = Arc::clone(&shared);
         spawn_acceptor(listener, "cmrp", move |client| {
             for_clients.serve_client(client, local_address)
         });
+
         let mut mapper = None;
         if let Some(address) = self.cmrp_mapper
             && let Some((listener, mapper_address)) = self.listen(address)?
@@ -270,6 +279,7 @@ fn spawn_acceptor(
             }
         }
     });
+
     if let Err(error) = accepting {
         tracing::error!("clients of the cluster protocol cannot be served: {error}");
     }
@@ -303,13 +313,16 @@ impl Shared {
             accounts.clone(),
             wolfden_os::random::bytes(),
         );
-        let (mut dispatcher, mut out) = (None::<Dispatcher>, Vec::new());
+
+        let mut dispatcher: Option<Dispatcher> = None;
+        let mut out = Vec::new();
         let mut session = None;
         while let Some(mut pdu) = read_pdu(client)? {
             // The token was rotated: the client must authenticate again.
             if self.users.accounts() != accounts {
                 return Ok(());
             }
+
             let request = connection.receive(&mut pdu, &mut out);
             // Without accounts, a client counts as authenticated from its first PDU on.
             let is_authenticated =
@@ -317,6 +330,7 @@ impl Shared {
             if is_authenticated && session.is_none() {
                 session = Some(self.open_session(client)?);
             }
+
             if let (Ok(Some(request)), Some(session)) = (&request, &session) {
                 let dispatcher = dispatcher.get_or_insert_with(|| {
                     Dispatcher::new(
@@ -331,6 +345,7 @@ impl Shared {
                 } else {
                     dispatcher.call(request.opnum, &request.stub, user)
                 };
+
                 // A call that waits for a notification may have outlasted a rotation.
                 if self.users.accounts() != accounts {
                     return Ok(());
@@ -345,6 +360,7 @@ impl Shared {
                     ),
                 }
             }
+
             client.write_all(&out)?;
             out.clear();
             request?;
@@ -374,15 +390,17 @@ impl Shared {
     }
 
     /// Serves the endpoint mapper to anybody. A client may authenticate as it would to the cluster,
-    /// but keeps the limits of one that has not: it only asks for a port.
+    /// but keeps the limits of an unauthenticated client, because it only asks for a port.
     fn serve_mapper(
         &self,
         mut client: &blocking::Connection,
         local_address: SocketAddrV4,
     ) -> Result<(), ConnectionError> {
-        let (accounts, challenge) = (self.users.accounts(), wolfden_os::random::bytes());
+        let accounts = self.users.accounts();
+        let challenge = wolfden_os::random::bytes();
         let mut connection =
             Connection::new(&[MAPPER], local_address.port(), 1, accounts, challenge).public();
+
         let mut out = Vec::new();
         while let Some(mut pdu) = read_pdu(client)? {
             if let Some(request) = connection.receive(&mut pdu, &mut out)? {
@@ -429,6 +447,7 @@ fn read_pdu(mut stream: impl Read) -> Result<Option<Vec<u8>>, ConnectionError> {
             Err(error.into())
         };
     }
+
     let mut pdu = head.to_vec();
     pdu.resize(pdu::pdu_length(&head)?, 0);
     stream.read_exact(&mut pdu[HEADER_BYTES..])?;
@@ -442,6 +461,7 @@ fn read_users_file(file: &Path) -> Result<Vec<Account>, CmrpError> {
     if file.metadata().map_err(unreadable)?.permissions().mode() & 0o077 != 0 {
         return Err(CmrpError::UsersFileNotPrivate { file: file.to_owned() });
     }
+
     let lines = text
         .lines()
         .enumerate()

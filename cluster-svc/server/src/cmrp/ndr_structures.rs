@@ -16,6 +16,7 @@ impl Encode for ObjectList {
     fn encode(&self, writer: &mut Writer) {
         writer.referent(self.0.is_some());
         let Some(entries) = &self.0 else { return };
+
         writer.length(entries.len());
         writer.length(entries.len());
         for EnumEntry { object, properties } in entries {
@@ -34,6 +35,7 @@ impl Encode for ObjectList {
                 writer.referent(true);
             }
         }
+
         for EnumEntry { object, properties } in entries {
             let owner = if object.id.kind == Kind::Group {
                 [Some(&object.owner), None]
@@ -42,8 +44,12 @@ impl Encode for ObjectList {
             };
             let texts =
                 [Some(&object.name), Some(&object.id.id)].into_iter().chain(owner).flatten();
-            texts.for_each(|text| text.as_str().encode(writer));
-            properties.iter().for_each(|list| Bytes(list.clone()).encode(writer));
+            for text in texts {
+                text.as_str().encode(writer);
+            }
+            for list in properties {
+                Bytes(list.clone()).encode(writer);
+            }
         }
     }
 }
@@ -57,7 +63,8 @@ pub(super) struct OperationalVersions(pub(super) u32, pub(super) u32);
 impl Encode for OperationalVersions {
     fn encode(&self, writer: &mut Writer) {
         writer.referent(true);
-        let (flags, reserved) = (0u32, 0u32);
+        let flags = 0u32;
+        let reserved = 0u32;
         (OPERATIONAL_VERSION_INFO_BYTES, self.0, self.1, flags, reserved).encode(writer);
     }
 }
@@ -75,11 +82,13 @@ impl SecurityDescriptor {
     pub(super) fn into_valid_bytes(self) -> Option<Vec<u8>> {
         const REVISION: u8 = 1;
         const SE_SELF_RELATIVE: u16 = 0x8000;
+
         let bytes = self.bytes?;
         let mut reader = Reader::new(&bytes);
         let [revision, _] = reader.array().ok()?;
         let (control, owner, group, sacl, dacl) =
             <(u16, u32, u32, u32, u32)>::decode(&mut reader).ok()?;
+
         let is_inside =
             |offset: u32| usize::try_from(offset).is_ok_and(|offset| offset < bytes.len());
         let is_valid = revision == REVISION
@@ -142,6 +151,7 @@ impl Encode for Notifications {
         if self.0.is_empty() {
             return;
         }
+
         writer.length(self.0.len());
         for (key, event) in &self.0 {
             writer.align(8);
@@ -150,14 +160,18 @@ impl Encode for Notifications {
             (event.object_type, event.flags).encode(writer);
             writer.referent(!event.buffer.is_empty());
             writer.length(event.buffer.len());
-            (0..4).for_each(|_| writer.referent(true));
+            for _ in 0..4 {
+                writer.referent(true);
+            }
         }
+
         for (_, event) in &self.0 {
             if !event.buffer.is_empty() {
                 Bytes(event.buffer.clone()).encode(writer);
             }
-            let texts = [&event.id, &event.parent, &event.name, &event.type_name];
-            texts.into_iter().for_each(|text| text.as_str().encode(writer));
+            for text in [&event.id, &event.parent, &event.name, &event.type_name] {
+                text.as_str().encode(writer);
+            }
         }
     }
 }
@@ -171,11 +185,14 @@ impl Encode for NotificationsV1 {
         if self.0.is_empty() {
             return;
         }
+
         writer.length(self.0.len());
         for (key, event) in &self.0 {
             (*key, event.filter).encode(writer);
             writer.referent(true);
         }
-        self.0.iter().for_each(|(_, event)| event.name.as_str().encode(writer));
+        for (_, event) in &self.0 {
+            event.name.as_str().encode(writer);
+        }
     }
 }

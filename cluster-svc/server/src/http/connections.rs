@@ -1,7 +1,7 @@
 //! The connection on which a request has arrived: its pool, and whether it is in use.
 //!
-//! Every connection begins unauthenticated ([`wolfden_os::admission`]). Whoever checks a request's
-//! credentials calls [`assign_pool`]; a connection for which nobody does is closed after a few
+//! Every connection begins unauthenticated ([`wolfden_os::admission`]). The code that checks a
+//! request's credentials calls [`assign_pool`]. A connection without a pool is closed after a few
 //! seconds.
 
 use std::convert::Infallible;

@@ -42,7 +42,7 @@ impl Budget {
         }
     }
 
-    /// That of the client which this task serves.
+    /// The budget of the client that this task serves.
     fn current() -> &'static Budget {
         LazyLock::force(if super::is_serving_reader() { &READER_BUDGET } else { &BUDGET })
     }
@@ -102,6 +102,7 @@ async fn get_or_build(
     if estimated_bytes < INLINE_BYTES {
         return Ok(Arc::new(BudgetedBuffer { bytes: render(), _budget: None }));
     }
+
     // Acquire the budget first, so that waiting for it does not occupy a worker.
     let memory = &Budget::current().memory;
     let mut budget = acquire(memory, budget_units(estimated_bytes)).await?;
@@ -109,8 +110,10 @@ async fn get_or_build(
     if let Some(cached) = cached() {
         return Ok(cached);
     }
+
     let bytes = tokio::task::spawn_blocking(render).await.map_err(|_| too_busy())?;
     drop(worker);
+
     let needed = budget_units(bytes.len()) as usize;
     match budget.num_permits().checked_sub(needed) {
         Some(surplus) => drop(budget.split(surplus)),

@@ -93,6 +93,7 @@ impl HttpServer {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let (shutdown, shutdown_rx) = watch::channel(false);
         let (alive, stopped) = watch::channel(());
+
         std::thread::Builder::new().name("api".into()).spawn(move || {
             let serving = async {
                 serve_with_tls(
@@ -135,8 +136,8 @@ pub async fn serve(
     serve_with_tls(listener, None, PlainHttp::Anywhere, routes, shutdown).await
 }
 
-/// Like [`serve`], over TLS if `tls` is given. `plain_http` says which clients may still do
-/// without.
+/// Like [`serve`], over TLS if `tls` is given. `plain_http` says which clients may still use plain
+/// HTTP.
 ///
 /// # Errors
 /// When the listener cannot be used.
@@ -152,6 +153,7 @@ pub async fn serve_with_tls(
     // Each connection holds a receiver.
     let (open_connections, _) = watch::channel(());
     let rejection_permits = Arc::new(Semaphore::new(MAX_CONCURRENT_REJECTIONS));
+
     loop {
         // The connections accepted so far get to read what they were sent, before a new one can
         // displace them.
@@ -171,42 +173,48 @@ pub async fn serve_with_tls(
                 continue;
             }
         };
+
         let has_descriptor = open_file_limit::is_outside_reserve(&stream) || admission.evict_one();
-        match has_descriptor.then(|| ConnectionHandle::new(Admitted::new(&admission, source))) {
-            Some(handle) => {
-                let (tls, routes, mut shutdown) = (tls.clone(), routes.clone(), shutdown.clone());
-                let is_open = open_connections.subscribe();
-                tokio::spawn(handle.clone().scope(async move {
-                    let _is_open = is_open;
-                    // Responses are small and latency matters; a failure here only makes them
-                    // slower.
-                    let _ = stream.set_nodelay(true);
-                    let peer = PeerSocket::of(&stream);
-                    let allows_plain = plain_http.allows(&peer);
-                    let handshake = tokio::select! {
-                        handshake = handle.admitted().handshake(negotiate(stream, tls, allows_plain)) => handshake,
-                        () = shutdown_requested(&mut shutdown) => return,
-                    };
-                    match handshake {
-                        Some(Ok(stream)) => serve_connection(stream, peer, routes, handle, shutdown).await,
-                        Some(Err(error)) => tracing::debug!("a client did not complete the TLS handshake: {error}"),
-                        None => tracing::debug!("a client did not complete the TLS handshake in time"),
-                    }
-                }));
-            }
+        if !has_descriptor {
             // A TLS client could not read a plain-text 503.
-            None if tls.is_some() && !plain_http.allows(&PeerSocket::of(&stream)) => {}
-            None => {
-                if let Ok(permit) = Arc::clone(&rejection_permits).try_acquire_owned() {
-                    tokio::spawn(async move {
-                        let _ =
-                            tokio::time::timeout(REJECT_TIMEOUT, reject_connection(stream)).await;
-                        drop(permit);
-                    });
-                }
+            let requires_tls = tls.is_some() && !plain_http.allows(&PeerSocket::of(&stream));
+            if !requires_tls && let Ok(permit) = Arc::clone(&rejection_permits).try_acquire_owned()
+            {
+                tokio::spawn(async move {
+                    let _ = tokio::time::timeout(REJECT_TIMEOUT, reject_connection(stream)).await;
+                    drop(permit);
+                });
             }
+            continue;
         }
+
+        let handle = ConnectionHandle::new(Admitted::new(&admission, source));
+        let tls = tls.clone();
+        let routes = routes.clone();
+        let mut shutdown = shutdown.clone();
+        let is_open = open_connections.subscribe();
+        tokio::spawn(handle.clone().scope(async move {
+            let _is_open = is_open;
+            // Responses are small and latency matters; a failure here only makes them slower.
+            let _ = stream.set_nodelay(true);
+            let peer = PeerSocket::of(&stream);
+            let allows_plain = plain_http.allows(&peer);
+
+            let negotiation = negotiate(stream, tls, allows_plain);
+            let handshake = tokio::select! {
+                handshake = handle.admitted().handshake(negotiation) => handshake,
+                () = shutdown_requested(&mut shutdown) => return,
+            };
+            match handshake {
+                Some(Ok(stream)) => serve_connection(stream, peer, routes, handle, shutdown).await,
+                Some(Err(error)) => {
+                    tracing::debug!("a client did not complete the TLS handshake: {error}")
+                }
+                None => tracing::debug!("a client did not complete the TLS handshake in time"),
+            }
+        }));
     }
+
     drop(listener);
     open_connections.closed().await;
     Ok(())
@@ -216,8 +224,8 @@ pub async fn serve_with_tls(
 trait Stream: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Stream for S {}
 
-/// Completes the TLS handshake. With `allows_plain` a client may do without, as a browser does,
-/// which does not know the cluster's authority.
+/// Completes the TLS handshake. With `allows_plain`, a client may use plain HTTP instead. Browsers
+/// do so, because they do not know the cluster's certificate authority.
 async fn negotiate(
     stream: TcpStream,
     tls: Option<TlsAcceptor>,
@@ -264,6 +272,7 @@ async fn serve_connection(
     let connection =
         builder.serve_connection(TokioIo::new(WriteTimeout::new(stream)), service).with_upgrades();
     tokio::pin!(connection);
+
     let mut is_closing = false;
     loop {
         tokio::select! {
@@ -278,6 +287,7 @@ async fn serve_connection(
             () = handle.admitted().expired() => return,
             () = shutdown_requested(&mut shutdown), if !is_closing => {}
         }
+
         if !handle.is_busy() {
             return;
         }
@@ -297,6 +307,7 @@ async fn reject_connection(mut stream: TcpStream) -> io::Result<()> {
             count => head.extend_from_slice(&chunk[..count]),
         }
     }
+
     let text = "Too many connections are in use: the last file descriptors are reserved for the \
         cluster itself. Nothing was changed. Close connections, or try again in a moment.";
     let error = RefusalView::from_refusal(&Refusal::new(RPC_S_SERVER_TOO_BUSY, text));
@@ -307,6 +318,7 @@ async fn reject_connection(mut stream: TcpStream) -> io::Result<()> {
          retry-after: 1\r\nconnection: close\r\n\r\n{body}",
         body.len()
     );
+
     stream.write_all(response.as_bytes()).await?;
     stream.shutdown().await?;
     // Drain whatever the client still sends, for the same reason.

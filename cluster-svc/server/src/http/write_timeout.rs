@@ -40,6 +40,7 @@ impl<S> WriteTimeout<S> {
             self.stall_timer = None;
             return result;
         }
+
         let timeout = self.timeout;
         let stall_timer = self.stall_timer.get_or_insert_with(|| Box::pin(sleep(timeout)));
         match stall_timer.as_mut().poll(context) {

@@ -37,6 +37,7 @@ pub(crate) async fn run<T>(
             std::future::pending::<()>().await;
         }
     };
+
     let race = async {
         tokio::select! {
             biased;
@@ -44,12 +45,13 @@ pub(crate) async fn run<T>(
             output = work => Some(output),
         }
     };
+
     AUTHORIZATION.scope(Authorization { token, is_cancellable: Cell::new(true) }, race).await
 }
 
-/// The token with which to act for the current request. It is not the latest one, which would let a
-/// request that was authenticated just before a rotation act after it. `None` outside a request,
-/// and in one that rotates.
+/// The token with which to act for the current request. Using the latest token instead would let a
+/// request that was authenticated just before a rotation act after the rotation. `None` outside a
+/// request, and in a request that rotates the secret.
 pub(crate) fn token() -> Option<Token> {
     AUTHORIZATION
         .try_with(|current| current.is_cancellable.get().then(|| current.token.clone()))
@@ -57,8 +59,8 @@ pub(crate) fn token() -> Option<Token> {
         .flatten()
 }
 
-/// Lets the current request run on when its token is replaced, because it is what replaces it. Its
-/// changes still take effect only before that.
+/// Lets the current request continue when its token is replaced, because this request performs the
+/// rotation. Its changes still take effect only before the rotation.
 pub(crate) fn outlive_rotation() {
     let _ = AUTHORIZATION.try_with(|authorization| authorization.is_cancellable.set(false));
 }
@@ -70,7 +72,11 @@ pub(super) async fn submit(
 ) -> Result<CommandOutput, RequestError> {
     let can_rotate = node.metadata().api_address.starts_with(wolfden_client::tls::SCHEME);
     let secret = AUTHORIZATION.try_with(|authorization| authorization.token.secret.clone()).ok();
-    let Some(secret) = secret.filter(|_| can_rotate) else { return node.submit(command).await };
+    let secret = match secret {
+        Some(secret) if can_rotate => secret,
+        _ => return node.submit(command).await,
+    };
+
     // 1. The state is read before the secrets: a rotation that it contains shows in them.
     // 2. A rotation that it does not contain makes the condition false.
     let state = node.state().await?;
@@ -80,10 +86,9 @@ pub(super) async fn submit(
     if is_retired() {
         return Err(rotated().into());
     }
-    match node
-        .submit(Command::Batch(vec![Command::Client(Operation::Registry { batch }), command]))
-        .await
-    {
+
+    let guarded = Command::Batch(vec![Command::Client(Operation::Registry { batch }), command]);
+    match node.submit(guarded).await {
         Err(RequestError::Refused(_)) if is_retired() => Err(rotated().into()),
         result => result,
     }

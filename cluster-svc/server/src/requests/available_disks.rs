@@ -42,15 +42,17 @@ pub(super) async fn list(
     if code != CLUSCTL_RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS && !is_extended {
         return Ok(None);
     }
+
     let resource_type = state.find_type(type_name)?;
-    let (name, library) =
-        (resource_type.config.name.clone(), resource_type.config.dll_name.clone());
+    let name = resource_type.config.name.clone();
+    let library = resource_type.config.dll_name.clone();
     let (status, class) = backend
         .type_control(name, library, CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO, Vec::new())
         .await?;
     if status != win32::ERROR_SUCCESS || !class.starts_with(&CLUS_RESCLASS_STORAGE.to_le_bytes()) {
         return Ok(None);
     }
+
     let find = move |shared_dir: &Path, used: &[PathBuf], _: &[Guid]| {
         clusres::free_disks(shared_dir, used, is_extended)
     };
@@ -67,11 +69,13 @@ pub(crate) async fn views(
 ) -> Result<Vec<DiskView>, Refusal> {
     let shared_dir = backend.shared_dir();
     let disks = disks_and_users(backend, state).await?;
+
     // The available disks get the free names in order, so adding one disk does not change the names
     // of the others.
     let mut free_names = (1..=u32::MAX)
         .map(|number| format!("Cluster Disk {number}"))
         .filter(|name| state.find_resource(name).is_none());
+
     let mut views = Vec::new();
     for (disk, user) in disks {
         let resource = user.and_then(|id| state.resources.get(&id));
@@ -83,6 +87,7 @@ pub(crate) async fn views(
             Some(volume) => (None, SHARED_FILE_SYSTEM, common_path(&shared_dir, &volume.name)),
             None => (drive.and_then(|text| drive_letter(&text).ok()), FILE_SYSTEM, disk.volume),
         };
+
         let resource = resource.map(|resource| resource.config.name.clone());
         views.push(DiskView {
             number: disk.number,
@@ -146,6 +151,7 @@ async fn with_used_folders<T: Send + 'static>(
     let selectors: Vec<(DiskSelector, Guid)> =
         state.resources.values().filter_map(with_id).collect();
     let shared_dir = backend.shared_dir();
+
     let read = move || {
         // A resource whose disk is not configured or does not exist uses none.
         let resolve = |(selector, id): (DiskSelector, Guid)| {
@@ -177,12 +183,14 @@ async fn access_storage<T: Send + 'static>(
 fn selector(state: &ClusterState, resource: &Resource) -> Option<DiskSelector> {
     let key = Object::Resource(resource.id).parameters_key();
     let text = |name: &str| state.hive.sz(&key, name).unwrap_or_default();
+
     if same(&resource.config.type_name, STORAGE_POOL) {
         let path = Some(text("PoolPath"))
             .filter(|path| !path.is_empty())
             .unwrap_or_else(|| resource.config.name.clone());
         return Some(DiskSelector { path, ..DiskSelector::default() });
     }
+
     same(&resource.config.type_name, PHYSICAL_DISK)
         .then(|| DiskSelector::read(text, |name| state.hive.dword(&key, name).unwrap_or(0)))
 }

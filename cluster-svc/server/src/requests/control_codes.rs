@@ -94,9 +94,8 @@ pub(crate) fn control_code(kind: Kind, operation: u32) -> u32 {
     const CLUSCTL_OBJECT_SHIFT: u32 = 24;
     const CLCTL_MODIFY_MASK: u32 = 1 << 22;
     let is_modify = matches!(operation, operation::SET_COMMON | operation::SET_PRIVATE);
-    object_number(kind) << CLUSCTL_OBJECT_SHIFT
-        | if is_modify { CLCTL_MODIFY_MASK } else { 0 }
-        | operation
+    let modify_bit = if is_modify { CLCTL_MODIFY_MASK } else { 0 };
+    object_number(kind) << CLUSCTL_OBJECT_SHIFT | modify_bit | operation
 }
 
 /// The result of a control code.
@@ -124,8 +123,8 @@ pub async fn control(
     control_as(backend, target, host, code, input, false).await
 }
 
-/// Like [`control`]. With `as_user`, a library of version 4 is called through its entry points for
-/// that.
+/// Like [`control`]. With `as_user`, a version 4 library is called through its `AsUser` entry
+/// points.
 pub(super) async fn control_as(
     backend: &dyn Backend,
     target: &Object,
@@ -139,6 +138,7 @@ pub(super) async fn control_as(
     if object(code) != object_number(target.kind()) {
         return Ok(no_output(win32::ERROR_INVALID_FUNCTION));
     }
+
     // An address type cannot check this: the roles of the networks are the service's.
     if matches!(operation(code), operation::SET_PRIVATE | operation::VALIDATE_PRIVATE)
         && let Ok(values) = properties::parse_updates(input)
@@ -146,11 +146,13 @@ pub(super) async fn control_as(
     {
         return Ok(ControlOutcome::Refused(refusal.code, refusal.message));
     }
+
     if let Some(outcome) =
         super::shared_volumes::control(backend, &snapshot.state, target, code).await?
     {
         return Ok(outcome);
     }
+
     let for_monitor = if as_user { code | CONTROL_AS_USER } else { code };
     let library_outcome = match (route(code), target) {
         (Route::Notification | Route::Unsupported, _) => {
@@ -170,6 +172,7 @@ pub(super) async fn control_as(
         Some(outcome) => outcome,
         None => service_control(backend, &snapshot, target, code, input).await?,
     };
+
     if let ControlOutcome::Completed(win32::ERROR_SUCCESS, output) = &mut outcome
         && code == CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES
         && let Some(list) =
@@ -182,6 +185,7 @@ pub(super) async fn control_as(
     {
         property_list::add_final_end_mark(output);
     }
+
     // Neither a library nor its monitor knows whether a resource belongs to the core.
     if let ControlOutcome::Completed(win32::ERROR_SUCCESS, output) = &mut outcome
         && code == CLUSCTL_RESOURCE_GET_FLAGS
@@ -190,6 +194,7 @@ pub(super) async fn control_as(
         let core = objects::flags(&snapshot.state, target) & CLUS_FLAG_CORE;
         *flags = (u32::from_le_bytes(*flags) | core).to_le_bytes();
     }
+
     Ok(outcome)
 }
 
@@ -207,7 +212,9 @@ fn resource_owner(state: &ClusterState, id: Guid, host: Option<NodeId>) -> Resul
     if host.is_none_or(|host| host == owner) {
         return Ok(owner);
     }
-    let (name, owner) = (state.resource_name(id), lookup::node_name(state, owner));
+
+    let name = state.resource_name(id);
+    let owner = lookup::node_name(state, owner);
     let text = format!("'{name}' belongs to {owner}; only that node can carry this out.");
     Err(Refusal::new(win32::ERROR_HOST_NODE_NOT_RESOURCE_OWNER, text).with_fact("Owner", owner))
 }
@@ -228,6 +235,7 @@ async fn resource_control(
         let is_up = state.nodes.get(&owner).is_some_and(|node| node.state == NodeState::Up);
         return Ok((is_up || needs_library).then_some(ControlOutcome::Redirect(owner)));
     }
+
     let deadline = tokio::time::Instant::now() + OPEN_TIMEOUT;
     loop {
         match backend.control(id, code, input.to_vec()).await {
@@ -244,7 +252,7 @@ async fn resource_control(
             Ok(ControlReply { code, output, reason: None }) => {
                 return Ok(Some(ControlOutcome::Completed(code, output)));
             }
-            // Whatever kept the code from the library, such as a library that does not load.
+            // The code did not reach the library, for example because the library does not load.
             Err(RequestError::Refused(_)) if !needs_library => return Ok(None),
             // A control that may have reached the library is never retried.
             Err(error) if !is_not_open(&error) => return Err(error),
@@ -281,9 +289,10 @@ async fn type_control(
     if let Some(host) = host.filter(|host| *host != backend.node_info().node) {
         return Ok(Some(ControlOutcome::Redirect(host)));
     }
+
     let resource_type = state.find_type(name)?;
-    let (name, library) =
-        (resource_type.config.name.clone(), resource_type.config.dll_name.clone());
+    let name = resource_type.config.name.clone();
+    let library = resource_type.config.dll_name.clone();
     match backend.type_control(name, library, code, input.to_vec()).await {
         Ok((win32::ERROR_INVALID_FUNCTION, _)) => Ok(None),
         // The library is missing, or is a Windows DLL that cannot run here: fall back to stored
@@ -321,7 +330,9 @@ fn check_voter_down(state: &ClusterState, voter_id: &str) -> Result<u32, u32> {
     if !voter_id.is_empty() && node.is_none() && witness.is_none() {
         return Err(win32::ERROR_INVALID_PARAMETER);
     }
-    let (votes, up) = (state.votes_in_force(), state.up_nodes());
+
+    let votes = state.votes_in_force();
+    let up = state.up_nodes();
     let remaining = votes.voters().into_iter().filter(|voter| match voter {
         Voter::Node(id) => up.contains(id) && node != Some(*id),
         Voter::Witness(_) => witness.is_none(),
@@ -369,27 +380,31 @@ async fn service_control(
             _ => {}
         }
     }
+
     if let Object::ResourceType(name) = target
         && let Some(free_disks) =
             available_disks::list(backend, &snapshot.state, name, code).await?
     {
         return Ok(ControlOutcome::Completed(win32::ERROR_SUCCESS, free_disks));
     }
+
     if code == CLUSCTL_CLUSTER_CHECK_VOTER_DOWN {
-        return Ok(
-            match check_voter_down(&snapshot.state, &wide::decode(input).unwrap_or_default()) {
-                Ok(value) => {
-                    ControlOutcome::Completed(win32::ERROR_SUCCESS, value.to_le_bytes().to_vec())
-                }
-                Err(code) => no_output(code),
-            },
-        );
+        let voter_id = wide::decode(input).unwrap_or_default();
+        return Ok(match check_voter_down(&snapshot.state, &voter_id) {
+            Ok(value) => {
+                ControlOutcome::Completed(win32::ERROR_SUCCESS, value.to_le_bytes().to_vec())
+            }
+            Err(code) => no_output(code),
+        });
     }
+
     let operation = operation(code);
     if properties::is_set_or_validate(operation) {
         return properties::set_or_validate(backend, target, operation, input).await.map(no_output);
     }
-    let (node_info, peers) = (backend.node_info(), backend.peers());
+
+    let node_info = backend.node_info();
+    let peers = backend.peers();
     let context = ViewContext {
         state: &snapshot.state,
         local: &snapshot.status,
@@ -416,6 +431,7 @@ fn read_control(
     let list =
         |names: Vec<String>| Ok(Some(wide::encode_multi_sz(names.iter().map(String::as_str))));
     let is_kind = |kinds: &[Kind]| kinds.contains(&target.kind());
+
     match operation {
         operation::UNKNOWN => Ok(Some(Vec::new())),
         operation::GET_CHARACTERISTICS if !is_kind(&[Kind::Cluster]) => {
@@ -441,11 +457,8 @@ fn read_control(
         },
         GET_NETWORK_NAME if is_kind(&[Kind::Resource]) => match target {
             Object::Resource(id) => {
-                match state
-                    .resources
-                    .get(id)
-                    .and_then(|resource| provider_network_name(state, resource))
-                {
+                let resource = state.resources.get(id);
+                match resource.and_then(|resource| provider_network_name(state, resource)) {
                     Some(name) => text(&name),
                     None => Err(win32::ERROR_DEPENDENCY_NOT_FOUND),
                 }
@@ -491,9 +504,11 @@ fn provider_network_name(state: &ClusterState, resource: &Resource) -> Option<St
     let mut stack: Vec<Guid> = resource.config.dependencies.providers().collect();
     let mut visited = BTreeSet::new();
     while let Some(id) = stack.pop() {
-        let Some(provider) = state.resources.get(&id).filter(|_| visited.insert(id)) else {
+        let Some(provider) = state.resources.get(&id) else { continue };
+        if !visited.insert(id) {
             continue;
-        };
+        }
+
         if same(&provider.config.type_name, NETWORK_NAME_TYPE) {
             let read = |name| {
                 state
@@ -523,7 +538,9 @@ async fn add_checkpoint(
     input: &[u8],
 ) -> Result<u32, RequestError> {
     let Some(key) = parse_checkpoint_key(input) else { return Ok(win32::ERROR_INVALID_PARAMETER) };
-    let (key_path, directory) = (key.clone(), node_directory(&backend.node_info().log_path));
+
+    let key_path = key.clone();
+    let directory = node_directory(&backend.node_info().log_path);
     let exported = tokio::task::spawn_blocking(move || {
         LocalRegistry::for_node(&directory).export_key(&key_path)
     })
@@ -537,6 +554,7 @@ async fn add_checkpoint(
         }
         Err(_) => return Ok(win32::ERROR_GEN_FAILURE),
     };
+
     super::execute(backend, [Operation::AddCheckpoint { resource: resource.into(), key, content }])
         .await?;
     Ok(win32::ERROR_SUCCESS)

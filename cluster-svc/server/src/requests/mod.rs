@@ -79,6 +79,7 @@ impl RequestHandler {
                 changed; try another node.";
             return refusal_response(Refusal::new(win32::ERROR_CLUSTER_NO_QUORUM, text));
         }
+
         let result = match request {
             Request::Cluster => self.cluster_info().await.map_err(RequestError::from),
             Request::Nodes => self.node_addresses().await.map_err(RequestError::from),
@@ -102,6 +103,7 @@ impl RequestHandler {
                 Err(stopped) => Err(stopped.into()),
             },
         };
+
         result.unwrap_or_else(|error| match error {
             RequestError::Refused(refusal) => refusal_response(refusal),
             RequestError::Unknown(reason) => Response::Unknown(reason),
@@ -109,7 +111,8 @@ impl RequestHandler {
     }
 
     async fn cluster_info(&self) -> Result<Response, Refusal> {
-        let (snapshot, node_info) = (self.backend.snapshot().await?, self.backend.node_info());
+        let snapshot = self.backend.snapshot().await?;
+        let node_info = self.backend.node_info();
         Ok(Response::Cluster(rpc::Cluster {
             name: snapshot.state.config.name.clone(),
             id: snapshot.state.config.id.to_string(),
@@ -122,7 +125,8 @@ impl RequestHandler {
     }
 
     async fn node_addresses(&self) -> Result<Response, Refusal> {
-        let (snapshot, local_id) = (self.backend.snapshot().await?, self.backend.node_info().node);
+        let snapshot = self.backend.snapshot().await?;
+        let local_id = self.backend.node_info().node;
         let mut addresses: Vec<NodeAddress> = snapshot
             .state
             .nodes
@@ -142,11 +146,13 @@ impl RequestHandler {
         action: CryptAction,
         data: &[u8],
     ) -> Result<Response, Refusal> {
-        let (snapshot, object) = (self.backend.snapshot().await?, resolve_id(target)?);
+        let snapshot = self.backend.snapshot().await?;
+        let object = resolve_id(target)?;
         snapshot.state.name_of(&object)?;
         let Object::Resource(resource) = object else {
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, "Only resources have keys."));
         };
+
         let cipher = self.backend.cipher();
         let output = match action {
             CryptAction::Encrypt => Some(cipher.encrypt(resource, key, data)),
@@ -166,19 +172,15 @@ async fn handle_control(
     as_user: bool,
 ) -> Result<Response, RequestError> {
     let object = resolve_id(target)?;
-    Ok(
-        match control_codes::control_as(backend, &object, host.map(NodeId), code, input, as_user)
-            .await?
-        {
-            ControlOutcome::Completed(code, output) => Response::ControlResult { code, output },
-            ControlOutcome::Refused(code, _) => {
-                Response::ControlResult { code, output: Vec::new() }
-            }
-            ControlOutcome::Redirect(node) => {
-                Response::Redirect(wait_for_address(backend, node).await?)
-            }
-        },
-    )
+    let outcome =
+        control_codes::control_as(backend, &object, host.map(NodeId), code, input, as_user).await?;
+    Ok(match outcome {
+        ControlOutcome::Completed(code, output) => Response::ControlResult { code, output },
+        ControlOutcome::Refused(code, _) => Response::ControlResult { code, output: Vec::new() },
+        ControlOutcome::Redirect(node) => {
+            Response::Redirect(wait_for_address(backend, node).await?)
+        }
+    })
 }
 
 /// Converts an API id into an engine object.

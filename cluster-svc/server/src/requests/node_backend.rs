@@ -23,7 +23,7 @@ use crate::http::is_serving_reader;
 /// short, and resource libraries send control codes too.
 const MAX_READER_CONTROLS: usize = 8;
 
-/// Makes a control call; that of a reader when it is its turn.
+/// Makes a control call. A reader's call first waits for its turn.
 async fn control_in_turn<T: Send + 'static>(
     is_reader: bool,
     call: impl Future<Output = Result<T, RequestError>> + Send + 'static,
@@ -32,6 +32,7 @@ async fn control_in_turn<T: Send + 'static>(
     if !is_reader {
         return call.await;
     }
+
     let turn = TURNS.acquire().await.expect("the semaphore is never closed");
     // The call stays in the monitor's queue if the client hangs up, and so keeps its turn.
     let task = tokio::spawn(async move {

@@ -65,7 +65,7 @@ impl NotificationHub {
         wait_ms: u32,
     ) -> NotificationBatch {
         let was_watching = self.ensure_started();
-        let after = after.filter(|_| was_watching);
+        let after = if was_watching { after } else { None };
         let Some(after) = after else {
             return NotificationBatch {
                 last: self.lock_ring().newest,
@@ -73,10 +73,12 @@ impl NotificationHub {
                 items: Vec::new(),
             };
         };
+
         let mut newest = self.newest.subscribe();
         let wait = Duration::from_millis(u64::from(wait_ms.min(MAX_WATCH_MS)));
         // On timeout, respond with whatever there is.
         let _ = tokio::time::timeout(wait, newest.wait_for(|newest| *newest > after)).await;
+
         let ring = self.lock_ring();
         let oldest = ring.items.front().map_or(ring.newest + 1, |(number, _)| *number);
         let is_lost = after > ring.newest || after + 1 < oldest;
@@ -109,12 +111,16 @@ impl NotificationHub {
             let item = match tokio::time::timeout(IDLE_TIMEOUT, updates.recv()).await {
                 Ok(Ok(update)) => Some(translate_update(&update)),
                 Ok(Err(RecvError::Lagged(_))) => None,
-                Ok(Err(RecvError::Closed)) => return self.lock_ring().is_watching = false,
+                Ok(Err(RecvError::Closed)) => {
+                    self.lock_ring().is_watching = false;
+                    return;
+                }
                 Err(_) => continue,
             };
             if item.as_ref().is_some_and(|item| item.events.is_empty()) {
                 continue;
             }
+
             let mut ring = self.lock_ring();
             ring.newest += 1;
             let newest = ring.newest;
@@ -154,23 +160,27 @@ fn translate_update(update: &Update) -> NotificationItem {
 
 /// The events for one change of one object.
 fn delta_events(update: &Update, target: &ObjectKey, delta: Delta) -> Vec<Event> {
-    let (before, after) = (&*update.before, &*update.after);
+    let before = &*update.before;
+    let after = &*update.after;
     let Ok(object) =
         objects::describe(after, target).or_else(|_| objects::describe(before, target))
     else {
         return Vec::new();
     };
+
     let kind = target.kind();
     let filters = KindFilters::of(kind);
     let single_event = |flags, filter| vec![new_event(&object, flags, filter, Vec::new())];
     let property_event = |flags| single_event(flags, filters.v1_property);
-    let state_change_events = |target: &ObjectKey| match (
-        objects::describe(before, target),
-        objects::describe(after, target),
-    ) {
-        (Ok(old), Ok(new)) if old.state != new.state => state_events(&new, new.state),
-        _ => Vec::new(),
+    let state_change_events = |target: &ObjectKey| {
+        let old = objects::describe(before, target);
+        let new = objects::describe(after, target);
+        match (old, new) {
+            (Ok(old), Ok(new)) if old.state != new.state => state_events(&new, new.state),
+            _ => Vec::new(),
+        }
     };
+
     match delta {
         Delta::Added => added_events(&object),
         Delta::Deleted => single_event(filters.v2_deleted, filters.v1_deleted),
@@ -242,6 +252,7 @@ fn added_events(object: &Object) -> Vec<Event> {
     };
     let on_parent =
         |object_type, flags| Event { object_type, ..new_event(object, flags, filter, Vec::new()) };
+
     match object.id.kind {
         Kind::Group => vec![on_cluster(v2::CLUSTER_GROUP_ADDED)],
         Kind::Network => vec![on_cluster(v2::CLUSTER_NETWORK_ADDED)],
@@ -261,10 +272,12 @@ fn state_events(object: &Object, state: i32) -> Vec<Event> {
     let terminal_states = [ClusterResourceOnline, ClusterResourceOffline, ClusterResourceFailed];
     let is_terminal = kind == Kind::Resource && terminal_states.contains(&state);
     let filters = KindFilters::of(kind);
-    [state_event(filters.v2_state, filters.v1_state)]
-        .into_iter()
-        .chain(is_terminal.then(|| state_event(v2::RESOURCE_TERMINAL_STATE, 0)))
-        .collect()
+
+    let mut events = vec![state_event(filters.v2_state, filters.v1_state)];
+    if is_terminal {
+        events.push(state_event(v2::RESOURCE_TERMINAL_STATE, 0));
+    }
+    events
 }
 
 /// What changed in the registry, parents first.
@@ -279,24 +292,22 @@ fn key_changes(old: &Hive, new: &Hive) -> Vec<KeyChange> {
                 (path, vec![command(RegCommand::DELETE_KEY, "", no_value())])
             }
             Difference::Put { path } => {
-                let create = old
-                    .key(&path)
-                    .is_none()
-                    .then(|| command(RegCommand::CREATE_KEY, "", no_value()));
-                let values =
-                    old.values(&path).diff(new.values(&path)).into_iter().map(|(name, value)| {
-                        match value {
-                            Some(value) => {
-                                command(RegCommand::SET_VALUE, name, to_reg_value(value))
-                            }
-                            None => command(RegCommand::DELETE_VALUE, name, no_value()),
-                        }
+                let mut commands = Vec::new();
+                if old.key(&path).is_none() {
+                    commands.push(command(RegCommand::CREATE_KEY, "", no_value()));
+                }
+                for (name, value) in old.values(&path).diff(new.values(&path)) {
+                    commands.push(match value {
+                        Some(value) => command(RegCommand::SET_VALUE, name, to_reg_value(value)),
+                        None => command(RegCommand::DELETE_VALUE, name, no_value()),
                     });
-                (path, create.into_iter().chain(values).collect())
+                }
+                (path, commands)
             }
         };
         (!commands.is_empty()).then_some(KeyChange { path, commands })
     };
+
     old.diff(new).into_iter().filter_map(change).collect()
 }
 
@@ -314,6 +325,7 @@ fn registry_events(change: &KeyChange) -> Vec<Event> {
     };
     let has_command =
         |codes: &[u32]| change.commands.iter().any(|command| codes.contains(&command.command));
+
     let mut events = Vec::new();
     if has_command(&[RegCommand::CREATE_KEY, RegCommand::DELETE_KEY]) {
         events.push(registry_event(v2::REGISTRY_NAME, v1::REGISTRY_NAME));

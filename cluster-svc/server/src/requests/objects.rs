@@ -43,8 +43,10 @@ pub(super) fn describe(state: &ClusterState, object: &Object) -> Result<ObjectIn
         flags: 0,
         key: object.key(),
     };
+
     let core_flags = |is_core: bool| if is_core { CLUS_FLAG_CORE } else { 0 };
     let text = |name: &str| state.hive.sz(&base.key, name).unwrap_or_default();
+
     Ok(match object {
         Object::Cluster
         | Object::ResourceType(_)
@@ -202,6 +204,7 @@ pub(super) fn related(
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
     };
+
     Ok(Response::Objects(
         objects.iter().filter_map(|object| describe(state, object).ok()).collect(),
     ))

@@ -24,6 +24,7 @@ pub(crate) async fn execute(
             check_library_file(backend, dll_name.clone()).await?;
         }
     }
+
     let command = match <[Operation; 1]>::try_from(operations) {
         Ok([operation]) => Command::Client(operation),
         Err(operations) => Command::batch(operations),
@@ -31,7 +32,8 @@ pub(crate) async fn execute(
     backend.submit(command).await
 }
 
-/// Refuses to register a file that is no library. The engine cannot know that: it reads no files.
+/// Refuses to register a file that is not a library. The engine cannot check this, because it reads
+/// no files.
 async fn check_library_file(backend: &dyn Backend, dll_name: String) -> Result<(), Refusal> {
     let node_dir = node_directory(&backend.node_info().log_path);
     let checked = tokio::task::spawn_blocking(move || {
@@ -53,10 +55,12 @@ pub(super) async fn handle(
     if let Operation::SetQuorum { resource: Some(resource), kind: _, size, path } = operation {
         return set_witness(backend, &resource, size, path).await;
     }
+
     // FailClusterResource returns 0 without waiting for the consequences of the failure.
     let is_fail_resource = matches!(operation, Operation::FailResource { .. });
     let created = assign_id(&mut operation);
     let result = execute(backend, [operation]).await?;
+
     if let Some(created) = created {
         // The object exists by now, so any later error is an unknown outcome, not a refusal.
         let lookup_failed = || {
@@ -65,6 +69,7 @@ pub(super) async fn handle(
         let state = backend.snapshot().await.map_err(|_| lookup_failed())?.state;
         return objects::object_response(&state, &created).map_err(|_| lookup_failed());
     }
+
     Ok(match result {
         CommandOutput::Done | CommandOutput::Node { .. } | CommandOutput::Imported(_) => {
             Response::Done
@@ -111,6 +116,7 @@ async fn set_witness(
         Failed(RequestError),
         Redirect(NodeId),
     }
+
     let id = backend.snapshot().await?.state.resolve_resource(resource)?;
     let send_control = |code| async move {
         match control(backend, &Object::Resource(id), None, code, &[]).await {
@@ -120,6 +126,7 @@ async fn set_witness(
             Err(error) => Err(ProbeError::Failed(error)),
         }
     };
+
     match witness_probe::probe_kind(send_control).await {
         Ok(kind @ Some(_)) => {
             execute(

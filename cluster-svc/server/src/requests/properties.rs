@@ -76,16 +76,18 @@ pub(super) fn read(context: ViewContext<'_>, object: &Object, operation: u32) ->
         };
         property_list::build(properties.iter().filter_map(entry))
     };
-    let private = object.parameters_key();
+
+    let private_key = object.parameters_key();
     let private = || {
         context
             .state
             .hive
-            .key(&private)
+            .key(&private_key)
             .into_iter()
             .flat_map(|key| key.values().collect::<Vec<_>>())
     };
     let has_private = !matches!(kind, Kind::GroupSet | Kind::AffinityRule);
+
     Some(match operation {
         operation::ENUM_COMMON => wide::encode_multi_sz(table().map(|property| property.name)),
         operation::GET_COMMON => {
@@ -139,6 +141,7 @@ pub(super) async fn set_or_validate(
         Ok(values) => values,
         Err(code) => return Ok(code),
     };
+
     let is_common = matches!(operation, operation::SET_COMMON | operation::VALIDATE_COMMON);
     if is_common {
         let windows = backend.snapshot().await?.state.config.windows;
@@ -146,6 +149,7 @@ pub(super) async fn set_or_validate(
             properties::check_in(windows, object.kind(), name, value.as_ref())?;
         }
     }
+
     let validate_only =
         matches!(operation, operation::VALIDATE_COMMON | operation::VALIDATE_PRIVATE);
     if !validate_only && !values.is_empty() {
@@ -179,8 +183,8 @@ pub(super) fn parse_updates(input: &[u8]) -> Result<PropertyUpdates, u32> {
     Ok(values)
 }
 
-/// A common property as a list has it. Texts, lists of texts and bytes without a value are there,
-/// empty, as on Windows.
+/// A common property's value in a property list. As on Windows, a string, multi-string or binary
+/// property without a value is listed as empty.
 fn common_list_value(
     property: &properties::Property,
     value: Option<Value>,

@@ -66,6 +66,7 @@ pub(super) async fn apply_batch(
             }
         }
     }
+
     let operation = match batch.commands.as_slice() {
         // This is how ClusterRegDeleteValue is sent.
         [Command::DeleteValue { name }] => {
@@ -73,6 +74,7 @@ pub(super) async fn apply_batch(
         }
         _ => Operation::Registry { batch },
     };
+
     match super::execute(backend, [operation]).await {
         Ok(_) => Ok(Response::Done),
         Err(RequestError::Refused(refusal)) => {
@@ -87,7 +89,7 @@ pub(super) async fn apply_batch(
     }
 }
 
-/// Converts a command of the wire into one of the registry; `None` if it is not allowed in a batch.
+/// Converts a wire command into a registry command; `None` if it is not allowed in a batch.
 fn to_registry_command(command: RegCommand) -> Option<Command> {
     let RegCommand { command, name, value } = command;
     let value = Value { kind: ValueType(value.kind), data: value.bytes };

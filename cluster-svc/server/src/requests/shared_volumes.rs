@@ -39,6 +39,7 @@ pub(super) async fn control(
     else {
         return Ok(None);
     };
+
     let view = SharedVolumeView::new(state, volume);
     let output = match code {
         CLUSCTL_RESOURCE_STORAGE_GET_SHARED_VOLUME_INFO
@@ -92,7 +93,11 @@ async fn volume_name(backend: &dyn Backend, state: &ClusterState, disk: &Object)
 
 /// A value list with one CLUS_CSV_VOLUME_INFO.
 fn volume_info(view: &SharedVolumeView, volume_name: &str) -> Vec<u8> {
-    let (volume_offset, partition_number, backup_state, end_mark) = (0_u64, 1, 0, 0_u32);
+    let volume_offset = 0_u64;
+    let partition_number = 1;
+    let backup_state = 0;
+    let end_mark = 0_u32;
+
     let mut list = [BINARY_VALUE, VOLUME_INFO_BYTES].map(u32::to_le_bytes).concat();
     list.extend(volume_offset.to_le_bytes());
     list.extend([partition_number, view.fault_state, backup_state].map(u32::to_le_bytes).concat());

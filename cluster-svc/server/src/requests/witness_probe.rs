@@ -18,10 +18,12 @@ where
         win32::ERROR_SUCCESS => output.first_chunk().map(|bytes| u32::from_le_bytes(*bytes)),
         _ => None,
     };
+
     let characteristics = first_dword(send_control(CLUSCTL_RESOURCE_GET_CHARACTERISTICS).await?);
     if characteristics.is_none_or(|bits| bits & CLUS_CHAR_QUORUM == 0) {
         return Ok(None);
     }
+
     let class = first_dword(send_control(CLUSCTL_RESOURCE_GET_CLASS_INFO).await?);
     let is_storage = class == Some(CLUS_RESCLASS_STORAGE as u32);
     Ok(Some(if is_storage { Witness::Disk } else { Witness::FileShare }))

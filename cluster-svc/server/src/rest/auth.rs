@@ -126,6 +126,7 @@ pub fn read_only_token_check(backend: Arc<dyn Backend>) -> ReadOnlyTokenCheck {
             // back to local state.
             let _ = tokio::time::timeout(consistency::CATCH_UP_TIMEOUT, backend.catch_up()).await;
             let Ok(snapshot) = backend.snapshot().await else { return Err(AuthError::Unverified) };
+
             let digests = snapshot.state.hive.key(READ_ONLY_TOKENS_KEY);
             let is_known = digests.is_some_and(|key| {
                 key.values().any(|(_, value)| value.as_sz().as_ref() == Some(&digest))
@@ -264,6 +265,7 @@ impl Authenticator {
         if is_public || is_published {
             return true;
         }
+
         match self.0.host {
             None => {
                 address.eq_ignore_ascii_case("localhost")
@@ -297,6 +299,7 @@ impl Authenticator {
                 .map(Principal::Owner)
                 .ok_or(AuthError::Invalid);
         }
+
         // A malformed token is not worth a cluster lookup.
         if !token::is_token(token) {
             return Err(AuthError::Invalid);
@@ -309,6 +312,7 @@ impl Authenticator {
         if browser_auth::is_navigation(request) {
             return browser_auth::unauthorized_page(request.headers());
         }
+
         let file = self.0.tokens.borrow().file.display().to_string();
         let reason = match bearer_token(request.headers()) {
             Some(_) => {
@@ -323,6 +327,7 @@ impl Authenticator {
              cluster token --curl | curl -K - https://ADDRESS/api/v1/nodes"
         );
         let refusal = Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("TokenFile", &file);
+
         let mut response = ApiError::with_status(StatusCode::UNAUTHORIZED, refusal).into_response();
         response.headers_mut().insert(WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
         if let Ok(file) = HeaderValue::from_bytes(file.as_bytes()) {
@@ -340,16 +345,13 @@ async fn authenticate(
     let forbidden = |refusal| ApiError::with_status(StatusCode::FORBIDDEN, refusal).into_response();
     let peer = request.extensions().get::<PeerSocket>().cloned().unwrap_or_default();
     let headers = request.headers();
+
     let principal = match bearer_token(headers) {
         Some(token) => auth.authenticate_token(token).await,
         None => {
-            if let Err(refusal) = check_same_origin(
-                &auth,
-                request.uri(),
-                headers,
-                browser_auth::is_navigation(&request),
-            ) {
-                if browser_auth::is_navigation(&request) {
+            let is_navigation = browser_auth::is_navigation(&request);
+            if let Err(refusal) = check_same_origin(&auth, request.uri(), headers, is_navigation) {
+                if is_navigation {
                     return browser_auth::wrong_address_page();
                 }
                 return forbidden(refusal);
@@ -365,9 +367,11 @@ async fn authenticate(
         Err(AuthError::Invalid) => return auth.unauthorized(&request),
         Err(AuthError::Unverified) => return unverified_response(),
     };
+
     if let Err(response) = http::assign_pool(request.headers(), principal.pool()) {
         return *response;
     }
+
     if !request.method().is_safe()
         && let Err(refusal) = principal.require_write_access()
     {
@@ -376,9 +380,11 @@ async fn authenticate(
             None => return forbidden(refusal),
         }
     }
+
     request.extensions_mut().insert(auth);
     request.extensions_mut().insert(principal.clone());
     request.extensions_mut().insert(peer);
+
     let may_change = !request.method().is_safe() && principal.require_write_access().is_ok();
     let text = "The token of this request was revoked or replaced before it was answered.";
     match principal.while_valid(next.run(request)).await {
@@ -414,8 +420,8 @@ fn bearer_token(headers: &HeaderMap) -> Option<&str> {
     scheme.eq_ignore_ascii_case("Bearer").then_some(token.trim())
 }
 
-/// The request again, if it sends a control code that only reads. It is decided here and not in the
-/// handler, because a lab passes requests on with the cluster token.
+/// Returns the request if it sends a control code that only reads. The check is made here and not
+/// in the handler, because a lab forwards requests with the cluster token.
 async fn as_read_only_control(request: Request) -> Option<Request> {
     if request.method() != Method::POST || !is_control_path(request.uri().path()) {
         return None;
@@ -445,7 +451,7 @@ impl Principal {
         Err(Refusal::new(win32::ERROR_ACCESS_DENIED, text))
     }
 
-    /// The connections among which this client's count.
+    /// The pool to which this client's connections belong.
     pub(crate) fn pool(&self) -> Pool {
         match self {
             Principal::Owner(_) => http::OWNER,
@@ -474,6 +480,7 @@ impl Principal {
                 }
             }
         };
+
         tokio::select! {
             biased;
             () = self.token_session().expired() => {}
@@ -509,6 +516,7 @@ impl Principal {
         if response.headers().get(CONTENT_TYPE).is_none_or(|kind| kind != "text/event-stream") {
             return response;
         }
+
         response.map(|body| {
             let principal = self.clone();
             let checked =
@@ -577,6 +585,7 @@ fn check_same_origin(
         let subject = format!("Requests to '{host}' are not served: {served}, or send the token.");
         return Err(Refusal::new(win32::ERROR_ACCESS_DENIED, subject).with_fact("Host", host));
     }
+
     let refuse = |subject: String, origin: &str| {
         let text =
             format!("{subject} may not use this cluster. Open the dashboard at {scheme}{host}/.");
@@ -592,6 +601,7 @@ fn check_same_origin(
             return refuse(format!("A page from '{origin}'"), origin);
         }
     }
+
     match header_str(headers, "sec-fetch-site") {
         None | Some("same-origin" | "none") => Ok(()),
         Some(_) if is_navigation => Ok(()),

@@ -64,14 +64,14 @@ pub async fn create_link(
     Extension(peer): Extension<PeerSocket>,
     headers: HeaderMap,
 ) -> Json<DashboardLink> {
-    // The browser hands the link to whoever holds its address. So it names this server's own,
-    // except for a client behind a tunnel of the cluster's owner, who needs the other end of that.
-    // `localhost` is two addresses.
+    // The browser sends the link to whoever listens at the link's address, so the link names this
+    // server's own address. The exception is a client behind a tunnel of the cluster's owner, which
+    // needs the tunnel's address. `localhost` is replaced because it resolves to two addresses.
     let (scheme, own_host) = auth.origin();
     let host = header_str(&headers, HOST.as_str());
-    let origin = match host
-        .filter(|host| auth.public_url().is_none() && *host != own_host && is_owner(&peer))
-    {
+    let tunnel =
+        host.filter(|host| auth.public_url().is_none() && *host != own_host && is_owner(&peer));
+    let origin = match tunnel {
         Some(tunnel) => format!("{scheme}{}", tunnel.replacen("localhost:", "127.0.0.1:", 1)),
         None => auth.dashboard_origin(),
     };
@@ -98,10 +98,10 @@ pub(super) fn is_navigation(request: &Request) -> bool {
 
 /// The one-time code in a `GET /?token=...` request, if any.
 pub(super) fn link_code(request: &Request) -> Option<String> {
-    let query = request
-        .uri()
-        .query()
-        .filter(|_| request.method() == Method::GET && request.uri().path() == "/")?;
+    if request.method() != Method::GET || request.uri().path() != "/" {
+        return None;
+    }
+    let query = request.uri().query()?;
     query.split('&').find_map(|part| part.strip_prefix("token=")).map(str::to_owned)
 }
 
@@ -196,12 +196,14 @@ impl Authenticator {
             }
             index.and_then(|index| links.0.remove(index)).is_some()
         };
+
         if is_valid {
             return self.login_response(
                 &self.cookie(&token, &user_name(peer), OWNER),
                 &format!("/#key={}", self.csrf_token(&token)),
             );
         }
+
         match self.authenticate_token(code).await {
             Ok(Principal::Reader(_)) => {
                 return self.login_response(
@@ -212,6 +214,7 @@ impl Authenticator {
             Err(AuthError::Unverified) => return unverified_response(),
             Ok(Principal::Owner(_) | Principal::Page(_)) | Err(AuthError::Invalid) => {}
         }
+
         if self.authenticate_cookie(headers, peer).await.is_ok() {
             return html_response(StatusCode::OK, Some("/"), "");
         }
@@ -246,6 +249,7 @@ impl Authenticator {
             .filter_map(|cookie| cookie.trim().split_once('='));
         let (_, cookie) =
             cookies.find(|(cookie_name, _)| *cookie_name == name).ok_or(AuthError::Invalid)?;
+
         let token = self.token();
         let (user, role) = cookie
             .rsplit_once('.')
@@ -254,6 +258,7 @@ impl Authenticator {
         if !secrets_equal(cookie, &self.cookie(&token, user, role)) || user != user_name(peer) {
             return Err(AuthError::Invalid);
         }
+
         if role != OWNER {
             return self.open_read_only_session(role.to_owned()).await;
         }

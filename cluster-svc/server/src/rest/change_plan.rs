@@ -82,6 +82,7 @@ impl SettledQuery {
             }),
             self.quorum.map(|_| Ok(ChangeTarget::Quorum)),
         ];
+
         let mut selected = selected.into_iter().flatten();
         match (selected.next(), selected.next()) {
             (Some(object), None) => object,
@@ -147,11 +148,13 @@ impl Api {
         if changed == ChangeTarget::Setting {
             return Accepted::done_at(self.backend.applied());
         }
+
         let mut changes = self.backend.changed();
         changes.borrow_and_update();
         let mut latest = Accepted::without_state(changed);
         let deadline =
             tokio::time::Instant::now() + Duration::from_secs(u64::from(wait.unwrap_or(0)));
+
         loop {
             match self.read_state(move |context| changed.to_response(context)).await {
                 Ok(accepted) => latest = accepted,

@@ -19,9 +19,11 @@ pub(super) fn parse(
 ) -> Result<Vec<(String, Option<Value>)>, Refusal> {
     let convert = |(name, json): (&String, &Json)| {
         let definition = properties::check(kind, name, None)?;
-        let value = (!json.is_null())
-            .then(|| from_json(definition.name, definition.kind, json))
-            .transpose()?;
+        let value = if json.is_null() {
+            None
+        } else {
+            Some(from_json(definition.name, definition.kind, json)?)
+        };
         properties::check(kind, name, value.as_ref())?;
         Ok((definition.name.to_owned(), value))
     };

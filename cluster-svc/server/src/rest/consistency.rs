@@ -123,6 +123,7 @@ pub(super) async fn read_middleware(
         Ok(consistent) => consistent,
         Err(refusal) => return ApiError::from(refusal).into_response(),
     };
+
     let freshness = match consistent {
         Some(false) => Freshness::Local,
         Some(true) => match api.must_catch_up().await {
@@ -131,6 +132,7 @@ pub(super) async fn read_middleware(
         },
         None => api.catch_up(CATCH_UP_TIMEOUT).await,
     };
+
     request.extensions_mut().insert(freshness);
     let mut response = next.run(request).await;
     response.headers_mut().insert(STATE_HEADER, HeaderValue::from_static(freshness.as_str()));
@@ -170,6 +172,7 @@ fn take_consistent_param(uri: &mut Uri) -> Result<Option<bool>, Refusal> {
         part == CONSISTENT_PARAM
             || part.strip_prefix(CONSISTENT_PARAM).is_some_and(|rest| rest.starts_with('='))
     };
+
     let Some(consistent) = query.split('&').find(|part| is_param(part)) else { return Ok(None) };
     let consistent =
         match consistent.strip_prefix(CONSISTENT_PARAM).and_then(|rest| rest.strip_prefix('=')) {
@@ -180,6 +183,7 @@ fn take_consistent_param(uri: &mut Uri) -> Result<Option<bool>, Refusal> {
                 return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
             }
         };
+
     let rest: Vec<&str> = query.split('&').filter(|part| !is_param(part)).collect();
     let separator = if rest.is_empty() { "" } else { "?" };
     let mut parts = uri.clone().into_parts();

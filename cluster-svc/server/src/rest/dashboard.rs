@@ -26,7 +26,7 @@ const CONTENT_SECURITY_POLICY: &str = "default-src 'self'; script-src 'self' 'wa
     style-src 'self' 'unsafe-inline'; img-src 'self' data:; frame-ancestors 'none'; base-uri \
     'none'; form-action 'self'";
 
-/// What stands in for the dashboard when it was not built.
+/// The page that is served if the dashboard was not built.
 const PLACEHOLDER_HTML: &str = "<h1>Wolfden is running</h1><p>This program was built without the \
     dashboard. To include it, run <code>cargo xtask web</code>, then build and start the program \
     again. <code>cargo demo</code> does all three.</p><p>Everything works without it: \
@@ -42,6 +42,7 @@ pub fn dashboard_notice() -> Option<&'static str> {
              and build again.",
         );
     }
+
     Some(match files.unfinished_simulator_build()? {
         UnfinishedBuild::Running { .. } => {
             "The simulator for lessons and forecasts is still being compiled. The dashboard shows \
@@ -95,12 +96,16 @@ fn file_response(files: DashboardFiles<'_>, path: &str, headers: &HeaderMap) -> 
             }
         };
     }
-    if let Some(file) = files.read(path).filter(|_| path != INDEX) {
+
+    if let Some(file) = files.read(path)
+        && path != INDEX
+    {
         // Vite puts a hash of the content into the names below assets: they never change.
         let is_hashed = path.starts_with("assets/");
         let cache = if is_hashed { "public, max-age=31536000, immutable" } else { "no-cache" };
         return asset_response(media_type(path), file, cache, headers);
     }
+
     if path == SIMULATOR {
         return (
             StatusCode::NOT_FOUND,
@@ -112,6 +117,7 @@ fn file_response(files: DashboardFiles<'_>, path: &str, headers: &HeaderMap) -> 
         return (StatusCode::NOT_FOUND, "The dashboard was rebuilt. Reload the page.\n")
             .into_response();
     }
+
     match files.read(INDEX) {
         Some(file) => asset_response(media_type(INDEX), file, "no-cache", headers),
         None => {
@@ -144,6 +150,7 @@ pub(super) fn asset_response(
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff".to_owned()),
         (header::VARY, header::ACCEPT_ENCODING.to_string()),
     ];
+
     if is_gzipped(&data) && accepts_gzip(request_headers) {
         return (headers, [(header::CONTENT_ENCODING, "gzip")], data).into_response();
     }
@@ -190,6 +197,7 @@ async fn no_such_route(uri: Uri) -> Response {
     } else {
         format!("There is nothing at {}. See {PREFIX}/openapi.json.", uri.path())
     };
+
     ApiError::with_status(
         StatusCode::NOT_FOUND,
         Refusal::new(win32::ERROR_FILE_NOT_FOUND, text).with_fact("Path", uri.path()),

@@ -34,6 +34,7 @@ impl FromStr for PublicUrl {
         if !is_origin || !matches!(url.scheme(), "http" | "https") {
             return Err(ParsePublicUrlError);
         }
+
         // Browsers try ::1 first, where another user may be listening for the login link.
         if url.scheme() == "http" && url.host_str() == Some("localhost") {
             url.set_host(Some("127.0.0.1")).map_err(|_| ParsePublicUrlError)?;

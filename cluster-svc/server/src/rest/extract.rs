@@ -164,8 +164,10 @@ pub(super) async fn read_body(request: Request, max_bytes: usize) -> Result<Byte
             Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", max_bytes);
         ApiError::with_status(StatusCode::PAYLOAD_TOO_LARGE, refusal)
     };
+
     let mut chunks = request.into_body().into_data_stream();
-    let (mut body, mut length) = (Vec::<u8>::new(), 0_usize);
+    let mut body = Vec::<u8>::new();
+    let mut length = 0_usize;
     while length <= max_bytes + MAX_DISCARDED_BYTES {
         let Some(chunk) = chunks.next().await else { break };
         let chunk = chunk.map_err(|error| refuse(&error.to_string()))?;
@@ -174,5 +176,6 @@ pub(super) async fn read_body(request: Request, max_bytes: usize) -> Result<Byte
             body.extend_from_slice(&chunk);
         }
     }
+
     if length > max_bytes { Err(refuse("length limit exceeded")) } else { Ok(Bytes::from(body)) }
 }

@@ -99,6 +99,7 @@ impl Forwarder {
         let (token, client) = self.client();
         let url = token.url(address, request.uri.path_and_query().map_or("/", |p| p.as_str()));
         let builder = client.request(request.method.clone(), url).timeout(FORWARD_TIMEOUT);
+
         let builder = if crate::http::is_serving_reader() {
             builder.header(crate::http::READER_HEADER, "1")
         } else {
@@ -126,6 +127,7 @@ impl Api {
         if status.is_success() {
             return Ok(serde_json::from_slice(&bytes).unwrap_or_default());
         }
+
         Err(match serde_json::from_slice::<RefusalBody>(&bytes) {
             Ok(RefusalBody { error }) => ApiError::from_remote(status, error),
             Err(_) => {
@@ -166,6 +168,7 @@ impl Api {
         if hop.is_forwarded {
             return Ok(Vec::new());
         }
+
         let peers = self.read_state(|context| {
             let peers =
                 context.state.nodes.values().filter(|node| node.id != context.node_info.node);
@@ -180,6 +183,7 @@ impl Api {
                 (name, response.and_then(|json| serde_json::from_value(json).ok()))
             }
         };
+
         Ok(join_all(peers.await?.into_iter().map(query_peer)).await)
     }
 
@@ -197,6 +201,7 @@ impl Api {
                 .with_fact("Node", name)
                 .into());
         }
+
         let unreachable = |reason: &str| {
             let text = format!(
                 "This request must be handled by node '{name}', which {reason}. Bring the node up, \
@@ -214,6 +219,7 @@ impl Api {
             ))
             .into()
         };
+
         let deadline = tokio::time::Instant::now() + ADDRESS_TIMEOUT;
         let response = loop {
             let reason = match self.backend.peers().get(&to).and_then(|p| p.api_address.clone()) {
@@ -234,15 +240,17 @@ impl Api {
                     }
                 },
             };
-            let is_up = self
+
+            let node_state = self
                 .read_state(move |context| context.state.nodes.get(&to).map(|n| n.state))
-                .await?
-                == Some(NodeState::Up);
+                .await?;
+            let is_up = node_state == Some(NodeState::Up);
             if !is_up || tokio::time::Instant::now() >= deadline {
                 return Err(unreachable(&reason).into());
             }
             tokio::time::sleep(ADDRESS_RETRY_INTERVAL).await;
         };
+
         let status = response.status();
         let bytes = response
             .bytes()

@@ -102,7 +102,7 @@ impl HistoryCollector {
         self.collect_within(source, source.nodes().await, REQUEST_WAIT).await;
     }
 
-    /// Asks one node for its new records, and returns when it has answered or has been given up.
+    /// Asks one node for its new records, and returns when it has answered or has timed out.
     /// Cancel-safe.
     pub async fn collect_from(&self, source: &impl RecordSource, node: &str) {
         let cursor = self.lock_store().await.builder.cursor(node);
@@ -110,12 +110,17 @@ impl HistoryCollector {
         let answer = timeout(FETCH_TIMEOUT, source.fetch(node, cursor)).await.ok().flatten();
         let received_at = self.clock.record_time().0;
         let is_missing = answer.is_none() && source.nodes().await.iter().any(|name| name == node);
+
         let mut store = self.lock_store().await;
-        if let Some(records) = answer.filter(|_| store.builder.cursor(node) == cursor) {
+        if let Some(records) = answer
+            && store.builder.cursor(node) == cursor
+        {
             let is_back = self.pending().not_answering.remove(node);
-            store.revision += u64::from(is_back || !records.records.is_empty());
-            // The node read its clock between the two times. Only beyond them is it known to be
-            // off.
+            if is_back || !records.records.is_empty() {
+                store.revision += 1;
+            }
+            // The node read its clock between `sent_at` and `received_at`. Only a reading outside
+            // that range shows that its clock is off.
             let now = records.now.clamp(sent_at, received_at);
             store.builder.add_node_records(records, now);
         } else if is_missing && self.pending().not_answering.insert(node.to_owned()) {
@@ -155,9 +160,11 @@ impl HistoryCollector {
             self.collect(source).await;
             return self.build().await;
         };
+
         let pause = Duration::from_millis(last.json.len() as u64 / STREAM_BYTES_PER_MS);
         let repeat_at = Instant::now() + REPEAT_INTERVAL + 10 * pause;
         sleep(pause.max(POLL_INTERVAL)).await;
+
         loop {
             self.poll(source).await;
             let is_repeat_due = Instant::now() >= repeat_at;
@@ -173,7 +180,8 @@ impl HistoryCollector {
 
     /// Collects for the streams, unless one of them has just done so.
     async fn poll(&self, source: &Arc<impl RecordSource>) {
-        let (nodes, now) = (source.nodes().await, Instant::now());
+        let nodes = source.nodes().await;
+        let now = Instant::now();
         if self.pending().next_poll.is_some_and(|next| now < next) {
             return;
         }
@@ -193,14 +201,19 @@ impl HistoryCollector {
             if !self.pending().asked.insert(node.clone()) {
                 continue;
             }
+
             let is_awaited = !self.pending().not_answering.contains(&node);
-            let (collector, source) = (self.clone(), Arc::clone(source));
+            let collector = self.clone();
+            let source = Arc::clone(source);
             let task = tokio::spawn(async move {
                 collector.collect_from(&*source, &node).await;
                 collector.pending().asked.remove(&node);
             });
-            tasks.extend(is_awaited.then_some(task));
+            if is_awaited {
+                tasks.push(task);
+            }
         }
+
         // The tasks go on after the time is up.
         drop(timeout(wait, join_all(tasks)).await);
     }
@@ -213,6 +226,7 @@ impl HistoryCollector {
             {
                 return build.clone();
             }
+
             let json = to_json_bytes(&store.builder.history(now)).into();
             let reusable_until = Instant::now() + BUILD_PAUSE_FACTOR * started.elapsed();
             store

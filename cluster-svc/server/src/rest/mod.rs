@@ -117,7 +117,8 @@ impl Api {
     /// Runs a cheap `read` inline on a snapshot of the node's state.
     async fn read_state<R>(&self, read: impl FnOnce(ViewContext<'_>) -> R) -> ApiResult<R> {
         let NodeSnapshot { state, status } = self.backend.snapshot().await?;
-        let (node_info, peers) = (self.backend.node_info(), self.backend.peers());
+        let node_info = self.backend.node_info();
+        let peers = self.backend.peers();
         Ok(read(ViewContext {
             state: &state,
             local: &status,
@@ -132,7 +133,8 @@ impl Api {
         write: impl FnOnce(ViewContext<'_>) -> Vec<u8> + Send + 'static,
     ) -> ApiResult<Bytes> {
         let NodeSnapshot { state, status } = self.backend.snapshot().await?;
-        let (node_info, peers) = (self.backend.node_info(), self.backend.peers());
+        let node_info = self.backend.node_info();
+        let peers = self.backend.peers();
         let estimated_bytes =
             (state.resources.len() + state.groups.len() + state.nodes.len()) * OBJECT_BYTES;
         let write = move || {

@@ -1,8 +1,9 @@
 //! Private properties as JSON.
 //!
-//! Those of a resource or a type belong to its library, as on Windows. It says which there are, and
-//! `CLUSCTL_..._SET_PRIVATE_PROPERTIES` asks it to check and store new values. A read never fails
-//! for the library's sake: if that does not answer, the result is what the cluster registry holds.
+//! The private properties of a resource or a type belong to its library, as on Windows. The library
+//! declares them, and `CLUSCTL_..._SET_PRIVATE_PROPERTIES` asks it to check and store new values. A
+//! read never fails because of the library: if the library does not answer, the result is what the
+//! cluster registry holds.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -91,8 +92,8 @@ pub(super) async fn read(api: &Api, object: &Object) -> ApiResult<PrivatePropert
     read_until(api, object.clone(), Instant::now() + READ_TIMEOUT).await
 }
 
-/// Reads those of all resources. Each owner has a queue of its own, so that a frozen one delays no
-/// other.
+/// Reads the private properties of all resources. Each owner has its own queue, so that a frozen
+/// node does not delay the others.
 pub(super) async fn read_all_resources(api: &Api) -> ApiResult<BTreeMap<Guid, PrivateProperties>> {
     let mut by_owner: BTreeMap<Option<NodeId>, Vec<Guid>> = BTreeMap::new();
     let state = api.backend.snapshot().await?.state;
@@ -102,6 +103,7 @@ pub(super) async fn read_all_resources(api: &Api) -> ApiResult<BTreeMap<Guid, Pr
             .or_default()
             .push(resource.id);
     }
+
     let count = u32::try_from(state.resources.len()).unwrap_or(u32::MAX);
     let deadline =
         Instant::now() + (READ_TIMEOUT + READ_TIMEOUT_PER_RESOURCE * count).min(MAX_READ_TIMEOUT);
@@ -134,6 +136,7 @@ async fn read_until(api: &Api, object: Object, deadline: Instant) -> ApiResult<P
             other => describe(api, other, Hop::first()).await,
         }
     };
+
     // A timeout alone would still send the request after the deadline.
     let mut answer = match Instant::now() < deadline {
         true => tokio::time::timeout_at(deadline, ask).await.ok(),
@@ -142,6 +145,7 @@ async fn read_until(api: &Api, object: Object, deadline: Instant) -> ApiResult<P
     if let Some(Ok(described)) = &mut answer {
         fill_in_derived_values(api, &object, described).await?;
     }
+
     api.read_state(|context| match answer {
         Some(Ok(described)) => {
             let views = to_views(described, &stored(context.state, &object));
@@ -165,6 +169,7 @@ async fn fill_in_derived_values(
     {
         return Ok(());
     }
+
     let state = api.backend.snapshot().await?.state;
     let mut derived = derived_properties::of(&*api.backend, &state, object).await;
     for property in described {
@@ -191,6 +196,7 @@ async fn describe(api: &Api, object: &Object, hop: Hop) -> ApiResult<Vec<Descrip
                 output_of(control_code(object.kind(), operation::GET_PRIVATE)).await?,
                 output_of(control_code(object.kind(), operation::GET_RO_PRIVATE)).await?,
             ];
+
             let declared = SIMULATED_TYPE_PROPERTIES
                 .iter()
                 .filter(|(of_type, _)| same(of_type, type_name))
@@ -227,6 +233,7 @@ fn complete(mut described: Vec<Description>, stored: &[(String, Value)]) -> Vec<
             description.default = description.value.clone();
         }
     }
+
     for (name, value) in stored {
         let value = property_list::Value::from_registry(value.kind.0, &value.data)
             .unwrap_or_else(|| property_list::Value::Binary(value.data.clone()));
@@ -246,6 +253,7 @@ fn to_views(
         let value = value.map(property_list::Value::to_registry);
         value.map_or(Json::Null, |(kind, data)| to_json(&Value { kind: ValueType(kind), data }))
     };
+
     let view = |description: Description| {
         let Description {
             name,
@@ -272,6 +280,7 @@ fn to_views(
         };
         (name, view)
     };
+
     complete(described, stored).into_iter().map(view).collect()
 }
 
@@ -292,10 +301,11 @@ pub(super) async fn read_table(api: &Api, resource_type: &str) -> ApiResult<Prop
         let reply = api.control(object, code, Vec::new(), Hop::first()).await.ok()?;
         (reply.code == win32::ERROR_SUCCESS).then_some(reply.output)
     };
+
     let ask = async {
         let described = match output_of(DESCRIBE_PROPERTY_TABLE).await {
             Some(table) => Description::decode(&table),
-            // A library that was not made with `resapi` tells only names and formats.
+            // A library that was not made with `resapi` reports only names and formats.
             None => {
                 let formats =
                     output_of(CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS).await?;
@@ -307,8 +317,10 @@ pub(super) async fn read_table(api: &Api, resource_type: &str) -> ApiResult<Prop
             output_of(CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES).await.unwrap_or_default(),
         ))
     };
+
     let deadline = Instant::now() + TABLE_TIMEOUT;
     let answer = tokio::time::timeout_at(deadline, ask).await.ok().flatten();
+
     let characteristics =
         tokio::time::timeout_at(deadline, output_of(CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS))
             .await;
@@ -318,8 +330,10 @@ pub(super) async fn read_table(api: &Api, resource_type: &str) -> ApiResult<Prop
         .and_then(|output| output.first_chunk::<4>().copied())
         .map(u32::from_le_bytes);
     let is_quorum_capable = bits.map(|bits| bits & CLUS_CHAR_QUORUM != 0);
+
     let note = answer.is_none().then(|| NO_TABLE_NOTE.to_owned());
     let (described, required) = answer.unwrap_or_default();
+
     let describe_required = |entry: &property_list::Entry<'_>| match entry.syntax {
         syntax::NAME => wide::decode(entry.data).map(|name| format!("a resource of type '{name}'")),
         syntax::RESCLASS => Some("a resource of a certain class, such as a disk".to_owned()),
@@ -351,9 +365,10 @@ pub(super) async fn read_table(api: &Api, resource_type: &str) -> ApiResult<Prop
 fn to_field(description: Description) -> FieldView {
     let Description { name, format, is_required, range, default, unit, help, choices, .. } =
         description;
-    let default = default.filter(|_| !is_required).map(|value| value.to_registry());
+    let default = if is_required { None } else { default.map(|value| value.to_registry()) };
     let default = default.map(|(kind, data)| value_text(&Value { kind: ValueType(kind), data }));
     let is_largest = default == Some(u32::MAX.to_string());
+
     FieldView {
         name,
         kind: type_name(registry_type(format)),
@@ -400,17 +415,20 @@ pub(super) async fn set(
     let described = describe(api, object, hop).await?;
     let before = read_stored().await?;
     let known = complete(described, &before);
+
     let mut entries = to_entries(properties, &known)?;
     let state = api.backend.snapshot().await?.state;
     if has_type(&state, object, ["Network Name", "Distributed Network Name"]) {
         complete_network_names(&mut entries);
     }
     check_storable(&state, object, &entries)?;
+
     let code = control_code(object.kind(), operation::SET_PRIVATE);
     let reply = api.control(object, code, property_list::build(entries.clone()), hop).await?;
     // Another node may have stored them.
     api.catch_up(consistency::CATCH_UP_TIMEOUT).await;
     let after = read_stored().await?;
+
     let note = match reply.code {
         win32::ERROR_SUCCESS => None,
         win32::ERROR_RESOURCE_PROPERTIES_STORED => Some(STORED_NOTE.to_owned()),
@@ -425,6 +443,7 @@ pub(super) async fn set(
         }
         _ => return Err(refused_by_library(reply, &entries, &known).into()),
     };
+
     let is_deleted =
         |name: &str| properties.iter().any(|(given, json)| json.is_null() && same(given, name));
     let values: Vec<_> = after
@@ -477,6 +496,7 @@ fn check_storable(
         let (kind, data) = value.to_registry();
         batch = batch.set_value(name, Value { kind: ValueType(kind), data });
     }
+
     let trial = state.hive.clone().apply(&batch, FileTime::from_unix_ms(0));
     trial.map(drop).map_err(|failed| {
         Refusal::new(failed.error.win32(), to_sentence(&failed.error.to_string()))
@@ -509,6 +529,7 @@ fn to_entries(
                 property_list::Value::from_registry(value.kind.0, &value.data)
             }
         };
+
         let does_not_fit = || {
             Refusal::new(
                 win32::ERROR_INVALID_DATA,
@@ -528,10 +549,11 @@ fn to_entries(
 /// 87 for any other word.
 fn named_number(description: &Description, json: &Json) -> Result<Option<u32>, Refusal> {
     let Description { name, choices, .. } = description;
-    let Some(text) = json.as_str().filter(|_| choices.iter().any(|choice| choice.number.is_some()))
-    else {
+    let Some(text) = json.as_str() else { return Ok(None) };
+    if choices.iter().all(|choice| choice.number.is_none()) {
         return Ok(None);
-    };
+    }
+
     match choices.iter().find(|choice| same(&choice.name, text)) {
         Some(choice) => Ok(choice.number),
         None if text.starts_with(|first: char| first.is_ascii_digit()) => Ok(None),
@@ -564,6 +586,7 @@ fn deletion(description: Option<&Description>) -> Result<property_list::Value, R
     let Some(Description { name, format, is_required, default, .. }) = description else {
         return Ok(empty(Format::Sz));
     };
+
     if !matches!(registry_type(*format), ValueType::DWORD | ValueType::QWORD) {
         return Ok(empty(*format));
     }
@@ -592,6 +615,7 @@ fn refused_by_library(
             format!("The resource library refused to set {names}: {reason}. Nothing was changed.");
         return refusal(text).with_fact("Reason", reason);
     }
+
     let writable: Vec<&str> =
         known.iter().filter(|d| !d.is_read_only).map(|d| d.name.as_str()).collect();
     let hint = if writable.is_empty() {
@@ -605,12 +629,14 @@ fn refused_by_library(
     ))
 }
 
-/// The rule of its own declaration that a value breaks, for libraries that refuse without a word.
+/// The rule of the property's declaration that a value breaks, for libraries that refuse without
+/// giving a reason.
 fn broken_rule(description: &Description, value: &property_list::Value) -> Option<String> {
     let name = &description.name;
     if description.is_read_only {
         return Some(format!("property {name} is read-only: leave it out"));
     }
+
     let number = match *value {
         property_list::Value::Word(number) => u64::from(number),
         property_list::Value::Dword(number) => u64::from(number),

@@ -110,10 +110,12 @@ impl BodySchema {
     /// The schema of the Rust type `T`.
     fn for_type<T: ToSchema + 'static>() -> BodySchema {
         let is_type = |other: TypeId| TypeId::of::<T>() == other;
-        match () {
-            () if is_type(TypeId::of::<Empty>()) => BodySchema::Empty,
-            () if is_type(TypeId::of::<Vec<String>>()) => BodySchema::Names,
-            () => BodySchema::One(Type::of::<T>()),
+        if is_type(TypeId::of::<Empty>()) {
+            BodySchema::Empty
+        } else if is_type(TypeId::of::<Vec<String>>()) {
+            BodySchema::Names
+        } else {
+            BodySchema::One(Type::of::<T>())
         }
     }
 }
@@ -156,8 +158,10 @@ fn with_consistency(
         Consistency::Recent => method_router.layer(from_fn(consistency::require_recent_contact)),
         Consistency::Local => method_router,
     };
+
     let response = if method == Method::Get { BodySchema::AnyObject } else { BodySchema::Accepted };
-    let (path, summary) = (path.to_owned(), summary.to_owned());
+    let path = path.to_owned();
+    let summary = summary.to_owned();
     Route {
         method,
         path,

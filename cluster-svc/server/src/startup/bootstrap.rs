@@ -52,13 +52,16 @@ pub(super) async fn establish_identity(
     if options.as_copy {
         return detach_copy(folders, log);
     }
-    if let Some(stored_identity) = stored_identity.as_ref().filter(|_| !options.rejoin.is_empty()) {
+    if let Some(stored_identity) = &stored_identity
+        && !options.rejoin.is_empty()
+    {
         let membership = rejoin::rejoin(&options.rejoin, stored_identity, address, log).await;
         return init_member(folders, options, address, &membership, stored_identity.secrets());
     }
     if options.rebuild || options.replace {
         return rebuild(options, stored_identity.as_ref(), folders, address).await;
     }
+
     if let Some(identity) = &stored_identity {
         if options.form || !options.join.is_empty() {
             return Err(
@@ -66,14 +69,17 @@ pub(super) async fn establish_identity(
             );
         }
         if !wolfden_api::names::same(&identity.name, &options.node) {
-            let (stored, requested) = (identity.name.clone(), options.node.clone());
+            let stored = identity.name.clone();
+            let requested = options.node.clone();
             return Err(BootstrapError::WrongNode { directory, stored, requested }.into());
         }
         return resume(options, identity, folders, address, log).await;
     }
+
     if folders.store.exists() {
         return Err(ServiceError::MissingIdentity { directory });
     }
+
     if options.form {
         let setting = |name: &str, value: Option<u32>| value.map(|value| (name.to_owned(), value));
         let properties = [
@@ -88,7 +94,10 @@ pub(super) async fn establish_identity(
             setting(common::cluster::CLUSTER_GROUP_WAIT_DELAY, options.group_wait),
         ];
         let properties = properties.into_iter().flatten().collect();
-        let (node, cluster, now) = (&options.node, &options.cluster_name, clock.now());
+
+        let node = &options.node;
+        let cluster = &options.cluster_name;
+        let now = clock.now();
         if options.listen.ip().is_loopback() {
             return Ok(start::form_cluster(folders, node, cluster, address, properties, now)?);
         }
@@ -100,6 +109,7 @@ pub(super) async fn establish_identity(
             folders, node, cluster, address, properties, core, now,
         )?);
     }
+
     if options.join.is_empty() {
         return Err(BootstrapError::NotMember { directory }.into());
     }
@@ -131,9 +141,10 @@ async fn rebuild(
     if sponsors.is_empty() {
         return Err(BootstrapError::NoSponsors.into());
     }
+
     let secrets = join_secrets(options, stored_identity)?;
-    let (claim, former_cluster) =
-        (join_claim(options, stored_identity, folders), stored_identity.map(Identity::cluster_id));
+    let claim = join_claim(options, stored_identity, folders);
+    let former_cluster = stored_identity.map(Identity::cluster_id);
     let applicant =
         JoinRequest { name: &options.node, address, secrets: &secrets, claim, former_cluster };
     let membership = join::join(&sponsors, applicant).await?;
@@ -150,15 +161,17 @@ fn join_claim(
         return JoinClaim::Replacing;
     }
     let Some(identity) = stored_identity else {
-        // Its identity is lost; in a lab, which knows its nodes, the whole folder may be.
+        // The identity file is lost. A lab knows its nodes, so there the whole folder may be lost.
         let was_node = (options.lab && options.rebuild) || folders.store.exists();
         return if was_node { JoinClaim::Returning { voter: None } } else { JoinClaim::New };
     };
+
     if !wolfden_api::names::same(&identity.name, &options.node)
         || copy_detection::is_from_another_machine(identity)
     {
         return JoinClaim::New;
     }
+
     let provenance = copy_detection::detect(&folders.directory, identity);
     let is_original = matches!(provenance, Ok(Provenance::Original | Provenance::Moved(_)))
         && !identity.is_rolled_back;
@@ -187,15 +200,19 @@ async fn resume(
     log: &LogWriter,
 ) -> Result<Identity, ServiceError> {
     if copy_detection::is_from_another_machine(identity) && !options.force_quorum {
-        let (directory, node) = (folders.directory.clone(), identity.name.clone());
+        let directory = folders.directory.clone();
+        let node = identity.name.clone();
         return Err(BootstrapError::OtherMachine { directory, node }.into());
     }
+
     let provenance = copy_detection::detect(&folders.directory, identity)
         .map_err(ServiceError::at_path(&folders.directory))?;
     match &provenance {
         Provenance::Copy(original) => {
-            let (directory, original) = (folders.directory.clone(), original.clone());
-            let (node, cluster) = (identity.name.clone(), identity.cluster.clone());
+            let directory = folders.directory.clone();
+            let original = original.clone();
+            let node = identity.name.clone();
+            let cluster = identity.cluster.clone();
             return Err(BootstrapError::Copied { directory, original, node, cluster }.into());
         }
         Provenance::Moved(from) => {
@@ -204,6 +221,7 @@ async fn resume(
         Provenance::Restored => process_files::remove_all_but_own(&folders.run),
         Provenance::Original => {}
     }
+
     let is_intact = provenance != Provenance::Restored && !identity.is_rolled_back;
     // Forcing quorum declares this store authoritative, whatever its history.
     if is_intact || options.force_quorum {
@@ -232,6 +250,7 @@ async fn rejoin_after_rollback(
     if sponsors.is_empty() {
         return Err(BootstrapError::RestoredWithoutPeers(folder).into());
     }
+
     log.warning("CS", format!("{folder}; it joins again through {}", sponsors.join(", ")));
     let secrets = identity.secrets();
     let claim = JoinClaim::Returning { voter: None };
@@ -242,6 +261,7 @@ async fn rejoin_after_rollback(
         claim,
         former_cluster: None,
     };
+
     let joined = join::join(&sponsors, applicant).await;
     let membership =
         joined.map_err(|error| BootstrapError::RejoinFailed { folder, source: Box::new(error) })?;
@@ -289,10 +309,12 @@ fn read_secret_file(file: &Path) -> Result<Secret, SecretError> {
     struct Member {
         secret: Secret,
     }
+
     let unreadable = |source| SecretError::UnreadableFile { file: file.to_owned(), source };
     if std::fs::metadata(file).map_err(unreadable)?.len() > identity::MAX_BYTES {
         return Err(SecretError::FileTooLong { file: file.to_owned() });
     }
+
     let text = std::fs::read_to_string(file).map_err(unreadable)?;
     match serde_json::from_str::<Member>(&text) {
         Ok(member) => Ok(member.secret),

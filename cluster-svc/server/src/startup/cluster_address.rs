@@ -38,16 +38,19 @@ pub(super) async fn serve(
                 tokio::spawn(server.shut_down(RESPONSE_DRAIN_TIMEOUT));
             }
         }
+
         reported.retain(|address| wanted.contains(address));
         for address in wanted {
             if servers.contains_key(&address) {
                 continue;
             }
-            match TcpListener::bind(address)
+            let started = TcpListener::bind(address)
                 .await
-                .and_then(|listener| start_server(listener, address))
-            {
-                Ok(server) => drop(servers.insert(address, server)),
+                .and_then(|listener| start_server(listener, address));
+            match started {
+                Ok(server) => {
+                    servers.insert(address, server);
+                }
                 Err(error) if reported.insert(address) => {
                     log.warning(
                         "API",
@@ -59,6 +62,7 @@ pub(super) async fn serve(
                 Err(_) => {}
             }
         }
+
         tokio::time::sleep(CHECK_INTERVAL).await;
     }
 }

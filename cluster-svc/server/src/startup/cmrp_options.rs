@@ -13,8 +13,8 @@ use crate::cmrp::ForeignClients;
 /// The name of the file in the node's folder.
 const FILE_NAME: &str = "cmrp.json";
 
-/// The options that apply to this start: those that were given, which are then kept, or else those
-/// that were kept.
+/// The options that apply to this start. Options from the command line are used and saved; without
+/// any, the saved options are used.
 pub(super) fn resolve(
     options: &RunOptions,
     directory: &Path,
@@ -23,6 +23,7 @@ pub(super) fn resolve(
     if !options.in_words {
         return Ok(options.foreign.clone());
     }
+
     let resolved = if options.no_cmrp || options.foreign.cmrp.is_some() {
         save(&file, options.foreign.clone())
     } else {

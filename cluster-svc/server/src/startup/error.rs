@@ -133,9 +133,15 @@ pub(super) enum BootstrapError {
         directory.display()
     )]
     AlreadyMember { directory: PathBuf, node: String },
-    #[error("{} belongs to node '{stored}', not '{requested}'; correct the node name", directory.display())]
+    #[error(
+        "{} belongs to node '{stored}', not '{requested}'; correct the node name",
+        directory.display()
+    )]
     WrongNode { directory: PathBuf, stored: String, requested: String },
-    #[error("{} holds no node yet; add --form for a new cluster, or --join ADDRESS of a member", directory.display())]
+    #[error(
+        "{} holds no node yet; add --form for a new cluster, or --join ADDRESS of a member",
+        directory.display()
+    )]
     NotMember { directory: PathBuf },
     #[error("the addresses of the other nodes are unknown")]
     NoSponsors,
@@ -169,7 +175,10 @@ pub(super) enum BootstrapError {
 
 /// The folder of a node that was restored from a backup.
 #[derive(Debug, thiserror::Error)]
-#[error("{} was restored from a copy, and lacks the later changes of node '{node}'", directory.display())]
+#[error(
+    "{} was restored from a copy, and lacks the later changes of node '{node}'",
+    directory.display()
+)]
 pub(super) struct RestoredFolder {
     pub(super) directory: PathBuf,
     pub(super) node: String,
@@ -178,7 +187,7 @@ pub(super) struct RestoredFolder {
 const SECRET_FILE_REMEDY: &str =
     "specify a member's identity.json, or a file that contains only the secret";
 
-/// The secret of the cluster to join cannot be had.
+/// The secret of the cluster to join is missing or invalid.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SecretError {
     #[error(

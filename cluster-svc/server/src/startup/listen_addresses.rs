@@ -63,6 +63,7 @@ pub(super) async fn listen(
     let Some((first, others)) = hosts.split_first() else {
         return Ok(vec![bind(requested, last).await?]);
     };
+
     // A lab leaves the port to the system.
     let requested_port = if requested.ip() == *first { requested.port() } else { 0 };
     let mut last = last.map(|last| SocketAddr::new(loopback_fallback(last.ip()), last.port()));
@@ -77,6 +78,7 @@ pub(super) async fn listen(
                 Err(source) => return Err(BindError::Interface { address, source }.into()),
             }
         }
+
         if listeners.len() == hosts.len() {
             return Ok(listeners);
         }
@@ -107,6 +109,7 @@ pub(super) async fn bind(
             }
         }
     }
+
     TcpListener::bind(requested)
         .await
         .map_err(|source| BindError::Address { address: requested, source })

@@ -93,7 +93,11 @@ pub struct RunOptions {
     pub replace: bool,
     /// Start without quorum and make this node's store authoritative (/FQ). The other nodes set
     /// their stores aside and rejoin.
-    #[arg(long, visible_alias = "fq", conflicts_with_all = ["form", "join", "rebuild", "rejoin", "prevent_quorum"])]
+    #[arg(
+        long,
+        visible_alias = "fq",
+        conflicts_with_all = ["form", "join", "rebuild", "rejoin", "prevent_quorum"]
+    )]
     pub force_quorum: bool,
     /// Join a running cluster, but never form one (/PQ).
     #[arg(long, visible_alias = "pq", conflicts_with_all = ["form", "join", "rebuild", "rejoin"])]
@@ -103,7 +107,13 @@ pub struct RunOptions {
     pub as_copy: bool,
     /// Restore this backup (from `cluster node backup`) as a single-node cluster with a new secret.
     /// Any existing store is set aside.
-    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["form", "join", "rebuild", "rejoin", "as_copy", "force_quorum", "prevent_quorum"])]
+    #[arg(
+        long,
+        value_name = "FOLDER",
+        conflicts_with_all = [
+            "form", "join", "rebuild", "rejoin", "as_copy", "force_quorum", "prevent_quorum"
+        ]
+    )]
     pub restore: Option<PathBuf>,
     /// Another member's new address, if it changed while this node was stopped.
     #[arg(long, value_name = "ADDRESS")]
@@ -221,13 +231,16 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Ok(options) => options,
         Err(error) => error.exit(),
     };
+
     init_tracing();
-    let (launcher, directory) = (Launcher::from_options(&options), options.dir.clone());
+    let launcher = Launcher::from_options(&options);
+    let directory = options.dir.clone();
     open_file_limit::raise_limit();
     umask::restrict_to_owner();
     if options.lab {
         wolfden_node::lifecycle::panic_record::install_hook(&directory);
     }
+
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => return ServiceError::Runtime(error).report(launcher),
@@ -235,6 +248,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let result = runtime.block_on(run(options));
     // Do not wait for remaining connections and readers.
     runtime.shutdown_background();
+
     match result {
         Ok(RunOutcome::Stopped) => ExitCode::SUCCESS,
         Ok(RunOutcome::Restart(restart)) => {
@@ -260,6 +274,7 @@ pub fn init_tracing() {
     use tracing_subscriber::prelude::*;
     let from_env = std::env::var("RUST_LOG").ok().and_then(|text| text.parse().ok());
     let filter = from_env.unwrap_or_else(|| Targets::new().with_default(tracing::Level::WARN));
+
     // Messages quote what clients have sent, which must not begin a line of its own or control the
     // terminal.
     let fields =
@@ -272,6 +287,7 @@ pub fn init_tracing() {
             }
         });
     let output = tracing_subscriber::fmt::layer().fmt_fields(fields).with_writer(std::io::stderr);
+
     // Write errors, e.g. from a closed terminal, are ignored. A second call in the same process
     // changes nothing.
     let _ = tracing_subscriber::registry()
@@ -292,25 +308,32 @@ async fn run(options: RunOptions) -> Result<RunOutcome, ServiceError> {
     if !options.api.ip().is_loopback() {
         return Err(ServiceError::ApiNotOnLoopback(options.api));
     }
+
     let mut shutdown = watch_shutdown(options.parent_pipe).map_err(ServiceError::Signals)?;
     if options.standby {
         return tokio::select! {
             mode = standby::wait_for_start(&options, &options.stopped_incarnation) => {
                 Ok(RunOutcome::Restart(RestartArgs::start(&options, mode?)))
             }
-            _ = shutdown.wait_for(|end| *end != ShutdownRequest::NotRequested) => Ok(RunOutcome::Stopped),
+            _ = shutdown.wait_for(|end| *end != ShutdownRequest::NotRequested) => {
+                Ok(RunOutcome::Stopped)
+            }
         };
     }
+
     let prepared = tokio::select! {
         prepared = prepare(&options) => prepared?,
         // Stopped before the node started, while waiting for the previous incarnation or for a
         // sponsor.
-        _ = shutdown.wait_for(|end| *end != ShutdownRequest::NotRequested) => return Ok(RunOutcome::Stopped),
+        _ = shutdown.wait_for(|end| *end != ShutdownRequest::NotRequested) => {
+            return Ok(RunOutcome::Stopped);
+        }
     };
     if options.setup {
         print_line(&prepared.ready_message);
         return Ok(RunOutcome::Stopped);
     }
+
     serve(prepared, &options, shutdown).await
 }
 
@@ -340,6 +363,7 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
     }
     let folders = NodeDirs::create(&options.dir).map_err(ServiceError::at_path(&options.dir))?;
     let shared_dir = create_shared_dir(options, &folders).map_err(ServiceError::SharedDir)?;
+
     let clock = Clock::start();
     let log_file = folders.log_file();
     let (log, log_thread) =
@@ -350,7 +374,9 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
     let is_replaced = options.rebuild || options.replace || options.restore.is_some();
     let mut stored_identity =
         if is_replaced { stored_identity.unwrap_or(None) } else { stored_identity? };
-    if let Some(identity) = stored_identity.as_mut().filter(|_| !options.peer.is_empty()) {
+    if let Some(identity) = stored_identity.as_mut()
+        && !options.peer.is_empty()
+    {
         identity.extra_peers = options
             .peer
             .iter()
@@ -358,6 +384,7 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
             .map(ToString::to_string)
             .collect();
     }
+
     let last_address = |address: fn(&Identity) -> &String| {
         stored_identity.as_ref().map(address).and_then(|address_text| address_text.parse().ok())
     };
@@ -371,6 +398,7 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
     } else {
         options.interface.clone()
     };
+
     let listeners = listen_addresses::listen(
         options.listen,
         &interfaces,
@@ -382,6 +410,7 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
     let address =
         listen_addresses::primary_address(&interfaces, listeners[0].local_addr()?).to_string();
     let api_address = api_listener.local_addr()?.to_string();
+
     let mut identity =
         bootstrap::establish_identity(options, stored_identity, &folders, &address, clock, &log)
             .await?;
@@ -390,19 +419,23 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
         log.warning("CS", "quorum is forced: this node forms its cluster alone (FixQuorum)".into());
         force_quorum::force_quorum(&folders, &mut identity).map_err(ServiceError::ForceQuorum)?;
     }
+
     let prevent_quorum =
-        options.prevent_quorum || identity.prevents_quorum_at_next_start && !options.force_quorum;
+        options.prevent_quorum || (identity.prevents_quorum_at_next_start && !options.force_quorum);
     identity.prevents_quorum_at_next_start = prevent_quorum && options.setup;
     let foreign = cmrp_options::resolve(options, &folders.directory)?;
+
     identity.address.clone_from(&address);
     identity.interfaces = interfaces;
     identity.api_address.clone_from(&api_address);
     identity.incarnation = next_incarnation(identity.incarnation);
     identity.origin = Some(Origin::from_folders(&folders)?);
     identity.save(&folders.directory)?;
+
     let api_port = api_listener.local_addr()?.port();
     let public = PublicEndpoint::bind(options, &identity, &folders, api_port).await?;
     let token = prepare_credentials(options, &folders, &identity)?;
+
     let ready = ReadyLine {
         node: identity.name.clone(),
         id: identity.node.0,
@@ -416,6 +449,7 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
         }
         Some(_) | None => serde_json::to_string(&ready).expect("strings and numbers are JSON"),
     };
+
     let setup = NodeOptions {
         dirs: folders,
         identity,
@@ -434,6 +468,7 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
         force_quorum: options.force_quorum,
         public_port: public.as_ref().map(|public| public.address.port()),
     };
+
     let public = public.map(|public| (public.listener, public.address));
     Ok(PreparedService {
         setup,
@@ -454,9 +489,9 @@ fn prepare_credentials(
     folders: &NodeDirs,
     identity: &Identity,
 ) -> Result<Token, ServiceError> {
-    let token = match folders.directory.parent().filter(|_| options.lab) {
-        Some(lab_dir) => Token::load_or_create(lab_dir)?,
-        None => {
+    let token = match folders.directory.parent() {
+        Some(lab_dir) if options.lab => Token::load_or_create(lab_dir)?,
+        _ => {
             let token = Token::derive(&folders.directory, &identity.secret);
             token.write(|| {})?;
             token
@@ -482,17 +517,21 @@ async fn serve(
         token,
         foreign,
     } = prepared;
+
     let api_address = api_listener.local_addr()?;
     setup.service_lock.hold_until_exit()?;
     let storage = StoragePath::for_node(&setup.dirs.run);
     let shutdown_state = shutdown.clone();
-    let (directory, log) = (setup.dirs.directory.clone(), setup.log.clone());
+    let directory = setup.dirs.directory.clone();
+    let log = setup.log.clone();
+
     let (handle, node) = start::start(setup)?;
     if let Some(cause) =
         options.rejoin_cause.as_deref().and_then(|json| serde_json::from_str(json).ok())
     {
         handle.restore_notice(cause);
     }
+
     let (sender, tokens) = watch::channel(token);
     if public.is_some() {
         tokio::spawn(public_endpoint::keep_credentials_current(
@@ -503,12 +542,14 @@ async fn serve(
         ));
     }
     foreign.serve(ready.api.trim_start_matches("http://"), &tokens)?;
+
     let read_only_check = read_only_token_check(Arc::new(handle.clone()));
     let mut servers = Vec::new();
     let is_on_network = public.is_some();
     if let Some((listener, address)) = public {
-        let (node, tokens, read_only_check) =
-            (handle.clone(), tokens.clone(), Arc::clone(&read_only_check));
+        let node = handle.clone();
+        let tokens = tokens.clone();
+        let read_only_check = Arc::clone(&read_only_check);
         let start_server = move |listener: TcpListener, address: SocketAddr| {
             let auth =
                 Authenticator::on_network(tokens.clone(), address, Arc::clone(&read_only_check));
@@ -521,12 +562,14 @@ async fn serve(
         servers.push(start_server(listener, address).map_err(ServiceError::HttpServer)?);
         tokio::spawn(cluster_address::serve(handle.clone(), address.port(), start_server, log));
     }
+
     let tls = api_tls::acceptor(tokens.clone(), api_address.ip());
     let auth = Authenticator::new(tokens, api_address.port(), read_only_check);
     let routes = routes(handle.clone(), &auth, options.lab.then_some(storage));
     servers.push(
         HttpServer::start(api_listener, Some(tls), routes).map_err(ServiceError::HttpServer)?,
     );
+
     tokio::spawn(async move {
         // The watcher lives as long as the process.
         let is_orphan = shutdown
@@ -543,10 +586,12 @@ async fn serve(
         let _ = shutdown.wait_for(|state| *state == ShutdownRequest::Immediate).await;
         handle.stop_now();
     });
+
     print_line(&ready_message);
     // Spawned as a task: the runtime makes a system call before each poll of its main future, which
     // would delay every message.
     let result = tokio::spawn(node).await;
+
     // Let responses in flight reach their clients.
     for server in servers {
         server.shut_down(RESPONSE_DRAIN_TIMEOUT).await;
@@ -557,6 +602,7 @@ async fn serve(
         tokio::task::spawn_blocking(move || log_thread.finish()),
     )
     .await;
+
     let restart = match result?? {
         NodeExit::Rejoin(rejoin) => Some(RestartArgs::rejoin(options, &rejoin)),
         NodeExit::Restart(mode) => Some(RestartArgs::start(options, mode)),
@@ -567,7 +613,10 @@ async fn serve(
         NodeExit::Stopped => None,
     };
     let may_restart = *shutdown_state.borrow() == ShutdownRequest::NotRequested;
-    Ok(restart.filter(|_| may_restart).map_or(RunOutcome::Stopped, RunOutcome::Restart))
+    Ok(match restart {
+        Some(restart) if may_restart => RunOutcome::Restart(restart),
+        _ => RunOutcome::Stopped,
+    })
 }
 
 /// How long clients may take to read the last responses at shutdown.
@@ -592,12 +641,14 @@ fn create_shared_dir(options: &RunOptions, folders: &NodeDirs) -> std::io::Resul
         (None, Some(parent)) => parent.join("shared"),
         (None, None) => folders.directory.join("shared"),
     };
-    let (path, is_default) = (shared.clone(), options.shared.is_none());
+
+    let path = shared.clone();
+    let is_default = options.shared.is_none();
     let prepare = move || {
         use wolfden_os::private_files::{check_no_other_writer, prepare_user_dir};
         prepare_user_dir(&path)?;
-        // What an administrator has named or mounted may belong to anybody; what lies in a folder
-        // such as /tmp may not.
+        // A folder that an administrator has named or mounted may belong to anybody. The default
+        // folder may not, if others can write to its parent, as in /tmp.
         if is_default
             && path
                 .parent()
@@ -609,7 +660,8 @@ fn create_shared_dir(options: &RunOptions, folders: &NodeDirs) -> std::io::Resul
         }
         path.canonicalize()
     };
-    // A node starts without storage that hangs, and reports it once it runs.
+
+    // If the storage hangs, the node starts without it and reports the problem once it is running.
     wolfden_node::shared_storage::call(wolfden_node::shared_storage::TIMEOUT, prepare)
         .unwrap_or_else(|| std::path::absolute(shared))
 }

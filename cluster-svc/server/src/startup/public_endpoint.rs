@@ -88,10 +88,12 @@ impl PublicEndpoint {
         if options.listen.ip().is_loopback() {
             return Ok(None);
         }
+
         let api_address = SocketAddr::new(options.listen.ip(), api_port);
         let listener = TcpListener::bind(api_address)
             .await
             .map_err(|source| BindError::PublicApi { address: api_address, source })?;
+
         let members = std::iter::once(address).chain(identity.peers.values());
         let members = members
             .filter_map(|address| address.parse().ok())
@@ -126,6 +128,7 @@ fn endpoint_addresses(state: &ClusterState) -> BTreeSet<IpAddr> {
     let core = core.filter_map(|resource| {
         state.hive.sz(&format!("Resources\\{}\\Parameters", resource.id), "Address")
     });
+
     let addresses =
         nodes.map(|address| address.ip()).chain(core.filter_map(|address| address.parse().ok()));
     addresses.filter(|address| !address.is_loopback()).collect()
@@ -154,8 +157,10 @@ pub(super) async fn keep_credentials_current(
             );
         }
     };
+
     let mut secrets = node.secrets();
-    let (mut exported, mut exported_at) = (None, tokio::time::Instant::now());
+    let mut exported = None;
+    let mut exported_at = tokio::time::Instant::now();
     loop {
         let secret = secrets.borrow_and_update().current.clone();
         if secret != tokens.borrow().secret {
@@ -165,22 +170,24 @@ pub(super) async fn keep_credentials_current(
                     .send_if_modified(|current| std::mem::replace(current, token.clone()) != token);
             };
             report(token.write(publish).map_err(ServiceError::Io));
-            // The old token must cease to count even if the disk is full.
+            // The old token must become invalid even if the disk is full.
             publish();
             report(write_file_server_login(&directory, &token));
         }
+
         let Ok(addresses) = node.read(|engine, _| endpoint_addresses(engine.state())).await else {
             return;
         };
         let current = (secret, addresses);
+        let is_outdated = exported.as_ref() != Some(&current)
+            || exported_at.elapsed() > AUTHORITY_RENEWAL_INTERVAL;
         // A node that has just joined knows no addresses yet.
-        if !current.1.is_empty()
-            && (exported.as_ref() != Some(&current)
-                || exported_at.elapsed() > AUTHORITY_RENEWAL_INTERVAL)
-        {
+        if !current.1.is_empty() && is_outdated {
             report(write_authority(&directory, &current.0, &current.1));
-            (exported, exported_at) = (Some(current), tokio::time::Instant::now());
+            exported = Some(current);
+            exported_at = tokio::time::Instant::now();
         }
+
         if let Ok(Err(_)) = tokio::time::timeout(ADDRESS_CHECK_INTERVAL, secrets.changed()).await {
             return;
         }
@@ -214,6 +221,7 @@ pub(super) fn ready_text(
             )
         }
     };
+
     if options.setup {
         text.push_str(
             "It is not running yet. Use `systemctl enable --now wolfden` to start it now and at \
@@ -226,6 +234,7 @@ pub(super) fn ready_text(
             public.address
         );
     }
+
     // Output that is not a terminal is a log, where no credential belongs.
     if options.form && !std::io::stdout().is_terminal() {
         text.push_str("To add a node, get a join token with `cluster node token`.\n");

@@ -33,17 +33,17 @@ pub(super) struct RestartArgs {
 }
 
 impl RestartArgs {
-    /// The current options without those that create or repair the store, and with that of this
-    /// mode.
+    /// The current options, minus those that create or repair the store, plus the option for
+    /// `mode`.
     pub(super) fn start(options: &RunOptions, mode: StartMode) -> RestartArgs {
         let mut args: Vec<OsString> = vec!["--node".into(), options.node.clone().into()];
         args.extend(["--dir".into(), options.dir.clone().into()]);
         args.extend(["--listen".into(), options.listen.to_string().into()]);
-        options
-            .interface
-            .iter()
-            .for_each(|interface| args.extend(["--interface".into(), interface.into()]));
+        for interface in &options.interface {
+            args.extend(["--interface".into(), interface.into()]);
+        }
         args.extend(["--api".into(), options.api.to_string().into()]);
+
         if let Some(shared) = &options.shared {
             args.extend(["--shared".into(), shared.clone().into()]);
         }
@@ -56,6 +56,7 @@ impl RestartArgs {
         if options.in_words {
             args.push("--in-words".into());
         }
+
         args.extend(options.foreign.to_args());
         args.extend(mode.option().map(OsString::from));
         RestartArgs { args }
@@ -83,6 +84,7 @@ impl RestartArgs {
             };
             args.extend(["--lab-cut".into(), format!("{node}{direction}").into()]);
         }
+
         if let Some(cause) =
             rejoin.cause.as_ref().and_then(|notice| serde_json::to_string(notice).ok())
         {
@@ -117,11 +119,12 @@ pub(super) async fn rejoin(
     let mut last_warning = String::new();
     let secrets = identity.secrets();
     // A store that was rolled back may be an old image of a machine that still runs.
-    let claim =
-        JoinClaim::Returning { voter: Some(identity.voter).filter(|_| !identity.is_rolled_back) };
+    let voter = if identity.is_rolled_back { None } else { Some(identity.voter) };
+    let claim = JoinClaim::Returning { voter };
     let former_cluster = Some(identity.cluster_id());
     let applicant =
         JoinRequest { name: &identity.name, address, secrets: &secrets, claim, former_cluster };
+
     loop {
         let reason = match join::join(sponsors, applicant).await {
             Ok(membership) if membership.lineage > identity.lineage => return membership,
@@ -133,6 +136,7 @@ pub(super) async fn rejoin(
             }
             Err(error) => error.to_string(),
         };
+
         // Log a repeated reason only once.
         if reason != last_warning {
             log.warning("NODE", format!("this node could not join again yet: {reason}"));

@@ -30,6 +30,7 @@ pub(super) fn watch_shutdown(
     let mut interrupt = signal(SignalKind::interrupt())?;
     // The terminal was closed.
     let mut hang_up = signal(SignalKind::hangup())?;
+
     let (sender, receiver) = watch::channel(ShutdownRequest::NotRequested);
     let (parent_exit_tx, parent_exit_rx) = oneshot::channel();
     let unused_tx = if parent_pipe {
@@ -48,6 +49,7 @@ pub(super) fn watch_shutdown(
     } else {
         Some(parent_exit_tx)
     };
+
     tokio::spawn(async move {
         // Without a parent pipe, hold the sender so that the receiver never completes.
         let _unused_tx = unused_tx;
@@ -64,6 +66,7 @@ pub(super) fn watch_shutdown(
         } else {
             ShutdownRequest::Graceful
         });
+
         tokio::select! {
             _ = terminate.recv() => {}
             _ = interrupt.recv() => {}

@@ -21,10 +21,12 @@ pub(super) async fn wait_for_start(
     let (log, _log_thread) =
         LogWriter::open(&log_file, Clock::start()).map_err(ServiceError::at_path(&log_file))?;
     let _lock = ServiceLock::acquire(&folders.run, false, &log).await?;
+
     let identity = Identity::load(&folders.directory)?;
     let identity = identity
         .ok_or_else(|| BootstrapError::NotMember { directory: folders.directory.clone() })?;
     let listener = listen_addresses::bind(options.listen, identity.address.parse().ok()).await?;
+
     let text = "The cluster has stopped. This process is waiting for `cluster start` on one of its \
         machines.";
     log.info("CS", text.into());

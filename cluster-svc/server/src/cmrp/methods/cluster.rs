@@ -71,7 +71,9 @@ impl Dispatcher {
                         (WindowsVersion::default(), response.err().unwrap_or(RPC_S_CALL_FAILED))
                     }
                 };
-                let (vendor, service_pack) = (Some("Wolfden".to_owned()), Some(String::new()));
+
+                let vendor = Some("Wolfden".to_owned());
+                let service_pack = Some(String::new());
                 let versions =
                     OperationalVersions(windows.cluster_version(), windows.cluster_version());
                 (windows.os_version(), vendor, service_pack, versions, RPC_S_OK, code)
@@ -111,7 +113,8 @@ impl Dispatcher {
             }
             opnum::SET_SERVICE_ACCOUNT_PASSWORD => {
                 self.invoke(stub, |_, (_password, _flags, buffer_size): (String, u16, u32)| {
-                    let (returned, required) = (0u32, 0u32);
+                    let returned = 0u32;
+                    let required = 0u32;
                     (
                         OutputBuffer(buffer_size, Vec::new()),
                         returned,
@@ -134,6 +137,7 @@ impl Dispatcher {
                 path: String::new(),
             }));
         }
+
         self.execute_on(handle, Kind::Resource, |resource| Operation::SetQuorum {
             resource: Some(resource),
             kind: None,
@@ -151,14 +155,12 @@ impl Dispatcher {
             Kind::ResourceType => String::new(),
             _ => object.id.id,
         };
+
         let mut entries = Vec::new();
         match mask {
             CLUSTER_ENUM_SHARED_VOLUME_RESOURCE => {
-                entries.extend(
-                    self.request_objects(&Request::SharedVolumes)?
-                        .into_iter()
-                        .map(|disk| (mask, text(disk))),
-                );
+                let disks = self.request_objects(&Request::SharedVolumes)?;
+                entries.extend(disks.into_iter().map(|disk| (mask, text(disk))));
             }
             CLUSTER_ENUM_INTERNAL_NETWORK => {
                 for network in self.request_objects(&Request::List(Kind::Network))? {

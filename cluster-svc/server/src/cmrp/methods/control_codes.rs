@@ -102,6 +102,7 @@ impl Dispatcher {
         let fit = |output| fit_output(code, output, buffer_size);
         let no_output =
             |required, code| (OutputBuffer(buffer_size, Vec::new()), 0, required, RPC_S_OK, code);
+
         let request = target.and_then(|target| {
             Ok(Request::Control { target, host: host?, code, input, as_user: false })
         });

@@ -174,6 +174,7 @@ impl Dispatcher {
             [.., 0] => {}
             _ => return Err(ERROR_INVALID_PARAMETER),
         }
+
         let find = |id: &[u16]| {
             let id = String::from_utf16_lossy(id);
             match self.find_object(Kind::Node, id.clone()) {
@@ -213,6 +214,7 @@ impl Dispatcher {
         if kind == Kind::Group && wanted.common.iter().chain(&wanted.read_only).any(is_unknown) {
             return Err(ERROR_INVALID_PARAMETER);
         }
+
         // Absent properties are sent as an empty property list.
         let entry = |object: Object| {
             let properties = self.session.common_properties(&object, &wanted)?;

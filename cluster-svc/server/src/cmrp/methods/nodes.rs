@@ -45,15 +45,16 @@ impl Dispatcher {
                 })
             }
             opnum::PAUSE_NODE_WITH_DRAIN_TARGET => {
-                self.invoke(stub, |this, (handle, flags, target): (Handle, u32, Handle)| match this
-                    .writable_id(target, Node)
-                {
-                    Ok(target) => this.execute_on(handle, Node, |node| Operation::PauseNode {
-                        node,
-                        drain: DrainMode::from_flags(true, flags),
-                        target: Some(target.to_ref()),
-                    }),
-                    Err(code) => (RPC_S_OK, code),
+                self.invoke(stub, |this, (handle, flags, target): (Handle, u32, Handle)| {
+                    let target = this.writable_id(target, Node);
+                    match target {
+                        Ok(target) => this.execute_on(handle, Node, |node| Operation::PauseNode {
+                            node,
+                            drain: DrainMode::from_flags(true, flags),
+                            target: Some(target.to_ref()),
+                        }),
+                        Err(code) => (RPC_S_OK, code),
+                    }
                 })
             }
             opnum::RESUME_NODE => self.invoke(stub, |this, (handle,)| {
@@ -83,11 +84,13 @@ impl Dispatcher {
             // Like ApiCreateNodeEnum, with ids as well as names.
             opnum::CREATE_NODE_ENUM_EX => {
                 self.invoke(stub, |this, (handle, kinds, options): (Handle, u32, u32)| {
-                    match if options == 0 {
+                    let result = if options == 0 {
                         this.enumerate_node(handle, kinds)
                     } else {
                         Err(ERROR_INVALID_PARAMETER)
-                    } {
+                    };
+
+                    match result {
                         Ok(items) => {
                             let list = |text: fn(&Object) -> &String| {
                                 EnumList(Some(
@@ -97,12 +100,9 @@ impl Dispatcher {
                                         .collect(),
                                 ))
                             };
-                            (
-                                list(|object| &object.id.id),
-                                list(|object| &object.name),
-                                RPC_S_OK,
-                                ERROR_SUCCESS,
-                            )
+                            let ids = list(|object| &object.id.id);
+                            let names = list(|object| &object.name);
+                            (ids, names, RPC_S_OK, ERROR_SUCCESS)
                         }
                         Err(code) => (EnumList(None), EnumList(None), RPC_S_OK, code),
                     }

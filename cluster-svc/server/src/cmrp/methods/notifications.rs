@@ -46,7 +46,7 @@ const V2_FLAGS: [(u32, u64); 13] = [
     (object_type::UPGRADE, 0x7),
     (object_type::GROUPSET, 0x1FF & !0x100),
 ];
-/// The state sequence of an event that tells no state. It equals that of no object.
+/// The state sequence of an event that reports no state. No object has this sequence.
 const NO_STATE_SEQUENCE: u32 = u32::MAX;
 
 /// What a port reports. Each kind has methods of its own.
@@ -94,12 +94,14 @@ impl NotificationPort {
                 }
                 self.queue.extend(matched.into_iter().take(capacity));
             }
+
             let Some(base) = &self.base else { continue };
             let commands: Vec<RegCommand> =
                 item.keys.iter().flat_map(|change| change.to_commands_under(base)).collect();
             if commands.is_empty() {
                 continue;
             }
+
             if self.batches.len() < MAX_QUEUED {
                 self.batches.push_back(commands);
             } else {
@@ -144,11 +146,14 @@ fn state_sequence(object: &Object) -> u32 {
 fn event_sequence(event: &Event) -> u32 {
     let is_new_owner =
         event.object_type == object_type::GROUP && event.flags == v2::GROUP_OWNER_NODE;
-    let state = event.buffer.as_slice().try_into().ok().filter(|_| !is_new_owner);
+    if is_new_owner {
+        return NO_STATE_SEQUENCE;
+    }
+    let state = event.buffer.as_slice().try_into().ok();
     state.map_or(NO_STATE_SEQUENCE, u32::from_le_bytes)
 }
 
-/// The event of version 1 that tells the present state of an object.
+/// The version 1 event that reports the current state of an object.
 fn state_event(object: Object) -> Event {
     Event {
         object_type: cluster_object_type(object.id.kind),
@@ -215,7 +220,7 @@ impl Dispatcher {
         }
     }
 
-    /// The ReAdd methods: a reconnecting client registers again, and is told if it has missed a
+    /// The ReAdd methods: a reconnecting client registers again, and is notified if it has missed a
     /// change of state.
     fn call_readd_notify_object(&mut self, kind: Kind, stub: &[u8]) -> CallResult {
         self.invoke(
@@ -234,7 +239,7 @@ impl Dispatcher {
         )
     }
 
-    /// ApiAddNotifyNode and its like, for an object of this kind.
+    /// ApiAddNotifyNode, or the equivalent method for an object of this kind.
     fn call_add_notify_object(&mut self, kind: Kind, stub: &[u8]) -> CallResult {
         self.invoke(stub, |this, params| match this.register_object(kind, params) {
             Ok(object) => (state_sequence(&object), RPC_S_OK, ERROR_SUCCESS),
@@ -311,6 +316,7 @@ impl Dispatcher {
             Ok(port) => (ERROR_SUCCESS, RPC_S_OK, port),
             Err(code) => (code, RPC_S_OK, Handle::default()),
         };
+
         Some(match opnum {
             opnum::CREATE_NOTIFY | opnum::CREATE_NOTIFY_V2 => {
                 self.invoke(stub, |this, ()| to_result(this.open_port(None)))
@@ -368,9 +374,10 @@ impl Dispatcher {
         stub: &[u8],
     ) -> CallResult {
         self.invoke(stub, |this, (port,): (Handle,)| {
-            let events = this.drain_events(port);
-            let (events, code) =
-                events.map_or_else(|code| (Vec::new(), code), |events| (events, ERROR_SUCCESS));
+            let (events, code) = match this.drain_events(port) {
+                Ok(events) => (events, ERROR_SUCCESS),
+                Err(code) => (Vec::new(), code),
+            };
             let count = u32::try_from(events.len()).unwrap_or(u32::MAX);
             (to_list(events), count, code)
         })
@@ -395,6 +402,7 @@ impl Dispatcher {
         if lock(port).is_closed {
             return Err(ERROR_NO_MORE_ITEMS);
         }
+
         let closed_meanwhile = match kind {
             PortKind::Events => ERROR_INVALID_FUNCTION,
             PortKind::Batches => ERROR_NO_MORE_ITEMS,
@@ -411,11 +419,12 @@ impl Dispatcher {
                 }
                 port.last_sequence
             };
-            let Response::Events(batch) = self
-                .send_request(&Request::Watch { after: Some(after), wait_ms: WATCH_TIMEOUT_MS })?
-            else {
+
+            let request = Request::Watch { after: Some(after), wait_ms: WATCH_TIMEOUT_MS };
+            let Response::Events(batch) = self.send_request(&request)? else {
                 return Err(RPC_S_CALL_FAILED);
             };
+
             let mut port = lock(port);
             // Another call on the same port may have queued these events meanwhile.
             if port.last_sequence == after {

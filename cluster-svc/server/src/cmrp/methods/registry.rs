@@ -70,6 +70,7 @@ impl Dispatcher {
         let descriptor = descriptor
             .map(|given| given.into_valid_bytes().ok_or(ERROR_INVALID_SECURITY_DESCR))
             .transpose()?;
+
         let is_new = self.send_request(&Request::ReadKey { path: path.clone() }).is_err();
         let (_, code) = self.change_key(
             base,
@@ -80,6 +81,7 @@ impl Dispatcher {
         if code != ERROR_SUCCESS {
             return Err(code);
         }
+
         if let Some(descriptor) = descriptor {
             self.session.set_key_security(&path, descriptor)?;
         }
@@ -109,9 +111,10 @@ impl Dispatcher {
             opnum::OPEN_KEY => {
                 self.invoke(stub, |this, (base, name, _access): (Handle, String, u32)| {
                     let path = this.subkey_path(base, &name);
-                    match path.and_then(|path| {
+                    let existing_path = path.and_then(|path| {
                         this.send_request(&Request::ReadKey { path: path.clone() }).map(|_| path)
-                    }) {
+                    });
+                    match existing_path {
                         Ok(path) => {
                             (ERROR_SUCCESS, RPC_S_OK, this.open_handle(HandleTarget::Key(path)))
                         }
@@ -121,10 +124,10 @@ impl Dispatcher {
             }
             opnum::ENUM_KEY => self.invoke(stub, |this, (key, index): (Handle, u32)| {
                 let position = usize::try_from(index).unwrap_or(usize::MAX);
-                match this
+                let subkey = this
                     .read_key(key)
-                    .and_then(|key| key.subkeys.get(position).cloned().ok_or(ERROR_NO_MORE_ITEMS))
-                {
+                    .and_then(|key| key.subkeys.get(position).cloned().ok_or(ERROR_NO_MORE_ITEMS));
+                match subkey {
                     Ok((name, time)) => (Some(name), FileTime(time), RPC_S_OK, ERROR_SUCCESS),
                     Err(code) => (None, FileTime(0), RPC_S_OK, code),
                 }
@@ -193,6 +196,7 @@ impl Dispatcher {
                         }
                         response => (0, Vec::new(), 0, response.err().unwrap_or(RPC_S_CALL_FAILED)),
                     };
+
                     bytes
                         .resize(usize::try_from(buffer_size.min(MAX_BUFFER_BYTES)).unwrap_or(0), 0);
                     (kind, Bytes(bytes), size, RPC_S_OK, code)
@@ -201,9 +205,11 @@ impl Dispatcher {
             opnum::ENUM_VALUE => {
                 self.invoke(stub, |this, (key, index, buffer_size): (Handle, u32, u32)| {
                     let position = usize::try_from(index).unwrap_or(usize::MAX);
-                    match this.read_key(key).and_then(|key| {
+                    let value = this.read_key(key).and_then(|key| {
                         key.values.get(position).cloned().ok_or(ERROR_NO_MORE_ITEMS)
-                    }) {
+                    });
+
+                    match value {
                         Ok((name, RegValue { kind, bytes })) => {
                             let size = u32::try_from(bytes.len()).unwrap_or(u32::MAX);
                             let (bytes, used, code) = if size > buffer_size {
@@ -235,23 +241,24 @@ impl Dispatcher {
             ),
             opnum::GET_KEY_SECURITY => self.invoke(
                 stub,
-                |this, (key, _security_info, input): (Handle, u32, SecurityDescriptor)| match this
-                    .key_path(key)
-                    .and_then(|path| this.session.key_security(&path))
-                {
-                    Ok(stored) => match u32::try_from(stored.len()).unwrap_or(u32::MAX) {
-                        size if size > input.size => (
-                            SecurityDescriptor { bytes: None, size },
-                            RPC_S_OK,
-                            ERROR_INSUFFICIENT_BUFFER,
-                        ),
-                        _ => (
-                            SecurityDescriptor { bytes: Some(stored), size: input.size },
-                            RPC_S_OK,
-                            ERROR_SUCCESS,
-                        ),
-                    },
-                    Err(code) => (SecurityDescriptor { bytes: None, size: 0 }, RPC_S_OK, code),
+                |this, (key, _security_info, input): (Handle, u32, SecurityDescriptor)| {
+                    let stored =
+                        this.key_path(key).and_then(|path| this.session.key_security(&path));
+                    match stored {
+                        Ok(stored) => match u32::try_from(stored.len()).unwrap_or(u32::MAX) {
+                            size if size > input.size => (
+                                SecurityDescriptor { bytes: None, size },
+                                RPC_S_OK,
+                                ERROR_INSUFFICIENT_BUFFER,
+                            ),
+                            _ => (
+                                SecurityDescriptor { bytes: Some(stored), size: input.size },
+                                RPC_S_OK,
+                                ERROR_SUCCESS,
+                            ),
+                        },
+                        Err(code) => (SecurityDescriptor { bytes: None, size: 0 }, RPC_S_OK, code),
+                    }
                 },
             ),
             _ => return None,
@@ -277,6 +284,7 @@ impl Dispatcher {
                         }
                         this.session.apply_registry_batch(base, commands)
                     });
+
                     let (failed, code) =
                         changed.err().unwrap_or((NO_FAILED_COMMAND, ERROR_SUCCESS));
                     (if failed == NO_FAILED_COMMAND { failed } else { failed + 1 }, RPC_S_OK, code)
@@ -305,6 +313,7 @@ impl Dispatcher {
         let read = || {
             let base = self.key_path(key)?;
             let mut commands = batch::parse(&batch.0).map_err(|_| ERROR_INVALID_PARAMETER)?;
+
             let mut path = base.clone();
             let mut reads = Vec::new();
             for command in &commands {
@@ -319,6 +328,7 @@ impl Dispatcher {
                     _ => return Err(ERROR_INVALID_PARAMETER),
                 }
             }
+
             let Response::Values(values) = self.send_request(&Request::ReadMany(reads))? else {
                 return Err(RPC_S_CALL_FAILED);
             };
@@ -334,6 +344,7 @@ impl Dispatcher {
             }
             Ok(batch::build(&commands))
         };
+
         match read() {
             Ok(bytes) => (
                 u32::try_from(bytes.len()).unwrap_or(u32::MAX),

@@ -199,19 +199,14 @@ impl Dispatcher {
             }),
             opnum::CHANGE_RESOURCE_GROUP_EX => {
                 self.invoke(stub, |this, (resource, group, flags): (Handle, Handle, u64)| {
-                    with_checked_flags(
-                        wolfden_api::flags::check_change_resource_group(flags),
-                        || {
-                            this.execute_on_pair(
-                                (resource, group),
-                                (Resource, Group),
-                                |resource, group| Operation::ChangeResourceGroup {
-                                    resource,
-                                    group,
-                                },
-                            )
-                        },
-                    )
+                    let check = wolfden_api::flags::check_change_resource_group(flags);
+                    with_checked_flags(check, || {
+                        this.execute_on_pair(
+                            (resource, group),
+                            (Resource, Group),
+                            |resource, group| Operation::ChangeResourceGroup { resource, group },
+                        )
+                    })
                 })
             }
             opnum::CREATE_RES_ENUM => self.invoke(stub, |this, (handle, mask)| {
@@ -273,11 +268,12 @@ impl Dispatcher {
     /// (MS-CMRP 3.1.4.2.19), where OfflineClusterResource succeeds.
     fn offline_resource(&self, handle: Handle, flags: u32, input: &[u8]) -> (u32, u32) {
         let state = self.get_object(handle, Kind::Resource).map(|resource| resource.state);
-        let (force, options) =
-            (flags & FORCE != 0, ChangeOptions::from_resource_offline_flags(flags, input));
+        let force = flags & FORCE != 0;
+        let options = ChangeOptions::from_resource_offline_flags(flags, input);
         let results = self.execute_on(handle, Kind::Resource, |resource| {
             Operation::OfflineResource { resource, force, options }
         });
+
         match results {
             (status, ERROR_SUCCESS | ERROR_IO_PENDING) if state == Ok(ClusterResourceFailed) => {
                 (status, ERROR_RESOURCE_FAILED)

@@ -41,11 +41,17 @@ impl Encode for ServiceConfig {
             writer.bytes.extend([0; CONFIG_BYTES]);
             return;
         }
+
         (OWN_PROCESS, START_AND_ERROR_CONTROL.0, START_AND_ERROR_CONTROL.1).encode(writer);
-        (0..2).for_each(|_| writer.referent(true));
+        for _ in 0..2 {
+            writer.referent(true);
+        }
         // dwTagId.
         writer.u32(0);
-        (2..5).for_each(|_| writer.referent(true));
+        for _ in 2..5 {
+            writer.referent(true);
+        }
+
         for text in CONFIG_STRINGS {
             writer.align(4);
             text.encode(writer);
@@ -74,7 +80,9 @@ impl Dispatcher {
             R_QUERY_SERVICE_STATUS => self.invoke(stub, |this, (handle,): (Handle,)| {
                 let is_valid = this.is_service(handle);
                 let status = if is_valid { (OWN_PROCESS, RUNNING, ACCEPT_STOP) } else { (0, 0, 0) };
-                let (exit_codes, check_point, wait_hint) = ((0u32, 0u32), 0u32, 0u32);
+                let exit_codes = (0u32, 0u32);
+                let check_point = 0u32;
+                let wait_hint = 0u32;
                 (
                     status,
                     exit_codes,
@@ -91,10 +99,11 @@ impl Dispatcher {
             ),
             R_OPEN_SERVICE_W => {
                 self.invoke(stub, |this, (manager, name, _access): (Handle, String, u32)| {
-                    if !matches!(
+                    let is_manager = matches!(
                         this.lock_handles().get(&manager),
                         Some(HandleTarget::ServiceManager)
-                    ) {
+                    );
+                    if !is_manager {
                         (Handle::default(), ERROR_INVALID_HANDLE)
                     } else if names::same(&name, "ClusSvc") {
                         (this.open_handle(HandleTarget::Service), ERROR_SUCCESS)

@@ -59,6 +59,7 @@ pub(in crate::rest) async fn show(
             .with_fact("Maximum", MAX_STEPS)
             .into());
     }
+
     let mut view = StepsView { steps: local_steps(&api), silent: Vec::new() };
     if !hop.is_forwarded() {
         for (name, response) in
@@ -69,11 +70,13 @@ pub(in crate::rest) async fn show(
                 None => view.silent.push(name),
             }
         }
+
         // All times are RFC 3339 in UTC, so they sort as text. The sort is stable.
         view.steps.sort_by(|a, b| a.time.cmp(&b.time));
         let mut seen_ids = BTreeSet::new();
         view.steps.retain(|step| step.id.as_ref().is_none_or(|id| seen_ids.insert(id.clone())));
     }
+
     let surplus = view.steps.len().saturating_sub(limit);
     view.steps.drain(..surplus);
     Ok(Json(view))

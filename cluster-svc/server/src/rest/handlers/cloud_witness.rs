@@ -1,5 +1,5 @@
-//! `PUT /quorum/cloud-witness`: the only way in for the key of a storage account. It is encrypted
-//! before it enters the replicated state.
+//! `PUT /quorum/cloud-witness`: the only route that accepts the key of a storage account. The key
+//! is encrypted before it enters the replicated state.
 
 use std::sync::Arc;
 
@@ -31,6 +31,7 @@ pub(in crate::rest) async fn put(
     let wait = query.seconds()?;
     let request::CloudWitness { name, account_name, access_key, endpoint, arbitration_delay_ms } =
         body;
+
     let invalid = |text: String| Refusal::new(win32::ERROR_INVALID_PARAMETER, text);
     let no_key = "A cloud witness needs the key of its account: AccessKey, or --access-key-file. \
         Without Azure, run `cluster witness serve` on another machine and name it as the endpoint.";
@@ -41,6 +42,7 @@ pub(in crate::rest) async fn put(
             invalid(format!("ArbitrationDelayMs is 1 to {}.", CloudWitness::MAX_DELAY_MS)).into()
         );
     }
+
     let account = account_name.unwrap_or_else(|| DEFAULT_ACCOUNT.to_owned());
     let endpoint = endpoint.unwrap_or_else(|| DEFAULT_ENDPOINT.to_owned());
     let state = api.backend.snapshot().await?.state;
@@ -49,24 +51,27 @@ pub(in crate::rest) async fn put(
             .is_some_and(|found| found.account_name == account && found.endpoint == endpoint)
     };
     let chosen = state.chosen_quorum_resource().map(|resource| resource.id);
-    let existing = chosen
-        .into_iter()
-        .chain(state.resources.keys().copied())
-        .find(is_same_place)
-        .filter(|_| name.is_none());
+    let existing = if name.is_none() {
+        chosen.into_iter().chain(state.resources.keys().copied()).find(is_same_place)
+    } else {
+        None
+    };
     let id = existing.unwrap_or_else(new_id);
     let settings = CloudSettings::new(id, account, endpoint, &key, api.backend.cipher());
 
-    let (backend, validated) = (Arc::clone(&api.backend), settings.clone());
+    let backend = Arc::clone(&api.backend);
+    let validated = settings.clone();
     let validation = tokio::task::spawn_blocking(move || {
         validated.validate(backend.cipher(), &backend.shared_dir())
     });
     validation.await.map_err(|panic| RequestError::unknown(panic.to_string()))??;
 
     api.apply_change(wait, move |state| {
-        let creation = existing.is_none().then(|| create(state, id, name)).transpose()?;
-        let operations =
-            creation.into_iter().chain(configure(state, &settings, arbitration_delay_ms)).collect();
+        let mut operations = Vec::new();
+        if existing.is_none() {
+            operations.push(create(state, id, name)?);
+        }
+        operations.extend(configure(state, &settings, arbitration_delay_ms));
         Ok(ChangePlan::batch(operations, ChangeTarget::Resource(id)).with_created_id(id))
     })
     .await
@@ -77,19 +82,22 @@ fn create(state: &ClusterState, id: Guid, name: Option<String>) -> Result<Operat
     let group = GroupRef::from(
         state.groups.values().find(|group| group.is_core()).ok_or_else(no_group)?.id,
     );
+
     let name = name.unwrap_or_else(|| {
-        let (mut name, mut number) = (CloudWitness::TYPE_NAME.to_owned(), 1);
+        let mut name = CloudWitness::TYPE_NAME.to_owned();
+        let mut number = 1;
         while wolfden_view::lookup::resource(state, &name).is_ok() {
             number += 1;
             name = format!("{} ({number})", CloudWitness::TYPE_NAME);
         }
         name
     });
+
     let type_name = TypeRef::Name(CloudWitness::TYPE_NAME.to_owned());
     Ok(Operation::CreateResource { id, group, name, type_name, separate_monitor: false })
 }
 
-/// Stores the settings, and brings the resource online unless it is.
+/// Stores the settings, and brings the resource online if it is not online yet.
 fn configure(
     state: &ClusterState,
     settings: &CloudSettings,
@@ -103,6 +111,7 @@ fn configure(
     let values =
         values.into_iter().chain(delay_ms.map(|delay| ("ArbitrationDelayMs", Value::dword(delay))));
     let values = values.map(|(name, value)| (name.to_owned(), Some(value))).collect();
+
     let mut operations = vec![
         Operation::SetPrivate { object: Object::Resource(id), values },
         Operation::Registry { batch: settings.key_batch() },

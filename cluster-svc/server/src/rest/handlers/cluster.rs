@@ -81,7 +81,7 @@ async fn show(
     api.read_state(|context| ClusterView { stale, ..ClusterView::new(context) }).await.map(Json)
 }
 
-/// Stop-Cluster: every group goes offline on its owner, then the services of all nodes end.
+/// Stop-Cluster: every group goes offline on its owner, then the services of all nodes stop.
 async fn stop(
     State(api): State<Api>,
     QueryParams(query): QueryParams<WaitQuery>,
@@ -99,6 +99,7 @@ pub(super) async fn stop_cluster(api: &Api) -> ApiResult<AcceptedResponse> {
             cluster. Stop each node separately (cluster node stop NAME).";
         return Err(Refusal::new(win32::ERROR_CLUSTER_NO_QUORUM, text).into());
     }
+
     let mut accepted = api.wait_settled(ChangeTarget::Setting, None).await;
     api.backend.stop_cluster();
     accepted.pending = true;

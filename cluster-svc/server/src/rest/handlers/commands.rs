@@ -44,7 +44,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
 /// Reads the command of a request.
 ///
 /// # Errors
-/// It has a mistake, or runs only in a shell.
+/// The command is invalid, or runs only in a shell.
 pub fn parse(body: &RunCommand) -> Result<CommandLine, Refusal> {
     let CommandLine { command, wait } = CommandLine::parse(&body.words)?;
     Ok(CommandLine { command, wait: wait.map(|seconds| seconds.min(MAX_WAIT_S)) })

@@ -72,6 +72,7 @@ pub(in crate::rest) async fn show(
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).into());
         }
     };
+
     let state = api.backend.snapshot().await?.state;
     let estimated_bytes = (state.resources.len() + state.groups.len()) * OBJECT_BYTES;
     let write = move || wolfden_config::export(&state).to_text(format).into_bytes();
@@ -98,6 +99,7 @@ pub(in crate::rest) async fn apply(
     let plan = planned
         .await
         .map_err(|_| invalid_document("the document could not be compared with the cluster"))??;
+
     if query.dry_run {
         return Ok(Json(plan_view(&plan, false)).into_response());
     }

@@ -77,6 +77,7 @@ async fn add(
             .with_fact("Resource", resource)
             .into());
     }
+
     api.apply_change(wait, move |state| plan_resource(state, &disk, body.name)).await
 }
 
@@ -93,9 +94,12 @@ fn plan_resource(
     };
     let group =
         state.groups.values().find(|group| group.is_available_storage()).ok_or_else(no_group)?.id;
+
     let name = name.unwrap_or_else(|| disk.resource_name.clone());
-    let (id, type_name) = (new_id(), TypeRef::Name(PHYSICAL_DISK.to_owned()));
+    let id = new_id();
+    let type_name = TypeRef::Name(PHYSICAL_DISK.to_owned());
     let values = vec![("DiskPath".to_owned(), Some(Value::sz(&disk.name)))];
+
     let operations = vec![
         Operation::CreateResource {
             id,
@@ -118,7 +122,8 @@ async fn all_disks(api: &Api) -> ApiResult<Vec<DiskView>> {
 /// The disk with this number, else with this name or id.
 async fn find(api: &Api, wanted: &str) -> ApiResult<DiskView> {
     let disks = all_disks(api).await?;
-    let (number, id) = (wanted.parse::<u32>().ok(), wanted.parse::<Guid>().ok());
+    let number = wanted.parse::<u32>().ok();
+    let id = wanted.parse::<Guid>().ok();
     let found = disks
         .iter()
         .find(|disk| number.is_some() && disk.number == number)
@@ -126,6 +131,7 @@ async fn find(api: &Api, wanted: &str) -> ApiResult<DiskView> {
         .or_else(|| {
             disks.iter().find(|disk| id.is_some_and(|id| disk.id.parse::<Guid>() == Ok(id)))
         });
+
     found.cloned().ok_or_else(|| {
         let text = format!(
             "There is no disk '{wanted}'; see `cluster disk list`. In a lab, `cluster lab \

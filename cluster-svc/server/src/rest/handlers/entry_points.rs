@@ -1,8 +1,8 @@
 //! `/resources/{resource}/health-check` and `/faults`: calling an entry point, and injecting faults
 //! into one.
 //!
-//! Faults are no part of the replicated state. Each node keeps its own until its service ends, and
-//! the responding node passes a request on to all others.
+//! Faults are not part of the replicated state. Each node keeps its own faults until its service
+//! stops, and the responding node forwards a request to all other nodes.
 
 use std::time::Duration;
 
@@ -81,6 +81,7 @@ async fn check_health(
     let code = if entry_point == "IsAlive" { CALL_IS_ALIVE } else { CALL_LOOKS_ALIVE };
     let resource = api.resource_of_request(&name, hop).await?;
     let reply = api.control(&Object::Resource(resource), code, Vec::new(), hop).await?;
+
     let text = match reply.code {
         win32::ERROR_SUCCESS => {
             let result = reply.output.iter().any(|byte| *byte != 0);
@@ -138,20 +139,22 @@ async fn inject(
     let entry_point = find_entry_point(&body.entry_point, &FAULT_ENTRY_POINTS)?.to_owned();
     let fault =
         InjectedFault { resource, entry_point, fault: to_fault(&body)?, is_once: body.once };
+
     let this_node = api.backend.node_info();
     if !this_node.lab {
         let text = "Faults are injected only in a lab, since they can make a resource run twice. \
             Start one with `cluster up`.";
         return Err(Refusal::new(win32::ERROR_NOT_SUPPORTED, text).into());
     }
+
     let find_nodes = |context: ViewContext<'_>| {
         let ids =
             body.nodes.iter().map(|node| lookup::node(context.state, node).map(|node| node.id));
         ids.collect::<Result<Vec<_>, Refusal>>()
     };
     let nodes = api.read_state(find_nodes).await??;
-    let change =
-        (nodes.is_empty() || nodes.contains(&this_node.node)).then_some(FaultChange::Inject(fault));
+    let applies_here = nodes.is_empty() || nodes.contains(&this_node.node);
+    let change = applies_here.then_some(FaultChange::Inject(fault));
     on_all_nodes(&api, resource, change, http::Method::POST, serde_json::to_value(&body).ok(), hop)
         .await
 }
@@ -173,13 +176,16 @@ async fn on_all_nodes(
         faults: local.map(|fault| fault_view(fault, &node)).collect(),
         silent: Vec::new(),
     };
+
     let uri = resource_uri(resource, "faults");
     for (node, response) in
         api.send_to_peers::<FaultsView>(hop, method, &uri, body.as_ref(), PEER_TIMEOUT).await?
     {
         match response {
             Some(response) => {
-                response.faults.into_iter().for_each(|fault| merge(&mut view.faults, fault))
+                for fault in response.faults {
+                    merge(&mut view.faults, fault);
+                }
             }
             None => view.silent.push(node),
         }
@@ -231,6 +237,7 @@ pub(super) fn fault_view(injected: InjectedFault, node: &str) -> EntryPointFault
         Fault::Lie => (FaultKind::Lie, None, None),
         Fault::Delay(delay) => (FaultKind::Delay, None, u32::try_from(delay.as_millis()).ok()),
     };
-    let (entry_point, once) = (injected.entry_point, injected.is_once);
+    let entry_point = injected.entry_point;
+    let once = injected.is_once;
     EntryPointFault { entry_point, fault, code, delay_ms, once, nodes: vec![node.to_owned()] }
 }

@@ -76,15 +76,18 @@ pub(in crate::rest) async fn subscribe(
         if resume.is_some() { notices_after(&*api.backend, resume) } else { Vec::new() };
     let last_sent = api.backend.history(None, 1).last().map(|(number, _)| *number).or(Some(0));
     backlog.reverse();
+
     // Build the first snapshot now, so that a stopped node yields an error response and not an
     // empty stream.
     let (first, is_final) = snapshot_event(&api).await?;
     let node = api.backend.node_info().name.into();
+
     let histories = query.history.then(|| api.history.clone().updates(Arc::new(api.clone())));
     let histories = stream::iter(histories).flatten();
     let histories = histories.map(|json| {
         Some(Bytes::from([&b"event: history\ndata: "[..], &json[..], &b"\n\n"[..]].concat()))
     });
+
     let subscriber = Subscriber {
         api,
         node,
@@ -102,6 +105,7 @@ pub(in crate::rest) async fn subscribe(
         };
         Some((Some(event), (None, subscriber)))
     });
+
     // The histories never end, so `None` marks the end of the other events.
     let events = stream::select(events.chain(stream::iter([None])), histories);
     let events =
@@ -120,12 +124,14 @@ impl Subscriber {
                 let view = NoticeView::new(&notice, &self.node);
                 return Some(encode_event("notice", view.id.as_deref(), &view).into());
             }
+
             let mut notices = self.api.backend.history(self.last_sent, NOTICE_BATCH_SIZE);
             if !notices.is_empty() {
                 notices.reverse();
                 self.backlog = notices;
                 continue;
             }
+
             if self.is_snapshot_due && Instant::now() >= self.next_snapshot {
                 self.next_snapshot = Instant::now() + MIN_SNAPSHOT_INTERVAL;
                 match snapshot_event(&self.api).await {
@@ -139,6 +145,7 @@ impl Subscriber {
                     Err(_) => continue,
                 }
             }
+
             let snapshot_time = sleep_until(self.next_snapshot);
             tokio::select! {
                 changed = self.changes.changed() => {
@@ -146,7 +153,9 @@ impl Subscriber {
                     self.is_snapshot_due = true;
                 }
                 () = snapshot_time, if self.is_snapshot_due => {}
-                () = sleep(KEEP_ALIVE_INTERVAL) => return Some(Bytes::from_static(b": still here\n\n")),
+                () = sleep(KEEP_ALIVE_INTERVAL) => {
+                    return Some(Bytes::from_static(b": still here\n\n"));
+                }
             }
         }
     }
@@ -158,8 +167,10 @@ async fn snapshot_event(api: &Api) -> ApiResult<(Bytes, bool)> {
     let is_stale = api.catch_up(SNAPSHOT_CATCH_UP_TIMEOUT).await != Freshness::Current;
     let version = *api.backend.changed().borrow();
     let node_snapshot = api.backend.snapshot().await?;
-    let (node_info, peers) = (api.backend.node_info(), api.backend.peers());
+    let node_info = api.backend.node_info();
+    let peers = api.backend.peers();
     let is_final = !is_stale || !node_snapshot.status.quorate;
+
     let estimated_bytes =
         (node_snapshot.state.resources.len() + node_snapshot.state.groups.len()) * OBJECT_BYTES;
     let cache_key = if is_stale { "stale snapshot" } else { "snapshot" };

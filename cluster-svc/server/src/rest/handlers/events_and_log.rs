@@ -74,6 +74,7 @@ pub(in crate::rest) async fn events(
             .with_fact("Maximum", MAX_NOTICES)
             .into());
     }
+
     let min_level = query.level.as_deref().map(parse_level_param).transpose()?;
     let after = query.after.as_deref().map(parse_cursor).transpose()?;
     let node = api.backend.node_info().name;
@@ -83,6 +84,7 @@ pub(in crate::rest) async fn events(
                 view.subject.as_ref().is_some_and(|subject| same(&subject.name, wanted))
             })
     };
+
     let notices = api.backend.history(None, MAX_NOTICES);
     let first = first_unseen(&notices, after);
     let views: Box<dyn DoubleEndedIterator<Item = NoticeView>> = match query.log {
@@ -92,6 +94,7 @@ pub(in crate::rest) async fn events(
         }
         None => Box::new(notices[first..].iter().map(|(_, notice)| NoticeView::new(notice, &node))),
     };
+
     // With a cursor return the oldest matches, for paging; otherwise the newest.
     let matching = views.filter(matches_query);
     if after.is_some() {
@@ -119,16 +122,18 @@ fn event_log(
     let is_operational = log == EventLog::Operational;
     let mut derived_events =
         derived.events.iter().filter(|event| is_operational && event.index >= first).peekable();
+
     let mut views = Vec::new();
     for (index, (_, notice)) in notices.iter().enumerate().skip(first) {
-        if notice
+        let is_in_log = notice
             .event
-            .is_some_and(|id| operational_log::ENGINE_EVENTS.contains(&id) == is_operational)
-        {
+            .is_some_and(|id| operational_log::ENGINE_EVENTS.contains(&id) == is_operational);
+        if is_in_log {
             let view = NoticeView::new(notice, node);
             let owner = derived.owners.get(&index).map(|owner| (*owner).to_owned());
             views.push(NoticeView { node: view.node.or(owner), ..view });
         }
+
         while let Some(event) = derived_events.next_if(|event| event.index == index) {
             let parameters = event
                 .parameters()
@@ -146,8 +151,8 @@ fn event_log(
     views
 }
 
-/// All retained notices after a position in the Raft log. Local notices have no position; they are
-/// ordered by where they stand among the others.
+/// All retained notices after a position in the Raft log. Local notices have no position, so their
+/// order in the history decides.
 pub(super) fn notices_after(backend: &dyn Backend, after: Option<Cursor>) -> Vec<NumberedNotice> {
     let mut notices = backend.history(None, MAX_NOTICES);
     notices.split_off(first_unseen(&notices, after))
@@ -194,7 +199,7 @@ pub(in crate::rest) async fn log(
         if to != this_node.node {
             // The folders of a lab's nodes are side by side, so the log of a node that is down can
             // be read too.
-            let lab_dir = path.ancestors().nth(3).filter(|_| this_node.lab);
+            let lab_dir = if this_node.lab { path.ancestors().nth(3) } else { None };
             let Some(sibling) = lab_dir
                 .map(|dir| dir.join(name).join("log/cluster.log"))
                 .filter(|log| log.exists())
@@ -207,6 +212,7 @@ pub(in crate::rest) async fn log(
             path = sibling;
         }
     }
+
     log_response(path, query.tail).await
 }
 
@@ -236,6 +242,7 @@ fn read_tail(path: &std::path::Path, lines: usize) -> std::io::Result<String> {
     file.seek(SeekFrom::Start(start))?;
     let mut bytes = Vec::new();
     file.take(MAX_LOG_BYTES).read_to_end(&mut bytes)?;
+
     let text = String::from_utf8_lossy(&bytes);
     // The first line may have been cut.
     let text =

@@ -56,7 +56,8 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             "/groups/{group}/online",
             "Brings a group online",
             |state, [name], body: Target| {
-                let (group, node) = (lookup::group(state, name)?.id, body.node.map(NodeRef::Name));
+                let group = lookup::group(state, name)?.id;
+                let node = body.node.map(NodeRef::Name);
                 let operation = Operation::OnlineGroup {
                     group: group.into(),
                     node,
@@ -83,7 +84,8 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             "/groups/{group}/move",
             "Moves a group to the specified node, or to the best possible node",
             |state, [name], body: Target| {
-                let (group, to) = (lookup::group(state, name)?.id, body.node.map(NodeRef::Name));
+                let group = lookup::group(state, name)?.id;
+                let to = body.node.map(NodeRef::Name);
                 let operation = Operation::MoveGroup {
                     group: group.into(),
                     to,
@@ -152,6 +154,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             },
         ),
     ];
+
     routes.extend(set_routes(Kind::GroupSet, "/group-sets/{set}", "a group set"));
     routes.extend(set_routes(Kind::AffinityRule, "/affinity-rules/{rule}", "an affinity rule"));
     routes.extend(dependency_routes(Kind::Group, "/groups/{group}", "a group"));
@@ -178,8 +181,8 @@ fn set_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
             &member_path,
             &format!("Adds a group to {noun}"),
             move |state, [name, group], Empty {}| {
-                let (set, group) =
-                    (state.find_object(kind, name)?, lookup::group(state, group)?.id);
+                let set = state.find_object(kind, name)?;
+                let group = lookup::group(state, group)?.id;
                 Ok(ChangePlan::new(
                     Operation::AddToSet { set, group: group.into(), domains: None },
                     ChangeTarget::Group(group),
@@ -191,8 +194,8 @@ fn set_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
             &member_path,
             &format!("Takes a group out of {noun}"),
             move |state, [name, group], Empty {}| {
-                let (set, group) =
-                    (Some(state.find_object(kind, name)?), lookup::group(state, group)?.id);
+                let set = Some(state.find_object(kind, name)?);
+                let group = lookup::group(state, group)?.id;
                 Ok(ChangePlan::new(
                     Operation::RemoveFromSet { set, group: group.into() },
                     ChangeTarget::Group(group),
@@ -210,6 +213,7 @@ fn dependency_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
     };
     let list_path = format!("{path}/dependencies");
     let provider_path = format!("{path}/dependencies/{{provider}}");
+
     [
         change_route(
             Method::Put,

@@ -96,6 +96,7 @@ impl RecordSource for Api {
         if to == self.backend.node_info().node {
             return Some(self.backend.records(cursor));
         }
+
         let uri = records_path(cursor).parse().ok()?;
         let request =
             PeerRequest { to, hop: Hop::first(), method: HttpMethod::GET, uri: &uri, body: None };

@@ -78,6 +78,7 @@ async fn reload(
             .with_fact("DllName", config.dll_name)
             .into());
     }
+
     let local = async {
         api.backend.reload_library(config.dll_name.clone());
         let deadline = Instant::now() + RELOAD_TIMEOUT;
@@ -91,6 +92,7 @@ async fn reload(
             tokio::time::sleep(RELOAD_POLL_INTERVAL).await;
         }
     };
+
     let (local, remote) =
         tokio::join!(local, api.query_peers(hop, Verb::POST, &uri, RELOAD_TIMEOUT + PEER_TIMEOUT));
     Ok(Json(merge_versions(local?, remote?)))
@@ -116,6 +118,7 @@ async fn local_libraries(api: &Api, type_name: Option<&str>) -> ApiResult<Vec<Li
     let versions = api.backend.libraries().await?;
     let (mut views, files) =
         api.read_state(|context| library_views(context, &versions, type_name)).await?;
+
     // Comparing with the file on disk may block.
     let newest = tokio::task::spawn_blocking(move || {
         let mut cache = BTreeMap::new();
@@ -127,6 +130,7 @@ async fn local_libraries(api: &Api, type_name: Option<&str>) -> ApiResult<Vec<Li
         };
         files.into_iter().map(matches_disk).collect::<Vec<_>>()
     });
+
     // If the task panicked, `newest` stays unknown.
     for (view, newest) in views.iter_mut().zip(newest.await.unwrap_or_default()) {
         view.newest = newest;
@@ -140,7 +144,8 @@ fn library_views(
     versions: &BTreeMap<Guid, LibraryVersion>,
     type_name: Option<&str>,
 ) -> (Vec<LibraryView>, Vec<(String, LibraryVersion)>) {
-    let mut result = (Vec::new(), Vec::new());
+    let mut views = Vec::new();
+    let mut files = Vec::new();
     for (id, version) in versions {
         let Some(resource) = context.state.resources.get(id) else { continue };
         let Ok(resource_type) = lookup::resource_type(context.state, &resource.config.type_name)
@@ -150,12 +155,13 @@ fn library_views(
         if type_name.is_some_and(|type_name| type_name != resource_type.config.name) {
             continue;
         }
+
         let is_local = context
             .state
             .groups
             .get(&resource.group)
             .is_some_and(|group| group.owner == context.node_info.node);
-        result.0.push(LibraryView {
+        views.push(LibraryView {
             node: context.node_info.name.clone(),
             resource: resource.config.name.clone(),
             resource_type: resource_type.config.name.clone(),
@@ -164,9 +170,9 @@ fn library_views(
             digest: format!("{:08x}", version.digest),
             newest: None,
         });
-        result.1.push((resource_type.config.dll_name.clone(), *version));
+        files.push((resource_type.config.dll_name.clone(), *version));
     }
-    result
+    (views, files)
 }
 
 #[cfg(test)]

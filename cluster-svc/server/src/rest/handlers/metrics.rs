@@ -28,7 +28,7 @@ use crate::rest::{Api, bytes_response};
 
 /// Content type of the Prometheus text format.
 const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
-/// How long a scrape waits for resource libraries to tell their class.
+/// How long a scrape waits for resource libraries to report their class.
 const CLASS_TIMEOUT: Duration = Duration::from_secs(1);
 
 // The collector's metrics that are common properties. Without its underscores, each is the name of
@@ -94,6 +94,7 @@ pub(in crate::rest) async fn show(
     } else {
         Vec::new()
     };
+
     let render = move |context: ViewContext<'_>| {
         let mut metrics = Metrics::default();
         cluster_metrics(context, &mut metrics, query.all_names);
@@ -115,15 +116,15 @@ async fn resource_classes(api: &Api) -> ApiResult<Classes> {
     let by_type = |resource: &Resource| (fold(&resource.config.type_name), resource.id);
     let resources: BTreeMap<String, Guid> =
         api.read_state(|context| context.state.resources.values().map(by_type).collect()).await?;
+
     let ask = |(type_name, id): (String, Guid)| async move {
         let query = api.query_library(id, CLUSCTL_RESOURCE_GET_CLASS_INFO);
         let reply = tokio::time::timeout(CLASS_TIMEOUT, query).await.ok()?.ok()?;
-        let numbers = reply
-            .output
-            .as_chunks::<4>()
-            .0
-            .first_chunk::<2>()
-            .filter(|_| reply.code == win32::ERROR_SUCCESS)?;
+        if reply.code != win32::ERROR_SUCCESS {
+            return None;
+        }
+        let (dwords, _) = reply.output.as_chunks::<4>();
+        let numbers = dwords.first_chunk::<2>()?;
         Some((type_name, numbers.map(u32::from_le_bytes)))
     };
     Ok(join_all(resources.into_iter().map(ask)).await.into_iter().flatten().collect())
@@ -138,6 +139,7 @@ fn cluster_metrics(context: ViewContext<'_>, metrics: &mut Metrics, all_names: b
     if all_names {
         cluster.properties(IPSEC_NAMES.0);
     }
+
     for (original, in_seconds, unit_ms) in NON_BASE_UNITS {
         if let Some((property, value)) = cluster.property(original) {
             let seconds = f64::from(value) * f64::from(unit_ms) / 1000.0;
@@ -147,6 +149,7 @@ fn cluster_metrics(context: ViewContext<'_>, metrics: &mut Metrics, all_names: b
             cluster.properties(original);
         }
     }
+
     let quorum = QuorumView::new(context);
     let model = match state.quorum.model {
         Model::NodeMajority => 1,
@@ -154,6 +157,7 @@ fn cluster_metrics(context: ViewContext<'_>, metrics: &mut Metrics, all_names: b
         Model::NodeAndDiskMajority | Model::DiskOnly => 3,
     };
     let log_size = state.hive.dword("Quorum", "MaxQuorumLogSize").unwrap_or(0);
+
     cluster.gauge(
         "quorum_type_value",
         "How votes are counted: 1 nodes, 2 with a file share witness, 3 with a disk.",
@@ -191,6 +195,7 @@ fn cluster_metrics(context: ViewContext<'_>, metrics: &mut Metrics, all_names: b
         "Counts the arbitrations won for the witness; 0 without a witness.",
         epoch,
     );
+
     let busy =
         "Number of times that the responding node's event loop was busy for longer than over_ms.";
     for (limit, count) in BUSY_THRESHOLDS_MS.iter().zip(&local.busy_counts) {
@@ -228,6 +233,7 @@ fn group_metrics(context: ViewContext<'_>, metrics: &mut Metrics) {
             &[("name", &group.config.name)],
         );
         metrics.properties(GROUP_PROPERTIES);
+
         // The class MSCluster_ResourceGroup, which the collector reads, has these as signed
         // numbers.
         for name in ["failback_window_start", "failback_window_end"] {
@@ -239,6 +245,7 @@ fn group_metrics(context: ViewContext<'_>, metrics: &mut Metrics) {
                 );
             }
         }
+
         metrics.characteristics_and_flags();
         metrics.gauge("state", help, group_state_code(context.state.group_state(group.id)));
         metrics.owner_node(group.owner);
@@ -258,6 +265,7 @@ fn resource_metrics(context: ViewContext<'_>, metrics: &mut Metrics, classes: &C
         ];
         let mut metrics =
             metrics.object(context, Object::Resource(resource.id), "resource", &labels);
+
         metrics.properties(RESOURCE_PROPERTIES);
         metrics.characteristics_and_flags();
         metrics.gauge("state", help, resource_state_code(resource.state));
@@ -270,6 +278,7 @@ fn resource_metrics(context: ViewContext<'_>, metrics: &mut Metrics, classes: &C
             );
             metrics.gauge("subclass", "Subclass of a resource: CLUS_RESSUBCLASS bits.", subclass);
         }
+
         metrics.gauge(
             "failures",
             "Failures within the RestartPeriod on the current owner.",
@@ -293,6 +302,7 @@ fn volume_metrics(
             "shared_volumes",
             &[("name", name)],
         );
+
         for node in context.state.nodes.values() {
             metrics.sample(
                 "state",
@@ -302,6 +312,7 @@ fn volume_metrics(
                 context.state.volume_state(volume, node.id) as u32,
             );
         }
+
         if let Some(disk) = disks.iter().find(|disk| disk.resource.as_ref() == Some(name)) {
             metrics.gauge("total_bytes", "Size of a shared volume.", disk.size);
             metrics.gauge("free_bytes", "Free space on a shared volume.", disk.free_space);
@@ -386,8 +397,8 @@ impl ObjectMetrics<'_> {
     }
 
     fn owner_node(&mut self, owner: NodeId) {
-        let (state, help) =
-            (self.context.state, "1 for the node that is the owner, 0 for the others.");
+        let state = self.context.state;
+        let help = "1 for the node that is the owner, 0 for the others.";
         for node in state.nodes.values() {
             self.sample(
                 "owner_node",

@@ -46,6 +46,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
                     let text = "ForceDrain applies to a drain only. Set Drain too.";
                     return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
                 }
+
                 let operation = Operation::PauseNode {
                     node: node.into(),
                     drain: DrainMode::from_switches(body.drain, body.force_drain),
@@ -117,13 +118,14 @@ pub(super) async fn stop_service(
         let request =
             PeerRequest { to: node, hop, method: axum::http::Method::POST, uri: &uri, body: None };
         let response = api.forward(request).await?;
-        return Ok(match wait.filter(|_| response.status().is_success()) {
-            Some(seconds) => {
+        return Ok(match wait {
+            Some(seconds) if response.status().is_success() => {
                 AcceptedResponse(wait_until_down(api, node, seconds).await).into_response()
             }
-            None => response,
+            _ => response,
         });
     }
+
     let mut accepted = api.wait_settled(ChangeTarget::Node(node), None).await;
     api.backend.stop();
     accepted.pending = true;
@@ -142,6 +144,7 @@ async fn wait_until_down(api: &Api, node: NodeId, seconds: u32) -> Accepted {
     let mut changes = api.backend.changed();
     let down = async { while is_up().await == Ok(true) && changes.changed().await.is_ok() {} };
     let timed_out = tokio::time::timeout(Duration::from_secs(seconds.into()), down).await.is_err();
+
     let pending = is_up().await != Ok(false);
     Accepted {
         pending,

@@ -56,6 +56,7 @@ pub(in crate::rest) fn is_control_path(path: &str) -> bool {
     else {
         return false;
     };
+
     let is_named = |(_, pattern, _): &(Kind, &str, &str)| {
         let name =
             pattern.split_once('{').and_then(|(collection, _)| object.strip_prefix(collection));
@@ -182,6 +183,7 @@ async fn set_parameters(
     } else {
         private_properties::set(api, &object, properties, hop).await?
     };
+
     let mut accepted = api.wait_settled(ChangeTarget::of(&object), wait).await;
     accepted.note = note;
     Ok(AcceptedResponse(accepted))
@@ -203,11 +205,13 @@ async fn send_control(
             .with_fact("Maximum", MAX_CONTROL_INPUT_BYTES)
             .into());
     }
+
     if is_read_only(body.code) {
         api.catch_up(consistency::CATCH_UP_TIMEOUT).await;
     } else {
         api.must_catch_up().await?;
     }
+
     let object = api.read_state(|context| context.state.find_object(kind, name)).await??;
     let ControlReply { code, output, reason } = api.control(&object, body.code, input, hop).await?;
     Ok(Json(ControlResult { code, name: code_name(code), output: BASE64.encode(output), reason }))
@@ -232,6 +236,7 @@ impl Api {
             }
             ControlOutcome::Redirect(node) => node,
         };
+
         // Only resources are bound to one node, and their ids are valid in a URL.
         let uri = format!("{PREFIX}/resources/{}/control", object.id());
         let uri = uri
@@ -247,6 +252,7 @@ impl Api {
             body: Some(&body),
         };
         let response = self.forward_json(request).await?;
+
         let invalid_response = |_| {
             Refusal::new(
                 win32::ERROR_INVALID_DATA,
@@ -275,6 +281,7 @@ impl Api {
                 .and_then(|group| state.nodes.get(&group.owner))
                 .is_some_and(|node| node.state == NodeState::Up)
         });
+
         match is_owner_up.await? {
             true => self.control(&Object::Resource(resource), code, Vec::new(), Hop::first()).await,
             false => Ok(self.backend.control(resource, code, Vec::new()).await?),

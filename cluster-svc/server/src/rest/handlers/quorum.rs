@@ -42,6 +42,7 @@ pub(in crate::rest) async fn put(
         let text = "Specify the quorum: QuorumType, QuorumResource, or both. Nothing was changed.";
         return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).into());
     }
+
     set_quorum(&api, query.seconds()?, hop, body).await
 }
 
@@ -84,6 +85,7 @@ async fn witness_kind(api: &Api, id: Guid, name: &str, hop: Hop) -> Result<Witne
     if let Some(kind) = witness_probe::probe_kind(send_control).await? {
         return Ok(kind);
     }
+
     let hint = api.read_state(|context| witness_candidates_hint(context.state)).await?;
     let text = format!(
         "'{name}' cannot be the quorum resource: its type has no Arbitrate (CLUS_CHAR_QUORUM). Use \
@@ -103,6 +105,7 @@ fn witness_candidates_hint(state: &ClusterState) -> String {
         .filter(|r| is_witness_type(&r.config.type_name) && r.state == ResourceState::Online)
         .map(|r| r.config.name.as_str())
         .collect();
+
     if candidates.is_empty() {
         String::new()
     } else {

@@ -76,13 +76,13 @@ pub(in crate::rest) struct DeleteQuery {
 
 pub(in crate::rest) async fn show(
     State(api): State<Api>,
-
     QueryParams(query): QueryParams<ReadQuery>,
 ) -> ApiResult<Response> {
     let path = query.key.unwrap_or_default();
     let is_text = is_reg_format(query.format.as_deref())?;
     let state = api.backend.snapshot().await?.state;
     let key = state.hive.key(&path).ok_or_else(|| missing_key(&path))?;
+
     if !is_text {
         let estimated_bytes = (key.values().count() + key.subkeys().count()) * VALUE_BYTES;
         let write = move || {
@@ -93,7 +93,9 @@ pub(in crate::rest) async fn show(
             large_responses::build(estimated_bytes, write).await?,
         ));
     }
-    let (version, estimated_bytes) = (state.applied, TEXT_PER_BYTE * state.hive.bytes());
+
+    let version = state.applied;
+    let estimated_bytes = TEXT_PER_BYTE * state.hive.bytes();
     let subject = format!("registry {path}");
     let write = move || reg_text::export(&state.hive, &path).into_bytes();
     Ok(bytes_response(
@@ -104,12 +106,12 @@ pub(in crate::rest) async fn show(
 
 pub(in crate::rest) async fn put(
     State(api): State<Api>,
-
     QueryParams(query): QueryParams<SetValuesQuery>,
     JsonBody(body): JsonBody<SetValues>,
 ) -> ApiResult<AcceptedResponse> {
     let wait = check_wait(query.wait)?;
     check_count(body.values.len())?;
+
     let mut batch = Batch::at("").create_key(query.key.unwrap_or_default());
     for entry in body.values {
         let value = from_json(&entry.name, parse_type_name(&entry.kind)?, &entry.value)?;
@@ -130,6 +132,7 @@ pub(in crate::rest) async fn post(
         let text = read_reg_text(request).await?;
         return import(&api, wait, text, query.exact, query.dry_run).await;
     }
+
     if query.exact || query.dry_run {
         let text = "exact and dry_run are for imports (format=reg), not for batches.";
         return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).into());
@@ -170,6 +173,7 @@ async fn import(
             .await?;
         return Ok(AcceptedResponse(preview?));
     }
+
     let result = api.submit([Operation::Import { text, exact }]).await?;
     let accepted = api.wait_settled(ChangeTarget::Setting, wait).await;
     Ok(AcceptedResponse(match result {
@@ -180,7 +184,6 @@ async fn import(
 
 pub(in crate::rest) async fn delete(
     State(api): State<Api>,
-
     QueryParams(query): QueryParams<DeleteQuery>,
 ) -> ApiResult<AcceptedResponse> {
     let wait = check_wait(query.wait)?;
@@ -191,7 +194,9 @@ pub(in crate::rest) async fn delete(
             "Give either value= (one value) or tree=true (the key and its subkeys), not both.";
         return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).into());
     }
-    let (key_path, value) = (path.clone(), query.value.clone());
+
+    let key_path = path.clone();
+    let value = query.value.clone();
     api.read_state(move |context| {
         let key = context.state.hive.key(&key_path).ok_or_else(|| missing_key(&key_path))?;
         match value {
@@ -200,6 +205,7 @@ pub(in crate::rest) async fn delete(
         }
     })
     .await??;
+
     let operation = match (query.value, query.tree) {
         (Some(name), _) => Operation::DeleteRegistryValue { key: path, name },
         (None, true) => Operation::Registry { batch: Batch::at("").delete_tree(path) },
@@ -246,6 +252,7 @@ fn parse_batch(body: BatchBody) -> Result<Batch, Refusal> {
             from_json(&command.name, parse_type_name(kind)?, json)
                 .map_err(|r| r.with_fact("Command", index))
         };
+
         let name = command.name.clone();
         batch = match command_name.as_str() {
             "SET_VALUE" => batch.set_value(name, value()?),

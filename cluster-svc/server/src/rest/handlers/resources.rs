@@ -216,6 +216,7 @@ async fn list(
         true => private_properties::read_all_resources(&api).await?,
         false => Default::default(),
     };
+
     let render = move |context: ViewContext<'_>| {
         let view = |resource: &Resource| {
             detailed_view(context, resource, query.with, private.remove(&resource.id))
@@ -238,6 +239,7 @@ async fn show(
             api.read_state(|context| context.state.find_object(Kind::Resource, &name)).await??;
         private = Some(private_properties::read(&api, &object).await?);
     }
+
     let view = api.read_state(|context| {
         lookup::resource(context.state, &name)
             .map(|resource| detailed_view(context, resource, query.with, private))
@@ -258,6 +260,7 @@ fn detailed_view(
         || PrivateProperties::only_stored(context.state, &object, "the resource is new");
     let private = details.parameters.then(|| private.unwrap_or_else(only_stored));
     let (parameters, note) = private.map(|private| (private.views, private.note)).unzip();
+
     ResourceView {
         properties: details.properties.then(|| wolfden_view::properties(context, &object)),
         parameters,
@@ -331,13 +334,16 @@ async fn create(
         .as_ref()
         .map(|properties| common_properties::parse(Kind::Resource, properties))
         .transpose()?;
+
     let id = new_id();
-    let (group, type_name) = (GroupRef::Name(body.group), TypeRef::Name(body.resource_type));
+    let group = GroupRef::Name(body.group);
+    let type_name = TypeRef::Name(body.resource_type);
     let separate_monitor = body.separate_monitor;
     let create =
         Operation::CreateResource { id, group, name: body.name, type_name, separate_monitor };
     let object = Object::Resource(id);
     api.submit(batch_with_properties(Some(create), object.clone(), values)).await?;
+
     let note = match body.parameters.filter(|properties| !properties.is_empty()) {
         None => None,
         Some(properties) => {
@@ -347,6 +353,7 @@ async fn create(
             }
         }
     };
+
     let mut accepted = api.wait_settled(ChangeTarget::Resource(id), wait).await;
     accepted.id = Some(id.to_string());
     accepted.note = note;
@@ -388,6 +395,7 @@ async fn change_checkpoint(
     let id = api
         .read_state(|context| lookup::resource(context.state, &name).map(|resource| resource.id))
         .await??;
+
     match api.control(&Object::Resource(id), control, wide::to_bytes(&key), hop).await?.code {
         win32::ERROR_SUCCESS => {
             Ok(AcceptedResponse(api.wait_settled(ChangeTarget::Resource(id), wait).await))

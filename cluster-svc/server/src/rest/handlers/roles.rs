@@ -80,6 +80,7 @@ async fn apply(
             tables.insert(name, table);
         }
     }
+
     let permit = large_responses::acquire_worker().await?;
     let state = api.backend.snapshot().await?.state;
     let planned = tokio::task::spawn_blocking(move || {
@@ -90,6 +91,7 @@ async fn apply(
         Refusal::new(win32::ERROR_INVALID_DATA, "The draft could not be compared with the cluster.")
     };
     let mut plan = planned.await.map_err(failed)??;
+
     let mut notes = Vec::new();
     while !query.dry_run && plan.problems.is_empty() && notes.len() < plan.steps.len() {
         let step = &plan.steps[notes.len()];
@@ -98,6 +100,7 @@ async fn apply(
             Err(error) => plan.problems.push(step.problem(&error.refusal)),
         }
     }
+
     let mut view = plan.into_view(notes.len());
     for (step, note) in view.steps.iter_mut().zip(notes) {
         step.note = note;

@@ -99,6 +99,7 @@ async fn rotate_secret(
             the secret. Only a cluster on several machines can rotate it.";
         return Err(Refusal::new(win32::ERROR_NOT_SUPPORTED, text).into());
     }
+
     let current_members = members(&api).await?;
     if let Some(leaving) = current_members.iter().find(|member| member.is_leaving) {
         let name = &leaving.name;
@@ -110,6 +111,7 @@ async fn rotate_secret(
             .with_fact("Node", name)
             .into());
     }
+
     let down: Vec<String> = current_members
         .into_iter()
         .filter(|member| !member.is_up)
@@ -135,6 +137,7 @@ async fn rotate_secret(
         }
         result => result?,
     };
+
     let distribution = Distribution {
         api: &api,
         uri: &uri,
@@ -143,6 +146,7 @@ async fn rotate_secret(
         leave_out,
     };
     let recipients = distribution.send_to_all().await?;
+
     // Read-only tokens name the old certificate authority, and an evicted machine may have seen
     // them.
     let batch = secret_rotation::activate(&next).delete_tree(READ_ONLY_TOKENS_KEY);
@@ -157,6 +161,7 @@ async fn rotate_secret(
     let mut tokens = auth.tokens();
     let _ =
         tokio::time::timeout_at(deadline, tokens.wait_for(|token| token.text != old_token)).await;
+
     let others =
         members(&api).await?.into_iter().filter(|member| member.id != api.backend.node_info().node);
     let (received, left_out): (Vec<Member>, Vec<Member>) =
@@ -164,6 +169,7 @@ async fn rotate_secret(
     let behind =
         join_all(received.into_iter().map(|member| distribution.name_if_behind(member, deadline)))
             .await;
+
     Ok(Json(RotationView {
         // Not the current token, which may already be that of a later rotation by somebody else.
         token: Token::derived_text(&next),
@@ -232,13 +238,17 @@ impl Distribution<'_> {
             if results.is_empty() {
                 return Ok(recipients);
             }
+
             let mut last_failure = None;
             for (id, result, name) in results {
                 match result {
-                    Ok(()) => drop(recipients.insert(id)),
+                    Ok(()) => {
+                        recipients.insert(id);
+                    }
                     Err(ApiError { refusal, .. }) => last_failure = Some((name, refusal)),
                 }
             }
+
             let Some((name, reason)) = last_failure else { continue };
             self.check_not_superseded().await?;
             if Instant::now() >= deadline {
@@ -266,6 +276,7 @@ impl Distribution<'_> {
         if to == self.api.backend.node_info().node {
             return Ok(self.api.backend.store_next_secret(self.sealed.clone()).await?);
         }
+
         let body = json!(SealedSecret { sealed: BASE64.encode(&self.sealed) });
         let request = PeerRequest {
             to,

@@ -30,20 +30,23 @@ use crate::rest::{Api, OBJECT_BYTES, bytes_response, to_json_bytes};
 /// How long another node may take to respond.
 const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// Another node gets this one's [`NodeReport`]; a client gets a [`SimulationState`].
+/// Another node gets this node's [`NodeReport`]; a client gets a [`SimulationState`].
 pub(in crate::rest) async fn show(
     State(api): State<Api>,
     QueryParams(Empty {}): QueryParams<Empty>,
     hop: Hop,
 ) -> ApiResult<Response> {
     let NodeSnapshot { state, status } = api.backend.snapshot().await?;
-    let (node_info, peers) = (api.backend.node_info(), api.backend.peers());
+    let node_info = api.backend.node_info();
+    let peers = api.backend.peers();
     let context =
         ViewContext { state: &state, local: &status, node_info: &node_info, peers: &peers };
+
     let measured = measure_calls(
         &state,
         notices_after(&*api.backend, None).iter().map(|(_, notice)| &**notice),
     );
+
     let mut own = NodeReport::new(context);
     for resource in state.resources.values() {
         let name = &resource.config.name;
@@ -57,20 +60,23 @@ pub(in crate::rest) async fn show(
         let known = own.resources.entry(state.resource_name(fault.resource)).or_default();
         known.faults.push(fault_view(fault, &node_info.name));
     }
+
     if hop.is_forwarded() {
         return Ok(Json(own).into_response());
     }
+
     let mut reports = peer_reports(&api, context, &own).await;
     reports.insert(node_info.name.clone(), own);
     let conditions = Conditions::from_reports(context, &reports, measured);
+
     // The encoded state, its base64, and the JSON around that.
     let estimated_bytes = 4 * (state.hive.bytes() + state.resources.len() * OBJECT_BYTES);
     let write = move || to_json_bytes(&SimulationState::new(&state, conditions));
     Ok(bytes_response("application/json", large_responses::build(estimated_bytes, write).await?))
 }
 
-/// The reports of the other nodes that answer. A lab tells the rest about nodes that are not heard,
-/// so it does not wait for those.
+/// The reports of the other nodes that answer. In a lab, nodes that this node does not hear are not
+/// asked, because the lab supplies the information about them.
 async fn peer_reports(
     api: &Api,
     context: ViewContext<'_>,
@@ -83,6 +89,7 @@ async fn peer_reports(
         let is_expected = node.state == NodeState::Up && own.hears.contains(&node.config.name);
         node.id != context.node_info.node && (is_expected || !context.node_info.lab)
     };
+
     let mut requests = Vec::new();
     for node in context
         .state
@@ -111,7 +118,8 @@ async fn peer_reports(
 /// How long the last successful Online in a trace took, until it returned or reported that the
 /// resource is online.
 fn traced_online_ms(records: &[StoredRecord]) -> Option<u64> {
-    let (mut called_us, mut duration_us) = (None, None);
+    let mut called_us = None;
+    let mut duration_us = None;
     for StoredRecord { record, .. } in
         records.iter().filter(|stored| stored.record.name == "Online")
     {
@@ -121,12 +129,13 @@ fn traced_online_ms(records: &[StoredRecord]) -> Option<u64> {
                 .outcome
                 .as_ref()
                 .filter(|outcome| outcome.code == Some(win32::ERROR_SUCCESS));
-            duration_us = success.map(|outcome| outcome.duration_us).or(duration_us);
-        } else if record.kind == TraceKind::Status {
-            duration_us = called_us
-                .take()
-                .map(|called_us| record.start_us.saturating_sub(called_us))
-                .or(duration_us);
+            if let Some(outcome) = success {
+                duration_us = Some(outcome.duration_us);
+            }
+        } else if record.kind == TraceKind::Status
+            && let Some(called_us) = called_us.take()
+        {
+            duration_us = Some(record.start_us.saturating_sub(called_us));
         }
     }
     duration_us.map(|us| us / 1_000)

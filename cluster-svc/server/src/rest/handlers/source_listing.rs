@@ -55,8 +55,8 @@ async fn show(
         .read_state(|context| lookup::node(context.state, &body.node).map(|node| node.id))
         .await??;
     if node != api.backend.node_info().node {
-        let (uri, body) =
-            (resource_uri(resource, "trace/source"), serde_json::to_value(&body).ok());
+        let uri = resource_uri(resource, "trace/source");
+        let body = serde_json::to_value(&body).ok();
         let request = PeerRequest {
             to: node,
             hop,
@@ -66,6 +66,7 @@ async fn show(
         };
         return api.forward(request).await;
     }
+
     let SourceRequest { node, location } = body;
     let (records, _) = api.backend.trace(resource, 0);
     if !records.iter().any(|stored| stored.record.location.as_ref() == Some(&location)) {
@@ -77,6 +78,7 @@ async fn show(
             .with_fact("Location", location)
             .into());
     }
+
     let listing = tokio::task::spawn_blocking(move || read_listing(&location)).await;
     let failed = |_| Refusal::new(win32::ERROR_INVALID_DATA, "The source file could not be read.");
     Ok(Json(listing.map_err(failed)??).into_response())
@@ -92,6 +94,7 @@ fn read_listing(location: &str) -> Result<SourceView, Refusal> {
             "{location} has no source line. Build the library with debug information."
         )));
     };
+
     let text = read_file(path)
         .map_err(|error| not_found(format!("{path} cannot be read on this machine: {error}.")))?;
     let first_line = line.saturating_sub(CONTEXT_LINES).max(1);
@@ -103,6 +106,7 @@ fn read_listing(location: &str) -> Result<SourceView, Refusal> {
             "{path} has no line {line} any more. Build and reload the library."
         )));
     }
+
     Ok(SourceView { line, first_line, lines })
 }
 

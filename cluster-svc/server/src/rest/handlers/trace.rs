@@ -1,8 +1,8 @@
 //! `/resources/{resource}/trace`: what a resource's code has done, merged from all nodes.
 //!
 //! Each node keeps its own records. The responding node asks the others and adds the cluster's
-//! events about the resource; for a stream it does so again and again. A cursor holds the position
-//! of every node, so a client can go on at any of them.
+//! events about the resource; for a stream it polls them. A cursor holds the position of every
+//! node, so a client can resume at any node.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -121,6 +121,7 @@ async fn subscribe(
         last_event_id.or(query.after.as_deref()).unwrap_or_default().parse()?;
     let resource = api.resource_of_request(&name, Hop::first()).await?;
     let first = read(&api, resource, &mut cursor, Hop::first()).await?;
+
     let later = stream::unfold((api, cursor), move |(api, mut cursor)| async move {
         let keep_alive_at = Instant::now() + KEEP_ALIVE_INTERVAL;
         loop {
@@ -138,6 +139,7 @@ async fn subscribe(
             }
         }
     });
+
     let events = stream::iter([first]).chain(later).map(|view| {
         Ok::<Bytes, Infallible>(encode_event("trace", Some(&view.cursor), &view).into())
     });
@@ -147,7 +149,8 @@ async fn subscribe(
 }
 
 impl Api {
-    /// The resource of a path. Another node gives the id, which this one need not know yet.
+    /// The resource that a path names. A forwarded request has the id, which this node may not know
+    /// yet.
     pub(super) async fn resource_of_request(&self, name: &str, hop: Hop) -> ApiResult<Guid> {
         match name.parse() {
             Ok(id) if hop.is_forwarded() => Ok(id),
@@ -166,14 +169,16 @@ pub(super) fn resource_uri(resource: Guid, rest: &str) -> Uri {
         .expect("ids and numbers are valid in an address")
 }
 
-/// What is new since `cursor`, which is advanced. For another node, only this one's records.
+/// The records after `cursor`, which is advanced. A forwarded request gets only this node's
+/// records.
 async fn read(
     api: &Api,
     resource: Guid,
     cursor: &mut TraceCursor,
     hop: Hop,
 ) -> ApiResult<TraceView> {
-    let (this_node, state) = (api.backend.node_info(), api.backend.snapshot().await?.state);
+    let this_node = api.backend.node_info();
+    let state = api.backend.snapshot().await?.state;
     let mut view = TraceView::default();
     if hop.is_forwarded() {
         cursor.revisions.retain(|node, _| *node == this_node.node);
@@ -195,11 +200,13 @@ async fn read(
             }
         }
     }
+
     let (records, revision) =
         api.backend.trace(resource, cursor.revisions.get(&this_node.node).copied().unwrap_or(0));
     cursor.revisions.insert(this_node.node, revision);
     view.records
         .extend(records.into_iter().map(|stored| record_view(&state, &this_node.name, stored)));
+
     view.records.sort_by_key(|record| record.start_us);
     view.cursor = cursor.to_string();
     Ok(view)
@@ -257,6 +264,7 @@ fn record_view(state: &ClusterState, node: &str, stored: StoredRecord) -> TraceR
         TraceKind::Finding => TraceRecordKind::Finding,
         TraceKind::Fault => TraceRecordKind::Fault,
     };
+
     TraceRecordView {
         id: id(record.number),
         parent: record.parent.map(id),
@@ -312,11 +320,12 @@ impl FromStr for TraceCursor {
             match part.split_once(':')? {
                 ("events", position) => cursor.last_event = Some(position.parse().ok()?),
                 (node, revision) => {
-                    cursor.revisions.extend([(NodeId(node.parse().ok()?), revision.parse().ok()?)])
+                    cursor.revisions.insert(NodeId(node.parse().ok()?), revision.parse().ok()?);
                 }
             }
             Some(())
         };
+
         if text.split(',').filter(|part| !part.is_empty()).all(|part| read_part(part).is_some()) {
             return Ok(cursor);
         }

@@ -48,10 +48,14 @@ fn document() -> Value {
         paths.entry(path).or_insert_with(|| json!({}))[route.method.as_str()] = describe(&route);
         types.extend([route.body, route.response].into_iter().filter_map(schema_type));
     }
+
     let mut schemas = Schemas::new();
-    types.iter().for_each(|ty| (ty.collect)(&mut schemas));
+    for ty in &types {
+        (ty.collect)(&mut schemas);
+    }
     let mut schemas = json!(BTreeMap::from_iter(schemas));
     widen_unsigned(&mut schemas);
+
     json!({
         "openapi": "3.1.0",
         "info": {
@@ -65,7 +69,11 @@ fn document() -> Value {
         "components": {
             "schemas": schemas,
             "securitySchemes": {
-                "token": { "type": "http", "scheme": "bearer", "description": "The token that `cluster token` prints." },
+                "token": {
+                    "type": "http",
+                    "scheme": "bearer",
+                    "description": "The token that `cluster token` prints."
+                },
             },
         },
     })
@@ -104,28 +112,40 @@ fn describe(route: &Route) -> Value {
     let in_path = route.path.split('/').filter_map(|s| s.strip_prefix('{')?.strip_suffix('}'));
     let is_change = matches!(route.response, BodySchema::Accepted | BodySchema::AcceptedAs(_));
     let consistent = (route.consistency == Consistency::Preferred).then_some("consistent");
-    let in_query = route
-        .query
-        .iter()
-        .copied()
-        .chain(consistent)
-        .chain(is_change.then_some("wait").filter(|wait| !route.query.contains(wait)));
-    let parameter = |name: &str, location: &str| json!({ "name": name, "in": location, "required": location == "path", "schema": parameter_schema(name, location) });
+    let wait = (is_change && !route.query.contains(&"wait")).then_some("wait");
+    let in_query = route.query.iter().copied().chain(consistent).chain(wait);
+
+    let parameter = |name: &str, location: &str| {
+        json!({
+            "name": name,
+            "in": location,
+            "required": location == "path",
+            "schema": parameter_schema(name, location)
+        })
+    };
     let parameters: Vec<Value> = in_path
         .map(|n| parameter(n, "path"))
         .chain(in_query.map(|n| parameter(n, "query")))
         .collect();
+
     let (status, description) = if is_change { ("202", "Accepted") } else { ("200", "Answered") };
-    let refusal = json!({ "description": "Refused", "content": content("application/json", reference("RefusalBody")) });
+    let refusal = json!({
+        "description": "Refused",
+        "content": content("application/json", reference("RefusalBody"))
+    });
     let mut operation = json!({
         "summary": route.summary,
         "operationId": operation_id(route),
         "parameters": parameters,
-        "responses": { status: { "description": description, "content": content_of(route.response) }, "default": refusal },
+        "responses": {
+            status: { "description": description, "content": content_of(route.response) },
+            "default": refusal
+        },
     });
     if !matches!(route.body, BodySchema::Empty) {
         operation["requestBody"] = json!({ "required": false, "content": content_of(route.body) });
     }
+
     // The configuration may be TOML, and the registry `.reg` text.
     let text = json!({ "schema": { "type": "string" } });
     match (route.method, route.path.as_str()) {
@@ -189,7 +209,6 @@ fn content_of(shape: BodySchema) -> Value {
         BodySchema::Names => json_of(json!({ "type": "array", "items": { "type": "string" } })),
         BodySchema::AnyObject => json_of(json!({ "type": "object", "additionalProperties": true })),
         BodySchema::Accepted => json_of(reference("Accepted")),
-
         BodySchema::Text => content("text/plain", json!({ "type": "string" })),
         BodySchema::Stream => content("text/event-stream", json!({ "type": "string" })),
     }
