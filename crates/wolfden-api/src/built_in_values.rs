@@ -18,8 +18,8 @@ const RESERVED_SHARE_NAMES: [&str; 4] = ["global", "homes", "printers", "IPC$"];
 /// Wine uses these itself.
 const RESERVED_DRIVE_LETTERS: [char; 2] = ['c', 'z'];
 
-/// Checks a text, or one item of a list, for a private property of a type. An empty text passes,
-/// and so does any for a property without a rule.
+/// Checks a text, or one item of a list, for a private property of a type. An empty text is always
+/// valid, as is any text for a property without a rule.
 ///
 /// # Errors
 /// A clause that names the property and says what to write:
@@ -28,27 +28,36 @@ pub fn check(resource_type: &str, property: &str, text: &str) -> Result<(), Stri
     let is = |wanted_type: &str, wanted: &str| {
         same(resource_type, wanted_type) && same(property, wanted)
     };
-    let result = match () {
-        () if text.is_empty() => Ok(()),
-        () if is("IP Address", "Address") => ipv4_address(text).map(drop),
-        () if is("IP Address", "SubnetMask") => subnet_mask(text).map(drop),
-        () if is("IPv6 Address", "Address") => ipv6_address(text).map(drop),
-        () if is("Network Name", "Name") || is("Distributed Network Name", "Name") => {
-            network_name(text).map(drop)
-        }
-        () if is("Distributed Network Name", "NodeAddresses") => node_address(text),
-        () if is("File Share", "ShareName") => share_name(text).map(drop),
-        () if is("Physical Disk", "Drive") => drive_letter(text).map(drop),
-        () if is("Generic Application", "Environment") => variable(text).map(drop),
-        () if is("Physical Disk", "DiskPath") || is("Storage Pool", "PoolPath") => folder(text),
-        () if is("File Share", "Path")
-            || is("Local Quorum", "Path")
-            || is("File Share Witness", "SharePath") =>
-        {
-            folder(text)
-        }
-        () => Ok(()),
+
+    let result = if text.is_empty() {
+        Ok(())
+    } else if is("IP Address", "Address") {
+        ipv4_address(text).map(drop)
+    } else if is("IP Address", "SubnetMask") {
+        subnet_mask(text).map(drop)
+    } else if is("IPv6 Address", "Address") {
+        ipv6_address(text).map(drop)
+    } else if is("Network Name", "Name") || is("Distributed Network Name", "Name") {
+        network_name(text).map(drop)
+    } else if is("Distributed Network Name", "NodeAddresses") {
+        node_address(text)
+    } else if is("File Share", "ShareName") {
+        share_name(text).map(drop)
+    } else if is("Physical Disk", "Drive") {
+        drive_letter(text).map(drop)
+    } else if is("Generic Application", "Environment") {
+        variable(text).map(drop)
+    } else if is("Physical Disk", "DiskPath")
+        || is("Storage Pool", "PoolPath")
+        || is("File Share", "Path")
+        || is("Local Quorum", "Path")
+        || is("File Share Witness", "SharePath")
+    {
+        folder(text)
+    } else {
+        Ok(())
     };
+
     result.map_err(|advice| format!("{property} cannot be \"{text}\": {advice}"))
 }
 
@@ -128,6 +137,7 @@ pub fn share_name(text: &str) -> Result<&str, &'static str> {
     if RESERVED_SHARE_NAMES.iter().any(|reserved| same(reserved, name)) {
         return Err("choose a name that is not reserved");
     }
+
     let is_allowed = |letter: char| !letter.is_control() && !NOT_IN_SHARE_NAMES.contains(letter);
     let is_valid =
         (1..=MAX_SHARE_NAME_CHARS).contains(&name.chars().count()) && name.chars().all(is_allowed);
@@ -168,7 +178,7 @@ pub fn variable(text: &str) -> Result<(&str, &str), &'static str> {
 pub fn folder(text: &str) -> Result<(), &'static str> {
     let path = Path::new(text);
     let is_valid = path.has_root() || !path.components().any(|part| part == Component::ParentDir);
-    is_valid.then_some(()).ok_or("leave out `..`, or write an absolute path")
+    if is_valid { Ok(()) } else { Err("leave out `..`, or write an absolute path") }
 }
 
 fn node_address(text: &str) -> Result<(), &'static str> {

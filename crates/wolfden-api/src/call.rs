@@ -57,7 +57,7 @@ pub enum Fault {
     Lie,
 }
 
-/// What Online and Offline of interface version 2 and later are told beside the resource (reference
+/// The additional arguments of Online and Offline in interface version 2 and later (reference
 /// 01.3). Empty for all other entry points.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Arguments {
@@ -69,8 +69,8 @@ pub struct Arguments {
     pub input: Vec<u8>,
 }
 
-/// What a library tells about its resource beside the state. It lives in memory, and ends with the
-/// instance.
+/// What a library reports about its resource besides the state. Kept in memory for the lifetime of
+/// the instance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusDetails {
     /// The common property ResourceSpecificStatus.

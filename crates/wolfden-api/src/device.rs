@@ -122,6 +122,7 @@ impl DeviceState {
     ) -> DeviceAnswer {
         let is_reserved = self.reservation.as_ref() == Some(&sender.node);
         let is_leased = self.lease.as_ref().is_some_and(|lease| lease.holder == *sender);
+
         match request {
             DeviceRequest::Read { record } => {
                 DeviceAnswer::Text(self.records.get(record).cloned().unwrap_or_default())
@@ -195,10 +196,12 @@ impl DeviceState {
         if let Some(node) = reserved_by.or(other.map(|holder| &holder.node)) {
             return DeviceAnswer::Conflict(node.clone());
         }
+
         let present = self.records.get(record);
         if expected.is_some_and(|expected| expected != present.map_or("", String::as_str)) {
             return DeviceAnswer::Refused;
         }
+
         if text.is_empty() {
             self.records.remove(record);
         } else if record.len().max(text.len()) > MAX_RECORD_BYTES

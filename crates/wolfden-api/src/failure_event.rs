@@ -39,6 +39,7 @@ impl FailureEvent {
             if record.contains(['(', ')']) {
                 return None;
             }
+
             let (id, parameters) = match record.split_once(": ") {
                 Some((id, list)) => (id, list.split("; ").map(unescape).collect()),
                 None => (record, Vec::new()),

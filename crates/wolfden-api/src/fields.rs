@@ -20,10 +20,11 @@ pub trait Fields: Sized {
         writer.0
     }
 
-    /// The value that [`Fields::encode`] made this text of; `None` for any other text.
+    /// Parses the output of [`Fields::encode`]; `None` for any other text.
     fn decode(text: &str) -> Option<Self> {
         let mut reader = FieldReader(text);
-        Self::read(&mut reader).filter(|_| reader.0.is_empty())
+        let value = Self::read(&mut reader)?;
+        reader.0.is_empty().then_some(value)
     }
 }
 
@@ -70,7 +71,9 @@ for_parsed!(String, bool, u32, u64, usize);
 impl<T: Fields> Fields for Option<T> {
     fn write(&self, writer: &mut FieldWriter) {
         self.is_some().write(writer);
-        self.iter().for_each(|value| value.write(writer));
+        if let Some(value) = self {
+            value.write(writer);
+        }
     }
 
     fn read(reader: &mut FieldReader<'_>) -> Option<Self> {
@@ -81,7 +84,9 @@ impl<T: Fields> Fields for Option<T> {
 impl<T: Fields> Fields for Vec<T> {
     fn write(&self, writer: &mut FieldWriter) {
         self.len().write(writer);
-        self.iter().for_each(|value| value.write(writer));
+        for value in self {
+            value.write(writer);
+        }
     }
 
     fn read(reader: &mut FieldReader<'_>) -> Option<Self> {
@@ -134,7 +139,9 @@ macro_rules! for_enum {
 
             fn read(reader: &mut $crate::fields::FieldReader<'_>) -> Option<Self> {
                 match reader.field()? {
-                    $(stringify!($variant) => Some($name::$variant { $($field: $crate::fields::Fields::read(reader)?),* }),)+
+                    $(stringify!($variant) => Some($name::$variant {
+                        $($field: $crate::fields::Fields::read(reader)?),*
+                    }),)+
                     _ => None,
                 }
             }

@@ -95,6 +95,7 @@ impl FrameCodec {
             bytes: 0,
             reason: MalformedBody::Postcard(error),
         })?;
+
         let length = self.check_length((frame.len() - LENGTH_BYTES) as u64)?;
         frame[..LENGTH_BYTES].copy_from_slice(&length.to_le_bytes());
         Ok(frame)
@@ -133,6 +134,7 @@ impl FrameCodec {
             LENGTH_BYTES => {}
             received => return Err(FrameError::Truncated { received, expected: LENGTH_BYTES }),
         }
+
         let expected = self.body_length(length)?;
         // The buffer grows with the bytes received, so a large length prefix alone allocates
         // nothing.
@@ -141,6 +143,7 @@ impl FrameCodec {
         if body.len() < expected {
             return Err(FrameError::Truncated { received: body.len(), expected });
         }
+
         decode(&body).map(Some)
     }
 

@@ -31,8 +31,8 @@ impl FromStr for NodeId {
 pub struct Guid(pub u128);
 
 impl Guid {
-    /// GUID_NULL. A client of the service sends it as the id of a new object, and the service draws
-    /// the real one.
+    /// GUID_NULL. A client of the service sends it as the id of a new object, and the service
+    /// generates the real id.
     pub const NIL: Guid = Guid(0);
 }
 
@@ -66,7 +66,9 @@ impl FromStr for Guid {
     /// Reads the form that `Display` writes, with or without braces and hyphens, in either case.
     fn from_str(text: &str) -> Result<Guid, ParseGuidError> {
         let text = text.strip_prefix('{').and_then(|t| t.strip_suffix('}')).unwrap_or(text);
-        let (mut value, mut digits) = (0, 0);
+
+        let mut value = 0;
+        let mut digits = 0;
         for character in text.chars().filter(|character| *character != '-') {
             value = value << 4 | u128::from(character.to_digit(16).ok_or(ParseGuidError)?);
             digits += 1;

@@ -31,7 +31,7 @@ pub struct LinkQuality {
     pub loss_ppm: u32,
 }
 
-/// The text or the numbers are no [`LinkQuality`].
+/// Why a text or a set of numbers is not a valid [`LinkQuality`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LinkQualityError {
     /// A word is unknown, or lacks its value.
@@ -71,12 +71,12 @@ impl LinkQuality {
     /// # Errors
     /// A delay above [`MAX_DELAY_MS`], or a loss of everything.
     pub fn check(self) -> Result<LinkQuality, LinkQualityError> {
-        match () {
-            () if self.latency_ms.max(self.jitter_ms) > MAX_DELAY_MS => {
-                Err(LinkQualityError::Delay)
-            }
-            () if self.loss_ppm >= MILLION => Err(LinkQualityError::Loss),
-            () => Ok(self),
+        if self.latency_ms.max(self.jitter_ms) > MAX_DELAY_MS {
+            Err(LinkQualityError::Delay)
+        } else if self.loss_ppm >= MILLION {
+            Err(LinkQualityError::Loss)
+        } else {
+            Ok(self)
         }
     }
 
@@ -86,6 +86,7 @@ impl LinkQuality {
         if self.loss_ppm > 0 && random() % u64::from(MILLION) < u64::from(self.loss_ppm) {
             return None;
         }
+
         let jitter_ms =
             if self.jitter_ms > 0 { random() % self.jitter_ms.saturating_add(1) } else { 0 };
         Some(self.latency_ms.saturating_add(jitter_ms))
@@ -151,10 +152,12 @@ pub fn parse_loss_ppm(text: &str) -> Result<u32, LinkQualityError> {
         let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
         let is_number = !whole.is_empty()
             && whole.bytes().chain(fraction.bytes()).all(|digit| digit.is_ascii_digit());
-        format!("{whole}{fraction:0<4}")
-            .parse::<u32>()
-            .ok()
-            .filter(|_| is_number && fraction.len() <= 4)
+        if !is_number || fraction.len() > 4 {
+            return None;
+        }
+
+        // A percentage with four decimal places has the same digits as its parts per million.
+        format!("{whole}{fraction:0<4}").parse::<u32>().ok()
     };
     parse().filter(|ppm| *ppm < MILLION).ok_or(LinkQualityError::Loss)
 }

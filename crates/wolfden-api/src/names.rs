@@ -34,7 +34,9 @@ pub fn fold(name: &str) -> String {
 /// allocation.
 pub fn with_folded<T>(name: &str, look_up: impl FnOnce(&str) -> T) -> T {
     let mut buffer = [0; 64];
-    if let Some(copy) = buffer.get_mut(..name.len()).filter(|_| name.is_ascii()) {
+    if name.is_ascii()
+        && let Some(copy) = buffer.get_mut(..name.len())
+    {
         copy.copy_from_slice(name.as_bytes());
         copy.make_ascii_uppercase();
         return look_up(std::str::from_utf8(copy).expect("it is ASCII"));
@@ -64,6 +66,7 @@ pub fn same(left: &str, right: &str) -> bool {
     {
         return false;
     }
+
     if left.eq_ignore_ascii_case(right) {
         return true;
     }

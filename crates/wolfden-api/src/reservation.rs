@@ -29,17 +29,17 @@ const DEFENCES_PER_DELAY: u64 = 3;
 /// The defence interval of a share whose ArbitrationDelay is 0.
 const INTERVAL_WITHOUT_DELAY_MS: u64 = 1000;
 
-/// How the log lines begin with which the built-in types tell of an access to their device. The
-/// Resource API passes only text to the log, so the dashboard's sequence diagram knows the accesses
-/// of a live cluster by these words.
+/// The prefixes of the lines that the built-in types log when they access their device. The
+/// Resource API passes only text to the log, so the dashboard's sequence diagram recognizes the
+/// accesses of a live cluster by these prefixes.
 pub mod logged {
     /// A challenger has read the record, and found a holder.
     pub const FOUND_HOLDER: &str = "challenge begun: node";
-    /// It has taken a free reservation.
+    /// A challenger has taken a free reservation.
     pub const TOOK_FREE: &str = "challenge begun: nobody holds the reservation";
-    /// It has replaced that of its node's previous run.
+    /// A challenger has replaced the reservation from its node's previous run.
     pub const REPLACED_OWN: &str = "challenge begun: the reservation is this node's own";
-    /// It has replaced that of another node.
+    /// A challenger has replaced another node's reservation.
     pub const PREEMPTED: &str = "the reservation of node";
     /// The holder has defended; later defences are not logged.
     pub const DEFENDED: &str = "this node has renewed the reservation for the first time";
@@ -154,6 +154,7 @@ impl<N: Clone + Ord> Reservation<N> {
         if self.holder.as_ref().is_some_and(|holder| holder.node == contender.node) {
             self.holder = None;
         }
+
         self.registrations.insert(contender.node.clone(), contender.key);
         self.generation += 1;
     }
@@ -170,6 +171,7 @@ impl<N: Clone + Ord> Reservation<N> {
         if !self.is_registered(contender) {
             return Err(ReservationError::NotRegistered);
         }
+
         match &self.holder {
             Some(holder) if holder.matches_contender(contender) => Ok(()),
             Some(holder) => Err(ReservationError::HeldBy(holder.clone())),
@@ -218,6 +220,7 @@ impl<N: Clone + Ord> Reservation<N> {
         if self.holder.as_ref() != Some(victim) {
             return Err(ReservationError::HolderChanged);
         }
+
         self.registrations.remove(&victim.node);
         self.holder = None;
         self.reserve(contender, interval_ms)
@@ -314,6 +317,7 @@ impl<N: Clone + Ord> Challenge<N> {
             if *first_observed != *holder {
                 return ChallengeStep::Refused(holder.clone());
             }
+
             let waited_ms = now_ms.saturating_sub(*since_ms);
             let wait_ms = self.wait_ms(holder);
             if waited_ms <= wait_ms {
@@ -322,6 +326,7 @@ impl<N: Clone + Ord> Challenge<N> {
                 );
             }
         }
+
         let mut proposed = record.clone();
         proposed.register(&self.contender);
         let taken = match victim {
@@ -333,6 +338,7 @@ impl<N: Clone + Ord> Challenge<N> {
                 proposed.reserve(&self.contender, self.timing.interval_ms)
             }
         };
+
         assert!(
             taken.is_ok(),
             "a registered challenger was refused the record that it has just read"

@@ -1,5 +1,5 @@
-//! What the simulator and a library made with `resapi` tell each other, to run a quorum-capable
-//! type in virtual time.
+//! The messages that the simulator exchanges with a library made with `resapi`, to run a
+//! quorum-capable type in virtual time.
 //!
 //! The simulator sends a [`Command`]. The library runs the instance's threads, one at a time, until
 //! each has ended or waits, and replies with a list of [`Report`]s. Both are encoded as
@@ -103,7 +103,7 @@ pub enum Report {
         code: u32,
         is_defending: bool,
     },
-    /// It has reported the loss of the quorum.
+    /// The instance has reported the loss of the quorum.
     Lost,
     /// Its defender has failed the resource.
     Failed,
@@ -116,7 +116,7 @@ pub enum Report {
     /// A thread seems to have waited in real time. A busy machine can cause this too, but not each
     /// time.
     Blocked,
-    /// It has certainly left virtual time, in the way that `text` describes.
+    /// The code has certainly left virtual time, in the way that `text` describes.
     Escaped {
         text: String,
     },

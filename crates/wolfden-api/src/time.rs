@@ -30,7 +30,7 @@ impl Time {
         Millis(self.0.abs_diff(other.0))
     }
 
-    /// How far the day has come in local time, which is UTC plus `utc_offset_minutes`.
+    /// The time since midnight in local time, which is UTC plus `utc_offset_minutes`.
     #[must_use]
     pub fn time_of_day(self, utc_offset_minutes: i16) -> Millis {
         const DAY_MS: u64 = 86_400_000;
@@ -83,6 +83,7 @@ impl Millis {
             "d" => 86_400_000,
             _ => return None,
         };
+
         let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
         let scale = 10_u64.checked_pow(u32::try_from(fraction.len()).ok()?)?;
         let scaled_ms = format!("{whole}{fraction}").parse::<u64>().ok()?.checked_mul(unit_ms)?;

@@ -1,7 +1,7 @@
 //! The versions of Windows Server that a cluster can emulate, and the numbers by which each
 //! identifies itself.
 //!
-//! What differs in their properties stands in docs/reference/data/common-properties.csv.
+//! The differences in their properties are listed in docs/reference/data/common-properties.csv.
 
 use std::fmt;
 use std::str::FromStr;

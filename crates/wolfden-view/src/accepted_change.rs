@@ -191,6 +191,7 @@ impl ChangeTarget {
             pending: self.settle_status(state) == SettleStatus::InProgress,
             ..Accepted::done_at(state.applied)
         };
+
         match self {
             ChangeTarget::Setting => {}
             ChangeTarget::Node(id) => {

@@ -141,6 +141,7 @@ impl AdminCommand {
             | Self::AffinityRule(_)
             | Self::Network(_) => return ChangeTarget::Setting,
         };
+
         // Every command names its object first.
         let object = self.first_argument().and_then(|name| state.find_object(kind, &name).ok());
         object.as_ref().map_or(ChangeTarget::Setting, ChangeTarget::of)

@@ -99,7 +99,7 @@ impl ClusterView {
     }
 }
 
-/// Common properties of the cluster that stand in the registry.
+/// Common properties of the cluster that are stored in the registry.
 fn stored_properties(state: &ClusterState) -> BTreeMap<String, Value> {
     let stored = |p: &properties::Property| {
         state.hive.value("", p.name).map(|v| (p.name.to_owned(), to_json(v)))
@@ -180,6 +180,7 @@ impl InterfaceView {
         let named = |kind: Kind, id: &str| {
             Object::from_id(kind, id).and_then(|other| state.name_of(&other).ok())
         };
+
         let node = stored("Node");
         let owner = node.parse().ok().map(NodeId);
         let is_up =
@@ -189,6 +190,7 @@ impl InterfaceView {
             None if is_up() => "Up",
             None => "Failed",
         };
+
         Ok(InterfaceView {
             name: state.name_of(interface)?,
             id: interface.id(),
@@ -202,8 +204,8 @@ impl InterfaceView {
     /// All interfaces, by name.
     #[must_use]
     pub fn all(state: &ClusterState) -> Vec<InterfaceView> {
-        let views = state.objects(Kind::NetInterface);
-        let mut views: Vec<InterfaceView> = views
+        let interfaces = state.objects(Kind::NetInterface);
+        let mut views: Vec<InterfaceView> = interfaces
             .iter()
             .filter_map(|(interface, _)| InterfaceView::new(state, interface).ok())
             .collect();
@@ -250,6 +252,7 @@ impl NameView {
         let is_distributed = |r: &Resource| same(&r.config.type_name, "Distributed Network Name");
         let is_name = |r: &Resource| same(&r.config.type_name, "Network Name") || is_distributed(r);
         let online = |r: &&Resource| r.state == ResourceState::Online && is_name(r);
+
         let parameter =
             |id: Guid, name: &str| state.hive.sz(&format!("Resources\\{id}\\Parameters"), name);
         let effective_address = |id| {
@@ -257,6 +260,7 @@ impl NameView {
                 .filter(|mapped| !mapped.is_empty())
                 .or_else(|| parameter(id, "Address"))
         };
+
         let name = |r: &Resource| {
             parameter(r.id, "Name")
                 .filter(|name| !name.is_empty())
@@ -270,6 +274,7 @@ impl NameView {
             let is_alias = |alias: &&str| !alias.is_empty() && !same(alias, &name(r));
             list.split([',', ';', ' ']).filter(is_alias).map(str::to_owned).collect()
         };
+
         let view = |r: &Resource| NameView {
             name: name(r),
             aliases: aliases(r),
@@ -311,6 +316,7 @@ fn node_addresses(state: &ClusterState, resource: Guid) -> Vec<String> {
         .unwrap_or_default();
     let configured: Vec<(&str, &str)> =
         configured.iter().filter_map(|line| line.split_once('=')).collect();
+
     let mut addresses = Vec::new();
     for node in state.nodes.values().filter(|node| node.state == NodeState::Up) {
         let name = lookup::node_name(state, node.id);
@@ -318,12 +324,16 @@ fn node_addresses(state: &ClusterState, resource: Guid) -> Vec<String> {
             .iter()
             .find(|(node_name, _)| same(node_name.trim(), &name))
             .map(|(_, address)| address.trim().to_owned());
-        let interfaces =
-            || InterfaceView::all(state).into_iter().filter(|view| same(&view.node, &name));
-        for address in configured_address.map_or_else(
-            || interfaces().map(|view| view.address).collect(),
-            |configured_address| vec![configured_address],
-        ) {
+        let candidates = match configured_address {
+            Some(address) => vec![address],
+            None => InterfaceView::all(state)
+                .into_iter()
+                .filter(|view| same(&view.node, &name))
+                .map(|view| view.address)
+                .collect(),
+        };
+
+        for address in candidates {
             if !addresses.contains(&address) {
                 addresses.push(address);
             }

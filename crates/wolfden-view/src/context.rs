@@ -31,7 +31,7 @@ pub struct LocalStatus {
     pub cluster_time: Time,
     /// The node is in contact with a majority.
     pub quorate: bool,
-    /// It is not, and keeps its resources running for now.
+    /// The node has lost contact with the majority, but keeps its resources running for now.
     pub in_grace: bool,
     /// Who leads, as far as the node knows.
     pub leader: Option<NodeId>,
@@ -78,7 +78,7 @@ pub struct NodeInfo {
     pub log_path: PathBuf,
     /// It runs in a lab.
     pub lab: bool,
-    /// Why it is no member any more, with advice, once another node has told it so.
+    /// Why the node is no longer a member, with advice. Set once another node has reported it.
     pub expulsion: Option<String>,
 }
 

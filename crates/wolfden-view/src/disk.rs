@@ -79,6 +79,7 @@ impl SharedVolumeView {
             state: state.volume_state(volume, node.id).name().to_owned(),
             has_disk_connectivity: state.has_disk_connectivity(node.id),
         };
+
         SharedVolumeView {
             name: group.config.name.clone(),
             coordinator: state.node_name(group.owner),
@@ -89,8 +90,10 @@ impl SharedVolumeView {
                 2
             } else if disk.config.in_maintenance {
                 4
+            } else if redirected_access {
+                1
             } else {
-                redirected_access.into()
+                0
             },
             nodes: state.nodes.values().map(on_node).collect(),
         }

@@ -67,6 +67,7 @@ impl GroupView {
         let mut resources: Vec<String> =
             state.resources_of(group.id).map(|r| r.config.name.clone()).collect();
         resources.sort_unstable();
+
         GroupView {
             name: group.config.name.clone(),
             id: group.id.to_string(),
@@ -107,6 +108,7 @@ impl GroupView {
 fn status_information(context: ViewContext<'_>, group: &Group) -> String {
     let now = context.local.cluster_time;
     let mut parts = Vec::new();
+
     if group.deleting {
         parts.push("is being deleted".to_owned());
     }
@@ -119,6 +121,7 @@ fn status_information(context: ViewContext<'_>, group: &Group) -> String {
     if group.held {
         parts.push("held offline until brought online manually (Priority 0)".to_owned());
     }
+
     if let Some(at) = group.start_at.filter(|at| *at > now) {
         parts.push(format!("starts in {} ms (GroupStartDelay)", at.since(now).0));
     }
@@ -128,6 +131,7 @@ fn status_information(context: ViewContext<'_>, group: &Group) -> String {
     if group.failback_suspended {
         parts.push("was moved manually: no failback until a node comes up".to_owned());
     }
+
     parts.join("; ")
 }
 
@@ -175,6 +179,7 @@ impl PlacementView {
         let chosen_for = |kind| {
             placement::choose_node(state, group, kind).chosen.map(|id| lookup::node_name(state, id))
         };
+
         PlacementView {
             chosen: decision.chosen.map(|id| lookup::node_name(state, id)),
             chosen_on_node_loss: chosen_for(MoveKind::NodeDown),

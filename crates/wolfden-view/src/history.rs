@@ -1,7 +1,7 @@
 //! The history of a cluster: what ran where and when, its outages and their causes, and the
 //! headline.
 //!
-//! It is made here alone; the dashboard, the command line and reports only draw it.
+//! Only this module computes the history; the dashboard, the command line and reports display it.
 //!
 //! 1. Each node has a [`Recorder`], which notes what that node knows: its membership phase, what
 //!    its resources do, and the replicated state. A lab or the simulator notes the faults that it

@@ -297,18 +297,16 @@ impl StartSwitches {
         if body.iter().all(u8::is_ascii_whitespace) {
             return Ok(StartSwitches::default());
         }
+
         let switches: StartSwitches = serde_json::from_slice(body).map_err(|error| {
             let text = format!(
                 "invalid request: {error}; send {{ ForceQuorum?, PreventQuorum?, Rebuild? }}"
             );
             Refusal::new(win32::ERROR_INVALID_DATA, text)
         })?;
-        if [switches.force_quorum, switches.prevent_quorum, switches.rebuild]
-            .into_iter()
-            .filter(|is_set| *is_set)
-            .count()
-            > 1
-        {
+
+        let flags = [switches.force_quorum, switches.prevent_quorum, switches.rebuild];
+        if flags.into_iter().filter(|is_set| *is_set).count() > 1 {
             let text = "the start options are mutually exclusive; send only one of ForceQuorum, \
                 PreventQuorum and Rebuild";
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));

@@ -60,7 +60,7 @@ pub struct ClientOutage {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct LedgerEntry {
-    /// Tells a client from those of earlier labs in the same folder.
+    /// Distinguishes a client from those of earlier labs in the same folder.
     pub client: u64,
     /// Counts from 0 for each client.
     pub sequence: u64,

@@ -61,6 +61,14 @@ impl NodeView {
         let last_heard_ms = || local.last_heard.get(&node.id).map(|at| local.now.since(*at).0);
         let groups =
             state.groups.values().filter(|g| g.owner == node.id).map(|g| g.config.name.clone());
+        let status_information = if node.quarantined_until.is_some() {
+            "Quarantined"
+        } else if node.isolated_since.is_some() {
+            "Isolated"
+        } else {
+            "Normal"
+        };
+
         NodeView {
             name: node.config.name.clone(),
             id: node.id.to_string(),
@@ -69,12 +77,7 @@ impl NodeView {
             quorum_owner: state.quorum_owner() == Some(node.id),
             node_weight: node.config.weight,
             dynamic_weight: dynamic_weight(state, node),
-            status_information: match () {
-                () if node.quarantined_until.is_some() => "Quarantined",
-                () if node.isolated_since.is_some() => "Isolated",
-                () => "Normal",
-            }
-            .to_owned(),
+            status_information: status_information.to_owned(),
             quarantine_ends_ms: node
                 .quarantined_until
                 .filter(|at| at.0 != u64::MAX)

@@ -95,6 +95,7 @@ impl From<&Change> for ChangeView {
             Change::LinksRestored => ("Links", None, "Restored"),
             Change::InvariantBroken(name) => ("Invariant", None, name.as_str()),
         };
+
         let node = if let Change::Vote { node, .. } = change { node.clone() } else { None };
         ChangeView { what: kind.to_owned(), from: from.map(str::to_owned), to: to.to_owned(), node }
     }
@@ -110,11 +111,13 @@ impl ChangeView {
     pub fn to_change(&self) -> Option<Change> {
         use MoveKind::{Drain, Failback, Failure, Manual, NodeDown};
         use ResourceState::{Failed, Offline, OfflinePending, Online, OnlinePending};
+
         let state = |name: &str| {
             [Offline, OnlinePending, Online, OfflinePending, Failed]
                 .into_iter()
                 .find(|s| s.client_name() == name)
         };
+
         Some(match (self.what.as_str(), self.from.as_deref(), self.to.as_str()) {
             ("State", Some(from), to) => {
                 Change::Resource { resource: Guid(0), from: state(from)?, to: state(to)? }

@@ -136,6 +136,7 @@ pub fn derive<'a>(
     notices: &[(Option<&'a Subject>, Option<&'a Change>)],
 ) -> Derived<'a> {
     use ResourceState::{Offline, Online};
+
     let mut roles: BTreeMap<&str, Role<'_>> = BTreeMap::new();
     let mut role_names = BTreeMap::new();
     for resource in resources {
@@ -144,6 +145,7 @@ pub fn derive<'a>(
         role.resources.insert(&resource.name, if resource.is_online { Online } else { Offline });
         role_names.insert(resource.name.as_str(), resource.role.as_str());
     }
+
     let role_name = |subject: Option<&'a Subject>| match subject? {
         Subject::Group(name) => Some(name.as_str()),
         Subject::Resource(name) => role_names.get(name.as_str()).copied(),
@@ -157,7 +159,7 @@ pub fn derive<'a>(
         match (subject, change) {
             (_, Some(Change::Owner { from, .. })) => role.owner = from,
             (Some(Subject::Resource(resource)), Some(Change::Resource { from, .. })) => {
-                _ = role.resources.insert(resource, *from)
+                role.resources.insert(resource, *from);
             }
             _ => {}
         }
@@ -177,11 +179,13 @@ pub fn derive<'a>(
             }
             _ => {}
         }
+
         let Some(name) = role_name(subject) else { continue };
         let role = roles.entry(name).or_default();
         if !role.owner.is_empty() {
             derived.owners.insert(index, role.owner);
         }
+
         match (subject, change) {
             (_, Some(Change::MoveStarted(kind))) => role.move_kind = Some(*kind),
             (_, Some(Change::Owner { from, to })) => {
@@ -205,6 +209,7 @@ pub fn derive<'a>(
                     log(index, ROLE_COMING_ONLINE, role.owner, &[name]);
                 }
                 role.resources.insert(resource, to);
+
                 // Only the loss of its node takes a resource straight offline, and that node logs
                 // nothing.
                 if (from, to) == (Online, Offline) {
@@ -216,6 +221,7 @@ pub fn derive<'a>(
                     role.owner,
                     &[resource, name, from.name(), to.name()],
                 );
+
                 if to == Online && role.all(|state| matches!(state, Online | Offline)) {
                     log(index, ROLE_ONLINE, role.owner, &[name]);
                 } else if to == Offline
@@ -231,6 +237,7 @@ pub fn derive<'a>(
             _ => {}
         }
     }
+
     derived.events.sort_by_key(|event| event.index);
     derived
 }

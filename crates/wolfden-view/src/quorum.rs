@@ -131,12 +131,14 @@ impl QuorumView {
         let votes = state.votes();
         let up = nodes_up(context);
         let healthy = witness_is_healthy(context);
+
         let voters: Vec<VoterView> =
             state.nodes.values().map(|n| voter_view(context, &votes, &up, n)).collect();
         let witness =
             state.quorum.witness.as_ref().map(|w| witness_view(context, &votes, w, healthy));
-        let from_witness = u32::from(healthy && votes.witness_has_vote());
+        let from_witness = if healthy && votes.witness_has_vote() { 1 } else { 0 };
         let present = voters.iter().filter(|v| v.up).map(|v| v.vote).sum::<u32>() + from_witness;
+
         QuorumView {
             quorum_type: state.quorum.model.name().to_owned(),
             quorum_resource: state.chosen_quorum_resource().map(|r| r.config.name.clone()),
@@ -179,6 +181,7 @@ impl QuorumView {
             dynamic_quorum: self.dynamic_quorum == 1,
             lower_priority: self.voters.iter().any(|v| NodeId(v.id) == lower).then_some(lower),
         };
+
         let up = self.voters.iter().filter(|v| v.up).map(|v| NodeId(v.id)).collect();
         (votes, up, self.witness.as_ref().is_some_and(|w| w.healthy))
     }
@@ -208,6 +211,7 @@ fn witness_is_healthy(context: ViewContext<'_>) -> bool {
     let host = state.quorum.witness.as_ref().and_then(|w| w.host);
     let has_host =
         host.is_some_and(|h| state.nodes.get(&h.node).is_some_and(|n| n.state == NodeState::Up));
+
     let has_vote = state.votes().witness_has_vote();
     let allows_use = |(node, report): &(NodeId, ReachReport)| match report.reach {
         _ if report.host == Some(*node) && report.problem.is_some() => false,
@@ -216,6 +220,7 @@ fn witness_is_healthy(context: ViewContext<'_>) -> bool {
         Reach::Unconfirmed => has_vote,
         Reach::OtherDevice => false,
     };
+
     local.quorate && is_online && has_host && missing_reach(context).iter().all(allows_use)
 }
 
@@ -236,10 +241,13 @@ pub(crate) fn is_witness_being_confirmed(context: ViewContext<'_>) -> bool {
     {
         return false;
     }
-    let (missing, votes) = (missing_reach(context), state.votes());
-    match missing.is_empty() {
-        true => quorum::rebalance(&votes, &state.up_nodes(), true).voters() != votes.voters(),
-        false => missing.iter().all(|(_, report)| report.problem.is_none()),
+
+    let missing = missing_reach(context);
+    let votes = state.votes();
+    if missing.is_empty() {
+        quorum::rebalance(&votes, &state.up_nodes(), true).voters() != votes.voters()
+    } else {
+        missing.iter().all(|(_, report)| report.problem.is_none())
     }
 }
 
@@ -260,6 +268,7 @@ fn voter_view(
         (false, true, false) => Some("not up"),
         (false, true, true) => Some("vote removed to keep the total odd"),
     };
+
     let last_heard_ms = || local.last_heard.get(&node.id).map(|at| local.now.since(*at).0);
     VoterView {
         node: node.config.name.clone(),
@@ -282,12 +291,14 @@ fn witness_view(
     let ViewContext { state, local, .. } = context;
     let resource = state.quorum_resource();
     let has_vote = votes.witness_has_vote();
+
     let problem_view = |(node, report): (NodeId, ReachReport)| WitnessProblemView {
         node: lookup::node_name(state, node),
         problem: report.problem,
     };
     let not_reached_by: Vec<WitnessProblemView> =
         missing_reach(context).into_iter().map(problem_view).collect();
+
     let reason = match (has_vote, healthy) {
         (true, _) => None,
         (false, _) if local.quorate && not_reached_by.iter().any(|node| node.problem.is_some()) => {
@@ -296,6 +307,7 @@ fn witness_view(
         (false, true) => Some("not needed, because the number of node votes is odd"),
         (false, false) => Some("not usable"),
     };
+
     WitnessView {
         kind: witness.kind,
         resource: resource.map(|r| r.config.name.clone()).unwrap_or_default(),
@@ -318,6 +330,7 @@ fn explanation(
     healthy: bool,
 ) -> Vec<String> {
     let ViewContext { state, local, .. } = context;
+
     // What the votes say of the next failure presumes that the survivors reach the witness.
     let misses_witness = missing_reach(context).iter().any(|(_, report)| report.problem.is_some());
     let explain = if misses_witness && votes.witness_has_vote() {
@@ -331,12 +344,14 @@ fn explanation(
     } else {
         quorum::explain_last_known(votes, &name_of)
     };
+
     for (node, report) in missing_reach(context) {
         let name = lookup::node_name(state, node);
-        sentences.extend(
-            report.problem.map(|problem| format!("{name} cannot count on the witness: {problem}.")),
-        );
+        if let Some(problem) = report.problem {
+            sentences.push(format!("{name} cannot count on the witness: {problem}."));
+        }
     }
+
     if let Some(id) = state.quorum.forced_by {
         let name = lookup::node_name(state, id);
         sentences.push(format!(
@@ -344,6 +359,7 @@ fn explanation(
              is restored."
         ));
     }
+
     if local.in_grace {
         let text = "This node has no quorum yet. While it arbitrates or waits for the other nodes, \
             it keeps its groups running but starts no new ones.";

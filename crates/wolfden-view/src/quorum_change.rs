@@ -82,6 +82,7 @@ impl SetQuorum {
                 path: String::new(),
             });
         };
+
         let model = self.model()?;
         let kind = kind.or(model.and_then(Model::witness)).unwrap_or(Witness::Disk);
         check_witness_kind(model, kind, &witness.config.name)?;
@@ -126,6 +127,7 @@ fn check_log_size(model: Option<Model>, size: Option<u32>) -> Result<(), Refusal
     if requested == model.size() {
         return Ok(());
     }
+
     let text = format!(
         "MaxQuorumLogSize also selects the model: that of {model} is {}. Leave it out, or leave \
          QuorumType out to set the size of the log.",

@@ -112,11 +112,13 @@ pub struct ChoiceView {
 /// and others that are set.
 #[must_use]
 pub fn properties(context: ViewContext<'_>, object: &Object) -> BTreeMap<String, PropertyView> {
-    let (windows, key) = (context.state.config.windows, object.key());
+    let windows = context.state.config.windows;
+    let key = object.key();
     let is_shown = |p: &&Property| {
         p.is_listed_in(windows)
             || (!p.read_only && context.state.hive.value(&key, p.name).is_some())
     };
+
     let view = |p: &Property| {
         let default = p.default_in(windows).map_or(Json::Null, Json::from);
         let value = property_value(context, object, p).map_or(Json::Null, |v| to_json(&v));
@@ -127,13 +129,14 @@ pub fn properties(context: ViewContext<'_>, object: &Object) -> BTreeMap<String,
             kind: type_name(p.kind),
             default,
             read_only: p.read_only,
-            minimum: p.min.filter(|_| is_number),
-            maximum: p.max.filter(|_| is_number),
+            minimum: if is_number { p.min } else { None },
+            maximum: if is_number { p.max } else { None },
             unit,
             help,
             choices,
         }
     };
+
     properties::for_kind(object.kind())
         .filter(is_shown)
         .map(|p| (p.name.to_owned(), view(p)))
@@ -147,11 +150,10 @@ fn monitor_process_id_value(
     property: &Property,
 ) -> Option<Value> {
     let Object::Resource(id) = object else { return None };
-    let resource = context
-        .state
-        .resources
-        .get(id)
-        .filter(|_| property.name == common::resource::MONITOR_PROCESS_ID)?;
+    if property.name != common::resource::MONITOR_PROCESS_ID {
+        return None;
+    }
+    let resource = context.state.resources.get(id)?;
     monitor_process_id(context, resource).map(Value::dword)
 }
 

@@ -185,10 +185,16 @@ pub struct NewResource {
     #[serde(default)]
     pub separate_monitor: bool,
     /// Common properties.
-    #[cfg_attr(feature = "schema", schema(value_type = Option<BTreeMap<String, serde_json::Value>>))]
+    #[cfg_attr(
+        feature = "schema",
+        schema(value_type = Option<BTreeMap<String, serde_json::Value>>)
+    )]
     pub properties: Option<JsonProperties>,
     /// Private properties.
-    #[cfg_attr(feature = "schema", schema(value_type = Option<BTreeMap<String, serde_json::Value>>))]
+    #[cfg_attr(
+        feature = "schema",
+        schema(value_type = Option<BTreeMap<String, serde_json::Value>>)
+    )]
     pub parameters: Option<JsonProperties>,
 }
 
@@ -247,7 +253,10 @@ pub struct ObjectPatch {
     /// The new name.
     pub name: Option<String>,
     /// Common properties by name; null resets to the default.
-    #[cfg_attr(feature = "schema", schema(value_type = Option<BTreeMap<String, serde_json::Value>>))]
+    #[cfg_attr(
+        feature = "schema",
+        schema(value_type = Option<BTreeMap<String, serde_json::Value>>)
+    )]
     pub properties: Option<JsonProperties>,
 }
 
@@ -410,7 +419,10 @@ impl ArbitrationTest {
         args.extend(self.seeds.map(|count| format!("--runs={count}")));
         args.extend(self.seed.map(|seed| format!("--seed={seed}")));
         args.push("--keep-going".to_owned());
-        args.extend(self.trust_arbitrate.then(|| "--trust-arbitrate".to_owned()));
+        if self.trust_arbitrate {
+            args.push("--trust-arbitrate".to_owned());
+        }
+
         // After `--`, a name that starts with a dash is still a file.
         args.extend(["--".to_owned(), library.to_owned()]);
         args

@@ -90,6 +90,7 @@ impl ResourceView {
         let remaining_ms = |at: Option<Time>| at.map(|at| at.since(local.cluster_time).0);
         let is_possible_owner =
             |id: &NodeId| config.possible_owners.as_ref().is_none_or(|list| list.contains(id));
+
         ResourceView {
             name: config.name.clone(),
             id: resource.id.to_string(),
@@ -166,10 +167,12 @@ impl TypeView {
         let users = state.resources.values().filter(|r| same(&r.config.type_name, &config.name));
         let mut resources: Vec<String> = users.map(|r| r.config.name.clone()).collect();
         resources.sort_unstable();
+
         let key = wolfden_api::object::Object::ResourceType(config.name.clone()).key();
         let description = state
             .hive
             .sz(&key, wolfden_engine::state::properties::common::resource_type::DESCRIPTION);
+
         TypeView {
             name: config.name.clone(),
             display_name: config.display_name.clone(),
@@ -208,11 +211,11 @@ impl TypeImplementation {
         let has_built_in_dll = same(dll_name, "clusres.dll") || same(dll_name, "clusres2.dll");
         let built_in =
             crate::implemented_types::TYPES.iter().find(|(built_in, _)| same(built_in, name));
-        match built_in.filter(|_| has_built_in_dll) {
-            Some((_, true)) => TypeImplementation::BuiltIn,
-            Some((_, false)) => TypeImplementation::StandIn,
-            None if same(dll_name, "simulated.dll") => TypeImplementation::StandIn,
-            None => TypeImplementation::Library,
+        match built_in {
+            Some((_, true)) if has_built_in_dll => TypeImplementation::BuiltIn,
+            Some((_, false)) if has_built_in_dll => TypeImplementation::StandIn,
+            _ if same(dll_name, "simulated.dll") => TypeImplementation::StandIn,
+            _ => TypeImplementation::Library,
         }
     }
 }

@@ -229,21 +229,21 @@ impl PropertyTableView {
                 }
             }
         }
-        if ["Network Name", "Distributed Network Name"]
-            .iter()
-            .any(|name| same(name, &resource_type.config.name))
-        {
+
+        let is_type = |name: &str| same(name, &resource_type.config.name);
+        if is_type("Network Name") || is_type("Distributed Network Name") {
             // DnsName would do as well, but the editor has to ask for one of the two.
             for field in parameters.iter_mut().filter(|field| field.name == "Name") {
                 field.required = true;
             }
         }
-        if ["IP Address", "IPv6 Address"].iter().any(|name| same(name, &resource_type.config.name))
-        {
+
+        if is_type("IP Address") || is_type("IPv6 Address") {
             // Only a lab can assign an address, so the editor asks for one and suggests a free one.
             for field in parameters.iter_mut().filter(|field| field.name == "Address") {
                 field.required = true;
             }
+
             let names = || state.config.networks.iter().map(|network| &network.name);
             for field in parameters.iter_mut().filter(|field| field.name == "Network") {
                 field.choices = names()
@@ -251,6 +251,7 @@ impl PropertyTableView {
                     .collect();
             }
         }
+
         parameters.sort_by_key(|field| !field.required);
         PropertyTableView {
             parameters,
@@ -267,6 +268,7 @@ impl RoleDraft {
         let mut resources: Vec<_> =
             state.resources_of(group.id).map(|each| ResourceDraft::new(state, each)).collect();
         resources.sort_by(|left, right| left.name.cmp(&right.name));
+
         RoleDraft {
             id: group.id.to_string(),
             name: group.config.name.clone(),
@@ -298,6 +300,7 @@ impl ResourceDraft {
         };
         let ids = |set: &Vec<Guid>| set.iter().map(ToString::to_string).collect();
         let parameters = stored_parameters(state, resource.id).into_iter();
+
         ResourceDraft {
             id: resource.id.to_string(),
             name: config.name.clone(),

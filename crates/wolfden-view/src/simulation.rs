@@ -137,35 +137,48 @@ impl SimulationState {
         for resource in state.resources.values() {
             format!("{:?}", (&resource.config, resource.group, resource.state)).hash(&mut hasher);
         }
+
         let fingerprint = conditions.fingerprint(&hasher.finish().to_string());
         SimulationState { state: BASE64.encode(state.to_bytes()), conditions, fingerprint }
     }
 
     /// Replaces what the nodes have inferred with what the lab knows.
     pub fn add_lab(&mut self, lab: &LabView) {
-        let names = |is_meant: &dyn Fn(&crate::lab::LabNodeView) -> bool| -> Vec<String> {
-            lab.nodes.iter().filter(|node| is_meant(node)).map(|node| node.name.clone()).collect()
+        let names = |is_selected: &dyn Fn(&crate::lab::LabNodeView) -> bool| -> Vec<String> {
+            lab.nodes
+                .iter()
+                .filter(|node| is_selected(node))
+                .map(|node| node.name.clone())
+                .collect()
         };
+
         let conditions = &mut self.conditions;
         conditions.source = ConditionSource::Lab;
         conditions.running = names(&|node| node.is_running());
         conditions.frozen = names(&|node| node.process == "frozen");
         conditions.storage_cut = names(&|node| node.storage_cut);
         conditions.cut_devices.clone_from(&lab.cut_devices);
+
         conditions.cut_links.clear();
         for link in &lab.links {
-            let networks =
-                link.cut.then_some(None).into_iter().chain(link.cut_on.iter().copied().map(Some));
             let cut = |network| CutLink { from: link.from.clone(), to: link.to.clone(), network };
-            conditions.cut_links.extend(networks.map(cut));
+            if link.cut {
+                conditions.cut_links.push(cut(None));
+            }
+            for network in &link.cut_on {
+                conditions.cut_links.push(cut(Some(*network)));
+            }
         }
+
         let cables = lab
             .nodes
             .iter()
             .flat_map(|node| node.unplugged.iter().map(|net| (node.name.clone(), *net)));
         conditions.unplugged = cables.collect();
-        (conditions.sites, conditions.site_links) = (lab.sites.clone(), lab.site_links.clone());
+        conditions.sites = lab.sites.clone();
+        conditions.site_links = lab.site_links.clone();
         conditions.silent.retain(|node| conditions.running.contains(node));
+
         self.fingerprint = conditions.fingerprint(&self.fingerprint);
     }
 }
@@ -216,12 +229,13 @@ impl Conditions {
         let running: Vec<String> = all()
             .filter(|name| is_member(name) || reports.contains_key(name) || is_heard(name))
             .collect();
+
         let misses =
             |to: &String, from: &String| reports.get(to).map(|report| !report.hears.contains(from));
         let mut cut_links = Vec::new();
         for from in &running {
             // Members all hear each other. Where the receiver has not answered, the other direction
-            // stands in.
+            // is used instead.
             let receivers =
                 running.iter().filter(|to| *to != from && !(is_member(from) && is_member(to)));
             let cut = receivers
@@ -232,6 +246,7 @@ impl Conditions {
                 network: None,
             }));
         }
+
         for (name, reported) in reports.values().flat_map(|report| &report.resources) {
             let known = resources.entry(name.clone()).or_default();
             known.faults.extend(reported.faults.iter().cloned());
@@ -239,10 +254,12 @@ impl Conditions {
                 known.online_ms.clone_from(&reported.online_ms);
             }
         }
+
         let reach: Vec<_> =
             local.reach_reports.iter().flat_map(|reports| state.witness_reach(reports)).collect();
         let with_problem = reach.iter().filter(|(_, seen)| seen.problem.is_some());
         let storage_cut: Vec<String> = with_problem.map(|(id, _)| state.node_name(*id)).collect();
+
         Conditions {
             source: ConditionSource::Nodes,
             time: local.cluster_time.0,
@@ -283,11 +300,10 @@ pub fn measure_calls<'a>(
         if matches!(to, ResourceState::OnlinePending | ResourceState::OfflinePending) {
             continue;
         }
-        let (Some((call, at)), Some(record)) =
-            (called.insert(resource, (to, notice.at)), state.resources.get(&resource))
-        else {
-            continue;
-        };
+
+        let Some((call, at)) = called.insert(resource, (to, notice.at)) else { continue };
+        let Some(record) = state.resources.get(&resource) else { continue };
+
         let is_online = (call, to) == (ResourceState::OnlineCallIssued, ResourceState::Online);
         if is_online || (call, to) == (ResourceState::OfflineCallIssued, ResourceState::Offline) {
             let known = resources.entry(record.config.name.clone()).or_default();

@@ -95,9 +95,10 @@ impl TraceRecordView {
                 format!("{name} {detail}")
             }
             TraceRecordKind::Status => {
-                let checkpoint = self.checkpoint.filter(|_| name.ends_with("Pending"));
-                let checkpoint =
-                    checkpoint.map(|number| format!(", checkpoint {number}")).unwrap_or_default();
+                let checkpoint = match self.checkpoint {
+                    Some(number) if name.ends_with("Pending") => format!(", checkpoint {number}"),
+                    _ => String::new(),
+                };
                 format!("SetResourceStatus {name}{checkpoint} {detail}")
             }
             TraceRecordKind::Log => format!("log, {}: {detail}", self.level.to_lowercase()),
@@ -108,6 +109,7 @@ impl TraceRecordView {
             TraceRecordKind::Event if name.is_empty() => format!("cluster: {detail}"),
             TraceRecordKind::Event => format!("cluster: {detail} (event {name})"),
         };
+
         let location =
             self.location.as_ref().map(|location| format!(" [{location}]")).unwrap_or_default();
         format!("{}{location}", text.trim_end())

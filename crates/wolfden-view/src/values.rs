@@ -62,14 +62,16 @@ pub fn from_json(name: &str, kind: ValueType, json: &Json) -> Result<Value, Refu
         Refusal::new(win32::ERROR_INVALID_DATA, format!("'{name}' {problem}."))
             .with_fact("Property", name)
     };
+
     match kind {
         ValueType::SZ => {
-            Ok(Value::sz(check_no_nul(name, json.as_str().ok_or_else(|| type_mismatch("text"))?)?))
+            let text = json.as_str().ok_or_else(|| type_mismatch("text"))?;
+            Ok(Value::sz(check_no_nul(name, text)?))
         }
-        ValueType::EXPAND_SZ => Ok(Value::expand_sz(check_no_nul(
-            name,
-            json.as_str().ok_or_else(|| type_mismatch("text"))?,
-        )?)),
+        ValueType::EXPAND_SZ => {
+            let text = json.as_str().ok_or_else(|| type_mismatch("text"))?;
+            Ok(Value::expand_sz(check_no_nul(name, text)?))
+        }
         ValueType::DWORD | ValueType::DWORD_BIG_ENDIAN => {
             let number = json.as_number().ok_or_else(|| type_mismatch("a number"))?;
             let number = number.as_u64().and_then(|n| u32::try_from(n).ok());
@@ -96,6 +98,7 @@ pub fn from_json(name: &str, kind: ValueType, json: &Json) -> Result<Value, Refu
                     "has an empty string in its list, which would terminate the list",
                 ));
             }
+
             let texts: Result<Vec<&str>, Refusal> =
                 texts.into_iter().map(|t| check_no_nul(name, t)).collect();
             Ok(Value::multi_sz(texts?))

@@ -26,6 +26,10 @@ impl events::Event {
     /// Whether the event's message accepts this many insertion parameters.
     #[must_use]
     pub fn accepts_parameter_count(&self, parameters: usize) -> bool {
-        parameters <= self.parameters.len() && (parameters > 0) != self.parameters.is_empty()
+        if self.parameters.is_empty() {
+            parameters == 0
+        } else {
+            (1..=self.parameters.len()).contains(&parameters)
+        }
     }
 }

@@ -92,6 +92,7 @@ pub fn route(code: u32) -> Route {
     if SERVICE_ONLY.contains(&code) {
         return Route::Service;
     }
+
     // Resources and resource types use the same operation numbers.
     let is_same_operation = |other: &u32| operation(*other) == operation(code);
     Route::Library(match operation(code) {

@@ -125,6 +125,7 @@ impl Value {
         if !matches!(self.kind, ValueType::SZ | ValueType::EXPAND_SZ | ValueType::LINK) {
             return None;
         }
+
         let units = self.data.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]]));
         let characters = char::decode_utf16(units.take_while(|unit| *unit != 0));
         let mut text = String::with_capacity(self.data.len() / 2);
@@ -185,6 +186,7 @@ impl fmt::Display for Value {
         if let Some(number) = self.as_qword() {
             return write!(f, "{number}");
         }
+
         for (index, byte) in self.data.iter().enumerate() {
             write!(f, "{}{byte:02x}", if index == 0 { "" } else { "," })?;
         }
@@ -205,9 +207,13 @@ fn push_utf16(data: &mut Vec<u8>, text: &str) {
     if text.is_ascii() {
         // Fast path for ASCII, the usual case.
         data.resize(begin + 2 * text.len(), 0);
-        data[begin..].chunks_exact_mut(2).zip(text.bytes()).for_each(|(unit, byte)| unit[0] = byte);
+        for (unit, byte) in data[begin..].chunks_exact_mut(2).zip(text.bytes()) {
+            unit[0] = byte;
+        }
     } else {
-        text.encode_utf16().for_each(|unit| data.extend_from_slice(&unit.to_le_bytes()));
+        for unit in text.encode_utf16() {
+            data.extend_from_slice(&unit.to_le_bytes());
+        }
     }
     data.extend_from_slice(&[0, 0]);
 }
@@ -242,5 +248,6 @@ fn read_bytes<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<u8>, D::
             Ok(bytes)
         }
     }
+
     deserializer.deserialize_byte_buf(Bytes)
 }

@@ -39,24 +39,31 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<RegCommand>, ParseError> {
         Some(taken)
     };
     let read_u32 = |bytes: &[u8]| bytes.try_into().map(u32::from_le_bytes).unwrap_or_default();
+
     if take(4).map(read_u32) != Some(VERSION) {
         return Err(ParseError::UnknownVersion);
     }
+
     let mut commands = Vec::new();
     while let Some(command) = take(4) {
         let command = read_u32(command);
         let kind = take(4).map(read_u32).ok_or(ParseError::Truncated)?;
+
         let length = take(4)
             .map(read_u32)
             .and_then(|length| usize::try_from(length).ok())
             .ok_or(ParseError::Truncated)?;
         let name = take(length).ok_or(ParseError::Truncated)?;
+        if !length.is_multiple_of(2) {
+            return Err(ParseError::UnterminatedName);
+        }
         let units: Vec<u16> =
             name.chunks_exact(2).map(|pair| u16::from_le_bytes([pair[0], pair[1]])).collect();
-        let Some((0, text)) = units.split_last().filter(|_| length % 2 == 0) else {
+        let Some((0, text)) = units.split_last() else {
             return Err(ParseError::UnterminatedName);
         };
         let name = String::from_utf16(text).map_err(|_| ParseError::NameNotUtf16)?;
+
         let length = take(4)
             .map(read_u32)
             .and_then(|length| usize::try_from(length).ok())
@@ -64,6 +71,7 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<RegCommand>, ParseError> {
         let data = take(length).ok_or(ParseError::Truncated)?.to_vec();
         // The last command may omit its padding.
         take(length % 2);
+
         commands.push(RegCommand { command, name, value: RegValue { kind, bytes: data } });
     }
     Ok(commands)

@@ -52,10 +52,11 @@ impl Subscription {
             Scope::Object(id) if concerns_object(event, id) => event.name.clone(),
             Scope::Key(path, with_subtree) if event.object_type == object_type::REGISTRY => {
                 let relative = relative_path(path, &event.id)?;
+
                 // Without the subtree bit, only the creation and deletion of direct subkeys is
                 // reported.
                 let depth = if relative.is_empty() { 0 } else { relative.split('\\').count() };
-                let max_depth = usize::from(event.filter == REGISTRY_NAME);
+                let max_depth = if event.filter == REGISTRY_NAME { 1 } else { 0 };
                 if depth > max_depth && !with_subtree {
                     return None;
                 }
@@ -63,13 +64,12 @@ impl Subscription {
             }
             Scope::Object(_) | Scope::Key(..) => return None,
         };
+
         let mut delivered = Event { name, ..event.clone() };
         match self.filter {
             Filter::V1(bits) => {
-                if event.object_type == object_type::REGISTRY
-                    && bits & REGISTRY_KINDS == 0
-                    && bits & SUBTREE != 0
-                {
+                let has_only_subtree_bit = bits & REGISTRY_KINDS == 0 && bits & SUBTREE != 0;
+                if event.object_type == object_type::REGISTRY && has_only_subtree_bit {
                     delivered.filter = SUBTREE;
                     return Some(delivered);
                 }
@@ -127,6 +127,7 @@ impl KeyChange {
                 value: empty_value(),
             }];
         }
+
         // CREATE_KEY makes the key current for the values that follow, whether it was there or not.
         let current =
             RegCommand { command: RegCommand::CREATE_KEY, name: key, value: empty_value() };

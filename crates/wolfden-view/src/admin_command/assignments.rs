@@ -52,10 +52,12 @@ fn parse(arg: &str) -> Result<Assignment<'_>> {
             "'{arg}' is not an assignment. Use NAME=VALUE to set a property or NAME= to reset it."
         ))
     })?;
+
     let typed = name
         .rsplit_once(':')
         .and_then(|(name, kind)| Some((name, clusreg::parse_value_type(kind).ok()?)));
     let (name, kind) = typed.map_or((name, None), |(name, kind)| (name, Some(kind)));
+
     if name.is_empty() {
         return Err(invalid(format!("'{arg}' has no name before the equals sign.")));
     }
@@ -127,8 +129,8 @@ pub fn set_common(object: Object, args: &[String]) -> Result<Operation> {
     Ok(Operation::SetProperties { object, values })
 }
 
-/// The operation that sets private properties without asking a library. `table` gives their types;
-/// one that it lacks keeps its stored type, or is a number or text.
+/// The operation that sets private properties without asking a library. `table` gives their types.
+/// A property that is not in the table keeps its stored type, or becomes a number or text.
 pub(super) fn set_private(
     state: &ClusterState,
     object: Object,

@@ -147,6 +147,7 @@ fn of_resource(
                 type_name,
                 separate_monitor,
             }];
+
             if !properties.is_empty() {
                 operations.push(set_common(Object::Resource(new_id), &properties)?);
             }

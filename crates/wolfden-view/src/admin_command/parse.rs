@@ -111,7 +111,14 @@ impl From<CommandError> for Refusal {
 struct Line {
     #[command(subcommand)]
     noun: Noun,
-    #[arg(long, value_name = "SECONDS", global = true, num_args = 0..=1, default_missing_value = "60", value_parser = parse_wait_seconds)]
+    #[arg(
+        long,
+        value_name = "SECONDS",
+        global = true,
+        num_args = 0..=1,
+        default_missing_value = "60",
+        value_parser = parse_wait_seconds
+    )]
     wait: Option<u32>,
 }
 
@@ -191,6 +198,7 @@ impl CommandLine {
                 .collect();
             return Err(CommandError::ShellOnly { command: command.join(" "), reason });
         }
+
         let checked = match &command {
             AdminCommand::SetQuorum(options) => options.check(),
             AdminCommand::Resource(ResourceChange::Fault(options)) => {
@@ -199,6 +207,7 @@ impl CommandLine {
             _ => Ok(()),
         };
         checked.map_err(|usage| CommandError::Usage(usage.to_owned()))?;
+
         Ok(CommandLine { command, wait })
     }
 }
@@ -225,12 +234,14 @@ pub fn parse_wait_seconds(text: &str) -> Result<u32, &'static str> {
 #[must_use]
 pub fn suggest_other_noun(grammar: &clap::Command, words: &[String]) -> Option<String> {
     const MAX_SUGGESTIONS: usize = 3;
+
     let verb = match grammar.find_subcommand(words.first()?) {
         Some(noun) => words
             .get(1)
             .filter(|verb| noun.has_subcommands() && noun.find_subcommand(verb).is_none())?,
         None => words.first()?,
     };
+
     let nouns = grammar
         .get_subcommands()
         .filter(|noun| !noun.is_hide_set() && noun.find_subcommand(verb).is_some());
@@ -344,6 +355,7 @@ fn explain(error: &clap::Error, words: &[String]) -> CommandError {
             return CommandError::Usage(format!("unknown command; {suggestion}"));
         }
     }
+
     if error.kind() == ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand {
         let command =
             words.first().and_then(|noun| grammar.find_subcommand(noun)).unwrap_or(&grammar);
@@ -370,6 +382,7 @@ fn find_shell_only(grammar: &clap::Command, words: &[String]) -> Option<CommandE
         Some(noun) => (format!("{} {}", noun.get_name(), words.get(1)?), words.get(1)?),
         None => (first.clone(), first),
     };
+
     let is_listed =
         |names: &[&str]| names.iter().any(|name| *name == command || name == unknown_word);
     let (reason, _) = SHELL_ONLY.iter().find(|(_, names)| is_listed(names))?;

@@ -27,6 +27,7 @@ impl CommandLine {
                 format!("\"{word}\"")
             }
         };
+
         format!("cluster {}", self.words().into_iter().map(quote).collect::<Vec<_>>().join(" "))
     }
 
@@ -39,6 +40,7 @@ impl CommandLine {
                 self.command.words().option("--wait", seconds.map(|seconds| seconds.to_string()))
             }
         };
+
         if arguments.iter().any(|argument| argument.starts_with('-')) {
             [verb, options, vec!["--".to_owned()], arguments].concat()
         } else {

@@ -10,16 +10,16 @@ use super::fold::HistoryState;
 use super::output::{History, ResourceLane};
 use super::record::{Fact, NodeRecords, Process, Record, RecordCursor, Replicated, Role, Version};
 
-/// How many records are kept, by [`Record::weight`]. Beyond that the oldest are folded for good,
-/// and a record that is older still counts as of then.
+/// How many records are kept, by [`Record::weight`]. Beyond that the oldest are folded permanently.
+/// An even older record that arrives later is given the time of the last of those.
 const MAX_RECORDS: usize = 30_000;
 /// A record that is at most this much older than the newest one costs little: only the records
 /// since then are folded again.
 const USUAL_DELAY_MS: u64 = 3_000;
-/// A node's clock is corrected if it differs by more than this. Less cannot be told from a slow
-/// answer.
+/// A node's clock is corrected if it differs by more than this. A smaller difference cannot be
+/// distinguished from a slow answer.
 const MAX_CLOCK_ERROR_MS: u64 = 5_000;
-/// A lab asks a node for its last records at most this long before it ends it.
+/// A lab asks a node for its last records at most this long before killing the node.
 const LAST_ANSWER_MS: u64 = 250;
 /// A heartbeat that precedes the end of its sender by at most this much was simply the last one
 /// before that end.
@@ -35,15 +35,15 @@ pub struct HistoryBuilder {
     /// The total weight of `records`.
     weight: usize,
     arrivals: u64,
-    /// Has the records that are no longer kept.
+    /// The fold of the records that are no longer kept.
     base: Progress,
-    /// Has all but the latest records. `None`: it has to be made again.
+    /// The fold of all but the latest records. `None`: it must be rebuilt.
     checkpoint: Option<Progress>,
-    /// Has all that were there at the last request. `None`: likewise.
+    /// The fold of all records at the time of the last request. `None`: it must be rebuilt.
     current: Option<Progress>,
     sources: BTreeMap<String, Source>,
-    /// Where each version of a role, or with `None` of the membership, stands. Every node records
-    /// it, and the first counts.
+    /// The position of each version of a role or, with `None`, of the membership. Every node
+    /// records each version, and the earliest record counts.
     versions: BTreeMap<(Version, Option<Guid>), Position>,
 }
 
@@ -73,14 +73,12 @@ impl HistoryBuilder {
         // it is thawed.
         if let Fact::Process { node, state } = &record.fact
             && *state != Process::Running
-            && self
-                .sources
-                .get(node)
-                .and_then(|source| source.until)
-                .is_some_and(|at| at + LAST_ANSWER_MS <= record.at)
+            && let Some(answered_at) = self.sources.get(node).and_then(|source| source.until)
+            && answered_at + LAST_ANSWER_MS <= record.at
         {
             self.add_no_answer(node);
         }
+
         let key = match &record.fact {
             Fact::Replicated { version, object: Replicated::Role(role) } => {
                 Some((*version, Some(role.id)))
@@ -96,8 +94,11 @@ impl HistoryBuilder {
             }
             self.remove(known);
         }
+
         let position = self.insert(record);
-        self.versions.extend(key.map(|key| (key, position)));
+        if let Some(key) = key {
+            self.versions.insert(key, position);
+        }
         if self.weight > MAX_RECORDS {
             self.drop_oldest();
         }
@@ -119,6 +120,7 @@ impl HistoryBuilder {
     pub fn add_node_records(&mut self, answer: NodeRecords, now: u64) {
         let NodeRecords { node, now: node_now, next, mut records } = answer;
         let mut source = self.sources.get(&node).cloned().unwrap_or_default();
+
         if source.cursor.incarnation == next.incarnation && source.until.is_some() {
             let Some(new) = next.count.checked_sub(source.cursor.count) else { return };
             // Two requests with the same cursor get the same records.
@@ -132,6 +134,7 @@ impl HistoryBuilder {
         } else {
             source.lag_ms = None;
         }
+
         if records.iter().any(|record| matches!(record.fact, Fact::RecordsBegin { .. }))
             && source.until.is_some()
         {
@@ -141,12 +144,15 @@ impl HistoryBuilder {
         } else if let Some(end) = source.end.take() {
             self.remove(end);
         }
+
         let lag_ms =
             now.wrapping_sub(node_now).cast_signed().min(source.lag_ms.unwrap_or(i64::MAX));
         let correction = if lag_ms.unsigned_abs() > MAX_CLOCK_ERROR_MS { lag_ms } else { 0 };
-        (source.cursor, source.lag_ms) = (next, Some(lag_ms));
+        source.cursor = next;
+        source.lag_ms = Some(lag_ms);
         source.until = Some(node_now.saturating_add_signed(correction));
         self.sources.insert(node, source);
+
         for record in records {
             let mut at = record.at.saturating_add_signed(correction);
             if let Fact::LastHeard { node } = &record.fact {
@@ -178,7 +184,10 @@ impl HistoryBuilder {
     /// When a lab has seen a node end or has frozen it, if that was less than `within_ms` after
     /// `from`.
     fn halted_at(&self, node: &str, from: u64, within_ms: u64) -> Option<u64> {
-        let is_halt = |record: &&Record| matches!(&record.fact, Fact::Process { node: name, state } if name == node && *state != Process::Running);
+        let is_halt = |record: &&Record| {
+            matches!(&record.fact, Fact::Process { node: name, state }
+                if name == node && *state != Process::Running)
+        };
         let following = self.records.range((from, 0)..(from.saturating_add(within_ms), 0));
         following.map(|(_, record)| record).find(is_halt).map(|record| record.at)
     }
@@ -192,6 +201,7 @@ impl HistoryBuilder {
                 .filter(|resource| resource.activity == Some(Activity::Online))
                 .count()
         };
+
         let recent = self.roles_before((last_heartbeat.saturating_add(LAST_HEARTBEAT_MS), 0));
         let recent = recent.take_while(|(position, _)| position.0 >= last_heartbeat);
         for (position, role) in recent.filter(|(_, role)| role.owner.as_deref() == Some(node)) {
@@ -202,6 +212,7 @@ impl HistoryBuilder {
                 return position.0 + 1;
             }
         }
+
         last_heartbeat
     }
 
@@ -245,7 +256,7 @@ impl HistoryBuilder {
 
     fn invalidate(&mut self, position: Position) {
         self.checkpoint.take_if(|progress| progress.last >= position);
-        // It has been updated as if its last instant were complete.
+        // `current` has been updated as if its last instant were complete.
         self.current.take_if(|progress| progress.last.0 >= position.0);
     }
 
@@ -257,6 +268,7 @@ impl HistoryBuilder {
             self.base.fold.apply(&record);
             self.base.last = position;
         }
+
         let last = self.base.last;
         self.checkpoint.take_if(|progress| progress.last < last);
         self.current.take_if(|progress| progress.last < last);
@@ -272,6 +284,7 @@ impl HistoryBuilder {
             checkpoint.advance(records, settled);
             checkpoint.clone()
         });
+
         current.advance(records, u64::MAX);
         current.fold.update();
         &current.fold

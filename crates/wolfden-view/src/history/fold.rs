@@ -30,12 +30,12 @@ pub(super) struct HistoryState {
     pub(super) from: Option<u64>,
     pub(super) now: u64,
     pub(super) states: BTreeMap<Lineage, AgreedState>,
-    /// The one that is shown: the newest that has quorum, or had it last.
+    /// The lineage that is shown: the newest that has quorum, or had it last.
     pub(super) lineage: Lineage,
-    /// The one that was shown at the last update of the nodes.
+    /// The lineage that was shown at the last update of the nodes.
     pub(super) lineage_of_nodes: Lineage,
-    /// Until then the nodes replay their logs, so what changes in the replicated state has happened
-    /// earlier.
+    /// Before the first quorum the nodes replay their logs, so changes in the replicated state are
+    /// not new events.
     pub(super) has_had_quorum: bool,
     pub(super) nodes: BTreeMap<String, NodeTrack>,
     pub(super) roles: BTreeMap<Guid, RoleTrack>,
@@ -51,7 +51,7 @@ pub(super) struct HistoryState {
     pub(super) headlines: Spans<HeadlineContent>,
     /// Whether anything about nodes has changed since the last update.
     pub(super) are_nodes_dirty: bool,
-    /// The roles about which something has.
+    /// The roles that may have changed since the last update.
     pub(super) dirty_roles: BTreeSet<Guid>,
 }
 
@@ -97,13 +97,14 @@ impl AgreedState {
 }
 
 impl HistoryState {
-    /// Applies a record. One from the past counts as of now.
+    /// Applies a record. A record from the past takes effect at the current time.
     pub(super) fn apply(&mut self, record: &Record) {
         // An injected fault hits the state that was there before it, even within one millisecond.
         if record.at > self.now || matches!(record.fact, Fact::Process { .. } | Fact::Cuts(_)) {
             self.update();
             self.now = self.now.max(record.at);
         }
+
         match &record.fact {
             Fact::RecordsBegin { node } => self.on_records_begin(node),
             Fact::RecordsEnd { node } => self.node(node).on_records_end(),
@@ -135,12 +136,16 @@ impl HistoryState {
         if !self.are_nodes_dirty && self.dirty_roles.is_empty() {
             return;
         }
+
         if std::mem::take(&mut self.are_nodes_dirty) {
             self.choose_lineage();
             self.update_nodes();
         }
+
         if self.from.is_some() {
-            std::mem::take(&mut self.dirty_roles).into_iter().for_each(|id| self.update_role(id));
+            for id in std::mem::take(&mut self.dirty_roles) {
+                self.update_role(id);
+            }
             let headline = self.headline();
             self.headlines.set(self.now, headline);
         }
@@ -164,7 +169,7 @@ impl HistoryState {
                 if state.membership.as_ref().is_none_or(|(known, _)| index > *known) {
                     state.membership = Some((index, membership.clone()));
                     self.are_nodes_dirty = true;
-                    // What happens to a node is told before what follows from that for its roles.
+                    // Report what happened to a node before the consequences for its roles.
                     if self.from.is_some() && lineage == self.lineage {
                         self.update_nodes();
                     }
@@ -175,18 +180,27 @@ impl HistoryState {
                 changed = state.role_ids().filter(|id| !ids.contains(id)).collect();
                 changed.retain(|id| state.set_role(*id, index, None));
             }
-            Replicated::Role(role) => changed
-                .extend(state.set_role(role.id, index, Some(role.clone())).then_some(role.id)),
+            Replicated::Role(role) => {
+                if state.set_role(role.id, index, Some(role.clone())) {
+                    changed.push(role.id);
+                }
+            }
             Replicated::RoleDeleted(id) => {
-                changed.extend(state.set_role(*id, index, None).then_some(*id));
+                if state.set_role(*id, index, None) {
+                    changed.push(*id);
+                }
                 state.forget_deleted_roles();
                 self.forget_deleted_lanes();
             }
         }
+
         if lineage == self.lineage {
             let is_old = !self.has_had_quorum;
-            changed.into_iter().for_each(|id| self.on_role_record(id, is_old));
+            for id in changed {
+                self.on_role_record(id, is_old);
+            }
         }
+
         if self.states.len() > MAX_LINEAGES
             && let Some(oldest) = self.states.keys().copied().find(|other| *other != self.lineage)
         {
@@ -214,22 +228,27 @@ impl HistoryState {
         let chosen = quorate
             .or(Some(self.lineage).filter(is_known))
             .or_else(|| self.states.keys().copied().rfind(is_known));
+
         if let Some(lineage) = chosen.filter(|lineage| *lineage != self.lineage) {
             self.lineage = lineage;
             let ids: BTreeSet<Guid> =
                 self.states[&lineage].role_ids().chain(self.roles.keys().copied()).collect();
-            ids.into_iter().for_each(|id| self.on_role_record(id, true));
+            for id in ids {
+                self.on_role_record(id, true);
+            }
         }
     }
 
     fn on_cuts(&mut self, cuts: &Cuts) {
         let before = self.cuts.last().cloned().unwrap_or_default();
-        let (made, restored) = (cuts.without(&before), before.without(cuts));
+        let made = cuts.without(&before);
+        let restored = before.without(cuts);
         self.cuts.set(self.now, cuts.clone());
         self.are_nodes_dirty |= before != *cuts;
         if self.from.is_none() {
             return;
         }
+
         if !restored.is_empty() {
             let of_fault = self
                 .incidents
@@ -250,6 +269,7 @@ impl HistoryState {
             cut.cuts = cut.cuts.without(&ended);
             !cut.cuts.is_empty()
         });
+
         if !made.is_empty() {
             let item = Item { cuts: Some(Box::new(made.clone())), ..Item::default() };
             let incident = self.incidents.add_cause(self.now, StepKind::Cut, item);
@@ -259,6 +279,7 @@ impl HistoryState {
 
     pub(super) fn history(&self, now: u64) -> History {
         let to = now.max(self.now);
+
         let node_lane = |(name, track): (&String, &NodeTrack)| NodeLane {
             id: track.id,
             name: name.clone(),
@@ -271,9 +292,11 @@ impl HistoryState {
         let mut nodes: Vec<NodeLane> =
             self.nodes.iter().map(node_lane).filter(|lane| !lane.spans.is_empty()).collect();
         nodes.sort_by(|a, b| sort_key(&a.name).cmp(&sort_key(&b.name)));
+
         let mut roles: Vec<_> =
             self.roles.iter().filter_map(|(id, track)| track.lane(*id, to)).collect();
         roles.sort_by(|a, b| a.name.cmp(&b.name));
+
         let quorum = self.votes.iter(to).map(|(from, to, votes)| QuorumSpan {
             from,
             to,
@@ -283,6 +306,7 @@ impl HistoryState {
             voters: votes.voters.clone(),
             present: votes.present.clone(),
         });
+
         let witness = || {
             self.witness.iter(to).map(|(from, to, (state, node))| WitnessSpan {
                 from,
@@ -292,12 +316,14 @@ impl HistoryState {
             })
         };
         let has_witness = witness().any(|span| span.state != WitnessStatus::Absent);
+
         let cuts = self.cuts.iter(to).filter(|(_, _, cuts)| !cuts.is_empty());
         let cuts = cuts.map(|(from, to, cuts)| CutSpan {
             from,
             to,
             text: cuts.describe(CutStatus::InForce).to_string(),
         });
+
         let mut headlines: Vec<Headline> =
             self.headlines.iter(to).map(|(from, _, content)| content.at(from)).collect();
         headlines.extend(self.headline_about_missing_answers().map(|content| content.at(to)));
@@ -306,13 +332,14 @@ impl HistoryState {
             .iter()
             .filter(|(_, track)| track.is_not_answering())
             .map(|(name, _)| name.clone());
+
         History {
             from: self.from.unwrap_or(to),
             to,
             nodes,
             roles,
             quorum: quorum.collect(),
-            witness: witness().filter(|_| has_witness).collect(),
+            witness: if has_witness { witness().collect() } else { Vec::new() },
             cuts: cuts.collect(),
             incidents: self.incidents.describe(to),
             headlines,
@@ -321,12 +348,12 @@ impl HistoryState {
     }
 
     pub(super) fn resource_lanes(&self, role: &str, now: u64) -> Vec<ResourceLane> {
-        let is_meant = |track: &&RoleTrack| {
+        let is_selected = |track: &&RoleTrack| {
             names::same(&track.name, role) && track.status() != Some(RoleStatus::Deleted)
         };
         self.roles
             .values()
-            .find(is_meant)
+            .find(is_selected)
             .map(|track| track.resource_lanes(now.max(self.now)))
             .unwrap_or_default()
     }

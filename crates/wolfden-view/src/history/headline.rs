@@ -1,4 +1,4 @@
-//! The headline: what is the case, and what that means.
+//! The headline: the current state of the cluster, and what it means.
 
 use std::collections::BTreeSet;
 
@@ -39,7 +39,9 @@ impl HeadlineContent {
 
 fn join(sentences: Vec<Text>) -> Text {
     let mut text = Text::default();
-    sentences.into_iter().for_each(|sentence| text.add(sentence));
+    for sentence in sentences {
+        text.add(sentence);
+    }
     text
 }
 
@@ -48,7 +50,8 @@ type Problem = (Text, bool);
 
 impl HistoryState {
     pub(super) fn headline(&self) -> HeadlineContent {
-        let (node_problems, role_problems) = (self.node_problems(), self.role_problems());
+        let node_problems = self.node_problems();
+        let role_problems = self.role_problems();
         match self.votes.last() {
             Some(votes) if matches!(votes.status, QuorumStatus::Kept | QuorumStatus::Forced) => {
                 self.headline_with_quorum(votes, node_problems, role_problems)
@@ -67,13 +70,18 @@ impl HistoryState {
         }
     }
 
-    /// A node that does not answer now may have ended a moment ago, before anybody missed it.
+    /// A node that does not answer now may have stopped a moment ago, before any other node
+    /// noticed.
     pub(super) fn headline_about_missing_answers(&self) -> Option<HeadlineContent> {
         let is_presumed = |node: &NodeTrack| {
             node.is_not_answering() && node.evidence == Evidence::ReplicatedState
         };
         let presumed = self.node_names(is_presumed);
-        let last = self.headlines.last().filter(|_| !presumed.is_empty())?;
+        if presumed.is_empty() {
+            return None;
+        }
+        let last = self.headlines.last()?;
+
         let sentence =
             text!("{} {} not responding.", nodes(&presumed), plural(presumed.len(), "is", "are"));
         let source = text!("Roles are shown in their last known state.");
@@ -112,22 +120,26 @@ impl HistoryState {
             Some(false) => HeadlineSeverity::Warning,
             Some(true) => HeadlineSeverity::Alarm,
         };
+
         // The title has the worst about the cluster and the worst about its roles.
         general.sort_by_key(|(_, is_alarm)| !is_alarm);
-        let recovery = general
-            .first()
-            .filter(|_| of_roles.is_empty())
-            .and_then(|(first, _)| self.recovery(first));
+        let recovery = match general.first() {
+            Some((first, _)) if of_roles.is_empty() => self.recovery(first),
+            _ => None,
+        };
         let mut general = general.into_iter().map(|(sentence, _)| sentence);
         let mut of_roles = of_roles.into_iter().map(|(sentence, _)| sentence);
-        let is_short = votes.present.len() < votes.needed();
+
+        let lacks_votes = votes.present.len() < votes.needed();
         let (recovered, length) = recovery.unzip();
-        let all_run = (self.serving_count() > 0 && !is_short).then(|| text!("No roles are down."));
+        let all_run =
+            (self.serving_count() > 0 && !lacks_votes).then(|| text!("No roles are down."));
         let title = match (general.next(), of_roles.next()) {
             (None, None) => vec![text!("Healthy")],
             (Some(first), None) => [first].into_iter().chain(recovered.or(all_run)).collect(),
             (first, second) => first.into_iter().chain(second).collect(),
         };
+
         let mut sentences: Vec<Text> =
             length.clone().into_iter().chain(general).chain(of_roles).collect();
         sentences
@@ -138,6 +150,7 @@ impl HistoryState {
         if length.is_none() && self.counts.with_outage.is_empty() {
             sentences.extend(self.describe_last_interruption());
         }
+
         HeadlineContent::new(severity, title, sentences)
     }
 
@@ -152,6 +165,7 @@ impl HistoryState {
             > 0;
         let cuts = self.link_problems().into_iter().map(|(sentence, _)| sentence);
         let missing_votes = votes.map(describe_missing_votes).unwrap_or_default();
+
         match votes.map(|votes| votes.status) {
             Some(QuorumStatus::Lost) => {
                 let is_forming = self.incidents.of_quorum.is_none()
@@ -167,6 +181,7 @@ impl HistoryState {
                     title.push(text!("No roles are running."));
                     problems.truncate(self.node_problems().len());
                 }
+
                 let sentences = [missing_votes]
                     .into_iter()
                     .chain(problems)
@@ -183,8 +198,8 @@ impl HistoryState {
             | None => {
                 let silent = self.nodes_that_are(NodeStatus::Unknown);
                 let title = text!("The state of the cluster is unknown.");
-                let may = text!("*{} may have quorum,* or be down.", nodes(&silent));
-                let sentences = [missing_votes, may].into_iter().chain(problems).collect();
+                let caveat = text!("*{} may have quorum,* or be down.", nodes(&silent));
+                let sentences = [missing_votes, caveat].into_iter().chain(problems).collect();
                 HeadlineContent::new(HeadlineSeverity::Unknown, vec![title], sentences)
             }
         }
@@ -197,6 +212,7 @@ impl HistoryState {
         let mut rest = of_roles.into_iter().map(|(sentence, _)| sentence).collect::<Vec<_>>();
         rest.insert(rest.len().min(1), text!("Quorum is in doubt."));
         let title = general.next().into_iter().chain([rest.remove(0)]).collect();
+
         let in_grace = self.nodes_that_are(NodeStatus::InGrace);
         let keep = plural(in_grace.len(), "keeps its", "keep their");
         let explanation = text!(
@@ -204,12 +220,13 @@ impl HistoryState {
             nodes(&in_grace),
             keep
         );
+
         let sentences = rest.into_iter().chain([explanation]).chain(general).collect();
         HeadlineContent::new(HeadlineSeverity::Alarm, title, sentences)
     }
 
-    fn node_names(&self, is_meant: impl Fn(&NodeTrack) -> bool) -> Vec<&String> {
-        self.nodes.iter().filter(|(_, node)| is_meant(node)).map(|(name, _)| name).collect()
+    fn node_names(&self, is_selected: impl Fn(&NodeTrack) -> bool) -> Vec<&String> {
+        self.nodes.iter().filter(|(_, node)| is_selected(node)).map(|(name, _)| name).collect()
     }
 
     fn nodes_that_are(&self, status: NodeStatus) -> Vec<&String> {
@@ -239,19 +256,23 @@ impl HistoryState {
             (NodeStatus::Leaving, "is leaving the cluster", "are leaving the cluster", false),
             (NodeStatus::Paused, "is paused", "are paused", false),
         ];
-        let problem = |(status, one, many, is_alarm)| {
+
+        let mut problems: Vec<Problem> = Vec::new();
+        for (status, one, many, is_alarm) in kinds {
             let names = self.nodes_that_are(status);
-            let is_told = !names.is_empty() && implied != Some(status);
-            is_told
-                .then(|| (text!("{} {}.", nodes(&names), plural(names.len(), one, many)), is_alarm))
-        };
-        let mut problems: Vec<Problem> = kinds.into_iter().filter_map(problem).collect();
+            if !names.is_empty() && implied != Some(status) {
+                let sentence = text!("{} {}.", nodes(&names), plural(names.len(), one, many));
+                problems.push((sentence, is_alarm));
+            }
+        }
+
         let undrained = self.node_names(|node| {
             node.is_up() && node.member.as_ref().is_some_and(|m| m.has_drain_failed)
         });
         if !undrained.is_empty() {
             problems.insert(0, (text!("{} could not be drained.", nodes(&undrained)), false));
         }
+
         let leaving = self.node_names(|node| node.is_up() && node.is_unhealthy());
         if !leaving.is_empty() {
             problems.push((
@@ -263,6 +284,7 @@ impl HistoryState {
                 false,
             ));
         }
+
         problems
     }
 
@@ -295,6 +317,7 @@ impl HistoryState {
         });
         let networks =
             self.membership().map_or(&[][..], |membership| &membership.impaired_networks);
+
         if let Some(cuts) = self.cuts.last().filter(|cuts| !cuts.is_empty()) {
             sentences.push(text!("{}.", cuts.describe(CutStatus::InForce)));
         } else if let Some((deaf, other)) = unheard.next() {
@@ -307,9 +330,11 @@ impl HistoryState {
             let names = list(networks.iter().map(|name| Text::from(name.as_str())).collect());
             sentences.push(text!("Not all nodes are connected on {}.", names));
         }
+
         if self.witness.last().is_some_and(|(status, _)| *status == WitnessStatus::Free) {
             sentences.push(text!("No node holds the witness."));
         }
+
         sentences.into_iter().map(|sentence| (sentence, false)).collect()
     }
 
@@ -362,6 +387,7 @@ impl HistoryState {
         if ids.len() > super::text::MAX_NAMES {
             return Some(text!(many, format!("{} roles", ids.len())));
         }
+
         ids.retain(|id| self.roles.contains_key(id));
         let mut tracks: Vec<&RoleTrack> = ids.into_iter().map(|id| &self.roles[id]).collect();
         tracks.sort_by_key(|track| &track.name);
@@ -390,10 +416,11 @@ impl HistoryState {
 
     fn role_problems(&self) -> Vec<Problem> {
         let has_outage = |id: &&Guid| self.counts.with_outage.contains(id);
-        let (away, starting) =
-            (|| self.with_status(RoleStatus::Away), || self.with_status(RoleStatus::Starting));
+        let away = || self.with_status(RoleStatus::Away);
+        let starting = || self.with_status(RoleStatus::Starting);
         let stopping = || self.with_status(RoleStatus::Stopping);
         let unavailable = || away().chain(starting()).chain(stopping()).filter(has_outage);
+
         // The roles of one failover recover one by one. A summary keeps the title from changing for
         // each of them.
         let is_one_of_several = |id: &Guid| {
@@ -404,12 +431,13 @@ impl HistoryState {
                 .and_then(|outage| self.incidents.get(outage.incident));
             incident.is_some_and(|incident| {
                 incident
-                    .away
+                    .unavailable
                     .keys()
                     .chain(incident.ended.keys())
                     .any(|name| *name != self.roles[id].name)
             })
         };
+
         let alarms = [
             self.about(
                 self.counts.running_twice.iter(),
@@ -432,6 +460,7 @@ impl HistoryState {
                 "The state of {} is unknown.",
             ),
         ];
+
         let warnings = [
             self.about(
                 self.orphaned_roles(),
@@ -464,20 +493,26 @@ impl HistoryState {
                 "{} are partly online.",
             ),
         ];
+
         let alarms = alarms.into_iter().flatten().map(|sentence| (sentence, true));
         alarms.chain(warnings.into_iter().flatten().map(|sentence| (sentence, false))).collect()
     }
 
-    /// If the last outage came from a node that is still in trouble: that its roles are back, and
-    /// how long that took. That follows `problem` in the title, so it is left out if that is about
-    /// another fault.
+    /// If the last outage was caused by a node that is still unhealthy, returns two sentences: that
+    /// its roles are back, and how long the outage was. The first follows `problem` in the title,
+    /// so the result is `None` if `problem` is about another fault.
     fn recovery(&self, problem: &Text) -> Option<(Text, Text)> {
         let (last_name, last) =
             self.counts.last_outage.as_ref().filter(|(_, outage)| outage.to_node.is_some())?;
         let is_cause = |node: &NodeTrack| node.incident == Some(last.incident);
-        self.nodes
+        let is_cause_in_cluster = self
+            .nodes
             .values()
-            .find(|node| is_cause(node) && node.status() != Some(NodeStatus::Evicted))?;
+            .any(|node| is_cause(node) && node.status() != Some(NodeStatus::Evicted));
+        if !is_cause_in_cluster {
+            return None;
+        }
+
         let named = || {
             problem
                 .0
@@ -488,6 +523,7 @@ impl HistoryState {
         if named().any(NodeTrack::is_unhealthy) && !named().any(is_cause) {
             return None;
         }
+
         let ended = &self.incidents.get(last.incident)?.ended;
         let longest = ended.values().max_by_key(|outage| outage.length(0))?;
         let is_still_there = |track: &RoleTrack| {
@@ -498,7 +534,11 @@ impl HistoryState {
             .roles
             .values()
             .filter(|track| ended.contains_key(&track.name) && is_still_there(track));
-        (back.count() == ended.len()).then(|| match (ended.len(), &last.to_node) {
+        if back.count() != ended.len() {
+            return None;
+        }
+
+        Some(match (ended.len(), &last.to_node) {
             (1, Some(to)) => (
                 text!("{} is back on {}.", role(last_name), node(to)),
                 text!("It was unavailable for *{}*.", describe_length(longest)),
@@ -519,7 +559,8 @@ impl HistoryState {
     }
 
     fn describe_counts(&self) -> Text {
-        let (online, offline) = (self.serving_count(), self.count(RoleStatus::Offline));
+        let online = self.serving_count();
+        let offline = self.count(RoleStatus::Offline);
         let others = [
             RoleStatus::Stopping,
             RoleStatus::Unreachable,
@@ -530,6 +571,7 @@ impl HistoryState {
         ];
         let total =
             online + offline + others.into_iter().map(|status| self.count(status)).sum::<usize>();
+
         let extent = if self.count(RoleStatus::Partial) > 0 { ", at least in part" } else { "" };
         let counts = match total {
             0 => return text!("No role has a resource yet."),
@@ -540,15 +582,17 @@ impl HistoryState {
             _ if online == total => format!("All {total} roles are online{extent}"),
             _ => format!("{online} of {total} roles {} online", plural(online, "is", "are")),
         };
-        let wanted = format!("; {offline} {} stopped", plural(offline, "is", "are"));
-        text!("{}{}.", counts, if offline > 0 { wanted.as_str() } else { "" })
+
+        let stopped = format!("; {offline} {} stopped", plural(offline, "is", "are"));
+        text!("{}{}.", counts, if offline > 0 { stopped.as_str() } else { "" })
     }
 }
 
-/// Votes alone do not tell which faults a cluster survives, so this says only when none is to
-/// spare.
+/// Votes alone do not determine which faults a cluster survives, so this returns a sentence only
+/// if there is no vote to spare.
 fn describe_spare_votes(votes: &Votes) -> Option<Text> {
-    let (present, needed) = (votes.present.len(), votes.needed());
+    let present = votes.present.len();
+    let needed = votes.needed();
     let share = format!("{present} of {}", votes.total);
     match present.cmp(&needed) {
         std::cmp::Ordering::Less => Some(text!(

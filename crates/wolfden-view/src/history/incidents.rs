@@ -1,7 +1,7 @@
 //! Incidents: which steps belong together.
 //!
 //! What follows from a cause goes to the incident of the node or the role that it concerns, however
-//! late it comes. Time decides only whether two *causes* are told as one incident.
+//! late it comes. Time decides only whether two *causes* are reported as one incident.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -11,12 +11,12 @@ use super::record::{Cuts, Delay};
 
 /// How many incidents are kept.
 const MAX_INCIDENTS: usize = 100;
-/// How many steps of one are. Beyond that, those in the middle go.
+/// How many steps of an incident are kept. Beyond that, steps in the middle are dropped.
 const MAX_STEPS: usize = 40;
 /// A cause joins the one before it if that was at most this long ago and nothing has followed from
 /// it yet.
 const SAME_INCIDENT_MS: u64 = 3_000;
-/// Causes of one kind that lie this close together are told in one sentence.
+/// Causes of one kind that are this close together are reported in one sentence.
 const SAME_STEP_MS: u64 = 200;
 /// A repair joins the one before it if that was at most this long ago, and no fault lies between
 /// them.
@@ -28,11 +28,11 @@ pub(super) const MAX_EXPLAINED: usize = 3;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Incidents {
     list: VecDeque<Draft>,
-    /// The incident in which quorum was lost, while it is.
+    /// The incident in which quorum was lost, until quorum is regained.
     pub(super) of_quorum: Option<u64>,
     /// What is cut now, oldest first.
     pub(super) active_cuts: Vec<ActiveCut>,
-    /// That in which quorum was last forced.
+    /// The incident in which quorum was last forced.
     pub(super) of_forcing: Option<u64>,
     /// The time and the incident of the last action, if that was a repair.
     last_repair: Option<(u64, u64)>,
@@ -68,9 +68,11 @@ impl NodeDelay {
             StepKind::Interrupted => item.node == self.node,
             _known_cause => false,
         };
+
         // A silence is dated from the last heartbeat before the delay.
         let from = self.until.saturating_sub(self.length_ms + SAME_INCIDENT_MS);
         let is_near = (from..=self.until + SAME_INCIDENT_MS).contains(&at);
+
         // A slow flush does not delay heartbeats, so a late wake-up is the likelier cause.
         let weight = |delay: &NodeDelay| (delay.delay == Delay::LateWakeUp, delay.length_ms);
         if is_about_node
@@ -89,8 +91,8 @@ pub(super) struct Draft {
     pub(super) steps: Vec<Step>,
     /// The time of the last thing that happened.
     pub(super) last_at: u64,
-    /// The roles that are away, and since when.
-    pub(super) away: BTreeMap<String, u64>,
+    /// The roles that are unavailable, and since when.
+    pub(super) unavailable: BTreeMap<String, u64>,
     /// The longest outage of each role that has ended.
     pub(super) ended: BTreeMap<String, Outage>,
     pub(super) is_quorum_lost: bool,
@@ -107,7 +109,7 @@ pub(super) struct Step {
     pub(super) items: Vec<Item>,
 }
 
-/// What a step tells about one object. Each kind of step uses the fields that it needs.
+/// What a step reports about one object. Each kind of step uses the fields that it needs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Item {
     /// The node, role or resource.
@@ -124,7 +126,7 @@ pub(super) struct Item {
     pub(super) is_preferred: bool,
     /// `node` is paused.
     pub(super) is_paused: bool,
-    /// `node` is not, but cannot host the role, nor can any other.
+    /// `node` is not paused, but neither it nor any other node can host the role.
     pub(super) has_no_host: bool,
     /// The role was brought online right after it was taken offline.
     pub(super) is_restart: bool,
@@ -143,12 +145,12 @@ impl Item {
     }
 }
 
-/// What a step tells.
+/// What a step reports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum StepKind {
     Killed,
     Crashed,
-    /// A node's service runs anew, and nobody saw it end.
+    /// A node's service has restarted, and nobody saw it exit.
     Restarted,
     Frozen,
     Stopped,
@@ -295,7 +297,7 @@ impl Incidents {
         self.list.iter_mut().rfind(|draft| draft.number == number)
     }
 
-    /// Whether the last thing that an incident tells about a node is that it was thawed.
+    /// Whether the last thing that an incident reports about a node is that it was thawed.
     pub(super) fn ends_with_thaw(&self, number: u64, node: &str) -> bool {
         let is_about = |step: &&Step| {
             step.kind != StepKind::ShutDown && step.items.iter().any(|item| item.name == node)
@@ -312,7 +314,7 @@ impl Incidents {
     }
 
     fn is_open(&self, draft: &Draft) -> bool {
-        !draft.away.is_empty() || self.of_quorum == Some(draft.number)
+        !draft.unavailable.is_empty() || self.of_quorum == Some(draft.number)
     }
 
     /// Begins an incident, whose first step the caller adds.
@@ -348,7 +350,8 @@ impl Incidents {
         let is_fresh =
             |draft: &&Draft| self.is_fresh(draft.number, now) && draft.steps.iter().all(is_alike);
         let fresh = self.list.back().filter(is_fresh).map(|draft| draft.number);
-        let repair = self.recent_repair(now).filter(|_| kind == StepKind::FailingBack);
+
+        let repair = if kind == StepKind::FailingBack { self.recent_repair(now) } else { None };
         let number = self.of_quorum.or(fresh).or(repair).unwrap_or_else(|| self.begin());
         self.add(number, now, kind, item);
         number
@@ -362,6 +365,7 @@ impl Incidents {
                 delay.explain(step.kind, step.at, item);
             }
         }
+
         self.recent_delays.retain(|earlier| earlier.until + SAME_INCIDENT_MS >= delay.until);
         self.recent_delays.push(delay);
     }
@@ -371,7 +375,7 @@ impl Incidents {
         for draft in &mut self.list {
             let ended =
                 draft.ended.values().map(|outage| (outage.from, outage.to.unwrap_or(until)));
-            let outages = ended.chain(draft.away.values().map(|since| (*since, until)));
+            let outages = ended.chain(draft.unavailable.values().map(|since| (*since, until)));
             let overlaps =
                 outages.map(|(start, end)| end.min(until).saturating_sub(start.max(from)));
             draft.stalled_ms += overlaps.max().unwrap_or(0);
@@ -394,7 +398,7 @@ impl Incidents {
     }
 
     /// The incident for a repair of the fault of incident `of_fault`. Repairs that come together
-    /// are told together, and with the outage that they may end.
+    /// are reported together, and with the outage that they may end.
     pub(super) fn for_repair(&mut self, now: u64, of_fault: Option<u64>) -> u64 {
         let together = self
             .last_repair
@@ -409,8 +413,8 @@ impl Incidents {
         self.of_quorum.or(together).unwrap_or_else(|| self.for_recovery(now, open))
     }
 
-    /// The incident for the end of a problem that began with incident `of_fault`: that one while it
-    /// lasts.
+    /// The incident for the end of a problem that began with incident `of_fault`. Prefers
+    /// `of_fault` while it is open.
     pub(super) fn for_recovery(&mut self, now: u64, of_fault: Option<u64>) -> u64 {
         let open =
             of_fault.filter(|number| self.get(*number).is_some_and(|draft| self.is_open(draft)));
@@ -443,8 +447,8 @@ impl Incidents {
         (is_repair && now <= last.at + SAME_REPAIR_MS).then_some(draft.number)
     }
 
-    /// Adds to an incident, if it is still kept. What is alike, close in time and follows the same
-    /// action is told in one step.
+    /// Adds an item to an incident, if the incident is still kept. Items of the same kind that are
+    /// close in time and follow the same action are merged into one step.
     pub(super) fn add(&mut self, number: u64, now: u64, kind: StepKind, mut item: Item) {
         for delay in &self.recent_delays {
             delay.explain(kind, now, &mut item);
@@ -452,14 +456,16 @@ impl Incidents {
         if kind.is_action() {
             self.last_repair = (kind.phase() == IncidentPhase::Repair).then_some((now, number));
         }
+
         let Some(draft) = self.get_mut(number) else { return };
         draft.last_at = now;
         draft.is_quorum_lost |= kind == StepKind::QuorumLost;
+
         let steps = &mut draft.steps;
         let alike = if kind.is_action() {
             steps.last_mut().filter(|step| step.kind == kind && now <= step.at + SAME_STEP_MS)
         } else {
-            let is_other = |step: &&mut Step| {
+            let can_merge = |step: &&mut Step| {
                 now <= step.at + SAME_INCIDENT_MS
                     && step.items.iter().all(|known| known.name != item.name)
             };
@@ -468,12 +474,14 @@ impl Incidents {
                 .rev()
                 .take_while(|step| !step.kind.is_action())
                 .find(|step| step.kind == kind)
-                .filter(is_other)
+                .filter(can_merge)
         };
+
         let Some(step) = alike else {
             if steps.len() == MAX_STEPS {
                 steps.remove(MAX_STEPS / 2);
             }
+
             // Within one instant, records come in no particular order.
             let is_later = |step: &Step| {
                 step.at == now
@@ -481,11 +489,15 @@ impl Incidents {
                     && kind.phase() == IncidentPhase::Detection
             };
             let index = steps.iter().position(is_later).unwrap_or(steps.len());
-            return steps.insert(index, Step { at: now, kind, items: vec![item] });
+            steps.insert(index, Step { at: now, kind, items: vec![item] });
+            return;
         };
+
         if let (Some(known), Some(cuts)) = (&mut step.items[0].cuts, item.cuts.take()) {
-            return known.extend(*cuts);
+            known.extend(*cuts);
+            return;
         }
+
         if step.items.len() >= MAX_EXPLAINED {
             item.reasons = Vec::new();
             item.why = Vec::new();
@@ -497,20 +509,20 @@ impl Incidents {
 
     pub(super) fn begin_outage(&mut self, number: u64, role: &str, now: u64) {
         if let Some(draft) = self.get_mut(number) {
-            draft.away.insert(role.to_owned(), now);
+            draft.unavailable.insert(role.to_owned(), now);
         }
     }
 
     /// The role may have served all along.
     pub(super) fn cancel_outage(&mut self, number: u64, role: &str) {
         if let Some(draft) = self.get_mut(number) {
-            draft.away.remove(role);
+            draft.unavailable.remove(role);
         }
     }
 
     pub(super) fn end_outage(&mut self, role: &str, outage: &Outage) {
         let Some(draft) = self.get_mut(outage.incident) else { return };
-        draft.away.remove(role);
+        draft.unavailable.remove(role);
         if draft.ended.get(role).is_none_or(|longest| longest.length(0) < outage.length(0)) {
             draft.ended.insert(role.to_owned(), outage.clone());
         }
@@ -519,8 +531,8 @@ impl Incidents {
     /// A role's outage goes on under its new name.
     pub(super) fn rename_role(&mut self, old: &str, new: &str) {
         for draft in &mut self.list {
-            if let Some(since) = draft.away.remove(old) {
-                draft.away.insert(new.to_owned(), since);
+            if let Some(since) = draft.unavailable.remove(old) {
+                draft.unavailable.insert(new.to_owned(), since);
             }
             if let Some(outage) = draft.ended.remove(old) {
                 draft.ended.insert(new.to_owned(), outage);

@@ -18,7 +18,7 @@ use super::text::{format_duration, nodes};
 pub(super) struct NodeTrack {
     /// Kept after an eviction.
     pub(super) id: Option<u32>,
-    /// `None`: no lab has told.
+    /// `None`: no lab has reported the process state.
     pub(super) process: Option<Process>,
     coverage: Coverage,
     pub(super) report: Option<NodeReport>,
@@ -28,7 +28,7 @@ pub(super) struct NodeTrack {
     pub(super) member: Option<Member>,
     /// It has been in the cluster.
     was_member: bool,
-    /// The incident that it is in trouble from, or that has paused it.
+    /// The incident that has made the node unhealthy, or has paused it.
     pub(super) incident: Option<u64>,
     pub(super) evidence: Evidence,
     pub(super) spans: Spans<NodeStatus>,
@@ -53,12 +53,12 @@ enum Coverage {
     Ended,
 }
 
-/// What tells which resources run on a node.
+/// The source of information about which resources run on a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Evidence {
     OwnRecords,
     ReplicatedState,
-    /// Nothing does.
+    /// There is no information.
     Missing,
     /// Its service is gone, so only what may run in isolation can be there.
     ServiceGone,
@@ -116,16 +116,16 @@ impl NodeTrack {
         matches!(self.process, Some(Process::Frozen | Process::ServiceFrozen))
     }
 
-    /// How it stood with the cluster by its last report.
+    /// The membership phase in the node's last report.
     pub(super) fn phase(&self) -> Option<MembershipPhase> {
         self.report.as_ref().map(|report| report.phase)
     }
 
     /// Its report, if that is up to date.
     pub(super) fn current_report(&self) -> Option<&NodeReport> {
-        self.report.as_ref().filter(|_| {
-            self.coverage == Coverage::Complete && !self.is_ended() && !self.is_frozen()
-        })
+        let is_current =
+            self.coverage == Coverage::Complete && !self.is_ended() && !self.is_frozen();
+        if is_current { self.report.as_ref() } else { None }
     }
 
     /// The lineage in which it holds a lease.
@@ -153,14 +153,15 @@ impl NodeTrack {
         let member = self.member.as_ref();
         let up = if self.is_paused() { NodeStatus::Paused } else { NodeStatus::Up };
         let is_quarantined = member.is_some_and(|member| member.is_quarantined);
-        // What it is if it runs and is no member.
-        let joining = match () {
-            () if is_quarantined => NodeStatus::Quarantined,
-            () if self.current_report().is_some_and(|report| report.is_leaving) => {
-                NodeStatus::Leaving
-            }
-            () => NodeStatus::Joining,
+        // The status of a node that is running but is not a member.
+        let joining = if is_quarantined {
+            NodeStatus::Quarantined
+        } else if self.current_report().is_some_and(|report| report.is_leaving) {
+            NodeStatus::Leaving
+        } else {
+            NodeStatus::Joining
         };
+
         let phase = self.phase();
         let is_removed = member.is_some_and(|member| member.state != MemberState::Up)
             && self.report.as_ref().is_some_and(|report| report.lineage == lineage);
@@ -200,7 +201,9 @@ impl NodeTrack {
                 }
             }
         };
-        (if self.was_member && member.is_none() { NodeStatus::Evicted } else { status }, evidence)
+
+        let is_evicted = self.was_member && member.is_none();
+        (if is_evicted { NodeStatus::Evicted } else { status }, evidence)
     }
 }
 
@@ -210,7 +213,8 @@ struct NodeChange {
     before: NodeStatus,
     after: NodeStatus,
     member_before: Option<Member>,
-    /// The replicated state is another or an old one, so its differences have not just happened.
+    /// The replicated state is being replayed or is of another lineage, so its differences are not
+    /// new events.
     is_state_old: bool,
 }
 
@@ -218,8 +222,11 @@ impl NodeChange {
     /// Whether a flag of the node was set before and is now; `None` if no administrator can have
     /// changed it.
     fn flag(&self, node: &NodeTrack, is_set: impl Fn(&Member) -> bool) -> Option<(bool, bool)> {
-        let (before, after) =
-            self.member_before.as_ref().zip(node.member.as_ref()).filter(|_| !self.is_state_old)?;
+        if self.is_state_old {
+            return None;
+        }
+        let before = self.member_before.as_ref()?;
+        let after = node.member.as_ref()?;
         Some((is_set(before), is_set(after)))
     }
 }
@@ -230,15 +237,21 @@ impl HistoryState {
         for missed in self.node(name).report.take().into_iter().flat_map(|report| report.unheard) {
             self.node(&missed).is_missed = false;
         }
+
         let node = self.node(name);
-        (node.coverage, node.is_missed, node.is_forced) = (Coverage::Complete, false, false);
+        node.coverage = Coverage::Complete;
+        node.is_missed = false;
+        node.is_forced = false;
         node.process = node.process.map(|_| Process::Running);
     }
 
     pub(super) fn on_node_deleted(&mut self, name: &str) {
         let node = self.node(name);
-        (node.process, node.coverage, node.report, node.is_leaving) =
-            (None, Coverage::None, None, false);
+        node.process = None;
+        node.coverage = Coverage::None;
+        node.report = None;
+        node.is_leaving = false;
+
         // It was evicted before the history began.
         if !node.was_member {
             self.nodes.remove(name);
@@ -247,42 +260,45 @@ impl HistoryState {
 
     pub(super) fn on_report(&mut self, name: &str, report: &NodeReport) {
         let before = self.node(name).report.replace(report.clone());
-        if before.as_ref().is_some_and(|before| before.is_cut_off_from_clients)
-            != report.is_cut_off_from_clients
-        {
+        let was_cut_off = before.as_ref().is_some_and(|before| before.is_cut_off_from_clients);
+        if was_cut_off != report.is_cut_off_from_clients {
             self.mark_roles_on(&BTreeSet::from([name.to_owned()]));
         }
+
         for heard in before.iter().flat_map(|before| before.unheard.difference(&report.unheard)) {
             self.node(heard).is_missed = false;
         }
     }
 
     pub(super) fn on_process(&mut self, name: &str, process: Process) {
-        let (now, grace_ms) =
-            (self.now, self.membership().map_or(0, |membership| membership.grace_ms));
+        let now = self.now;
+        let grace_ms = self.membership().map_or(0, |membership| membership.grace_ms);
         let node = self.node(name);
         let is_started =
             node.is_ended() || node.process.is_none() && node.coverage == Coverage::None;
+
         // A lab sees the exit of a node that it has killed, and cannot freeze one that does not
         // run.
         if node.is_ended() && process != Process::Running {
             return;
         }
+
         let is_thawed = node.process == Some(Process::Frozen);
         node.process = Some(process);
         if process == Process::Running && is_started {
-            (node.coverage, node.report) = (Coverage::Awaited, None);
+            node.coverage = Coverage::Awaited;
+            node.report = None;
             self.forget_activities(name, |_| true);
         } else if process == Process::Running && is_thawed {
             // Its last report is from before the freeze, and it takes a moment to make a new one.
             let is_lease_over =
                 grace_ms > 0 && node.spans.changed_at().is_some_and(|at| now - at > grace_ms);
-            if let Some(report) = node
-                .report
-                .as_mut()
-                .filter(|report| is_lease_over && report.phase != MembershipPhase::Starting)
+            if is_lease_over
+                && let Some(report) = &mut node.report
+                && report.phase != MembershipPhase::Starting
             {
-                (report.phase, report.holds_witness) = (MembershipPhase::NoQuorum, false);
+                report.phase = MembershipPhase::NoQuorum;
+                report.holds_witness = false;
             }
             self.forget_fenced_activities(name, is_lease_over);
         }
@@ -291,14 +307,15 @@ impl HistoryState {
     pub(super) fn update_nodes(&mut self) {
         let Some(membership) = self.membership().cloned() else { return };
         self.from.get_or_insert(self.now);
-        let is_state_old = std::mem::replace(&mut self.lineage_of_nodes, self.lineage)
-            != self.lineage
-            || !self.has_had_quorum;
+        let is_state_old = self.lineage_of_nodes != self.lineage || !self.has_had_quorum;
+        self.lineage_of_nodes = self.lineage;
+
         for member in &membership.nodes {
             let node = self.nodes.entry(member.name.clone()).or_default();
             node.was_member = true;
             node.id = member.id;
         }
+
         let reports: Vec<&NodeReport> =
             self.nodes.values().filter_map(NodeTrack::current_report).collect();
         let vouches = |name: &String| {
@@ -311,28 +328,34 @@ impl HistoryState {
                     .any(|report| is_in_contact(report) && !report.unheard.contains(name))
         };
         let vouched: Vec<bool> = self.nodes.keys().map(vouches).collect();
-        let (mut changes, mut affected) = (Vec::new(), BTreeSet::new());
+
+        let mut changes = Vec::new();
+        let mut affected = BTreeSet::new();
         for ((name, node), is_vouched_for) in self.nodes.iter_mut().zip(vouched) {
             let member = membership.nodes.iter().find(|member| member.name == *name).cloned();
             let member_before = std::mem::replace(&mut node.member, member);
             let state = |member: &Option<Member>| member.as_ref().map(|member| member.state);
             let has_new_state = state(&member_before) != state(&node.member);
-            node.is_missed &= !(has_new_state
+
+            let has_come_up = has_new_state
                 && state(&node.member) == Some(MemberState::Up)
-                && member_before.is_some());
+                && member_before.is_some();
+            if has_come_up {
+                node.is_missed = false;
+            }
             // Without a lab nobody asks an evicted node any more, or sees it end.
             if member_before.is_some() && node.member.is_none() && node.process.is_none() {
                 node.on_records_end();
             }
+
             let (after, evidence) = node.assess(is_vouched_for, self.lineage);
             let has_new_pause =
                 member_before.as_ref().is_some_and(|member| member.is_paused) != node.is_paused();
-            if std::mem::replace(&mut node.evidence, evidence) != evidence
-                || has_new_state
-                || has_new_pause
-            {
+            let has_new_evidence = std::mem::replace(&mut node.evidence, evidence) != evidence;
+            if has_new_evidence || has_new_state || has_new_pause {
                 affected.insert(name.clone());
             }
+
             if let Some(before) = node.status() {
                 changes.push(NodeChange {
                     name: name.clone(),
@@ -344,8 +367,11 @@ impl HistoryState {
             }
             node.spans.set(self.now, after);
         }
+
         self.mark_roles_on(&affected);
-        changes.iter().for_each(|change| self.add_own_steps(change));
+        for change in &changes {
+            self.add_own_steps(change);
+        }
         self.update_quorum(&membership);
         for change in &changes {
             self.add_membership_steps(change, &membership);
@@ -362,6 +388,7 @@ impl HistoryState {
         let node = &self.nodes[name];
         let report = node.current_report();
         let is_leaving = report.is_some_and(|report| report.is_leaving);
+
         let forced_lineage = report.filter(|report| report.is_forced).map(|report| report.lineage);
         let is_shared = |(other, track): (&String, &NodeTrack)| {
             other != name && track.report.as_ref().map(|report| report.lineage) == forced_lineage
@@ -369,6 +396,7 @@ impl HistoryState {
         let is_newly_forced = forced_lineage.is_some()
             && forced_lineage != node.forced_lineage
             && !self.nodes.iter().any(is_shared);
+
         let was_up = matches!(before, NodeStatus::Up | NodeStatus::Paused | NodeStatus::InGrace);
         let is_starting = report.is_some_and(|report| report.phase == MembershipPhase::Starting);
         let pause = change.flag(node, |member| member.is_paused);
@@ -378,6 +406,7 @@ impl HistoryState {
         let is_unexplained =
             || self.latest_fault_in_force().or(self.incidents.just_repaired(self.now)).is_none();
         let has_shut_down = node.report.as_ref().is_some_and(|report| report.fatal_error.is_some());
+
         let cause = match (after, node.process) {
             (NodeStatus::Evicted, _) => None,
             _ if is_leaving && !node.is_leaving && fatal_error.is_some() => {
@@ -402,6 +431,7 @@ impl HistoryState {
             (NodeStatus::Joining, _) if was_up && is_starting => Some(StepKind::Restarted),
             _ => None,
         };
+
         let repair = match (before, after) {
             _ if pause == Some((true, false)) => Some(StepKind::Resumed),
             (_, NodeStatus::Down) if is_discarded && before != after => Some(StepKind::Discarded),
@@ -410,17 +440,20 @@ impl HistoryState {
             (NodeStatus::Frozen, _) => Some(StepKind::Thawed),
             _ => None,
         };
-        let detail = match node.process {
-            Some(Process::ServiceFrozen) if cause == Some(StepKind::Frozen) => {
+
+        let detail = match cause {
+            Some(StepKind::Frozen) if node.process == Some(Process::ServiceFrozen) => {
                 "the Cluster service".to_owned()
             }
-            _ => fatal_error.filter(|_| cause == Some(StepKind::ShutDown)).unwrap_or_default(),
+            Some(StepKind::ShutDown) => fatal_error.unwrap_or_default(),
+            _ => String::new(),
         };
+
         let mut incident = node.incident;
         if let Some(kind) = repair {
             let lacks_quorum =
                 self.votes.last().is_some_and(|votes| votes.status == QuorumStatus::Lost);
-            // To force quorum, a node is ended and started again.
+            // To force quorum, a node is stopped and started again.
             let of_end = incident
                 .filter(|number| lacks_quorum && self.incidents.is_fresh(*number, self.now));
             // A new service ends the roles that the killed one has left running. The kill is the
@@ -428,23 +461,32 @@ impl HistoryState {
             let ends_roles = kind == StepKind::Started && !self.roles_up_on(name).is_empty();
             let of_kill =
                 incident.filter(|number| ends_roles && self.incidents.ends_with_kill(*number));
+
             let number =
                 of_end.or(of_kill).unwrap_or_else(|| self.incidents.for_repair(self.now, incident));
             self.incidents.add(number, self.now, kind, Item::named(name));
             incident = Some(number);
         }
+
         if let Some(kind) = cause {
             let item = Item { roles: self.roles_up_on(name), detail, ..Item::named(name) };
             // A service notices that it has hung when it is thawed.
-            match self.incidents.just_repaired(self.now).filter(|_| kind == StepKind::ShutDown) {
-                Some(number) => self.incidents.add(*incident.insert(number), self.now, kind, item),
-                None => incident = Some(self.incidents.add_cause(self.now, kind, item)),
+            if kind == StepKind::ShutDown
+                && let Some(number) = self.incidents.just_repaired(self.now)
+            {
+                incident = Some(number);
+                self.incidents.add(number, self.now, kind, item);
+            } else {
+                incident = Some(self.incidents.add_cause(self.now, kind, item));
             }
         }
+
         if is_newly_forced {
             let number = self.incidents.add_forced(self.now, name, incident);
-            (incident, self.incidents.of_forcing) = (Some(number), Some(number));
+            incident = Some(number);
+            self.incidents.of_forcing = Some(number);
         }
+
         if let Some(node) = self.nodes.get_mut(name) {
             node.incident = incident;
             if node.current_report().is_some() || node.coverage == Coverage::Awaited {
@@ -460,6 +502,7 @@ impl HistoryState {
         let NodeChange { name, before, after, member_before, .. } = change;
         let state = |member: &Option<Member>| member.as_ref().map(|member| member.state);
         let node = &self.nodes[name];
+
         let is_leaving =
             node.is_leaving || node.member.as_ref().is_some_and(|member| member.is_leaving);
         let has_left = is_leaving && !node.is_frozen();
@@ -472,7 +515,7 @@ impl HistoryState {
         let has_lost_quorum = *after == NodeStatus::NoQuorum && before != after;
         if has_lost_quorum || is_removed {
             let number = self.incident_of_node(name, *before);
-            // A node that is thawed only finds out what has been told already.
+            // A node that is thawed only finds out what has been reported already.
             if has_lost_quorum
                 && self.incidents.of_quorum.is_none()
                 && !self.incidents.ends_with_thaw(number, name)
@@ -483,6 +526,7 @@ impl HistoryState {
                 self.add_removal(number, change, membership);
             }
         }
+
         let is_up = |status: &NodeStatus| matches!(status, NodeStatus::Up | NodeStatus::Paused);
         let node = &self.nodes[name];
         if is_up(after)
@@ -495,18 +539,22 @@ impl HistoryState {
             let number = self.incidents.for_recovery(self.now, node.incident);
             self.incidents.add(number, self.now, StepKind::Joined, Item::named(name));
         }
-        if let Some(node) =
-            self.nodes.get_mut(name).filter(|node| *after == NodeStatus::Up && !node.is_leaving)
+
+        if *after == NodeStatus::Up
+            && let Some(node) = self.nodes.get_mut(name)
+            && !node.is_leaving
         {
             node.incident = None;
         }
     }
 
     fn add_drain_failure(&mut self, change: &NodeChange) {
-        let (name, node) = (&change.name, &self.nodes[&change.name]);
+        let name = &change.name;
+        let node = &self.nodes[&change.name];
         if change.flag(node, |member| member.has_drain_failed) != Some((false, true)) {
             return;
         }
+
         let Some(number) = node.incident else { return };
         let item = Item { roles: self.roles_staying_on(name), ..Item::named(name) };
         self.incidents.add(number, self.now, StepKind::DrainFailed, item);
@@ -518,11 +566,11 @@ impl HistoryState {
         }
         let Some(node) = self.nodes.get_mut(name) else { return };
         // A node that is up stops first.
-        match node.incident.filter(|_| node.is_leaving) {
-            Some(number) => {
+        match node.incident {
+            Some(number) if node.is_leaving => {
                 self.incidents.add(number, self.now, StepKind::Evicted, Item::named(name))
             }
-            None => {
+            _ => {
                 node.incident =
                     Some(self.incidents.add_cause(self.now, StepKind::Evicted, Item::named(name)))
             }
@@ -534,6 +582,7 @@ impl HistoryState {
     fn add_removal(&mut self, number: u64, change: &NodeChange, membership: &Membership) {
         let name = change.name.as_str();
         let node = &self.nodes[name];
+
         let is_decided = match self.votes.last().map(|votes| votes.status) {
             Some(QuorumStatus::Unknown) => false,
             // A node applies a removal a moment before it reports its new lease.
@@ -545,21 +594,26 @@ impl HistoryState {
         if !is_decided {
             return;
         }
+
         if node.member.as_ref().is_some_and(|member| member.is_superseded)
             && node.report.as_ref().is_none_or(|report| report.lineage != self.lineage)
         {
             let number = self.incidents.of_forcing.unwrap_or(number);
-            return self.incidents.add(number, self.now, StepKind::LeftOut, Item::named(name));
+            self.incidents.add(number, self.now, StepKind::LeftOut, Item::named(name));
+            return;
         }
+
         // The other side of a split brain has removed it long ago.
         if change.is_state_old {
             return;
         }
+
         // A node that is heard by some is removed because others do not hear it.
         let hears = |(other, node): (&String, &NodeTrack)| {
             other != name
                 && node.current_report().is_some_and(|report| !report.unheard.contains(name))
         };
+
         // Its last heartbeat came before its end. Neighbours may miss it sooner than the detection
         // time says.
         let lost_ms = self.now - node.spans.changed_at().unwrap_or(self.now);
@@ -568,6 +622,7 @@ impl HistoryState {
         let is_timed = (is_long_lost || !self.nodes.iter().any(hears))
             && membership.detection_ms > 0
             && self.incidents.of_forcing != Some(number);
+
         // Nobody is removed while there is no quorum.
         let bound =
             if is_long_lost && lost_ms > 2 * membership.detection_ms { "more than " } else { "" };
@@ -581,6 +636,7 @@ impl HistoryState {
         } else {
             self.explain_pruning(name, membership)
         };
+
         self.incidents.add(
             number,
             self.now,
@@ -596,6 +652,7 @@ impl HistoryState {
         let misses =
             |from: &str, to: &str| report(from).is_some_and(|report| report.unheard.contains(to));
         let are_connected = |a: &str, b: &str| !misses(a, b) && !misses(b, a);
+
         let members = membership
             .nodes
             .iter()
@@ -615,6 +672,7 @@ impl HistoryState {
             names(&reached),
             names(&lost)
         );
+
         // These are the tie-breakers of `wolfden_engine::quorum::surviving_set`.
         let witness_host = membership.witness.as_ref().and_then(|witness| witness.host.as_deref());
         let rule = match lost[..] {
@@ -635,18 +693,21 @@ impl HistoryState {
         let node = &self.nodes[name];
         let is_own = node.is_ended()
             || node.is_frozen()
-            || !matches!(before, NodeStatus::Up | NodeStatus::Paused | NodeStatus::InGrace);
-        let own = node.incident.filter(|_| is_own || node.status() == Some(NodeStatus::Unknown));
-        let of_forcing = self.incidents.of_forcing.filter(|_| self.is_superseded(node));
+            || !matches!(before, NodeStatus::Up | NodeStatus::Paused | NodeStatus::InGrace)
+            || node.status() == Some(NodeStatus::Unknown);
+        let own = if is_own { node.incident } else { None };
+        let of_forcing = if self.is_superseded(node) { self.incidents.of_forcing } else { None };
         let number = own
             .or(self.incidents.of_quorum)
             .or_else(|| self.fault_that_isolates(name))
             .or(of_forcing);
+
         // A node notices the end of its lease only after it is thawed.
         let number = number.or_else(|| self.incidents.just_repaired(self.now));
         let number = number.unwrap_or_else(|| {
             self.incidents.add_cause(self.now, StepKind::LostContact, Item::named(name))
         });
+
         if let Some(node) = self.nodes.get_mut(name) {
             node.incident = Some(number);
         }
@@ -671,6 +732,7 @@ impl HistoryState {
             self.membership().map_or((0, 0), |known| (known.detection_ms, known.grace_ms));
         let report = self.nodes.get(name).and_then(NodeTrack::current_report);
         let is_unplugged = report.is_some_and(|report| report.is_cut_off_from_clients);
+
         let is_own_link = |link: &(String, String)| {
             (link.0 == name || link.1 == name)
                 && self.is_running(&link.0)
@@ -722,6 +784,7 @@ impl HistoryState {
         let had_quorum = |status| {
             matches!(status, QuorumStatus::Kept | QuorumStatus::Forced | QuorumStatus::InGrace)
         };
+
         if let (WitnessStatus::Held, Some(host)) = &witness
             && self.witness.last().is_some_and(|last| *last != witness)
             && matches!(before, Some(QuorumStatus::InGrace | QuorumStatus::Lost))
@@ -729,6 +792,7 @@ impl HistoryState {
         {
             self.incidents.add(number, self.now, StepKind::WitnessWon, Item::named(host));
         }
+
         if votes.status == QuorumStatus::Lost && before.is_some_and(had_quorum) {
             let number = self.latest_fault_in_force();
             let number = number.unwrap_or_else(|| {
@@ -748,6 +812,7 @@ impl HistoryState {
         {
             self.incidents.add(number, self.now, StepKind::QuorumBack, Item::default());
         }
+
         self.has_had_quorum |= votes.status != QuorumStatus::Lost;
         self.witness.set(self.now, witness);
         self.votes.set(self.now, votes);
@@ -755,6 +820,7 @@ impl HistoryState {
 
     fn assess_witness(&self, membership: &Membership) -> (WitnessStatus, Option<String>) {
         let Some(witness) = &membership.witness else { return (WitnessStatus::Absent, None) };
+
         // A node that has lost the device believes for a moment that it holds it, so the latest
         // claim counts.
         let claims = || {
@@ -768,6 +834,7 @@ impl HistoryState {
         if let Some((name, _)) = claims().max_by_key(rank) {
             return (WitnessStatus::Held, Some(name.clone()));
         }
+
         match witness.host.as_ref().and_then(|host| self.nodes.get(host)).map(|node| node.evidence)
         {
             Some(Evidence::ReplicatedState) => (WitnessStatus::Held, witness.host.clone()),
@@ -783,26 +850,30 @@ impl HistoryState {
         membership: &Membership,
         witness: &(WitnessStatus, Option<String>),
     ) -> Votes {
+        let (witness_status, witness_host) = witness;
+        let is_witness_held = *witness_status == WitnessStatus::Held;
         let has_witness_vote = membership.witness.as_ref().is_some_and(|witness| witness.has_vote);
+
         let voters =
             || membership.nodes.iter().filter(|member| member.has_vote).map(|member| &member.name);
-        let total = voters().count() + usize::from(has_witness_vote) + membership.orphaned_votes;
+        let mut names: Vec<String> = voters().cloned().collect();
+        if has_witness_vote {
+            names.push(WITNESS.to_owned());
+        }
+        let total = names.len() + membership.orphaned_votes;
+
         let votes_of = |is_on_side: &dyn Fn(&String, &NodeTrack) -> bool| {
             let is_present =
-                |name: &&String| self.nodes.get(*name).is_some_and(|node| is_on_side(name, node));
-            let holder = witness
-                .1
-                .as_ref()
-                .filter(|_| has_witness_vote && witness.0 == WitnessStatus::Held)
-                .filter(is_present);
-            voters()
-                .filter(is_present)
-                .cloned()
-                .chain(holder.map(|_| WITNESS.to_owned()))
-                .collect::<Vec<_>>()
+                |name: &String| self.nodes.get(name).is_some_and(|node| is_on_side(name, node));
+            let mut present: Vec<String> =
+                voters().filter(|name| is_present(name)).cloned().collect();
+            if has_witness_vote && is_witness_held && witness_host.as_ref().is_some_and(is_present)
+            {
+                present.push(WITNESS.to_owned());
+            }
+            present
         };
-        let names: Vec<String> =
-            voters().cloned().chain(has_witness_vote.then(|| WITNESS.to_owned())).collect();
+
         let has_lease = |node: &NodeTrack| {
             node.quorate_lineage().is_some() || node.evidence == Evidence::ReplicatedState
         };
@@ -817,6 +888,7 @@ impl HistoryState {
                 votes_of(&|_, node| (has_lease(node) || is_in_grace(node)) && is_of_lineage(node));
             return Votes { status, total, voters: names, present };
         }
+
         let sides = self.nodes.values().filter_map(NodeTrack::current_report).map(|report| {
             votes_of(&|name, node| {
                 !report.unheard.contains(name) && !node.is_ended() && !node.is_frozen()
@@ -828,14 +900,18 @@ impl HistoryState {
             voters: names,
             present: sides.max_by_key(Vec::len).unwrap_or_default(),
         };
+
         let is_unknown = |node: &NodeTrack| node.status() == Some(NodeStatus::Unknown);
-        let unknown = votes_of(&|_, node| is_unknown(node)).len()
-            + usize::from(has_witness_vote && witness.0 != WitnessStatus::Held);
+        let mut unknown = votes_of(&|_, node| is_unknown(node)).len();
+        if has_witness_vote && !is_witness_held {
+            unknown += 1;
+        }
         if self.nodes.values().any(is_in_grace) {
             votes.status = QuorumStatus::InGrace;
         } else if self.nodes.values().any(is_unknown) && unknown >= votes.needed() {
             votes.status = QuorumStatus::Unknown;
         }
+
         votes
     }
 }

@@ -20,7 +20,7 @@ use super::record::{
 };
 use crate::lookup::node_name;
 
-/// How often a node looks whom it hears, unless its membership phase changes.
+/// How often a node checks which nodes it can hear, unless its membership phase changes.
 const HEARING_INTERVAL: Millis = Millis(50);
 /// The most reasons that are recorded for a decision; there is one for each node.
 const MAX_REASONS: usize = 8;
@@ -77,11 +77,13 @@ impl NodeObserver {
         {
             self.fatal_error = Some(reason.clone());
         }
+
         let is_first = self.status.is_none();
         if is_first {
             records.push(Record { at: at.0, fact: Fact::RecordsBegin { node: self.node.clone() } });
         }
         self.observe_status(at, now, engine, records);
+
         let record = |resource, activity, failure| Record {
             at: at.0,
             fact: Fact::Resource { node: self.node.clone(), resource, activity, failure },
@@ -99,7 +101,8 @@ impl NodeObserver {
     }
 
     fn observe_status(&mut self, at: Time, now: Time, engine: &Engine, records: &mut Vec<Record>) {
-        let (state, config) = (engine.state(), engine.config());
+        let state = engine.state();
+        let config = engine.config();
         let holds_witness = engine.witness_host().is_some_and(|(host, _)| host == config.node);
         let status = LocalStatus {
             phase: engine.membership_phase(),
@@ -107,13 +110,16 @@ impl NodeObserver {
             holds_witness,
             is_cut_off_from_clients: engine.is_cut_off_from_clients(),
         };
+
         let is_same = self.status.replace(status) == Some(status);
         if is_same && now.since(self.listened_at) < HEARING_INTERVAL {
             return;
         }
+
         let detection = state.config.detection_time();
         // A node that was frozen has heard nobody, which says nothing about the others.
-        let has_listened = now.since(std::mem::replace(&mut self.listened_at, now)) < detection;
+        let has_listened = now.since(self.listened_at) < detection;
+        self.listened_at = now;
         let is_unheard =
             |id: &NodeId| engine.last_heard(*id).is_none_or(|heard| now.since(heard) >= detection);
         let unheard: Vec<NodeId> = state.nodes.keys().copied().filter(is_unheard).collect();
@@ -121,6 +127,7 @@ impl NodeObserver {
         if is_same && has_listened && unheard == self.unheard {
             return;
         }
+
         // A new node may have the id of an evicted one, whose last heartbeat is not its own.
         let has_joined =
             |id: &NodeId| state.nodes.get(id).is_some_and(|node| node.state != NodeState::Joining);
@@ -133,6 +140,7 @@ impl NodeObserver {
                 fact: Fact::LastHeard { node: node_name(state, *id) },
             });
         }
+
         let report = NodeReport {
             phase: status.phase,
             lineage: config.lineage,
@@ -173,6 +181,7 @@ impl StateObserver {
         {
             return;
         }
+
         let before = self.state.replace(engine.snapshot());
         let before = before.as_deref();
         let lineage = engine.config().lineage;
@@ -182,9 +191,11 @@ impl StateObserver {
                 fact: Fact::Replicated { version: Version { lineage, index }, object },
             });
         };
+
         if before.is_none() {
             push(state.applied, Replicated::Roles(state.groups.keys().copied().collect()));
         }
+
         // Another node may have recorded a state in between, which this one has to supersede even
         // if it looks unchanged here.
         let has_skipped = before.is_none_or(|before| before.applied + 1 < state.applied);
@@ -197,6 +208,7 @@ impl StateObserver {
                 push(state.applied, Replicated::Membership(membership));
             }
         }
+
         let decisions = decisions(effects);
         let policy_notices = policy_notices(effects);
         for id in changed_groups(before, state) {
@@ -205,6 +217,7 @@ impl StateObserver {
                 push(state.applied, Replicated::RoleDeleted(id));
                 continue;
             };
+
             let mut role = role(state, group);
             let is_unchanged = self.roles.insert(id, role.clone()).as_ref() == Some(&role);
             // A role looks the same before and after a terminated resource's restart is scheduled.
@@ -212,6 +225,7 @@ impl StateObserver {
             if is_unchanged && role.failure_decision.is_none() && !has_skipped {
                 continue;
             }
+
             let mut last_move = None;
             for notice in decisions.get(role.name.as_str()).into_iter().flatten() {
                 role.reasons.extend(notice.reasons.iter().take(MAX_REASONS).cloned());
@@ -222,6 +236,7 @@ impl StateObserver {
                     ));
                 }
             }
+
             // A node that catches up applies moves that are long over. Under their own index they
             // are known to be old.
             match last_move.filter(|(kind, _)| role.moving != Some(*kind)) {
@@ -271,6 +286,7 @@ fn failure_decision(role: &Role, notices: &[&Notice]) -> Option<FailureDecision>
         if !is_relevant {
             continue;
         }
+
         decision.is_restart |= is_restart;
         for reason in notice.reasons.iter().take(MAX_REASONS) {
             if !decision.reasons.contains(reason) {
@@ -278,6 +294,7 @@ fn failure_decision(role: &Role, notices: &[&Notice]) -> Option<FailureDecision>
             }
         }
     }
+
     (!decision.reasons.is_empty()).then_some(decision)
 }
 
@@ -308,6 +325,7 @@ fn has_config_changed(before: &ClusterState, after: &ClusterState) -> bool {
 /// The groups that may have changed, deleted ones included.
 fn changed_groups(before: Option<&ClusterState>, after: &ClusterState) -> BTreeSet<Guid> {
     let Some(before) = before else { return after.groups.keys().copied().collect() };
+
     let mut changed = BTreeSet::new();
     for (old, new) in before.groups.diff(&after.groups).into_iter().filter(|(old, new)| old != new)
     {
@@ -318,6 +336,7 @@ fn changed_groups(before: Option<&ClusterState>, after: &ClusterState) -> BTreeS
     {
         changed.extend(old.into_iter().chain(new).map(|resource| resource.group));
     }
+
     if has_config_changed(before, after) {
         changed.extend(after.groups.keys());
     }
@@ -346,6 +365,7 @@ fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membersh
         is_superseded: state.needs_prevent_quorum(node),
         has_vote: voters.contains(&node.voter),
     };
+
     let is_impaired = |network: &&Network| {
         let has_failed =
             |node: &NodeId| state.interface_state(network, *node) == InterfaceState::Failed;
@@ -356,7 +376,13 @@ fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membersh
         state.nodes.values().any(|node| node.voter == voter)
             || state.quorum.witness.iter().any(|witness| witness.voter == voter)
     };
-    let networks = state.config.networks.iter().filter(|_| state.config.networks.len() > 1);
+    let networks = &state.config.networks;
+    let impaired_networks = if networks.len() > 1 {
+        networks.iter().filter(is_impaired).map(|network| network.name.clone()).collect()
+    } else {
+        Vec::new()
+    };
+
     Membership {
         nodes: state.nodes.values().map(member).collect(),
         witness: state.quorum.witness.as_ref().map(|witness| Witness {
@@ -367,10 +393,7 @@ fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membersh
         detection_ms: state.config.detection_time().0,
         detection_rule: Some(state.config.heartbeats().describe()),
         grace_ms: state.config.heartbeats().grace_timeout().0,
-        impaired_networks: networks
-            .filter(is_impaired)
-            .map(|network| network.name.clone())
-            .collect(),
+        impaired_networks,
     }
 }
 
@@ -380,18 +403,18 @@ fn role(state: &ClusterState, group: &Group) -> Role {
             resource.state,
             ResourceState::Failed | ResourceState::DelayRestartingResource
         );
+        let last_failure = if has_failed { resource.last_cause.as_ref() } else { None };
         RoleResource {
             id: resource.id,
             name: resource.config.name.clone(),
             is_top_level,
             is_wanted: state.is_wanted(resource) && !group.deleting,
             activity: Some(activity(resource.state)),
-            failure: describe(
-                resource.failing.as_ref().or(resource.last_cause.as_ref().filter(|_| has_failed)),
-            ),
+            failure: describe(resource.failing.as_ref().or(last_failure)),
             is_left_failed: resource.state == ResourceState::Failed && group.moving.is_none(),
         }
     };
+
     Role {
         id: group.id,
         name: group.config.name.clone(),
@@ -415,6 +438,7 @@ fn stop_reason(state: &ClusterState, group: &Group) -> Option<StopReason> {
     if group.awaits_host {
         return Some(StopReason::NoHost);
     }
+
     let is_wanted =
         |id: &Guid| state.resources.get(id).is_some_and(|provider| state.is_wanted(provider));
     let is_running = |resource: &&Resource| {
@@ -442,7 +466,7 @@ fn activity(state: ResourceState) -> Activity {
     }
 }
 
-/// The end of a lease is the node's trouble, and no failure of the resource.
+/// An expired lease is a problem of the node, not a failure of the resource.
 fn describe(failure: Option<&Cause>) -> Option<String> {
     failure.filter(|cause| **cause != Cause::LeaseLost).map(ToString::to_string)
 }

@@ -1,4 +1,5 @@
-//! [`History`]: what readers draw. All times are ms since 1970, by the clock of whoever gathered the records.
+//! The [`History`] that clients display. All times are ms since 1970, by the clock of whoever
+//! gathered the records.
 
 use std::fmt;
 

@@ -48,8 +48,8 @@ pub enum Fact {
     Node { node: String, report: NodeReport },
     /// From a node, about a resource on it. `failure` says why it has stopped, if it failed.
     Resource { node: String, resource: Guid, activity: Activity, failure: Option<String> },
-    /// From a node: this is the last time that it heard `node` before it missed it. It is recorded
-    /// only then.
+    /// From a node: the time of the last heartbeat that it received from `node`. Recorded only once
+    /// `node` has become silent.
     LastHeard { node: String },
     /// From any node or log: a part of the replicated state.
     Replicated { version: Version, object: Replicated },
@@ -152,7 +152,7 @@ pub struct Member {
     pub is_quarantined: bool,
     /// It, or the whole cluster, has been told to stop.
     pub is_leaving: bool,
-    /// Quorum was forced while it was away, and it has not joined since.
+    /// Quorum was forced without this node, and it has not joined since.
     pub is_superseded: bool,
     pub has_vote: bool,
 }
@@ -162,7 +162,7 @@ pub struct Member {
 pub enum MemberState {
     #[default]
     Up,
-    /// It has never been one.
+    /// It has never been a member.
     Joining,
     /// The others removed it, and it may still run something.
     Removed,
@@ -234,7 +234,7 @@ pub struct RoleResource {
     pub is_top_level: bool,
     /// It should be online.
     pub is_wanted: bool,
-    /// What it does on the owner, as far as the cluster has been told; `None`: not known.
+    /// Its activity as last reported by the owner; `None`: not known.
     pub activity: Option<Activity>,
     /// Why it failed, while it waits for its restart or is left failed.
     pub failure: Option<String>,
@@ -254,11 +254,11 @@ pub enum Process {
     ServiceFrozen,
     /// They were killed on purpose.
     Killed,
-    /// The service alone was. Its resources run as those of a frozen one do.
+    /// Only the service was killed. Its resources keep running, as with `ServiceFrozen`.
     ServiceKilled,
-    /// The service has ended by itself, and nobody asked it to.
+    /// The service has exited unexpectedly.
     Crashed,
-    /// The service has ended because it was asked to, or in order to start again.
+    /// The service has exited on request, or in order to restart.
     Stopped,
 }
 

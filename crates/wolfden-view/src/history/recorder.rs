@@ -72,8 +72,9 @@ impl Recorder {
     pub(super) fn append(&mut self, records: Vec<Record>) {
         self.weight += records.iter().map(Record::weight).sum::<usize>();
         self.records.extend(records);
-        // The records of one step go together: a part of them is no state that the cluster ever
-        // had.
+
+        // The records of one step are dropped together, because a subset describes a state that the
+        // cluster never had.
         while let Some(first) = self.records.front()
             && (self.weight > MAX_RECORDS || self.dropped.count > 0 && first.at <= self.dropped.at)
             && let Some(record) = self.records.pop_front()
@@ -96,6 +97,7 @@ impl Recorder {
         let skipped =
             usize::try_from(known.saturating_sub(self.dropped.count)).unwrap_or(usize::MAX);
         records.extend(self.records.iter().skip(skipped).cloned());
+
         let next = RecordCursor {
             incarnation: self.incarnation,
             count: self.dropped.count + self.records.len() as u64,
@@ -108,13 +110,14 @@ impl CompactedState {
     fn add(&mut self, record: Record) {
         self.count += 1;
         self.at = self.at.max(record.at);
+
         match record.fact {
             report @ Fact::Node { .. } => self.report = Some(report),
             Fact::Resource { resource, activity: Activity::Stopped, .. } => {
-                _ = self.resources.remove(&resource)
+                self.resources.remove(&resource);
             }
             Fact::Resource { resource, activity, .. } => {
-                _ = self.resources.insert(resource, activity)
+                self.resources.insert(resource, activity);
             }
             Fact::Replicated { version, object } => {
                 self.version = version;
@@ -148,6 +151,7 @@ impl CompactedState {
             activity: *activity,
             failure: None,
         });
+
         let facts = replicated
             .chain([Fact::RecordsBegin { node: node.to_owned() }])
             .chain(self.report.clone());

@@ -33,10 +33,10 @@ pub(super) struct RoleTrack {
     is_outage_certain: bool,
     /// During an outage: it has been given to another node, and has not started there yet.
     is_reassigned: bool,
-    /// The incident that is stopping it, or has.
+    /// The incident that is stopping the role, or has stopped it.
     incident: Option<u64>,
-    /// During an outage: the later incident that has moved it, and tells the further attempts to
-    /// start it.
+    /// During an outage: the later incident that has moved the role, and reports the further
+    /// attempts to start it.
     later_incident: Option<u64>,
     /// It was taken offline while it served, and does not serve again yet.
     offline: Option<OfflineRequest>,
@@ -44,7 +44,7 @@ pub(super) struct RoleTrack {
     reasons: Vec<String>,
     /// The restart policy's latest decision and its reasons, until a step reports them.
     failure_reasons: Option<(StepKind, Vec<String>)>,
-    /// The latest that the replicated state has had since the last update.
+    /// The latest stop reason in the replicated state since the last update.
     stop_reason: Option<StopReason>,
 }
 
@@ -71,8 +71,9 @@ struct ResourceTrack {
     /// It has been online as a top-level resource and is still wanted, so the role does not serve
     /// without it.
     is_essential: bool,
-    /// Its failure is in an incident. Both its node and the replicated state tell of it.
-    is_failure_told: bool,
+    /// Its failure is already in an incident. Both its node and the replicated state report the
+    /// failure.
+    is_failure_reported: bool,
     /// The replicated state has a failure.
     has_failure: bool,
 }
@@ -85,7 +86,7 @@ pub(super) struct Placement {
     pub(super) also_on: Vec<String>,
 }
 
-/// The roles by what the headline says about them, so that it need not look at all.
+/// The roles indexed by what the headline says about them, to avoid scanning all roles.
 #[derive(Clone, Debug, Default)]
 pub(super) struct RoleCounts {
     pub(super) by_status: BTreeMap<RoleStatus, BTreeSet<Guid>>,
@@ -124,7 +125,7 @@ impl RoleTrack {
         self.outages.back().filter(|outage| outage.to.is_none())
     }
 
-    /// The incident that tells what happens to it at present.
+    /// The incident to which the role's next steps belong.
     fn current_incident(&self) -> Option<u64> {
         self.later_incident.or(self.open_outage().map(|outage| outage.incident)).or(self.incident)
     }
@@ -139,7 +140,8 @@ impl RoleTrack {
     }
 
     pub(super) fn lane(&self, id: Guid, now: u64) -> Option<RoleLane> {
-        let (spans, outages) = (to_spans(&self.spans, now), self.outages.iter().cloned().collect());
+        let spans = to_spans(&self.spans, now);
+        let outages = self.outages.iter().cloned().collect();
         self.status().map(|_| RoleLane {
             name: self.name.clone(),
             id: id.to_string(),
@@ -198,6 +200,7 @@ impl RoleTrack {
                 }
             }
         }
+
         let (ms, name, activity) =
             transitions.into_iter().max().filter(|(ms, ..)| *ms >= MIN_SLOW_RESOURCE_MS)?;
         Some(format!(
@@ -217,8 +220,8 @@ impl RoleTrack {
             && self.resources.get(&resource.id).is_some_and(|track| track.is_essential)
     }
 
-    /// What the role does on a node where its resources do this; `None`: it neither serves nor
-    /// starts there.
+    /// The role's status on a node where its resources have these `activities`; `None` if the role
+    /// neither serves nor starts there.
     fn status_on(
         &self,
         role: &Role,
@@ -229,6 +232,7 @@ impl RoleTrack {
         let all = || role.resources.iter().zip(activities.iter().copied());
         let counted = || all().filter(|(resource, _)| self.counts(resource));
         let is_up = |activity| matches!(activity, Activity::Online | Activity::Stopping);
+
         let is_missing =
             all().any(|(resource, activity)| self.is_essential(resource) && !is_up(activity));
         if !is_missing && counted().any(|(_, activity)| is_up(activity)) {
@@ -237,24 +241,26 @@ impl RoleTrack {
                 || all().any(|(resource, activity)| {
                     self.is_essential(resource) && activity == Activity::Stopping
                 });
-            return Some(match () {
-                () if is_stopping => RoleStatus::Stopping,
-                () if counted().all(|(_, activity)| activity == Activity::Online) => {
-                    RoleStatus::Online
-                }
-                () => RoleStatus::Partial,
-            });
+            return if is_stopping {
+                Some(RoleStatus::Stopping)
+            } else if counted().all(|(_, activity)| activity == Activity::Online) {
+                Some(RoleStatus::Online)
+            } else {
+                Some(RoleStatus::Partial)
+            };
         }
+
         // Between one resource's Online and the next one's, the nodes have to agree. A paused node
         // starts only the witness.
-        let goes_on = self.status() == Some(RoleStatus::Starting)
+        let is_still_starting = self.status() == Some(RoleStatus::Starting)
             && !is_paused
             && self.node().is_some_and(|last| last == node)
             && activities.contains(&Activity::Online)
             && !activities.contains(&Activity::Stopping)
             && role.resources.iter().all(|resource| resource.failure.is_none())
             && counted().any(|(resource, _)| resource.is_wanted);
-        (goes_on || activities.contains(&Activity::Starting)).then_some(RoleStatus::Starting)
+        (is_still_starting || activities.contains(&Activity::Starting))
+            .then_some(RoleStatus::Starting)
     }
 }
 
@@ -272,8 +278,8 @@ fn to_spans(spans: &Spans<Placement>, now: u64) -> Vec<RoleSpan> {
 /// What the records say about a role's resources.
 #[derive(Default)]
 struct RoleActivity {
-    /// For each node on which any is not stopped, the activities of all in order. The owner comes
-    /// first.
+    /// For each node on which any resource is not stopped, the activities of all resources in
+    /// order. The owner comes first.
     nodes: Vec<(String, Vec<Activity>)>,
     /// A node on which they may run unseen.
     unseen_on: Option<String>,
@@ -296,6 +302,7 @@ impl RoleActivity {
             .filter_map(|(node, activities)| Some((status_on(node, activities)?, node)))
             .collect();
         found.sort_by_key(|(status, _)| !status.is_serving());
+
         let mut up = found.iter().filter(|(status, _)| status.is_up());
         let (status, node) = match (up.next().or(found.first()), &self.unseen_on) {
             (Some((status, node)), _) => (*status, Some(*node)),
@@ -315,12 +322,12 @@ fn idle_status<'a>(
     is_wanted: bool,
     mut resources: impl Iterator<Item = &'a RoleResource>,
 ) -> RoleStatus {
-    match is_wanted {
-        false => RoleStatus::Offline,
-        true if resources.any(|resource| resource.is_wanted && resource.is_left_failed) => {
-            RoleStatus::Failed
-        }
-        true => RoleStatus::Away,
+    if !is_wanted {
+        RoleStatus::Offline
+    } else if resources.any(|resource| resource.is_wanted && resource.is_left_failed) {
+        RoleStatus::Failed
+    } else {
+        RoleStatus::Away
     }
 }
 
@@ -340,16 +347,17 @@ impl HistoryState {
         {
             return;
         }
+
         let nodes = self.activities.entry(resource).or_default();
         let was_active = nodes.remove(node).is_some();
-        // A thawed node stops what its lease has ended long ago.
-        if activity != Activity::Stopped
-            && (was_active || activity != Activity::Stopping || self.from.is_none())
-        {
+        // A thawed node stops resources that have counted as stopped since its lease expired.
+        let is_late_stop = activity == Activity::Stopping && !was_active && self.from.is_some();
+        if activity != Activity::Stopped && !is_late_stop {
             nodes.insert(node.to_owned(), activity);
         } else if nodes.is_empty() {
             self.activities.remove(&resource);
         }
+
         let Some(role) = self.role_of.get(&resource).copied() else { return };
         self.dirty_roles.insert(role);
         if activity == Activity::Starting
@@ -357,17 +365,18 @@ impl HistoryState {
                 self.roles.get_mut(&role).and_then(|track| track.resources.get_mut(&resource))
         {
             // A start may be over before the next update.
-            known.is_failure_told = false;
+            known.is_failure_reported = false;
         }
-        if let Some(failure) = failure.filter(|_| was_active) {
+
+        if was_active && let Some(failure) = failure {
             self.add_failure(role, resource, node, failure);
         }
     }
 
-    /// Takes the resources that `is_meant` chooses as stopped on a node.
-    pub(super) fn forget_activities(&mut self, node: &str, is_meant: impl Fn(Guid) -> bool) {
+    /// Marks the resources that `is_selected` accepts as stopped on a node.
+    pub(super) fn forget_activities(&mut self, node: &str, is_selected: impl Fn(Guid) -> bool) {
         self.activities.retain(|resource, nodes| {
-            if is_meant(*resource) && nodes.remove(node).is_some() {
+            if is_selected(*resource) && nodes.remove(node).is_some() {
                 self.dirty_roles.extend(self.role_of.get(resource));
             }
             !nodes.is_empty()
@@ -383,6 +392,7 @@ impl HistoryState {
                 is_lease_over && !role.may_run_isolated || !self.may_run_unseen(role, node)
             })
         };
+
         let ended: BTreeSet<Guid> =
             self.activities.keys().filter(|resource| has_ended(*resource)).copied().collect();
         self.forget_activities(node, |resource| ended.contains(&resource));
@@ -397,22 +407,25 @@ impl HistoryState {
             .is_none_or(|member| matches!(member.state, MemberState::Fenced | MemberState::Left));
         let is_agreed_active =
             || role.resources.iter().any(|resource| resource.activity != Some(Activity::Stopped));
+
         // The fence of a forced quorum proves nothing about the other side.
         let is_other_side = node.process.is_some()
             && node.report.as_ref().is_some_and(|report| report.lineage != self.lineage);
-        is_other_side
-            || role.owner.as_deref() == Some(name)
-                && (!is_fenced || role.may_run_isolated && is_agreed_active())
+        let is_owner = role.owner.as_deref() == Some(name);
+        let is_allowed = !is_fenced || (role.may_run_isolated && is_agreed_active());
+        is_other_side || (is_owner && is_allowed)
     }
 
     pub(super) fn mark_roles_on(&mut self, nodes: &BTreeSet<String>) {
         if nodes.is_empty() {
             return;
         }
+
         let is_owned =
             |track: &RoleTrack| track.owner.as_ref().is_some_and(|owner| nodes.contains(owner));
         self.dirty_roles
             .extend(self.roles.iter().filter(|(_, track)| is_owned(track)).map(|(id, _)| *id));
+
         let active =
             self.activities.iter().filter(|(_, on)| on.keys().any(|node| nodes.contains(node)));
         self.dirty_roles.extend(active.filter_map(|(resource, _)| self.role_of.get(resource)));
@@ -428,13 +441,14 @@ impl HistoryState {
             (is_unseen || track.status().is_some_and(RoleStatus::is_up))
                 && track.node().is_some_and(|on| on == node)
         };
+
         let mut names: Vec<String> =
             self.roles.values().filter(serves).map(|track| track.name.clone()).collect();
         names.sort();
         names
     }
 
-    /// Those of them that are not about to leave it.
+    /// The names of the roles that are up on a node and are not about to leave it.
     pub(super) fn roles_staying_on(&self, node: &str) -> Vec<String> {
         let is_moving = |name: &String| {
             self.roles.values().any(|track| track.name == *name && track.moving.is_some())
@@ -447,6 +461,7 @@ impl HistoryState {
     pub(super) fn on_role_record(&mut self, id: Guid, is_state_old: bool) {
         self.dirty_roles.insert(id);
         let role = self.agreed_role(id).cloned();
+
         if let Some(track) = self.roles.get_mut(&id) {
             let is_kept = |resource: &Guid| {
                 role.iter().flat_map(|role| &role.resources).any(|kept| kept.id == *resource)
@@ -458,6 +473,7 @@ impl HistoryState {
             }
             track.resources.retain(|resource, _| is_kept(resource));
         }
+
         let Some(role) = role else { return };
         let track = self.roles.entry(id).or_default();
         if track.name != role.name {
@@ -465,27 +481,40 @@ impl HistoryState {
             self.incidents.rename_role(&old, &role.name);
             self.counts.rename_role(&old, &role.name);
         }
-        let (mut failures, mut has_offline_request) = (Vec::new(), false);
+
+        let mut failures = Vec::new();
+        let mut has_offline_request = false;
         for resource in &role.resources {
             self.role_of.insert(resource.id, id);
             let known = track.resources.entry(resource.id).or_default();
             known.name.clone_from(&resource.name);
             known.is_essential &= resource.is_wanted;
-            has_offline_request |=
-                std::mem::replace(&mut known.is_wanted, resource.is_wanted) && !resource.is_wanted;
-            if !std::mem::replace(&mut known.has_failure, resource.failure.is_some()) {
-                failures.extend(resource.failure.as_ref().map(|failure| (resource.id, failure)));
+
+            has_offline_request |= known.is_wanted && !resource.is_wanted;
+            known.is_wanted = resource.is_wanted;
+
+            if !known.has_failure
+                && let Some(failure) = &resource.failure
+            {
+                failures.push((resource.id, failure));
             }
+            known.has_failure = resource.failure.is_some();
         }
+
         if let Some(decision) = &role.failure_decision {
             let step =
                 if decision.is_restart { StepKind::StartedAgain } else { StepKind::LeftFailed };
             track.failure_reasons = Some((step, decision.reasons.clone()));
         }
+
         track.stop_reason = role.stop_reason.clone().or(track.stop_reason.take());
         let owner = std::mem::replace(&mut track.owner, role.owner.clone());
         let is_new_move = std::mem::replace(&mut track.moving, role.moving) != role.moving;
-        let Some(owner) = owner.filter(|_| track.status().is_some()) else { return };
+        let Some(owner) = owner else { return };
+        if track.status().is_none() {
+            return;
+        }
+
         if is_state_old {
             let last = track.spans.last().filter(|last| last.status.is_up());
             let runs_there = last.is_some_and(|last| {
@@ -495,9 +524,12 @@ impl HistoryState {
             // does not concern it there.
             if runs_there && role.owner.as_ref() != Some(&owner) {
                 track.incident = None;
-                track.resources.values_mut().for_each(|resource| resource.is_failure_told = false);
+                for resource in track.resources.values_mut() {
+                    resource.is_failure_reported = false;
+                }
                 return;
             }
+
             let new_owner = role
                 .owner
                 .as_ref()
@@ -508,13 +540,14 @@ impl HistoryState {
             }
             return;
         }
-        failures
-            .into_iter()
-            .for_each(|(resource, failure)| self.add_failure(id, resource, &owner, failure));
+
+        for (resource, failure) in failures {
+            self.add_failure(id, resource, &owner, failure);
+        }
         if has_offline_request {
             self.on_offline_request(&role);
         }
-        if let Some(kind) = role.moving.filter(|_| is_new_move) {
+        if is_new_move && let Some(kind) = role.moving {
             self.on_move_started(&role, kind, &owner);
         }
         if role.owner.as_ref().is_some_and(|new| *new != owner) {
@@ -525,10 +558,12 @@ impl HistoryState {
     fn add_failure(&mut self, role: Guid, resource: Guid, node: &str, failure: &str) {
         let Some(track) = self.roles.get_mut(&role) else { return };
         let Some(failed) = track.resources.get_mut(&resource) else { return };
-        if std::mem::replace(&mut failed.is_failure_told, true) {
+        if std::mem::replace(&mut failed.is_failure_reported, true) {
             return;
         }
-        // A node without a lease ends its resources, and how they take that is no further fault.
+
+        // A node without a lease stops its resources. A failure during that stop is not a new
+        // fault.
         let phase = self.nodes.get(node).and_then(NodeTrack::phase);
         let is_stopping =
             failed.spans.last().is_some_and(|placement| placement.status == RoleStatus::Stopping);
@@ -537,19 +572,22 @@ impl HistoryState {
         {
             return;
         }
+
         let item = Item {
             node: node.to_owned(),
             detail: failure.to_owned(),
             roles: vec![track.name.clone()],
             ..Item::named(&failed.name)
         };
+
         let of_node =
             self.nodes.get(node).filter(|node| node.is_unhealthy()).and_then(|node| node.incident);
         let of_device =
             self.incidents.active_cuts.iter().find(|cut| cut.cuts.devices.contains(&item.name));
         match track.current_incident().or(of_node).or(of_device.map(|cut| cut.incident)) {
             Some(number) => {
-                self.incidents.add(*track.incident.insert(number), self.now, StepKind::Failed, item)
+                track.incident = Some(number);
+                self.incidents.add(number, self.now, StepKind::Failed, item);
             }
             None => {
                 track.incident = Some(self.incidents.add_cause(self.now, StepKind::Failed, item))
@@ -566,6 +604,7 @@ impl HistoryState {
         {
             return;
         }
+
         let item =
             Item { node: track.node().cloned().unwrap_or_default(), ..Item::named(&role.name) };
         let incident = self.incidents.add_cause(self.now, StepKind::OfflineAsked, item);
@@ -584,6 +623,7 @@ impl HistoryState {
         if track.open_outage().is_some() || !track.status().is_some_and(RoleStatus::is_serving) {
             return;
         }
+
         let step = match kind {
             MoveKind::Manual => StepKind::MoveAsked,
             MoveKind::Failback => StepKind::FailingBack,
@@ -600,6 +640,7 @@ impl HistoryState {
         why.extend(
             role.reasons.iter().filter(|reason| !why.contains(reason)).cloned().collect::<Vec<_>>(),
         );
+
         let Some(number) = track.current_incident() else { return };
         track.is_reassigned = true;
         let is_paused = role
@@ -617,7 +658,8 @@ impl HistoryState {
             why,
             ..Item::named(&role.name)
         };
-        // A role that was away already may be moved because of a later fault or drain.
+
+        // A role that was already unavailable may be moved because of a later fault or drain.
         let of_node = self
             .nodes
             .get(from)
@@ -625,6 +667,7 @@ impl HistoryState {
             .and_then(|node| node.incident);
         let later = of_node.filter(|later| *later > number && track.open_outage().is_some());
         track.later_incident = later.or(track.later_incident);
+
         // Its Terminate may outlast the fence.
         let is_still_there = track.status() == Some(RoleStatus::Stopping)
             && track.node().is_some_and(|on| on == from);
@@ -653,6 +696,7 @@ impl HistoryState {
             .flat_map(BTreeMap::keys);
         let others: BTreeSet<&String> =
             reporters.filter(|node| role.owner.as_ref() != Some(node)).collect();
+
         let is_agreed_active =
             role.resources.iter().any(|resource| resource.activity != Some(Activity::Stopped));
         let is_owner_paused = role
@@ -660,12 +704,14 @@ impl HistoryState {
             .as_ref()
             .and_then(|owner| self.nodes.get(owner))
             .is_some_and(NodeTrack::is_paused);
+
         let mut observed = RoleActivity { is_owner_paused, ..RoleActivity::default() };
         for name in role.owner.iter().chain(others) {
             let Some(node) = self.nodes.get(name) else { continue };
             if node.report.as_ref().is_some_and(|report| report.is_cut_off_from_clients) {
                 observed.unreachable.push(name.clone());
             }
+
             let was_reported =
                 role.resources.iter().any(|resource| reported(resource, name).is_some());
             let is_owner = role.owner.as_ref() == Some(name);
@@ -678,6 +724,7 @@ impl HistoryState {
                         .collect(),
                 )
             };
+
             let is_unseen = match node.evidence {
                 Evidence::OwnRecords => {
                     observed.nodes.push(activities(&|resource| reported(resource, name)));
@@ -697,6 +744,7 @@ impl HistoryState {
                 observed.unseen_on.get_or_insert_with(|| name.clone());
             }
         }
+
         observed
     }
 
@@ -707,6 +755,7 @@ impl HistoryState {
             .is_some_and(|role| role.resources.iter().any(|r| r.is_wanted && r.failure.is_some()));
         let stop_reason = role.and_then(|role| role.stop_reason.clone());
         let is_wanted = role.is_some_and(|role| track.is_wanted(role));
+
         let placement = match role {
             Some(role) => place(&mut track, role, &self.observe(role), self.now),
             None => Placement { status: RoleStatus::Deleted, node: None, also_on: Vec::new() },
@@ -716,6 +765,7 @@ impl HistoryState {
             id,
             has_failed_resource && placement.status.is_serving(),
         );
+
         if let Some(before) = track.spans.last().filter(|before| **before != placement).cloned() {
             self.follow_outage(&mut track, &before, &placement, is_wanted);
             self.counts.by_status.entry(before.status).or_default().remove(&id);
@@ -733,26 +783,28 @@ impl HistoryState {
             }
             track.changed_at = self.now;
         }
+
         self.follow_offline_request(id, &mut track, &placement);
         track.stop_reason = stop_reason;
         let is_settled = matches!(placement.status, RoleStatus::Online | RoleStatus::Partial)
-            && track.moving.is_none();
-        if is_settled && track.resources.values().all(|resource| !resource.is_failure_told)
-            || placement.status == RoleStatus::Offline
-        {
+            && track.moving.is_none()
+            && track.resources.values().all(|resource| !resource.is_failure_reported);
+        if is_settled || placement.status == RoleStatus::Offline {
             track.incident = None;
             track.failure_reasons = None;
         }
+
         if placement.status != RoleStatus::Deleted {
             self.counts.by_status.entry(placement.status).or_default().insert(id);
         }
         set_member(&mut self.counts.with_outage, id, track.open_outage().is_some());
         set_member(&mut self.counts.running_twice, id, !placement.also_on.is_empty());
+
         track.spans.set(self.now, placement);
         self.roles.insert(id, track);
     }
 
-    /// Notes when a role that was taken offline stops serving, and tells when it serves again.
+    /// Notes when a role that was taken offline stops serving, and reports when it serves again.
     fn follow_offline_request(&mut self, id: Guid, track: &mut RoleTrack, placement: &Placement) {
         let is_wanted = self.agreed_role(id).is_some_and(|role| track.is_wanted(role));
         if let Some(request) = &mut track.offline {
@@ -763,19 +815,25 @@ impl HistoryState {
                 request.offline_at.get_or_insert(self.now);
             }
         }
+
         if !placement.status.is_serving() {
             if let Some(request) = &mut track.offline {
                 request.stopped_at.get_or_insert(self.now);
             }
             return;
         }
+
+        if !is_wanted {
+            return;
+        }
         let Some(OfflineRequest { incident, stopped_at: Some(at), is_restart, .. }) =
-            track.offline.take_if(|_| is_wanted)
+            track.offline.take()
         else {
             return;
         };
-        let (node, detail) =
-            (placement.node.clone().unwrap_or_default(), format_duration(self.now - at));
+
+        let node = placement.node.clone().unwrap_or_default();
+        let detail = format_duration(self.now - at);
         self.incidents.add(
             incident,
             self.now,
@@ -806,6 +864,7 @@ impl HistoryState {
             | RoleStatus::Empty
             | RoleStatus::Deleted => false,
         };
+
         let from_node = before.node.clone().unwrap_or_default();
         let is_drained = track.moving == Some(MoveKind::Drain);
         let of_node = self
@@ -816,6 +875,7 @@ impl HistoryState {
         if after.status == RoleStatus::Stopping {
             track.incident = track.incident.or(of_node);
         }
+
         if before.status.is_serving() && is_out {
             let known = of_node
                 .max(track.incident)
@@ -823,6 +883,7 @@ impl HistoryState {
             let incident =
                 known.unwrap_or_else(|| self.find_cause(track, &from_node, after.status));
             self.incidents.begin_outage(incident, &track.name, self.now);
+
             if track.outages.len() == MAX_OUTAGES {
                 track.outages.pop_front();
             }
@@ -836,10 +897,13 @@ impl HistoryState {
             });
             track.is_outage_certain = false;
         }
+
         let item =
             Item { node: after.node.clone().unwrap_or_default(), ..Item::named(&track.name) };
         let Some(outage) = track.outages.back_mut().filter(|outage| outage.to.is_none()) else {
-            if let Some(number) = track.incident.filter(|_| after.status == RoleStatus::Failed) {
+            if after.status == RoleStatus::Failed
+                && let Some(number) = track.incident
+            {
                 let reasons = track.take_failure_reasons(StepKind::LeftFailed);
                 self.incidents.add(
                     number,
@@ -850,10 +914,15 @@ impl HistoryState {
             }
             return;
         };
+
         let number = track.later_incident.unwrap_or(outage.incident);
         if is_out {
-            outage.is_exact &= after.status != RoleStatus::Unknown;
-            track.is_outage_certain |= after.status != RoleStatus::Unknown;
+            if after.status == RoleStatus::Unknown {
+                outage.is_exact = false;
+            } else {
+                track.is_outage_certain = true;
+            }
+
             if after.status == RoleStatus::Failed {
                 let reasons = track.take_failure_reasons(StepKind::LeftFailed);
                 self.incidents.add(
@@ -875,9 +944,13 @@ impl HistoryState {
             }
             return;
         }
-        (outage.to, outage.to_node) =
-            (Some(self.now), after.node.clone().filter(|_| after.status.is_serving()));
-        (track.incident, track.later_incident, track.is_reassigned) = (None, None, false);
+
+        outage.to = Some(self.now);
+        outage.to_node = if after.status.is_serving() { after.node.clone() } else { None };
+        track.incident = None;
+        track.later_incident = None;
+        track.is_reassigned = false;
+
         let may_have_served =
             !track.is_outage_certain && outage.to_node.as_ref() == Some(&outage.from_node);
         if outage.from == self.now || may_have_served {
@@ -885,6 +958,7 @@ impl HistoryState {
             track.outages.pop_back();
             return;
         }
+
         self.incidents.end_outage(&track.name, outage);
         let outage = outage.clone();
         let reasons = track.describe_slowest_resource(outage.from, self.now).into_iter().collect();
@@ -895,8 +969,9 @@ impl HistoryState {
             kind,
             Item { outage: Some(outage.clone()), reasons, ..item },
         );
-        (self.counts.last_outage, self.counts.last_offline) =
-            (Some((track.name.clone(), outage)), None);
+
+        self.counts.last_outage = Some((track.name.clone(), outage));
+        self.counts.last_offline = None;
     }
 
     /// The incident for an outage that begins although neither the role nor its node is in one.
@@ -907,10 +982,15 @@ impl HistoryState {
         if let Some(status @ (NodeStatus::InGrace | NodeStatus::NoQuorum)) = status {
             return self.incident_of_node(node, status);
         }
+
         let is_unhealthy = self.nodes.get(node).is_some_and(NodeTrack::is_unhealthy);
-        if let Some(detail) = track.describe_stop_reason().filter(|_| !is_unhealthy) {
-            let (kind, item) = (StepKind::StoppedByPolicy, Item { detail, ..item });
-            let is_preemptor = |other: &&RoleTrack| matches!(&track.stop_reason, Some(StopReason::Preempted { by }) if *by == other.name);
+        if !is_unhealthy && let Some(detail) = track.describe_stop_reason() {
+            let kind = StepKind::StoppedByPolicy;
+            let item = Item { detail, ..item };
+            let is_preemptor = |other: &&RoleTrack| {
+                matches!(&track.stop_reason, Some(StopReason::Preempted { by })
+                    if *by == other.name)
+            };
             let of_preemptor =
                 self.roles.values().find(is_preemptor).and_then(RoleTrack::open_outage);
             let Some(number) = of_preemptor.map(|outage| outage.incident) else {
@@ -919,13 +999,14 @@ impl HistoryState {
             self.incidents.add(number, self.now, kind, item);
             return number;
         }
-        // What stops without being told to, and without a failure, has come to the end of its
-        // node's lease.
+
+        // A role that stops without a request or a failure has reached the end of its node's lease.
         let is_lease_over = after != RoleStatus::Stopping || is_unhealthy;
-        let known = self
-            .fault_that_isolates(node)
-            .or(self.incidents.just_repaired(self.now))
-            .filter(|_| is_lease_over);
+        let known = if is_lease_over {
+            self.fault_that_isolates(node).or(self.incidents.just_repaired(self.now))
+        } else {
+            None
+        };
         known.unwrap_or_else(|| self.incidents.add_cause(self.now, StepKind::Interrupted, item))
     }
 }
@@ -939,6 +1020,7 @@ fn place(track: &mut RoleTrack, role: &Role, observed: &RoleActivity, now: u64) 
             also_on: Vec::new(),
         };
     }
+
     for (index, resource) in role.resources.iter().enumerate() {
         let idle = idle_status(resource.is_wanted, [resource].into_iter());
         let placement = observed.place(role, idle, |_, activities| match activities[index] {
@@ -947,17 +1029,22 @@ fn place(track: &mut RoleTrack, role: &Role, observed: &RoleActivity, now: u64) 
             Activity::Online => Some(RoleStatus::Online),
             Activity::Stopping => Some(RoleStatus::Stopping),
         });
+
         let Some(known) = track.resources.get_mut(&resource.id) else { continue };
         // Where a history begins with a failure, as in the copy of a cluster, the resource is taken
         // to have served before.
         let has_served = placement.status == RoleStatus::Online
             || placement.status == RoleStatus::Failed && track.spans.last().is_none();
         known.is_essential |= resource.is_top_level && resource.is_wanted && has_served;
+
         let is_starting_anew =
             placement.status == RoleStatus::Starting && known.spans.last() != Some(&placement);
-        known.is_failure_told &= !is_starting_anew && resource.is_wanted;
+        if is_starting_anew || !resource.is_wanted {
+            known.is_failure_reported = false;
+        }
         known.spans.set(now, placement);
     }
+
     let is_wanted = track.is_wanted(role);
     let is_owner_unknown = role.owner.is_none() && is_wanted;
     let idle = if is_owner_unknown {
@@ -965,6 +1052,7 @@ fn place(track: &mut RoleTrack, role: &Role, observed: &RoleActivity, now: u64) 
     } else {
         idle_status(is_wanted, role.resources.iter())
     };
+
     observed.place(role, idle, |node, activities| {
         let status = track.status_on(role, node, activities, observed.is_owner_paused)?;
         let is_unreachable = observed.unreachable.iter().any(|name| name == node);

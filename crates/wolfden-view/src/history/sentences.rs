@@ -18,6 +18,7 @@ impl Draft {
     /// `None` if it has no step.
     pub(super) fn describe(&self, is_open: bool, now: u64) -> Option<Incident> {
         let first = self.steps.first()?;
+
         // The title has the causes up to the first consequence, one clause for each kind.
         let mut leading = vec![first.clone()];
         let is_leading = |step: &&Step| {
@@ -39,6 +40,7 @@ impl Draft {
                 None => leading.push(step.clone()),
             }
         }
+
         let moves = self.moves();
         let is_move = first.kind == StepKind::MoveAsked && !moves.is_empty();
         let is_restarted = |role: &Item| {
@@ -47,6 +49,7 @@ impl Draft {
         };
         let is_restart =
             first.kind == StepKind::OfflineAsked && leading[0].items.iter().all(is_restarted);
+
         let title = if is_move {
             describe_moves(&moves)
         } else if is_restart {
@@ -54,15 +57,17 @@ impl Draft {
         } else {
             list(leading.iter().map(Step::clause).collect())
         };
+
         let lengths = self
             .ended
             .values()
             .map(|outage| outage.length(now))
-            .chain(self.away.values().map(|from| now - from));
+            .chain(self.unavailable.values().map(|from| now - from));
         let causes = self.steps.iter().filter(|step| step.kind.phase() == IncidentPhase::Cause);
         let taken_offline = self.items(StepKind::OfflineAsked).map(|item| &item.name);
         let affected: BTreeSet<&String> =
-            self.away.keys().chain(self.ended.keys()).chain(taken_offline).collect();
+            self.unavailable.keys().chain(self.ended.keys()).chain(taken_offline).collect();
+
         Some(Incident {
             number: self.number,
             from: first.at,
@@ -117,22 +122,27 @@ impl Draft {
     /// What followed from the `leading` steps, which the title has.
     fn summary(&self, leading: &[Step], moves: &[&Item]) -> String {
         let has = |kind| self.steps.iter().skip(1).any(|step| step.kind == kind);
+
         let moved: BTreeSet<&String> = self.moves().into_iter().map(|item| &item.name).collect();
         let is_restarted = |(name, outage): &(&String, &Outage)| {
             outage.to_node.as_ref() == Some(&outage.from_node)
                 && !moved.contains(name)
-                && !self.away.contains_key(*name)
+                && !self.unavailable.contains_key(*name)
         };
         let restarted: Vec<&String> =
             self.ended.iter().filter(is_restarted).map(|(name, _)| name).collect();
-        let is_waiting = |item: &&&Item| item.is_paused && self.away.contains_key(&item.name);
+
+        let is_waiting =
+            |item: &&&Item| item.is_paused && self.unavailable.contains_key(&item.name);
         let waiting: Vec<&String> =
             moves.iter().filter(is_waiting).map(|item| &item.name).collect();
-        let has_no_host = |item: &&Item| item.has_no_host && self.away.contains_key(&item.name);
+        let has_no_host =
+            |item: &&Item| item.has_no_host && self.unavailable.contains_key(&item.name);
         let hostless: BTreeSet<&String> =
             self.items(StepKind::Assigned).filter(has_no_host).map(|item| &item.name).collect();
         let failed: BTreeSet<&String> =
             self.items(StepKind::LeftFailed).map(|item| &item.name).collect();
+
         let clause_of =
             |kind| self.steps.iter().skip(1).find(|step| step.kind == kind).map(Step::clause);
         let clauses = [
@@ -156,6 +166,7 @@ impl Draft {
                 text!("{} {} restarted", roles(&restarted), plural(restarted.len(), "was", "were"))
             }),
         ];
+
         clauses
             .into_iter()
             .flatten()
@@ -174,6 +185,7 @@ fn describe_moves(moves: &[&Item]) -> Text {
             None => targets.push((&item.node, vec![&item.name])),
         }
     }
+
     if targets.len() > 1 && moves.len() > MAX_NAMES {
         let count = format!("{} roles", moves.len());
         return text!(
@@ -182,6 +194,7 @@ fn describe_moves(moves: &[&Item]) -> Text {
             nodes(targets.iter().map(|(target, _)| target).collect::<BTreeSet<_>>())
         );
     }
+
     let clause = |(index, (target, names)): (usize, &(&String, Vec<&String>))| match index {
         0 => text!("{} moved to {}", roles(names), node(target)),
         _ => text!("{} to {}", roles(names), node(target)),
@@ -200,21 +213,22 @@ pub(super) fn describe_length(outage: &Outage) -> String {
 
 /// Why a side has no quorum, as a sentence.
 pub(super) fn describe_missing_votes(votes: &Votes) -> Text {
-    let (present, needed) = (votes.present.len(), votes.needed());
+    let present = votes.present.len();
+    let needed = votes.needed();
     let voters: Vec<&String> = votes.present.iter().filter(|voter| *voter != WITNESS).collect();
     let share = format!("{present} of {} {}", votes.total, plural(votes.total, "vote", "votes"));
     let needed_votes = format!("{needed} {} needed", plural(needed, "is", "are"));
+
     match voters.len() {
         _ if votes.total == 0 => Text::default(),
         _ if present >= needed => {
             text!("Enough votes are present, but the nodes have not agreed on a membership.")
         }
-        0 => text!(
-            "*{}* {} present; {}.",
-            share,
-            plural(present.max(usize::from(votes.total == 1)), "is", "are"),
-            needed_votes
-        ),
+        0 => {
+            // "0 of 1 vote" takes the singular.
+            let verb = if votes.total == 1 { "is" } else { plural(present, "is", "are") };
+            text!("*{}* {} present; {}.", share, verb, needed_votes)
+        }
         count => text!(
             "{} {} *{}*; {}.",
             nodes(&voters),
@@ -232,7 +246,9 @@ impl Step {
 
     fn cuts(&self) -> Cuts {
         let mut all = Cuts::default();
-        self.items.iter().filter_map(|item| item.cuts.clone()).for_each(|cuts| all.extend(*cuts));
+        for cuts in self.items.iter().filter_map(|item| item.cuts.clone()) {
+            all.extend(*cuts);
+        }
         all
     }
 
@@ -276,7 +292,8 @@ impl Step {
     }
 
     fn cause(&self) -> IncidentCause {
-        let (cuts, names) = (self.cuts(), self.names().cloned().collect());
+        let cuts = self.cuts();
+        let names = self.names().cloned().collect();
         let (roles, resources) = match self.subject_kind() {
             NamedKind::Node => (Vec::new(), Vec::new()),
             NamedKind::Role => (names, Vec::new()),
@@ -284,6 +301,7 @@ impl Step {
         };
         let is_storage =
             !cuts.storage.is_empty() && Cuts { storage: BTreeSet::new(), ..cuts }.is_empty();
+
         IncidentCause {
             at: self.at,
             kind: self.kind.incident_kind(),
@@ -298,14 +316,15 @@ impl Step {
         self.items.iter().flat_map(|item| &item.roles).collect()
     }
 
-    /// A word for one subject, or that for several.
+    /// The singular or the plural of a word, according to the number of items.
     fn word(&self, one: &'static str, many: &'static str) -> &'static str {
         plural(self.items.len(), one, many)
     }
 
     /// The gist, without a full stop.
     fn clause(&self) -> Text {
-        let (subject, was) = (self.subject(), self.word("was", "were"));
+        let subject = self.subject();
+        let was = self.word("was", "were");
         match self.kind {
             StepKind::Killed => text!("{} {} killed", subject, was),
             StepKind::Crashed => text!("the Cluster service on {} crashed", subject),
@@ -400,7 +419,10 @@ impl Step {
 
     fn describe(&self) -> IncidentStep {
         let mut text = Text::default();
-        self.by_place().iter().flat_map(Step::sentences).for_each(|sentence| text.add(sentence));
+        for sentence in self.by_place().iter().flat_map(Step::sentences) {
+            text.add(sentence);
+        }
+
         let explain = |item: &Item| {
             let subject =
                 if self.items.len() > 1 { format!("{}: ", item.name) } else { String::new() };
@@ -411,9 +433,11 @@ impl Step {
         if left_out > 0 && !why.is_empty() {
             why.push(format!("run `cluster events --reasons` to see {left_out} more"));
         }
+
         let mut reasons: Vec<String> =
             self.items.iter().flat_map(|item| item.reasons.clone()).collect();
         reasons.dedup();
+
         IncidentStep {
             at: self.at,
             phase: self.kind.phase(),
@@ -439,7 +463,7 @@ impl Step {
         }
     }
 
-    /// Its parts, each with the objects of one place: two lists in a sentence would be read as
+    /// Splits the step into one step per place, because two lists in a sentence would be read as
     /// pairs.
     fn by_place(&self) -> Vec<Step> {
         let is_whole = self.subject_kind() == NamedKind::Node
@@ -447,6 +471,7 @@ impl Step {
         if is_whole || self.items.len() > MAX_NAMES {
             return vec![self.clone()];
         }
+
         let mut places: BTreeMap<_, Vec<Item>> = BTreeMap::new();
         for item in &self.items {
             places.entry((&item.node, &item.roles, &item.detail)).or_default().push(item.clone());
@@ -455,8 +480,11 @@ impl Step {
     }
 
     fn sentences(&self) -> Vec<Text> {
-        let (clause, first, they) = (self.clause(), &self.items[0], self.word("It", "They"));
+        let clause = self.clause();
+        let first = &self.items[0];
+        let they = self.word("It", "They");
         let places = || nodes(self.nodes());
+
         let is_alike = self.items.iter().all(|item| item.detail == first.detail);
         let reason = if is_alike {
             format!(": {}", first.detail.trim_end_matches('.'))
@@ -468,6 +496,7 @@ impl Step {
         } else {
             text!("{} hosted {}.", they, roles(self.roles()))
         };
+
         match self.kind {
             StepKind::Frozen
                 if is_alike && !first.detail.is_empty() && !self.roles().is_empty() =>
@@ -521,7 +550,8 @@ impl Step {
                 vec![text!("The remaining nodes *{}*.", clause)]
             }
             StepKind::Removed => {
-                let (detail, them) = (first.detail.as_str(), self.word("it", "them"));
+                let detail = first.detail.as_str();
+                let them = self.word("it", "them");
                 vec![text!(
                     "The other nodes received no heartbeat from {} for {}, so they *removed {}*.",
                     self.subject(),
@@ -540,14 +570,22 @@ impl Step {
                 .collect(),
             StepKind::OfflineAsked => vec![text!("*{}* on {}.", clause, places())],
             StepKind::BroughtOnline => {
-                let length = is_alike
-                    .then(|| text!("{} had been offline for {}.", they, first.detail.as_str()));
-                [text!("*{}* on {}.", clause, places())].into_iter().chain(length).collect()
+                let mut sentences = vec![text!("*{}* on {}.", clause, places())];
+                if is_alike {
+                    sentences.push(text!(
+                        "{} had been offline for {}.",
+                        they,
+                        first.detail.as_str()
+                    ));
+                }
+                sentences
             }
             StepKind::DrainFailed => {
-                let stayed = (!self.roles().is_empty())
-                    .then(|| text!("{} stayed there.", roles(self.roles())));
-                [text!("*{}.*", clause)].into_iter().chain(stayed).collect()
+                let mut sentences = vec![text!("*{}.*", clause)];
+                if !self.roles().is_empty() {
+                    sentences.push(text!("{} stayed there.", roles(self.roles())));
+                }
+                sentences
             }
             StepKind::StartedAgain => vec![text!("*{}* on {}.", clause, places())],
             StepKind::LeftFailed => {
@@ -586,6 +624,7 @@ impl Step {
         if self.items.iter().any(|item| item.detail.is_empty()) {
             return text!("*{}*{}.", clause, preference);
         }
+
         let fenced: BTreeSet<&String> = self.items.iter().map(|item| &item.detail).collect();
         text!("With {} fenced, *{}*{}.", nodes(fenced), clause, preference)
     }
@@ -596,12 +635,15 @@ impl Step {
             self.items.iter().filter(|item| item.is_paused).map(|item| &item.node).collect();
         let hostless: Vec<&String> =
             self.items.iter().filter(|item| item.has_no_host).map(|item| &item.name).collect();
-        let sentences = [
-            (!paused.is_empty())
-                .then(|| text!("Roles cannot start on {} during the pause.", nodes(&paused))),
-            (!hostless.is_empty()).then(|| text!("No node can host {}.", roles(&hostless))),
-        ];
-        sentences.into_iter().flatten().collect()
+
+        let mut sentences = Vec::new();
+        if !paused.is_empty() {
+            sentences.push(text!("Roles cannot start on {} during the pause.", nodes(&paused)));
+        }
+        if !hostless.is_empty() {
+            sentences.push(text!("No node can host {}.", roles(&hostless)));
+        }
+        sentences
     }
 
     fn describe_recovery(&self) -> Vec<Text> {
@@ -617,6 +659,7 @@ impl Step {
         };
         let mut sentences: Vec<Text> =
             outages.iter().enumerate().take(MAX_NAMES).map(sentence).collect();
+
         if let Some((_, longest)) =
             outages.iter().skip(1).max_by_key(|(_, outage)| outage.length(0))
             && outages.len() > MAX_NAMES

@@ -26,16 +26,19 @@ impl<T: PartialEq> Spans<T> {
         self.0.back().map(|(from, _)| *from)
     }
 
-    /// Sets the value from `at` on. One that has lasted no time is forgotten, unless it is the
-    /// first: that tells what a fault at the very beginning has hit.
+    /// Sets the value from `at` on. A value that has lasted no time is dropped, except for the
+    /// first value, which shows the state before a fault at the very beginning.
     pub(super) fn set(&mut self, at: u64, value: T) {
         if self.last() == Some(&value) {
             return;
         }
+
         if self.0.len() > 1 && self.0.back().is_some_and(|(from, _)| *from == at) {
             self.0.pop_back();
-            return self.set(at, value);
+            self.set(at, value);
+            return;
         }
+
         if self.0.len() == MAX_SPANS {
             self.0.pop_front();
         }

@@ -13,14 +13,18 @@ pub(super) const MAX_NAMES: usize = 3;
 /// Fills each `{}` of a template with the next argument. Words between asterisks are emphasized.
 macro_rules! text {
     ($template:expr $(, $argument:expr)* $(,)?) => {
-        $crate::history::output::Text::fill($template, vec![$($crate::history::output::Text::from($argument)),*])
+        $crate::history::output::Text::fill(
+            $template,
+            vec![$($crate::history::output::Text::from($argument)),*],
+        )
     };
 }
 pub(super) use text;
 
 impl Text {
     pub(super) fn fill(template: &str, arguments: Vec<Text>) -> Text {
-        let (mut text, mut arguments) = (Text::default(), arguments.into_iter());
+        let mut text = Text::default();
+        let mut arguments = arguments.into_iter();
         for (index, stretch) in template.split('*').enumerate() {
             let strong = index % 2 == 1;
             for (index, words) in stretch.split("{}").enumerate() {
@@ -37,7 +41,9 @@ impl Text {
     /// Appends a sentence.
     pub(super) fn add(&mut self, sentence: Text) {
         let space = Text::from(if self.0.is_empty() || sentence.0.is_empty() { "" } else { " " });
-        space.0.into_iter().chain(sentence.capitalized().0).for_each(|part| self.push(part));
+        for part in space.0.into_iter().chain(sentence.capitalized().0) {
+            self.push(part);
+        }
     }
 
     /// With a capital first letter, unless it begins with a name.
@@ -134,7 +140,7 @@ pub fn format_duration(ms: u64) -> String {
     wolfden_api::Millis(ms).to_text()
 }
 
-/// How cuts are spoken of.
+/// Selects the wording with which cuts are described.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum CutStatus {
     InForce,
@@ -186,66 +192,59 @@ impl Cuts {
             }
         };
         let word = |cut, restored| if tense == CutStatus::Restored { restored } else { cut };
+
         let mut clauses = Vec::new();
         for (links, suffix) in [(&self.links, ""), (&self.partial_links, " on some networks")] {
             let pairs: BTreeSet<(&String, &String)> =
                 links.iter().map(|(a, b)| (a.min(b), a.max(b))).collect();
             let (senders, receivers): (BTreeSet<&String>, BTreeSet<&String>) =
                 links.iter().map(|(from, to)| (from, to)).unzip();
-            let (count, cut) = (pairs.len(), word("cut", "restored"));
-            clauses.push(
-                match (links.first(), sides(&pairs).filter(|_| links.len() == 2 * count)) {
-                    (None, _) => continue,
-                    (Some(_), _) if links.len() == senders.len() * receivers.len() => {
-                        let (noun, from, to) =
-                            (plural(count, "link", "links"), nodes(&senders), nodes(&receivers));
-                        text!(
-                            "the {} from {} to {} {} {}{}",
-                            noun,
-                            from,
-                            to,
-                            be(count),
-                            cut,
-                            suffix
-                        )
-                    }
-                    (Some((a, b)), _) if count == 1 => {
-                        text!(
-                            "the link between {} and {} {} {}{}",
-                            node(a),
-                            node(b),
-                            be(1),
-                            cut,
-                            suffix
-                        )
-                    }
-                    (Some(_), Some((few, many))) => {
-                        let verb = word("cut off from", "reconnected to");
-                        text!(
-                            "{} {} {} {}{}",
-                            nodes(&few),
-                            be(few.len()),
-                            verb,
-                            nodes(&many),
-                            suffix
-                        )
-                    }
-                    (Some(_), None) => {
-                        text!("{} links {} {}{}", count.to_string(), be(count), cut, suffix)
-                    }
-                },
-            );
+
+            let count = pairs.len();
+            let cut = word("cut", "restored");
+            let is_both_ways = links.len() == 2 * count;
+            let partition = if is_both_ways { sides(&pairs) } else { None };
+            clauses.push(match (links.first(), partition) {
+                (None, _) => continue,
+                (Some(_), _) if links.len() == senders.len() * receivers.len() => {
+                    let noun = plural(count, "link", "links");
+                    let from = nodes(&senders);
+                    let to = nodes(&receivers);
+                    text!("the {} from {} to {} {} {}{}", noun, from, to, be(count), cut, suffix)
+                }
+                (Some((a, b)), _) if count == 1 => {
+                    text!(
+                        "the link between {} and {} {} {}{}",
+                        node(a),
+                        node(b),
+                        be(1),
+                        cut,
+                        suffix
+                    )
+                }
+                (Some(_), Some((few, many))) => {
+                    let verb = word("cut off from", "reconnected to");
+                    text!("{} {} {} {}{}", nodes(&few), be(few.len()), verb, nodes(&many), suffix)
+                }
+                (Some(_), None) => {
+                    text!("{} links {} {}{}", count.to_string(), be(count), cut, suffix)
+                }
+            });
         }
+
         let count = self.cables.len();
         if count > 0 {
-            let (cables, verb) = (plural(count, "a cable", "cables"), word("pulled", "plugged in"));
+            let cables = plural(count, "a cable", "cables");
+            let verb = word("pulled", "plugged in");
             clauses.push(text!("{} of {} {} {}", cables, nodes(&self.cables), be(count), verb));
         }
+
         let count = self.storage.len();
         if count > 0 {
             let verb = word("cut off from", "reconnected to");
             clauses.push(text!("{} {} {} the storage", nodes(&self.storage), be(count), verb));
         }
+
         for device in &self.devices {
             clauses.push(text!(
                 "{} {} {} all nodes",
@@ -254,12 +253,14 @@ impl Cuts {
                 word("cut off from", "reconnected to")
             ));
         }
+
         let power = match tense {
             CutStatus::InForce => "has no power",
             CutStatus::Made => "lost power",
             CutStatus::Restored => "regained power",
         };
         clauses.extend(self.sites.iter().map(|site| text!("site {} {}", site.as_str(), power)));
+
         list(clauses)
     }
 }
@@ -272,6 +273,7 @@ fn sides<'a>(
     for (a, b) in pairs.iter().flat_map(|(a, b)| [(*a, *b), (*b, *a)]) {
         others.entry(a).or_default().insert(b);
     }
+
     let right = others.values().next()?.clone();
     let left = others.get(right.first()?)?.clone();
     let is_exact = others

@@ -147,6 +147,7 @@ pub(crate) fn explain(property: &Property) -> (Option<String>, Option<String>, V
     else {
         return (None, None, Vec::new());
     };
+
     let choice = |(number, name): &(u32, &str)| ChoiceView {
         name: (*name).to_owned(),
         value: (*number).into(),
@@ -168,7 +169,8 @@ pub fn group_fields(state: &ClusterState) -> Vec<FieldView> {
             "ResiliencyPeriod" => (None, "the cluster default"),
             _ => continue,
         };
-        (field.default, field.default_note) = (default, Some(note.to_owned()));
+        field.default = default;
+        field.default_note = Some(note.to_owned());
     }
     fields
 }
@@ -176,7 +178,8 @@ pub fn group_fields(state: &ClusterState) -> Vec<FieldView> {
 /// The common properties that can be set on a resource of this type.
 #[must_use]
 pub fn resource_fields(state: &ClusterState, resource_type: &ResourceType) -> Vec<FieldView> {
-    let (mut fields, config) = (fields(state, Kind::Resource), &resource_type.config);
+    let mut fields = fields(state, Kind::Resource);
+    let config = &resource_type.config;
     for field in &mut fields {
         let inherited = match field.name.as_str() {
             "LooksAlivePollInterval" => config.looks_alive,
@@ -185,8 +188,8 @@ pub fn resource_fields(state: &ClusterState, resource_type: &ResourceType) -> Ve
             "DeadlockTimeout" => config.deadlock_timeout,
             _ => continue,
         };
-        (field.default, field.default_note) =
-            (Some(inherited.0.to_string()), Some("from the type".to_owned()));
+        field.default = Some(inherited.0.to_string());
+        field.default_note = Some("from the type".to_owned());
     }
     fields
 }
@@ -203,6 +206,7 @@ fn fields(state: &ClusterState, kind: Kind) -> Vec<FieldView> {
     editable.sort_by_key(|property| {
         rows(kind).iter().position(|row| row.0 == property.name).unwrap_or(usize::MAX)
     });
+
     let field = |property: &Property| {
         let (unit, help, choices) = explain(property);
         let is_number = property.kind == ValueType::DWORD || property.kind == ValueType::QWORD;
@@ -211,8 +215,8 @@ fn fields(state: &ClusterState, kind: Kind) -> Vec<FieldView> {
             name: property.name.to_owned(),
             kind: type_name(property.kind),
             default: default.map(|default| default.to_string()),
-            minimum: property.min.filter(|_| is_number),
-            maximum: property.max.filter(|_| is_number),
+            minimum: if is_number { property.min } else { None },
+            maximum: if is_number { property.max } else { None },
             maximum_name: (property.name == "RetryPeriodOnFailure").then(|| "never".to_owned()),
             unit,
             help,
@@ -220,6 +224,7 @@ fn fields(state: &ClusterState, kind: Kind) -> Vec<FieldView> {
             ..FieldView::default()
         }
     };
+
     editable.into_iter().map(field).collect()
 }
 

@@ -22,9 +22,11 @@ impl TraceView {
             events.push(
                 json!({ "ph": "M", "name": "process_name", "pid": pid, "args": { "name": name } }),
             );
+
             let records = self.records.iter().filter(|record| monitor_of(record) == monitor);
             events.extend(records.map(|record| trace_event(record, pid)));
         }
+
         json!({ "traceEvents": events, "displayTimeUnit": "ms" })
     }
 }
@@ -40,12 +42,24 @@ fn trace_event(record: &TraceRecordView, pid: u32) -> Value {
         "ts": record.start_us,
         "pid": pid,
         "tid": record.thread_id.unwrap_or(pid),
-        "args": { "id": record.id, "parent": record.parent, "level": record.level, "result": record.result },
+        "args": {
+            "id": record.id,
+            "parent": record.parent,
+            "level": record.level,
+            "result": record.result,
+        },
     });
+
     match record.duration_us {
-        Some(duration_us) => (event["ph"], event["dur"]) = (json!("X"), json!(duration_us)),
+        Some(duration_us) => {
+            event["ph"] = json!("X");
+            event["dur"] = json!(duration_us);
+        }
         None if record.is_in_progress() => event["ph"] = json!("B"),
-        None => (event["ph"], event["s"]) = (json!("i"), json!("t")),
+        None => {
+            event["ph"] = json!("i");
+            event["s"] = json!("t");
+        }
     }
     event
 }

@@ -243,15 +243,13 @@ impl InjectFault {
         let (Some(entry_point), Some(fault)) = (self.entry_point.clone(), self.fault) else {
             return Ok(None);
         };
+
         let value = self.value.as_deref();
         let (fault, code, delay_ms) = match fault {
             FaultArg::Fail => {
                 let code = value.and_then(|text| text.parse().ok()).filter(|code| *code != 0);
-                (
-                    FaultKind::Fail,
-                    Some(code.ok_or("`fail` requires a non-zero Win32 code, as in `fail 5`.")?),
-                    None,
-                )
+                let code = code.ok_or("`fail` requires a non-zero Win32 code, as in `fail 5`.")?;
+                (FaultKind::Fail, Some(code), None)
             }
             FaultArg::Delay => {
                 let delay_ms =
@@ -266,6 +264,7 @@ impl InjectFault {
             FaultArg::Hang => (FaultKind::Hang, None, None),
             FaultArg::Lie => (FaultKind::Lie, None, None),
         };
+
         Ok(Some(EntryPointFault {
             entry_point,
             fault,
