@@ -11,7 +11,7 @@ use crate::consensus::voters::VoterChanges;
 use crate::context::Context;
 use crate::membership::lease::Contact;
 use crate::membership::peers::Peers;
-use crate::membership::{Membership, fence_length};
+use crate::membership::{Membership, fence_length, lease_length};
 use crate::replica::{MAX_PROPOSAL_BYTES, Replica, VoterChange, VoterId};
 use crate::state::limits::MAX_CLOCK_SKEW;
 use crate::state::{Command, LogBatch, NodeCommand, NodeState, Removal, Timers};
@@ -51,6 +51,7 @@ struct InFlight {
 
 impl Leadership {
     pub(super) fn begin(cx: &Context, peers: &Peers, leading: &Replica) -> Leadership {
+        assert!(leading.is_leader(), "only an elected voter may grant leases and fence nodes");
         Leadership {
             voter: leading.id(),
             term: leading.term(),
@@ -197,6 +198,15 @@ impl Leadership {
                     let last_proof = self.previous_leader_contact.and_then(|previous| {
                         membership.grace().last_proof(contact, id, previous.max(last_heard))
                     });
+                    assert!(
+                        last_proof.is_none_or(|proof| proof >= last_heard),
+                        "the fence delay must not start before the node's last message (rule 6)"
+                    );
+                    assert!(
+                        fence > cx.grace_timeout().max(lease_length(cx.detection_time())),
+                        "the fence delay must outlast both the lease and grace"
+                    );
+
                     let is_safe = connectivity.has_self_fenced(id, incarnation)
                         || last_proof.is_some_and(|proof| is_due(proof + fence));
                     if (is_safe || cx.sabotage().no_fence_delay)

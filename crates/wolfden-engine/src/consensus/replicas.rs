@@ -82,6 +82,10 @@ impl Replicas {
     }
 
     pub(crate) fn set_witness(&mut self, witness: Option<HostedWitness>) {
+        assert!(
+            self.witness.is_none() || witness.is_none(),
+            "the witness must stop voting in one epoch before it votes in another"
+        );
         self.witness = witness;
     }
 

@@ -82,6 +82,9 @@ impl VoterChanges {
         let Some((change, since)) = self.vote_change else { return false };
         let Some(leading) = replicas.leading() else { return false };
         let Ok(Voters { voters, .. }) = change.apply_to(leading.voters()) else { return false };
+        let current = &leading.voters().voters;
+        let moved = voters.difference(current).chain(current.difference(&voters)).count();
+        assert!(moved <= 1, "old and new majorities overlap only if one vote moves at a time");
 
         let has_responded = |voter: &&VoterId| {
             leading.matched(**voter).is_some_and(|matched| matched >= since)
@@ -161,7 +164,11 @@ fn next_voter_change(
     {
         return Some(VoterChange::Remove(*orphan));
     }
-    match change? {
+    let change = change?;
+    if let Change::Take(_) = change {
+        assert!(current.voters.len() > 1, "the last vote must never be removed");
+    }
+    match change {
         Change::Give(voter) => voter_id(state, voter).map(VoterChange::Promote),
         Change::Take(voter) => voter_id(state, voter).map(VoterChange::Demote),
     }

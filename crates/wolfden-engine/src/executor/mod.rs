@@ -211,6 +211,20 @@ impl Executor {
         self.reconcile_instance(state, resource, group, permit, out, reports);
         self.check_drain_veto(resource, group, permit, out, reports);
 
+        let is_online_call =
+            |effect: &Effect| matches!(effect, Effect::Call { entry: EntryPoint::Online, .. });
+        if out.effects()[effect_count..].iter().any(is_online_call) {
+            assert!(
+                permit.may_run && permit.is_member,
+                "only a member with a lease may call Online"
+            );
+            assert_eq!(
+                group.map(|group| group.owner),
+                Some(permit.node),
+                "only the group's owner may call Online"
+            );
+        }
+
         let has_called = !matches!(
             out.effects()[effect_count..],
             [] | [Effect::Call { entry: EntryPoint::Open(_), .. }]

@@ -352,6 +352,11 @@ impl Grace {
         expiry: Time,
     ) {
         let Contact { cx, replicas, .. } = contact;
+        assert!(
+            expiry.since(cx.now()) <= cx.grace_timeout(),
+            "no grant may last longer than one grace timeout (G1)"
+        );
+
         let latest = self.received.entry(voter).or_insert(expiry);
         *latest = expiry.max(*latest);
 

@@ -51,16 +51,24 @@ pub fn terminate_grace(grace_timeout: Millis) -> Millis {
 }
 
 /// The latest of the known timestamps that a majority of `voters` voters has acknowledged.
+///
+/// # Panics
+/// If there are more timestamps than voters.
 #[must_use]
 pub fn majority_acknowledged(mut acks: Vec<Time>, voters: usize) -> Option<Time> {
+    assert!(acks.len() <= voters, "a voter was counted twice");
     acks.sort_unstable();
     acks.into_iter().nth_back(voters / 2)
 }
 
 /// The latest time at which a majority could have acknowledged an earlier leader. `None` until a
 /// majority of `voters` voters has reported.
+///
+/// # Panics
+/// If there are more timestamps than voters.
 #[must_use]
 pub fn majority_past_ack(mut acks: Vec<Time>, voters: usize) -> Option<Time> {
+    assert!(acks.len() <= voters, "a voter was counted twice");
     acks.sort_unstable();
     acks.get(voters / 2).copied()
 }
@@ -181,7 +189,9 @@ impl<'a> Contact<'a> {
         let voters = &self.replicas.leading()?.voters().voters;
         let mut acks = Vec::with_capacity(voters.len());
         acks.extend(voters.iter().filter_map(|voter| self.voter_acked(*voter)));
-        majority_acknowledged(acks, voters.len())
+        let contact = majority_acknowledged(acks, voters.len())?;
+        assert!(contact <= self.cx.now(), "a lease must not count from a time in the future");
+        Some(contact)
     }
 
     /// The latest local time that a voter has acknowledged in the current term.

@@ -128,6 +128,7 @@ impl LocalMembership {
 
     /// What this node may do now. `must_open` is for the arbiter to fill in.
     pub(crate) fn run_permit(&self, cx: &Context) -> RunPermit {
+        assert!(!(self.is_in_grace && self.may_run()), "nothing may start during grace (G1)");
         RunPermit {
             node: cx.node(),
             is_member: cx.is_member(),
@@ -169,6 +170,8 @@ impl LocalMembership {
     }
 
     pub(super) fn stay_in_grace(&mut self, cx: &Context, out: &mut Outbox) {
+        assert!(self.keeps_running(), "grace must follow a lease without a gap (G1)");
+
         self.has_caught_up = false;
         if !std::mem::replace(&mut self.is_in_grace, true) {
             let text = "This node has no contact with a majority. Its resources keep running for \
@@ -221,6 +224,7 @@ impl LocalMembership {
     }
 
     pub(super) fn gain_lease(&mut self, cx: &Context, out: &mut Outbox) {
+        assert!(!self.has_caught_up, "the state must count as stale after a lapse (rule 5)");
         self.has_lease = true;
         let text = "This node is in contact with a majority of the cluster.";
         let mut notice = cx.notice(Level::Information, Component::Quorum, text);
@@ -230,6 +234,8 @@ impl LocalMembership {
 
     /// Ends grace once the state includes the entry at `required_index`.
     pub(super) fn catch_up(&mut self, cx: &Context, required_index: u64, out: &mut Outbox) {
+        assert!(self.has_lease, "only a lease shows how far to catch up (rule 5)");
+
         self.has_caught_up = cx.state().applied >= required_index;
         if self.has_caught_up && std::mem::take(&mut self.is_in_grace) {
             let text = "This node is in contact with a majority again. Its resources were not \
@@ -460,7 +466,11 @@ impl LocalMembership {
                 !executor.is_active()
             }
             ShutdownPhase::Draining if !self.is_drained(cx, executor) => false,
-            ShutdownPhase::Draining => self.leave(contact, requests),
+            ShutdownPhase::Draining => {
+                // The other nodes skip the fence delay for a node that has left.
+                assert!(!executor.is_active(), "a node must stop its resources before it leaves");
+                self.leave(contact, requests)
+            }
             ShutdownPhase::Reporting(_) if !self.has_lease => true,
             // A vote that the leader granted before it knew of the shutdown may have arrived in the
             // meantime.

@@ -562,6 +562,12 @@ impl Membership {
             let required_index = self.contact(cx, consensus).required_applied_index();
             self.local.catch_up(cx, required_index, out);
         }
+
+        assert!(has_lease || !self.local.may_run(), "nothing may start without a lease");
+        assert!(
+            is_eligible || !self.local.keeps_running(),
+            "a pruned or rejoining node must not keep its lease or grace"
+        );
         has_lease
     }
 

@@ -223,8 +223,13 @@ impl Peers {
         }
         let age = heartbeat.contact_age?;
         let echo = echo?;
-        self.granted_until =
-            self.granted_until.max(Some(echo + max_lease.min(heartbeat.lease_length) - age));
+        let expiry = echo + max_lease.min(heartbeat.lease_length) - age;
+        assert!(
+            expiry.since(now) <= max_lease,
+            "no heartbeat may grant more than one lease period"
+        );
+
+        self.granted_until = self.granted_until.max(Some(expiry));
         self.granted_index = self.granted_index.max(heartbeat.committed);
         (age.0 <= echo.0).then(|| echo - age)
     }

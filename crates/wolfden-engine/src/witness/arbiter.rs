@@ -245,6 +245,12 @@ impl Arbiter {
         self.check_arbitration_timeout(env);
         self.check_hosting_timeout(env);
         self.report_witness_host(env);
+
+        assert_eq!(
+            env.hosted().is_some(),
+            matches!(self.phase, Phase::Hosting),
+            "the witness must vote here exactly while this node hosts it"
+        );
     }
 
     /// Abandons arbitration or hosting if the quorum resource or the witness voter has been
@@ -407,6 +413,7 @@ impl Arbiter {
             format!("Arbitration {round} for '{name}' was won; the witness's store is taken over.");
         env.log_step(Level::Information, ArbitrationStep::Won, text, Vec::new());
 
+        assert_eq!(self.owned, Some(resource), "only the winner of Arbitrate may take the store");
         self.phase = Phase::TakingOver { voter: witness.voter };
         let may_create = !env.replica().voters().voters.contains(&witness.voter);
         env.out.push(Effect::WitnessTake { round, resource, voter: witness.voter, may_create });
