@@ -106,9 +106,10 @@ await steps.step('a lesson after its answer', async () => {
 });
 
 await steps.step('no picture in docs/images comes from anywhere else', () => {
-  // The plot is the benchmark's.
+  // The plot comes from the benchmark, and the diagram is drawn by hand.
+  const drawings = ['growth.svg', 'fencing.svg'];
   const others = readdirSync(COMMITTED).filter(
-    (name) => name !== 'growth.svg' && !readdirSync(FOLDER).includes(name),
+    (name) => !drawings.includes(name) && !readdirSync(FOLDER).includes(name),
   );
   check(others.length === 0, `not made here: ${others}`);
 });

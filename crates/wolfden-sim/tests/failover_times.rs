@@ -68,3 +68,12 @@ fn a_failover_takes_as_long_as_the_timeouts_say() {
         assert!(limits.contains(&ms), "{name}: {ms} ms, expected {limits:?}");
     }
 }
+
+#[test]
+fn worked_example_of_the_page_passes() {
+    let page = include_str!("../../../docs/internals/membership.md");
+    let (_, rest) = page.split_once("```text\n").expect("the page has a scenario");
+    let (script, _) = rest.split_once("```").expect("the code block ends");
+
+    assert_eq!(scenario::run(script).failures, []);
+}

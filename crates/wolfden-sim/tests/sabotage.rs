@@ -91,7 +91,7 @@ macro_rules! sabotage_tests {
 }
 
 sabotage_tests! {
-    // Rules of the engine. G1 to G5 are the rules of grace (docs/internals/membership.md).
+    // Rules of the engine. G1 to G5 are the rules of grace (`membership/grace_period.rs`).
     detects_no_fence_delay: engine_sabotage(|e| e.no_fence_delay = true), Freezing, ["one_host", "fenced_has_stopped"];
     detects_ignored_lease: engine_sabotage(|e| e.ignore_lease = true), NodeMajority, ["one_host", "fenced_has_stopped"];
     detects_reply_before_commit: engine_sabotage(|e| e.reply_before_commit = true), Crashes, ["acknowledged_is_kept"];

@@ -229,7 +229,7 @@ fn commands_of_the_postgresql_example_succeed() {
 /// The first line of each block starts its lab.
 #[test]
 fn commands_of_the_guide_to_networks_succeed() {
-    const PAGE: &str = "docs/internals/membership.md";
+    const PAGE: &str = "docs/guides/networks.md";
     let blocks = code_blocks(&read_repo_file(PAGE), "sh");
     assert!(blocks.len() >= 2, "only {} blocks were found", blocks.len());
     for block in blocks {

@@ -3,6 +3,11 @@
 //! A monitor is watched from its first Online call until it exits, whatever Offline and Terminate
 //! have reported. A monitor that has only opened resources or arbitrated is not watched, so a node
 //! without quorum can still win it.
+//!
+//! The watchdog extends the deadline of an isolated group's monitors by the group's
+//! `ResiliencyPeriod`. An isolated group may share a Wine session with other resources. If all of
+//! those other resources have been reported as stopped, the watchdog leaves the session running.
+//! Otherwise, the watchdog kills the whole Wine session, including the isolated group's processes.
 
 use std::collections::BTreeMap;
 use std::io;

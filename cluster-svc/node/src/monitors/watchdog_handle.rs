@@ -1,4 +1,6 @@
 //! The Cluster service's side of the [watchdog](crate::watchdog).
+//!
+//! If the watchdog exits, the service starts another. If that fails, the service stops.
 
 use std::collections::BTreeMap;
 use std::io::{self, PipeWriter, Write};

@@ -21,6 +21,12 @@
 //!   stale, so a live host never waits for a rival.
 //! - **G5.** The last host heartbeat gives the next host the latest time at which its predecessor
 //!   could have relied on the witness.
+//!
+//! The order of device accesses makes G5 hold: the old host writes its heartbeat and then checks
+//! the epoch, while the new host raises the epoch and then reads that heartbeat.
+//!
+//! A custom quorum resource type needs no code for grace. A node that cannot write to the device
+//! gets no grace from the witness.
 
 use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};

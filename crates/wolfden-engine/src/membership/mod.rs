@@ -31,6 +31,15 @@
 //! 6. A silent node therefore has no lease after max(past contact, last heard) + T1. Its resources
 //!    may go on a little longer, or for as long as a majority grants that (`grace_period`). The
 //!    leader waits for T2 after the last such grant.
+//! 7. The past contact is computed once, from the voters at the election, because an earlier leader
+//!    steps down when it learns that they have changed. Removing a dead node's vote therefore does
+//!    not delay fencing. A former leader reports the contact behind its last grant as an
+//!    acknowledgement.
+//! 8. The witness acknowledges through its host's heartbeats, backdated to the host's last
+//!    ownership check. After a takeover, its past contact is the last heartbeat that the previous
+//!    host wrote to the device, or else the time of the takeover.
+//!
+//! docs/internals/membership.md has a timeline and a worked example.
 
 pub(crate) mod connectivity;
 pub(crate) mod forced_quorum;

@@ -14,6 +14,15 @@
 //!    still has those entries, and would wait for it forever.
 //!
 //! Nodes that all start at once need not wait: an intact store is trusted from its first message.
+//!
+//! The node's driver detects most restored folders before any message is sent. If it cannot, as
+//! after a rollback of the whole volume, three cases remain:
+//!
+//! - If the node has communicated only with the leader since the backup, and that leader dies, the
+//!   rollback goes undetected.
+//! - If the node was the only voter at the time of the backup, it accepts changes until another
+//!   node contacts it.
+//! - A rollback of the witness's store is never detected.
 
 use clusreg::VecMap;
 use wolfden_api::{Level, Millis, NodeId, Time};

@@ -15,6 +15,24 @@
 //! may outlive the lease.
 //!
 //! The node's other groups stop and move as usual. Nothing that quorum depends on is ever isolated.
+//!
+//! Special cases:
+//!
+//! - A new leader measures the rest of the wait in elapsed time, so the setting of its wall clock
+//!   has no effect.
+//! - If the node reconnects before the resiliency period ends, it reports which resources are still
+//!   running and keeps them online. Even though the node has a new lease, the resiliency period is
+//!   not renewed until the cluster has applied the node's report.
+//! - If a resource comes online after its group's resiliency period has been set, the resource runs
+//!   in a separate monitor. This monitor has a longer lease than the node's other monitors. If the
+//!   Cluster service crashes, the resource keeps running until the resiliency period ends. If the
+//!   service starts again before then, it restarts the resource.
+//! - If a running resource moves to another group, the resource keeps its previous group's
+//!   resiliency period until the owner node has applied the change. A resource with a resiliency
+//!   period can be moved into a core group only while the resource is offline. A resource with a
+//!   resiliency period can never become the quorum resource.
+//! - If you force quorum on a node with an old log, that node may have no record of an isolated
+//!   group.
 
 use wolfden_api::codes::events::{
     CLUSTER_GROUP_MOVED_NO_LONGER_UNMONITORED, CLUSTER_GROUPS_UNMONITORED_ON_NODE,
