@@ -51,12 +51,14 @@ impl Hive {
         check_size(batch).map_err(|error| BatchError { index: None, error })?;
         let mut run = BatchRun::start(self, &batch.base, at)
             .map_err(|error| BatchError { index: None, error })?;
+
         for (index, command) in batch.commands.iter().enumerate() {
             if let Err(error) = run.execute(command) {
                 *run.hive = run.before;
                 return Err(BatchError { index: Some(index), error });
             }
         }
+
         Ok(run.changes)
     }
 }
@@ -66,6 +68,7 @@ fn check_size(batch: &Batch) -> Result<(), Error> {
     if commands > limits::MAX_BATCH_COMMANDS {
         return Err(Error::TooManyCommands { commands });
     }
+
     let bytes = batch.commands.iter().map(Command::size_bytes).sum();
     if bytes > limits::MAX_BATCH_BYTES {
         return Err(Error::BatchTooLarge { bytes });
@@ -234,10 +237,12 @@ fn condition_holds(actual: Option<&Value>, expected: Comparison, operand: Option
 
 /// The order of two values of the same type; none when they differ in type or one is missing.
 fn compare_values(actual: Option<&Value>, operand: Option<&Value>) -> Option<Ordering> {
-    let (actual, operand) = (actual?, operand?);
+    let actual = actual?;
+    let operand = operand?;
     if actual.kind != operand.kind {
         return None;
     }
+
     if let (Some(actual), Some(operand)) = (actual.as_dword(), operand.as_dword()) {
         return Some(actual.cmp(&operand));
     }
@@ -250,5 +255,6 @@ fn compare_values(actual: Option<&Value>, operand: Option<&Value>) -> Option<Ord
     ) {
         return Some(actual.utf16_units().cmp(&operand.utf16_units()));
     }
+
     Some(actual.data.cmp(&operand.data))
 }

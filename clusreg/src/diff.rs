@@ -57,17 +57,19 @@ fn diff_keys(old: &Node, new: &Node, path: String, differences: &mut Vec<Differe
     if std::ptr::eq(old, new) {
         return;
     }
+
     if old.name != new.name || old.last_write != new.last_write || old.values != new.values {
         differences.push(Difference::Put { path: path.clone() });
     }
+
     let changed = old.keys.diff(&new.keys);
-    for removed in
-        changed.iter().filter_map(|(old_child, child)| old_child.filter(|_| child.is_none()))
-    {
-        list_subtree(removed, child_path(&path, removed), differences, |path| {
-            Difference::Removed { path }
-        });
+    for (old_child, child) in &changed {
+        if let (Some(removed), None) = (old_child, child) {
+            let path = child_path(&path, removed);
+            list_subtree(removed, path, differences, |path| Difference::Removed { path });
+        }
     }
+
     for (old_child, child) in changed {
         let Some(child) = child else { continue };
         let path = child_path(&path, child);

@@ -146,7 +146,10 @@ pub enum Error {
     )]
     NoCurrentKey,
     /// A condition on a key did not hold (reference 06.4).
-    #[error("the key \"{path}\" was expected {}; read the registry again and retry", if *.expected { "to exist" } else { "not to exist" })]
+    #[error(
+        "the key \"{path}\" was expected {}; read the registry again and retry",
+        if *.expected { "to exist" } else { "not to exist" }
+    )]
     KeyCondition {
         /// The path from the root.
         path: String,

@@ -171,11 +171,10 @@ impl Hive {
         if missing.is_empty() {
             return Ok(path);
         }
-        self.bytes = checked_size(
-            self.bytes,
-            missing.iter().map(|name| limits::KEY_COST + name.len()).sum(),
-            0,
-        )?;
+
+        let added = missing.iter().map(|name| limits::KEY_COST + name.len()).sum();
+        self.bytes = checked_size(self.bytes, added, 0)?;
+
         let mut node = self.node_mut(&path)?;
         for name in missing {
             node.last_write = at;
@@ -196,12 +195,14 @@ impl Hive {
         at: FileTime,
     ) -> Result<Arc<str>, Error> {
         check_value(name, value)?;
+
         let bytes = self.bytes;
         let node = self.node_mut(path)?;
         let old = node.named_value(name);
         let name: Arc<str> = old.map_or_else(|| Arc::from(name), |named| Arc::clone(&named.name));
         let freed = old.map_or(0, |named| value_cost(&named.name, &named.value));
         let bytes = checked_size(bytes, value_cost(&name, value), freed)?;
+
         node.last_write = at;
         let named = NamedValue { name: Arc::clone(&name), value: value.clone() };
         node.values.insert(name::fold_shared(&name), named);
@@ -231,12 +232,14 @@ impl Hive {
         if self.node(path).is_none() {
             return;
         }
+
         let Ok(node) = self.node_mut(parent) else {
             return;
         };
         let Some(removed) = node.keys.remove(names::fold(name).as_str()) else {
             return;
         };
+
         node.last_write = at;
         self.bytes -= list_tree(&removed, path.to_owned(), deleted);
     }

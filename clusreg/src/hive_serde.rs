@@ -66,6 +66,7 @@ fn hive_from_keys(keys: Vec<KeyIn>) -> Result<Hive, KeyListError> {
     let mut stack: Vec<Node> = Vec::new();
     let mut path = String::new();
     let mut bytes = 0;
+
     for (index, KeyIn(depth, name, last_write, values)) in keys.into_iter().enumerate() {
         let depth = depth as usize;
         if (index == 0) != (depth == 0) || depth > stack.len() {
@@ -77,6 +78,7 @@ fn hive_from_keys(keys: Vec<KeyIn>) -> Result<Hive, KeyListError> {
         if depth > 0 && (name.is_empty() || name.contains(name::SEPARATOR)) {
             return Err(KeyListError::BadKeyName { index });
         }
+
         attach_keys_down_to_depth(&mut stack, depth, &mut path);
         if let Some(parent) = stack.last() {
             name::push(&mut path, &name);
@@ -86,6 +88,7 @@ fn hive_from_keys(keys: Vec<KeyIn>) -> Result<Hive, KeyListError> {
             }
             bytes += limits::KEY_COST + name.len();
         }
+
         let mut node = Node::new(name.into(), last_write);
         let count = values.len();
         for (name, value) in values {
@@ -96,6 +99,7 @@ fn hive_from_keys(keys: Vec<KeyIn>) -> Result<Hive, KeyListError> {
         }
         stack.push(node);
     }
+
     attach_keys_down_to_depth(&mut stack, 1, &mut path);
     Ok(Hive::from_root(stack.pop(), bytes)?)
 }

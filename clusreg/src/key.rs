@@ -47,6 +47,7 @@ impl<'a> Values<'a> {
             (None, Some(new)) => new.values.values().map(|named| (None, Some(named))).collect(),
             (None, None) => Vec::new(),
         };
+
         let changed = pairs.into_iter().filter(|(old_value, new_value)| old_value != new_value);
         changed
             .filter_map(|(old_value, new_value)| {
@@ -123,8 +124,8 @@ impl<'a> Key<'a> {
         self.node.keys.values().map(move |node| Key::child(&parent, node))
     }
 
-    /// The key at `sub`, relative to this one; `""` is this key. `None` when there is none or the
-    /// path is malformed.
+    /// The key at `sub_path`, relative to this one; `""` is this key. `None` when there is none or
+    /// the path is malformed.
     pub fn key(&self, sub_path: &str) -> Option<Key<'a>> {
         name::split(sub_path).ok()?.iter().try_fold(self.clone(), |key, name| {
             let node = key.node.subkey(name)?;
@@ -135,27 +136,16 @@ impl<'a> Key<'a> {
     /// This key's statistics.
     pub fn info(&self) -> KeyInfo {
         let node = self.node;
+        let subkey_chars = node.keys.values().map(|key| name::utf16_len(&key.name));
+        let value_name_chars = node.values.values().map(|named| name::utf16_len(&named.name));
+        let value_bytes = node.values.values().map(|named| named.value.data.len());
+
         KeyInfo {
             subkeys: node.keys.len(),
-            max_subkey_chars: node
-                .keys
-                .values()
-                .map(|key| name::utf16_len(&key.name))
-                .max()
-                .unwrap_or(0),
+            max_subkey_chars: subkey_chars.max().unwrap_or(0),
             values: node.values.len(),
-            max_value_name_chars: node
-                .values
-                .values()
-                .map(|named| name::utf16_len(&named.name))
-                .max()
-                .unwrap_or(0),
-            max_value_bytes: node
-                .values
-                .values()
-                .map(|named| named.value.data.len())
-                .max()
-                .unwrap_or(0),
+            max_value_name_chars: value_name_chars.max().unwrap_or(0),
+            max_value_bytes: value_bytes.max().unwrap_or(0),
             last_write: node.last_write,
         }
     }

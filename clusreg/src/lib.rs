@@ -20,9 +20,12 @@
 //! assert_eq!(hive.sz("groups\\{1}", "name").as_deref(), Some("SQL"));
 //!
 //! // A condition that does not hold refuses the whole batch.
-//! let rename = Batch::at("Groups\\{1}").value_equal("Name", Value::sz("Web")).set_value("Name", Value::sz("DB"));
+//! let rename = Batch::at("Groups\\{1}")
+//!     .value_equal("Name", Value::sz("Web"))
+//!     .set_value("Name", Value::sz("DB"));
 //! let refused = hive.apply(&rename, FileTime::from_unix_ms(1_700_000_000_001)).unwrap_err();
-//! assert_eq!((refused.index, refused.error.win32()), (Some(0), ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED));
+//! assert_eq!(refused.index, Some(0));
+//! assert_eq!(refused.error.win32(), ERROR_CLUSTER_DATABASE_UPDATE_CONDITION_FAILED);
 //! # Ok::<(), clusreg::BatchError>(())
 //! ```
 //!

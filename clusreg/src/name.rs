@@ -34,10 +34,12 @@ pub(crate) fn split(path: &str) -> Result<Vec<&str>, Error> {
     if path.starts_with(SEPARATOR) {
         return Err(Error::LeadingBackslash { path: shorten(path) });
     }
+
     let length = utf16_len(path);
     if length > limits::MAX_PATH_CHARS {
         return Err(Error::PathTooLong { path: shorten(path), chars: length });
     }
+
     let names: Vec<&str> = path.split(SEPARATOR).collect();
     if names.len() > limits::MAX_KEY_DEPTH {
         return Err(Error::TooDeep { path: shorten(path), depth: names.len() });
@@ -54,6 +56,7 @@ pub(crate) fn join(base: &str, relative: &str) -> Result<String, Error> {
     if base.is_empty() {
         return Ok(relative.to_owned());
     }
+
     let mut path = base.to_owned();
     if !relative.is_empty() {
         push(&mut path, relative);

@@ -48,9 +48,11 @@ impl<K, V> SharedMap<K, V> {
         K: Borrow<Q>,
     {
         let hint = self.hint.load(Relaxed) as usize;
-        let (chunk, offset) = (hint / MAX_CHUNK_LEN, hint % MAX_CHUNK_LEN);
+        let chunk = hint / MAX_CHUNK_LEN;
+        let offset = hint % MAX_CHUNK_LEN;
         let from_hint =
             self.chunks.get(chunk).and_then(|chunk| chunk.get(offset..)).unwrap_or_default();
+
         // Fast path: the same key again, or the next one in order.
         if let Some(ahead) =
             from_hint.iter().take(2).position(|(entry_key, _)| entry_key.borrow() == key)
@@ -58,6 +60,7 @@ impl<K, V> SharedMap<K, V> {
             self.hint.store((hint + ahead) as u32, Relaxed);
             return Ok((chunk, offset + ahead));
         }
+
         let found = self.locate_by(|entry_key| entry_key.borrow().cmp(key));
         let (Ok((chunk, offset)) | Err((chunk, offset))) = found;
         self.hint.store((chunk * MAX_CHUNK_LEN + offset) as u32, Relaxed);
@@ -168,6 +171,7 @@ impl<K, V> SharedMap<K, V> {
         if self.len != other.len {
             return false;
         }
+
         // Pairing by position is enough. After an insertion the earlier values belong to another
         // key, but they are still equal to each other.
         let mut earlier_values = earlier[0].values().zip(earlier[1].values());
@@ -189,10 +193,16 @@ impl<K, V> SharedMap<K, V> {
     where
         K: Ord,
     {
+        if self.is_copy_of(newer) {
+            return Vec::new();
+        }
+
         let mut pairs = Vec::new();
-        let (mut old, mut new) = (self.iter(), newer.iter());
-        while !self.is_copy_of(newer) {
-            let (old_entries, new_entries) = (old.current_chunk(), new.current_chunk());
+        let mut old = self.iter();
+        let mut new = newer.iter();
+        loop {
+            let old_entries = old.current_chunk();
+            let new_entries = new.current_chunk();
             let order = match (old_entries.first(), new_entries.first()) {
                 (None, None) => break,
                 _ if std::ptr::eq(old_entries, new_entries) => {
@@ -212,17 +222,20 @@ impl<K, V> SharedMap<K, V> {
                         .zip(new_entries)
                         .take_while(|(old_item, new_item)| Arc::ptr_eq(&old_item.1, &new_item.1))
                         .count();
-                    (old.entries, new.entries) = (&old_entries[same..], &new_entries[same..]);
+                    old.entries = &old_entries[same..];
+                    new.entries = &new_entries[same..];
                     continue;
                 }
                 (Some((old, _)), Some((new, _))) => old.cmp(new),
                 (Some(_), None) => Ordering::Less,
                 (None, Some(_)) => Ordering::Greater,
             };
+
             let old_item = if order.is_le() { old.next().map(|(_, value)| value) } else { None };
             let new_item = if order.is_ge() { new.next().map(|(_, value)| value) } else { None };
             pairs.push((old_item, new_item));
         }
+
         pairs
     }
 }
@@ -241,23 +254,27 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
     pub fn insert(&mut self, key: K, value: V) {
         let value = Arc::new(value);
         let (chunk, offset) = match self.locate(&key) {
-            Ok((chunk, offset)) => return self.chunk_mut(chunk)[offset].1 = value,
-            Err(offset) => offset,
+            Ok((chunk, offset)) => {
+                self.chunk_mut(chunk)[offset].1 = value;
+                return;
+            }
+            Err(position) => position,
         };
+
         self.len += 1;
         let chunks = Arc::make_mut(&mut self.chunks);
         let is_last = chunk + 1 == chunks.len();
         let Some(entries) = chunks.get_mut(chunk).map(Arc::make_mut) else {
-            return chunks.push(Arc::new(vec![(key, value)]));
+            chunks.push(Arc::new(vec![(key, value)]));
+            return;
         };
+
         entries.insert(offset, (key, value));
         if entries.len() > MAX_CHUNK_LEN {
             // Split so that inserting keys in ascending order leaves full chunks.
-            let rest = entries.split_off(if is_last && offset == MAX_CHUNK_LEN {
-                MAX_CHUNK_LEN
-            } else {
-                MAX_CHUNK_LEN / 2
-            });
+            let is_appended = is_last && offset == MAX_CHUNK_LEN;
+            let split_at = if is_appended { MAX_CHUNK_LEN } else { MAX_CHUNK_LEN / 2 };
+            let rest = entries.split_off(split_at);
             chunks.insert(chunk + 1, Arc::new(rest));
         }
     }
@@ -310,7 +327,8 @@ impl<'a, K, V> Iter<'a, K, V> {
     /// What is left of the present chunk; empty at the end.
     fn current_chunk(&mut self) -> &'a [(K, Arc<V>)] {
         if let ([], [next, later @ ..]) = (self.entries, self.remaining_chunks) {
-            (self.entries, self.remaining_chunks) = (next, later);
+            self.entries = next;
+            self.remaining_chunks = later;
         }
         self.entries
     }
@@ -374,7 +392,9 @@ impl<K: fmt::Debug, V: fmt::Debug> fmt::Debug for SharedMap<K, V> {
 impl<K: Ord + Clone, V: Clone> FromIterator<(K, V)> for SharedMap<K, V> {
     fn from_iter<T: IntoIterator<Item = (K, V)>>(entries: T) -> SharedMap<K, V> {
         let mut map = SharedMap::default();
-        entries.into_iter().for_each(|(key, value)| map.insert(key, value));
+        for (key, value) in entries {
+            map.insert(key, value);
+        }
         map
     }
 }
@@ -390,7 +410,9 @@ impl<K: Ord, V> Index<&K> for SharedMap<K, V> {
 impl<K: Serialize, V: Serialize> Serialize for SharedMap<K, V> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(self.len()))?;
-        self.iter().try_for_each(|(key, value)| map.serialize_entry(key, value))?;
+        for (key, value) in self {
+            map.serialize_entry(key, value)?;
+        }
         map.end()
     }
 }

@@ -85,7 +85,7 @@ impl<K, V> VecMap<K, V> {
 
     /// Removes the entry with the smallest key.
     pub fn pop_first(&mut self) -> Option<(K, V)> {
-        (!self.is_empty()).then(|| self.0.remove(0))
+        if self.is_empty() { None } else { Some(self.0.remove(0)) }
     }
 
     /// Keeps only the matching entries.

@@ -17,7 +17,9 @@ pub fn parse_value_type(text: &str) -> Result<ValueType, Error> {
     if let Some((kind, _)) = ValueType::NAMES.iter().find(|(_, name)| is_named(name)) {
         return Ok(*kind);
     }
-    parse_unsigned(text).and_then(|number| u32::try_from(number).ok()).map(ValueType).ok_or_else(|| Error::BadText {
+
+    let number = parse_unsigned(text).and_then(|number| u32::try_from(number).ok());
+    number.map(ValueType).ok_or_else(|| Error::BadText {
         text: shorten(text),
         kind: "value type".to_owned(),
         remedy: "write a name such as REG_SZ, REG_DWORD or REG_MULTI_SZ, or the number of the type",
@@ -69,6 +71,7 @@ pub fn parse_value(kind: ValueType, text: &str) -> Result<Value, Error> {
             Value { kind, data }
         }
     };
+
     if value.data.len() > limits::MAX_VALUE_BYTES {
         return Err(Error::ValueTooLarge { name: String::new(), bytes: value.data.len() });
     }

@@ -46,7 +46,10 @@ fn main() {
     let mut workspace = bundle.add_crates();
 
     let mut digest = Sha256::new_with_prefix(workspace.to_string());
-    bundle.files.iter().for_each(|(path, text)| digest.update(format!("{path}\n{text}\0")));
+    for (path, text) in &bundle.files {
+        digest.update(format!("{path}\n{text}\0"));
+    }
+
     let version = &mut workspace["workspace"]["package"]["version"];
     let sdk_version = format!(
         "{}+{}",
@@ -72,14 +75,17 @@ impl Bundle {
     fn add_crates(&mut self) -> Table {
         let root_manifest = read_manifest(&self.root);
         let workspace = &root_manifest["workspace"];
-        let (mut members, mut inherited) = (BTreeSet::new(), Table::new());
+        let mut members = BTreeSet::new();
+        let mut inherited = Table::new();
         let mut pending: Vec<PathBuf> =
             ROOT_CRATES.iter().map(|member| self.root.join(member)).collect();
+
         while let Some(dir) = pending.pop() {
             let dir = without_parent_steps(&dir);
             if !members.insert(self.relative(&dir)) {
                 continue;
             }
+
             let mut manifest = read_manifest(&dir);
             remove_excluded_tables(&mut manifest);
             for (name, dependency) in dependencies(&manifest) {
@@ -90,17 +96,20 @@ impl Bundle {
                 } else {
                     (&dir, dependency)
                 };
-                pending
-                    .extend(source.get("path").and_then(Value::as_str).map(|path| base.join(path)));
+                if let Some(path) = source.get("path").and_then(Value::as_str) {
+                    pending.push(base.join(path));
+                }
             }
+
             self.files.insert(self.relative(&dir.join("Cargo.toml")), manifest.to_string());
-            // It may be the crate's documentation.
+            // The README may be the crate's documentation.
             if let Some(readme) = manifest["package"].get("readme").and_then(Value::as_str) {
                 let path = dir.join(readme);
                 self.files.insert(self.relative(&path), read(&path));
             }
             self.add_sources(&dir);
         }
+
         let table = Table::from_iter([
             ("resolver".to_owned(), workspace["resolver"].clone()),
             ("members".to_owned(), Vec::from_iter(members).into()),
@@ -118,7 +127,8 @@ impl Bundle {
         for entry in
             fs::read_dir(dir).unwrap_or_else(|error| panic!("{}: {error}", dir.display())).flatten()
         {
-            let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
+            let path = entry.path();
+            let name = entry.file_name().to_string_lossy().into_owned();
             if EXCLUDED_NAMES.contains(&name.as_str())
                 || path.ends_with("resmon/windows")
                 || name.ends_with("_tests.rs")
@@ -126,6 +136,7 @@ impl Bundle {
             {
                 continue;
             }
+
             if path.is_dir() {
                 self.add_sources(&path);
             } else if SOURCE_EXTENSIONS.iter().any(|extension| name.ends_with(extension)) {

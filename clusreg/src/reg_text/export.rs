@@ -54,6 +54,7 @@ fn write_value(name: &str, value: &Value, text: &mut String) {
         let start = format!("{name}=hex{kind}:");
         let mut column = start.chars().count();
         text.push_str(&start);
+
         for (index, byte) in value.data.iter().enumerate() {
             let is_last = index + 1 == value.data.len();
             let _ = write!(text, "{byte:02x}{}", if is_last { "" } else { "," });

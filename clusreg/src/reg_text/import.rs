@@ -17,8 +17,10 @@ pub fn import(text: &str) -> Result<Batch, RegTextError> {
             kind: RegTextErrorKind::TextTooLarge { bytes: text.len() },
         });
     }
+
     let mut reader = Reader { rest: text.strip_prefix('\u{FEFF}').unwrap_or(text), line: 1 };
     reader.read_header()?;
+
     let mut batch = Batch::at("");
     let mut key_is_open = false;
     loop {
@@ -42,6 +44,7 @@ pub fn import(text: &str) -> Result<Batch, RegTextError> {
                 return Err(reader.error(RegTextErrorKind::UnexpectedLine));
             }
         };
+
         batch.commands.push(command);
         if batch.commands.len() > limits::MAX_BATCH_COMMANDS {
             return Err(reader.error(RegTextErrorKind::TooManyCommands));
@@ -79,6 +82,7 @@ impl<'a> Reader<'a> {
         let inside = &line[1..end];
         let (inside, deletes) =
             inside.strip_prefix('-').map_or((inside, false), |path| (path, true));
+
         let Some(path) = strip_root(inside) else {
             return Err(self.error(RegTextErrorKind::KeyOutsideCluster));
         };
@@ -88,6 +92,7 @@ impl<'a> Reader<'a> {
         if deletes && path.is_empty() {
             return Err(self.error(RegTextErrorKind::DeletesRoot));
         }
+
         let path = path.to_owned();
         self.skip_bytes(end + 1);
         self.expect_line_end()?;
@@ -101,15 +106,18 @@ impl<'a> Reader<'a> {
         if let Err(error) = name::check_value_name(&name) {
             return Err(RegTextError { line, kind: RegTextErrorKind::BadName(error) });
         }
+
         self.skip_while(is_blank);
         if !self.consume("=") {
             return Err(self.error(RegTextErrorKind::MissingEquals));
         }
+
         self.skip_while(is_blank);
         if self.consume("-") {
             self.expect_line_end()?;
             return Ok(Command::DeleteValue { name });
         }
+
         let value = self.read_data()?;
         if value.data.len() > limits::MAX_VALUE_BYTES {
             return Err(RegTextError { line, kind: RegTextErrorKind::ValueTooLarge });
@@ -127,22 +135,28 @@ impl<'a> Reader<'a> {
             }
             return Ok(Value::sz(&text));
         }
+
         if self.consume("dword:") {
             self.skip_while(is_blank);
             let digits = self.hex_digits();
             let number = if digits.len() > 8 { None } else { u32::from_str_radix(digits, 16).ok() };
             return number.map(Value::dword).ok_or_else(|| self.error(RegTextErrorKind::BadDword));
         }
+
         if self.consume("hex:") {
             return Ok(Value { kind: ValueType::BINARY, data: self.read_bytes()? });
         }
+
         if self.consume("hex(") {
             let digits = self.hex_digits();
-            let kind = u32::from_str_radix(digits, 16).ok().filter(|_| self.consume("):"));
-            let kind =
-                kind.map(ValueType).ok_or_else(|| self.error(RegTextErrorKind::BadTypeNumber))?;
-            return Ok(Value { kind, data: self.read_bytes()? });
+            if let Ok(kind) = u32::from_str_radix(digits, 16)
+                && self.consume("):")
+            {
+                return Ok(Value { kind: ValueType(kind), data: self.read_bytes()? });
+            }
+            return Err(self.error(RegTextErrorKind::BadTypeNumber));
         }
+
         Err(self.error(RegTextErrorKind::UnknownDataForm))
     }
 
@@ -151,6 +165,7 @@ impl<'a> Reader<'a> {
     fn read_quoted(&mut self) -> Result<String, RegTextError> {
         let start = self.line;
         let unclosed = || RegTextError { line: start, kind: RegTextErrorKind::UnclosedQuotes };
+
         self.next_char();
         let mut text = String::new();
         loop {
@@ -179,10 +194,12 @@ impl<'a> Reader<'a> {
             if digits.is_empty() || digits.len() > 2 {
                 return Err(self.error(RegTextErrorKind::BadByte));
             }
+
             bytes.extend(u8::from_str_radix(digits, 16));
             if bytes.len() > limits::MAX_VALUE_BYTES {
                 return Err(self.error(RegTextErrorKind::ValueTooLarge));
             }
+
             self.skip_line_continuations()?;
             if !self.consume(",") {
                 return Ok(bytes);
@@ -197,6 +214,7 @@ impl<'a> Reader<'a> {
             if !self.consume("\\") {
                 return Ok(());
             }
+
             self.skip_while(is_blank);
             if !self.consume("\r\n") && !self.consume("\n") {
                 return Err(self.error(RegTextErrorKind::TextAfterContinuation));
@@ -204,7 +222,7 @@ impl<'a> Reader<'a> {
         }
     }
 
-    /// The end of a line, before which blanks and a comment may stand.
+    /// Reads the end of a line, which may be preceded by blanks and a comment.
     fn expect_line_end(&mut self) -> Result<(), RegTextError> {
         self.skip_while(is_blank);
         if self.peek() == Some(';') {

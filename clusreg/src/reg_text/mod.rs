@@ -37,6 +37,7 @@ pub fn decode(file: &[u8]) -> Result<String, RegTextError> {
             encoding_error(&readable, "UTF-16")
         });
     }
+
     let utf8 = file.strip_prefix(&[0xEF, 0xBB, 0xBF]).unwrap_or(file);
     String::from_utf8(utf8.to_vec()).map_err(|error| {
         let readable = String::from_utf8_lossy(&utf8[..error.utf8_error().valid_up_to()]);

@@ -57,7 +57,9 @@ impl<T: Ord> VecSet<T> {
     where
         T: Borrow<Q>,
     {
-        self.find(value).map(|index| self.0.remove(index)).is_ok()
+        let Ok(index) = self.find(value) else { return false };
+        self.0.remove(index);
+        true
     }
 
     /// Values only in this set, in order.

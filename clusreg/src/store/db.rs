@@ -134,6 +134,7 @@ impl Db {
     pub fn open(path: impl AsRef<Path>) -> Result<Db, StoreError> {
         let folder = path.as_ref().to_owned();
         let is_set_up = check_marker(&folder)?;
+
         let config =
             sled::Config::new().path(&folder).cache_capacity(CACHE_BYTES).flush_every_ms(None);
         let sled = catch_sled_errors(&folder, || config.open())
@@ -144,6 +145,7 @@ impl Db {
             .write(true)
             .open(&file)
             .map_err(io_error("opening", &file))?;
+
         let progress = Mutex::new(Progress { writes: 0, flush_count_file: None, failure: None });
         let db = Db { inner: Arc::new(Inner { folder, sled: Some(sled), file, progress }) };
         if is_set_up {
@@ -166,6 +168,7 @@ impl Db {
             check_size("a record", op.value.as_ref().map_or(0, Vec::len), 0, MAX_RECORD_BYTES)?;
             final_ops.insert((&op.tree, &op.key), op.value.as_deref());
         }
+
         let mut progress = self.lock_progress()?;
         progress.writes += 1;
         let result = self
@@ -210,14 +213,17 @@ impl Db {
         if !marked && !self.with_sled(|sled| Ok(sled.is_empty()))? {
             return Err(self.damaged("its first record is gone"));
         }
+
         self.with_sled(|sled| sled.insert(MARKER_KEY, FORMAT.as_bytes()))?;
         self.lock_progress()?.writes = self.count_writes()?.unwrap_or(0);
         self.flush_to_disk()?;
+
         let settings = folder.join(SLED_SETTINGS);
         File::open(&settings)
             .and_then(|file| file.sync_all())
             .map_err(io_error("syncing", &settings))?;
         sync_folder(&folder.join(SLED_PAGES))?;
+
         let count_path = folder.join(FLUSH_COUNT_FILE);
         replace_file(&count_path, &encode_flush_count(0))?;
         self.lock_progress()?.flush_count_file = Some(open_flush_count(&count_path)?);
@@ -231,18 +237,21 @@ impl Db {
         if marker.as_deref() != Some(FORMAT.as_bytes()) {
             return Err(self.damaged("its records are gone"));
         }
+
         let path = self.inner.folder.join(FLUSH_COUNT_FILE);
         let contents = std::fs::read(&path).map_err(io_error("reading", &path))?;
         let flushed = contents.first_chunk().map_or(0, |count| u64::from_be_bytes(*count));
         if contents != encode_flush_count(flushed) {
             return Err(self.damaged(format!("its file {} is unreadable", path.display())));
         }
+
         let writes = self.count_writes()?.unwrap_or(0);
         if writes < flushed {
             return Err(
                 self.damaged(format!("{flushed} writes were flushed and only {writes} are there"))
             );
         }
+
         let mut progress = self.lock_progress()?;
         progress.writes = writes;
         progress.flush_count_file = Some(open_flush_count(&path)?);
@@ -272,11 +281,13 @@ impl Db {
     ) -> Result<(), StoreError> {
         let mut batch = sled::Batch::default();
         batch.insert(&COUNT_KEY, &count.to_be_bytes());
+
         for ((tree, key), value) in ops {
             let old = self.with_sled(|sled| sled.get(head_key(tree, key)))?;
             let old_chunks = old
                 .and_then(|head| parse_chunked_head(&head))
                 .map_or(0, |(length, _)| length.div_ceil(CHUNK_BYTES));
+
             let mut new_chunks = 0;
             match value {
                 None => batch.remove(head_key(tree, key)),
@@ -296,15 +307,18 @@ impl Db {
                     }
                 }
             }
+
             for index in new_chunks..old_chunks {
                 batch.remove(chunk_key(tree, key, index));
             }
         }
+
         self.with_sled(|sled| sled.apply_batch(batch))
     }
 
     fn flush_to_disk(&self) -> Result<(), StoreError> {
         self.with_sled(|sled| sled.flush())?;
+
         let folder = &self.inner.folder;
         // Only an index over thousands of very long keys can make a page so large that it becomes a
         // file.
@@ -313,18 +327,22 @@ impl Db {
             let page = page.map_err(io_error("reading", &pages))?.path();
             let synced = File::open(&page).and_then(|page| page.sync_all());
             // sled removes a page that is no longer needed at any time.
-            if synced.as_ref().is_err_and(|error| error.kind() != std::io::ErrorKind::NotFound) {
-                synced.map_err(io_error("syncing", &page))?;
+            if let Err(error) = synced
+                && error.kind() != std::io::ErrorKind::NotFound
+            {
+                return Err(io_error("syncing", &page)(error));
             }
         }
+
         self.inner.file.sync_data().map_err(io_error("syncing", folder))
     }
 
     /// The bytes of a record whose head has been read.
     fn read_record(&self, tree: &str, key: &[u8], head: &[u8]) -> Result<Vec<u8>, StoreError> {
-        if let Some((INLINE, value)) = head.split_first().map(|(kind, value)| (*kind, value)) {
+        if let Some(value) = head.strip_prefix(&[INLINE]) {
             return Ok(value.to_vec());
         }
+
         let (length, expected_checksum) = parse_chunked_head(head)
             .ok_or_else(|| self.damaged("the head of a record is unreadable"))?;
         let mut value = Vec::new();
@@ -334,6 +352,7 @@ impl Db {
                 None => break,
             }
         }
+
         if value.len() != length || checksum([value.as_slice()]) != expected_checksum {
             return Err(self.damaged(format!("a record in the tree \"{tree}\" is incomplete")));
         }
@@ -366,6 +385,7 @@ impl Drop for Inner {
         let sled = self.sled.take();
         // Closing a damaged store may fail once more; whatever was flushed is safe all the same.
         let _ = catch_unwind(AssertUnwindSafe(|| drop(sled)));
+
         // Background work of sled may hold its file, and with it the lock, a moment longer. Wait
         // until the lock is free, so that the store can be reopened at once. Our own lock is
         // released with our handle.
@@ -375,6 +395,7 @@ impl Drop for Inner {
             }
             std::thread::sleep(Duration::from_millis(1));
         }
+
         // sled frees its pages and buffers only during later operations, and there may be none.
         for _ in 0..GARBAGE_COLLECTION_ROUNDS {
             crossbeam_epoch::pin().flush();
@@ -423,9 +444,11 @@ fn check_marker(folder: &Path) -> Result<bool, StoreError> {
     };
     if found != FORMAT.as_bytes() {
         let show = |text: &[u8]| crate::name::shorten(String::from_utf8_lossy(text).trim());
-        let (found, supported) = (show(&found), show(FORMAT.as_bytes()));
+        let found = show(&found);
+        let supported = show(FORMAT.as_bytes());
         return Err(StoreError::OtherFormat { folder: folder.to_owned(), found, supported });
     }
+
     let file = folder.join(SLED_FILE);
     if std::fs::metadata(&file).map_or(0, |file| file.len()) == 0 {
         let reason = format!("its file {} is missing or empty", file.display());
@@ -463,7 +486,8 @@ fn head_key(tree: &str, key: &[u8]) -> Vec<u8> {
 }
 
 fn chunk_key(tree: &str, key: &[u8], index: usize) -> Vec<u8> {
-    let (length, index) = ((key.len() as u64).to_be_bytes(), (index as u64).to_be_bytes());
+    let length = (key.len() as u64).to_be_bytes();
+    let index = (index as u64).to_be_bytes();
     [&[CHUNK], tree.as_bytes(), &[0], &length, key, &index].concat()
 }
 
@@ -481,6 +505,7 @@ fn replace_file(file: &Path, content: &[u8]) -> Result<(), StoreError> {
     let mut temporary = file.as_os_str().to_owned();
     temporary.push(".tmp");
     let temporary = Path::new(&temporary);
+
     let mut out = File::create(temporary).map_err(io_error("creating", temporary))?;
     out.write_all(content).and_then(|()| out.sync_all()).map_err(io_error("writing", temporary))?;
     std::fs::rename(temporary, file).map_err(io_error("replacing", file))?;

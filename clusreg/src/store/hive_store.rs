@@ -61,8 +61,9 @@ impl HiveStore {
     ///
     /// Anything that is not exactly what was written is [`StoreError::Damaged`].
     pub fn open(db: Db) -> Result<(HiveStore, Hive), StoreError> {
-        let (mut hive, mut computed, mut stored) =
-            (Hive::new(), RecordDigest::default(), RecordDigest::default());
+        let mut hive = Hive::new();
+        let mut computed = RecordDigest::default();
+        let mut stored = RecordDigest::default();
         let mut times = Vec::new();
         for (key, record) in db.scan(HIVE_TREE)? {
             if key == DIGEST_RECORD {
@@ -70,6 +71,7 @@ impl HiveStore {
                     .ok_or_else(|| db.damaged("the digest of the hive is unreadable"))?;
                 continue;
             }
+
             computed.add(&key, &record);
             times.push(
                 restore_record(&mut hive, &key, &record)
@@ -79,10 +81,12 @@ impl HiveStore {
         if computed != stored {
             return Err(db.damaged("a part of the hive is missing"));
         }
+
         // Restore the last write times: adding a subkey changed the time of its parent.
         for (path, last_write) in times {
             hive.restore_key(&path, last_write).map_err(|error| db.damaged(error.to_string()))?;
         }
+
         let store = HiveStore { db, written: hive.clone(), digest: computed };
         Ok((store, hive))
     }
@@ -101,7 +105,8 @@ impl HiveStore {
         let (mut ops, digest) = self.pending_operations(hive);
         ops.extend_from_slice(extra_ops);
         self.db.commit(&ops)?;
-        (self.digest, self.written) = (digest, hive.clone());
+        self.digest = digest;
+        self.written = hive.clone();
         Ok(())
     }
 
@@ -123,6 +128,7 @@ impl HiveStore {
                 None => ops.push(TreeOp::delete(HIVE_TREE, key)),
             }
         }
+
         if digest != self.digest {
             ops.push(TreeOp::put(HIVE_TREE, DIGEST_RECORD, digest.to_bytes()));
         }
@@ -164,6 +170,7 @@ fn encode_key(hive: &Hive, path: &str) -> Option<Vec<u8>> {
     if path.is_empty() && out.values.is_empty() && out.last_write == FileTime::default() {
         return None;
     }
+
     // postcard refuses only sequences that do not know their length, and a Vec does.
     Some(
         postcard::to_stdvec(&out)
@@ -171,11 +178,12 @@ fn encode_key(hive: &Hive, path: &str) -> Option<Vec<u8>> {
     )
 }
 
-/// Puts a stored key into the hive and returns its path and time; `None` for a record that is no
-/// key.
+/// Puts a stored key into the hive and returns its path and time; `None` if the record is not a
+/// valid key.
 fn restore_record(hive: &mut Hive, key: &[u8], record: &[u8]) -> Option<(String, FileTime)> {
     let folded = std::str::from_utf8(key.strip_prefix(&[KEY_RECORD])?).ok()?;
     let KeyIn { name, last_write, values } = postcard::from_bytes(record).ok()?;
+
     let parent = folded.rsplit_once(name::SEPARATOR).map_or("", |(parent, _)| parent);
     let mut path = parent.to_owned();
     if !folded.is_empty() {
@@ -184,6 +192,7 @@ fn restore_record(hive: &mut Hive, key: &[u8], record: &[u8]) -> Option<(String,
     if names::fold(&path) != folded {
         return None;
     }
+
     hive.restore_key(&path, last_write).ok()?;
     for (name, value) in values {
         hive.set_value(&path, &name, &value, last_write).ok()?;

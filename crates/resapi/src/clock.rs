@@ -56,7 +56,10 @@ impl Clock {
             .map(|(_, worker)| worker)
             .collect();
         drop(state);
-        due.iter().for_each(|worker| worker.wake());
+
+        for worker in &due {
+            worker.wake();
+        }
     }
 
     /// The earliest wake-up time, ignoring threads that were asked to stop; `None` if there is
@@ -87,8 +90,10 @@ impl Clock {
             }
             until
         };
+
         (self.on_sleep)();
         let is_complete = worker.sleep_until(|| self.lock().now >= until);
+
         // After a stop request the entry is still in the list.
         self.lock()
             .sleepers

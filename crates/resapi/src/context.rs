@@ -43,7 +43,6 @@ impl Context {
         key: Option<RegistryKey>,
         host: Option<HostClient>,
     ) -> Self {
-        let (notice, scope, lock_count, arbitration) = Default::default();
         Self {
             shared: Arc::new(Shared {
                 name,
@@ -51,11 +50,11 @@ impl Context {
                 monitor,
                 properties,
                 key,
-                notice,
+                notice: Mutex::default(),
                 host,
-                scope,
-                lock_count,
-                arbitration,
+                scope: Scope::default(),
+                lock_count: Mutex::default(),
+                arbitration: Arbitration::default(),
             }),
         }
     }
@@ -145,8 +144,11 @@ impl Context {
     /// Creates the event to report with Online; 0 if no failure notice was requested or the host
     /// has no events.
     pub(crate) fn create_failure_event(&self) -> usize {
-        let is_requested = self.notice().is_requested;
-        let (true, Some(host)) = (is_requested, self.shared.host) else { return 0 };
+        if !self.notice().is_requested {
+            return 0;
+        }
+        let Some(host) = self.shared.host else { return 0 };
+
         match host.create_event() {
             Ok(event) => {
                 self.notice().event = Some(event);
@@ -221,6 +223,7 @@ impl FailureNotice {
             notice.failure_reason = Some(reason.to_string());
             notice.event
         };
+
         self.context.log().error(format_args!("failed: {reason}"));
         if let (Some(event), Some(host)) = (event, self.context.shared.host)
             && let Err(code) = host.set_event(event)

@@ -124,7 +124,10 @@ impl fmt::Display for Error {
             Some(name) => write!(f, ", {name})")?,
             None => write!(f, ")")?,
         }
-        self.event.iter().try_for_each(|event| write!(f, " {event}"))
+        if let Some(event) = &self.event {
+            write!(f, " {event}")?;
+        }
+        Ok(())
     }
 }
 

@@ -50,6 +50,7 @@ impl Context {
             completion: Arc::default(),
             log: self.log(),
         };
+
         let guard = Guard { value, cleanup: Arc::new(cleanup) };
         self.scope().register(&guard.cleanup)?;
         Ok(guard)

@@ -27,10 +27,18 @@ macro_rules! export {
             callbacks: *mut $crate::sys::abi::CLRES_CALLBACK_FUNCTION_TABLE,
             table: *mut *mut $crate::sys::abi::CLRES_FUNCTION_TABLE,
         ) -> u32 {
-            const ENTRIES: &[$crate::ffi::TypeEntry] = &[$($crate::ffi::TypeEntry::new::<$resource_type>()),+];
+            const ENTRIES: &[$crate::ffi::TypeEntry] =
+                &[$($crate::ffi::TypeEntry::new::<$resource_type>()),+];
             // SAFETY: the monitor's promises above are the ones that `startup_ex` requires.
             unsafe {
-                $crate::ffi::startup_ex(ENTRIES, resource_type, min_version, max_version, callbacks, table)
+                $crate::ffi::startup_ex(
+                    ENTRIES,
+                    resource_type,
+                    min_version,
+                    max_version,
+                    callbacks,
+                    table,
+                )
             }
         }
 
@@ -40,7 +48,8 @@ macro_rules! export {
         #[allow(non_snake_case)]
         extern "system" fn WolfdenResourceTypes() -> $crate::sys::abi::LPCWSTR {
             static NAMES: std::sync::OnceLock<Vec<u16>> = std::sync::OnceLock::new();
-            const ENTRIES: &[$crate::ffi::TypeEntry] = &[$($crate::ffi::TypeEntry::new::<$resource_type>()),+];
+            const ENTRIES: &[$crate::ffi::TypeEntry] =
+                &[$($crate::ffi::TypeEntry::new::<$resource_type>()),+];
             NAMES.get_or_init(|| $crate::ffi::type_names(ENTRIES)).as_ptr()
         }
 
@@ -56,7 +65,8 @@ macro_rules! export {
             reply: $crate::ffi::ReplyRoutine,
             context: *mut ::core::ffi::c_void,
         ) {
-            const ENTRIES: &[$crate::ffi::TypeEntry] = &[$($crate::ffi::TypeEntry::new::<$resource_type>()),+];
+            const ENTRIES: &[$crate::ffi::TypeEntry] =
+                &[$($crate::ffi::TypeEntry::new::<$resource_type>()),+];
             // SAFETY: the simulator's promises above are the ones that `simulate_export` requires.
             unsafe { $crate::ffi::simulate_export(ENTRIES, message, length, reply, context) }
         }
@@ -100,11 +110,18 @@ macro_rules! startup_function {
             log_event: $crate::sys::abi::PLOG_EVENT_ROUTINE,
             table: *mut *mut $crate::sys::abi::CLRES_FUNCTION_TABLE,
         ) -> u32 {
-            const ENTRIES: &[$crate::ffi::TypeEntry] = &[$($crate::ffi::TypeEntry::new::<$resource_type>()),+];
+            const ENTRIES: &[$crate::ffi::TypeEntry] =
+                &[$($crate::ffi::TypeEntry::new::<$resource_type>()),+];
             // SAFETY: the monitor's promises above are the ones that `startup` requires.
             unsafe {
                 $crate::ffi::startup(
-                    ENTRIES, resource_type, min_version, max_version, set_resource_status, log_event, table,
+                    ENTRIES,
+                    resource_type,
+                    min_version,
+                    max_version,
+                    set_resource_status,
+                    log_event,
+                    table,
                 )
             }
         }

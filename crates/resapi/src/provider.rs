@@ -1,6 +1,6 @@
 //! A resource's place in its cluster: its node, its group, and the resources that it depends on.
 //!
-//! All of it is asked of the Cluster service, which Windows allows only on a worker (reference 06):
+//! These methods query the Cluster service, which Windows allows only on a worker (reference 06):
 //! call these methods in `online` and `offline`, and keep what `is_alive` needs.
 
 use std::collections::{BTreeSet, VecDeque};
@@ -81,7 +81,8 @@ impl Worker {
         remedy: &str,
         read: impl Fn(&Provider) -> Result<Option<T>>,
     ) -> Result<T> {
-        let (mut queue, mut seen) = (VecDeque::from(self.providers()?), BTreeSet::new());
+        let mut queue = VecDeque::from(self.providers()?);
+        let mut seen = BTreeSet::new();
         while let Some(provider) = queue.pop_front() {
             if provider.is_online() && seen.insert(provider.id.clone()) {
                 match read(&provider)? {
@@ -90,6 +91,7 @@ impl Worker {
                 }
             }
         }
+
         let message = format!(
             "the resource depends on no {noun} that is online: add a dependency on {remedy} of its \
              group"
@@ -144,6 +146,7 @@ impl Provider {
         if self.class()? != ResourceClass::Storage {
             return Ok(None);
         }
+
         let mut first_failure = None;
         for partition in 1..=MAX_PARTITIONS {
             match self.control(CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS, &partition.to_le_bytes()) {
@@ -171,11 +174,13 @@ impl Provider {
         if self.class()? != ResourceClass::Network {
             return Ok(None);
         }
+
         if let Some(Value::Sz(mapped)) = self.property("MappedAddress")?
             && let Ok(address) = mapped.parse()
         {
             return Ok(Some(address));
         }
+
         let Some(Value::Sz(text)) = self.property("Address")? else { return Ok(None) };
         // An IPv6 address may name its zone.
         Ok(text.split('%').next().and_then(|address| address.trim().parse().ok()))

@@ -44,11 +44,13 @@ impl Task {
             body();
             worker.mark_finished();
         };
+
         if let Some(scheduler) = scheduler::current() {
             return scheduler
                 .spawn(&name.replace('\0', " "), run)
                 .inspect_err(|_| self.mark_finished());
         }
+
         let thread = std::thread::Builder::new().name(name.replace('\0', " ")).spawn(run);
         let thread = thread.inspect_err(|_| self.mark_finished())?;
         let mut state = self.lock();
@@ -80,6 +82,7 @@ impl Task {
             let worker = Arc::clone(self);
             return scheduler.sleep(duration, move || worker.is_stop_requested());
         }
+
         let deadline = Instant::now().checked_add(duration);
         let mut state = self.lock();
         while !state.is_stop_requested {
@@ -157,6 +160,7 @@ impl Task {
             drop(state);
             return self.join_simulated(&scheduler, timeout);
         }
+
         while !state.is_finished {
             let remaining =
                 deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
@@ -165,6 +169,7 @@ impl Task {
             }
             state = self.sleep(state, remaining);
         }
+
         drop(state);
         join_thread(replace_finished_thread(None));
         true
@@ -175,9 +180,10 @@ impl Task {
         let is_finished = move || worker.lock().is_finished;
         if let Some(timeout) = timeout {
             scheduler.sleep(timeout, is_finished.clone());
-        }
-        while timeout.is_none() && !is_finished() {
-            scheduler.wait_for(is_finished.clone());
+        } else {
+            while !is_finished() {
+                scheduler.wait_for(is_finished.clone());
+            }
         }
         is_finished()
     }
@@ -213,6 +219,9 @@ fn replace_finished_thread(thread: Option<JoinHandle<()>>) -> Option<JoinHandle<
 }
 
 fn join_thread(thread: Option<JoinHandle<()>>) {
-    // It has nothing left to do but join its own predecessor, and its panics were caught inside.
-    let _ = thread.map(JoinHandle::join);
+    if let Some(thread) = thread {
+        // The thread has nothing left to do but join its own predecessor, and its panics were
+        // caught inside.
+        let _ = thread.join();
+    }
 }

@@ -42,7 +42,7 @@ pub struct Names {
     pub ident: String,
 }
 
-/// Why a name cannot be that of a project. Each variant has the name.
+/// Why a name is not a valid project name. Each variant contains the name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NameError {
     /// It is empty or too long, or has a character that is not allowed.
@@ -70,11 +70,13 @@ impl Names {
         if !display.starts_with(|ch: char| ch.is_ascii_alphabetic()) {
             return Err(NameError::NoInitialLetter(display.to_owned()));
         }
+
         let words: Vec<String> = split_words(display);
         let package = words.join("-");
         if RESERVED.contains(&package.as_str()) {
             return Err(NameError::Reserved(display.to_owned()));
         }
+
         let ident = words.iter().map(|word| capitalize(word)).collect();
         Ok(Names { display: display.to_owned(), file: words.join("_"), package, ident })
     }
@@ -110,10 +112,13 @@ fn split_words(name: &str) -> Vec<String> {
         if starts_word || !ch.is_ascii_alphanumeric() {
             words.push(String::new());
         }
-        if let Some(word) = words.last_mut().filter(|_| ch.is_ascii_alphanumeric()) {
+        if ch.is_ascii_alphanumeric()
+            && let Some(word) = words.last_mut()
+        {
             word.push(ch.to_ascii_lowercase());
         }
     }
+
     words.retain(|word| !word.is_empty());
     words
 }
@@ -163,25 +168,27 @@ pub fn project(names: &Names, language: Language) -> Vec<File> {
         }
         Language::C | Language::Cpp => "lib@package@.so --property 'Path={dir}/file-{}'",
     };
+
     let fill = |text: &str| {
-        let pairs =
-            [("@type@", &names.display), ("@package@", &names.package), ("@file@", &names.file)];
-        let text =
-            pairs.iter().fold(text.replace("@verify@", verify), |text, (placeholder, name)| {
-                text.replace(placeholder, name)
-            });
-        text.replace("@Ident@", &names.ident)
+        // `verify` comes first, because it contains placeholders itself.
+        text.replace("@verify@", verify)
+            .replace("@type@", &names.display)
+            .replace("@package@", &names.package)
+            .replace("@file@", &names.file)
+            .replace("@Ident@", &names.ident)
             .replace("@test@", test)
             .replace("@suffix@", std::env::consts::DLL_SUFFIX)
     };
     let templates = language_templates.iter().chain(native).chain(&COMMON);
-    // The dependency versions that this was tested with. Cargo prunes what a project does not need.
-    let lock = matches!(language, Language::Rust)
-        .then(|| sdk::files().into_iter().find(|file| file.path == "Cargo.lock"));
-    templates
-        .map(|(path, text)| File { path: fill(path), text: fill(text) })
-        .chain(lock.flatten())
-        .collect()
+    let mut files: Vec<File> =
+        templates.map(|(path, text)| File { path: fill(path), text: fill(text) }).collect();
+
+    if language == Language::Rust {
+        // The dependency versions that this was tested with. Cargo prunes what a project does not
+        // need.
+        files.extend(sdk::files().into_iter().find(|file| file.path == "Cargo.lock"));
+    }
+    files
 }
 
 #[cfg(test)]

@@ -61,6 +61,7 @@ impl Cluster {
     pub fn new(nodes: u32) -> Cluster {
         assert!((1..=64).contains(&nodes), "a cluster has 1 to 64 nodes, not {nodes}");
         let mut cluster = Cluster::unformed();
+
         let runner = &mut cluster.runner;
         let form = Setup::Nodes {
             count: nodes,
@@ -69,6 +70,7 @@ impl Cluster {
             networks: NetworkLayout::default(),
             profile: properties::Profile::default(),
         };
+
         let values = HEARTBEAT_PROPERTIES
             .map(|(name, value)| {
                 (name.to_owned(), Some(wolfden_api::registry::Value::dword(value)))
@@ -80,6 +82,7 @@ impl Cluster {
             .and_then(|()| runner.request(set_heartbeat).map(drop))
             .and_then(|()| runner.begin());
         formed.expect("a cluster without faults forms");
+
         cluster.attach_host();
         cluster
     }
@@ -110,10 +113,13 @@ impl Cluster {
     }
 
     pub(crate) fn create_type(&mut self, name: &str, dll_name: &str) -> Result<(), StepError> {
-        let [name, display_name, dll_name] = [name, name, dll_name].map(str::to_owned);
-        let (looks_alive_ms, is_alive_ms) = (LOOKS_ALIVE_MS, IS_ALIVE_MS);
-        let create =
-            Operation::CreateType { name, display_name, dll_name, looks_alive_ms, is_alive_ms };
+        let create = Operation::CreateType {
+            name: name.to_owned(),
+            display_name: name.to_owned(),
+            dll_name: dll_name.to_owned(),
+            looks_alive_ms: LOOKS_ALIVE_MS,
+            is_alive_ms: IS_ALIVE_MS,
+        };
         self.runner.request(create)?.map(drop).map_err(StepError::Request)
     }
 
@@ -157,6 +163,7 @@ impl Cluster {
             });
             id
         });
+
         let id = self.new_id();
         let is_provider =
             self.ensure_provider_type(type_name).unwrap_or_else(|error| self.fail(error));
@@ -173,6 +180,7 @@ impl Cluster {
         if is_provider {
             self.configure_provider(name, type_name).unwrap_or_else(|error| self.fail(error));
         }
+
         // Let a monitor open the resource on every node that can own it.
         self.pass(Duration::from_millis(100));
     }
@@ -194,7 +202,8 @@ impl Cluster {
     /// The code from the type or the cluster.
     #[track_caller]
     pub fn try_set(&mut self, resource: &str, name: &str, value: impl Setting) -> Result<(), u32> {
-        let (id, value) = (self.resource_id(resource), value.value());
+        let id = self.resource_id(resource);
+        let value = value.value();
         let object = Object::Resource(id);
         let is_common = properties::find(object.kind(), name).is_some();
         if is_common || self.hosted_id(resource).is_none() {
@@ -202,12 +211,14 @@ impl Cluster {
             let value =
                 wolfden_api::registry::Value { kind: wolfden_api::registry::ValueType(kind), data };
             let values = vec![(name.to_owned(), Some(value))];
-            let set = match is_common {
-                true => Operation::SetProperties { object, values },
-                false => Operation::SetPrivate { object, values },
+            let set = if is_common {
+                Operation::SetProperties { object, values }
+            } else {
+                Operation::SetPrivate { object, values }
             };
             return self.submit(set).map_err(|error| error.code());
         }
+
         self.set_private(resource, name, value).unwrap_or_else(|error| self.fail(error))
     }
 
@@ -229,7 +240,8 @@ impl Cluster {
     /// Sets a resource's dependency expression: `[Disk] and ([Address 1] or [Address 2])`.
     #[track_caller]
     pub fn depends(&mut self, resource: &str, expression: &str) {
-        let (dependent, expression) = (self.resource_id(resource), expression.to_owned());
+        let dependent = self.resource_id(resource);
+        let expression = expression.to_owned();
         self.submit_or_fail(Operation::SetDependencies { dependent: dependent.into(), expression });
     }
 
@@ -356,6 +368,7 @@ impl Cluster {
             &format!("no resource of the type '{type_name}' is open; create one"),
             |cluster| cluster.host.borrow_mut().send_type_control(type_name, code, input),
         );
+
         let unanswered =
             format!("the type '{type_name}' does not answer the control code {code:#x}");
         let response = request.and_then(|request| {
@@ -450,11 +463,13 @@ impl Cluster {
             kind,
             StepKind::Action(Action::Operation(_) | Action::Fault(_) | Action::Write(_))
         );
+
         let steps = vec![Step { line: 1, text: line.to_owned(), kind }];
         let failures = run_script(&Script { steps, ..Script::default() }, &mut LibraryRunner(self));
         if let Some(failure) = failures.first() {
             self.fail(&failure.text);
         }
+
         if !is_read_only {
             // Let the action take effect.
             self.pass(Duration::from_millis(100));
@@ -484,7 +499,8 @@ impl Cluster {
     /// Whether the resource is really online on its owner node.
     #[track_caller]
     fn is_running(&self, resource: &str) -> bool {
-        let (id, owner) = (self.resource_id(resource), self.owner_id(resource));
+        let id = self.resource_id(resource);
+        let owner = self.owner_id(resource);
         let machine = self.runner.world_ref().and_then(|world| world.machines().get(&owner));
         machine
             .and_then(|machine| machine.instances.get(&id))
@@ -528,10 +544,12 @@ impl Cluster {
             if let Some(value) = check(self) {
                 return Ok(value);
             }
+
             let elapsed = self.world().now().since(started_at);
             if Duration::from_millis(elapsed.0) >= WITHIN {
                 return Err(StepError::Timeout { unmet: message.to_owned() });
             }
+
             let interval = Millis(MIN_POLL_INTERVAL.0.max(elapsed.0 / POLL_BACKOFF_DIVISOR));
             LibraryRunner(self).advance(Moment::After(interval))?;
         }
@@ -576,7 +594,7 @@ impl Cluster {
         self.host.borrow().process_id(self.owner_id(resource), self.resource_id(resource))
     }
 
-    /// The `.reg` file that stands in for a node's own registry. It does not exist until the test
+    /// The `.reg` file that represents a node's local registry. It does not exist until the test
     /// writes it or a checkpoint is restored, and is removed with the cluster.
     #[must_use]
     pub fn local_registry(&self, node: &str) -> PathBuf {
@@ -587,7 +605,10 @@ impl Cluster {
     /// failed.
     #[must_use]
     pub fn events(&self, id: u32) -> usize {
-        let is_match = |entry: &&Entry| matches!(&entry.kind, EntryKind::Notice(notice) if notice.event == Some(id));
+        let is_match = |entry: &&Entry| match &entry.kind {
+            EntryKind::Notice(notice) => notice.event == Some(id),
+            _ => false,
+        };
         self.runner.entries().iter().filter(is_match).count()
     }
 
@@ -676,8 +697,8 @@ impl Cluster {
     fn submit(&mut self, command: Operation) -> Result<(), RequestError> {
         let result = self.runner.request(command);
         self.flush_log_lines();
-        let conduct = self.host.borrow_mut().check();
-        match conduct.and(result.map_err(StepError::from)) {
+        let library_check = self.host.borrow_mut().check();
+        match library_check.and(result.map_err(StepError::from)) {
             Ok(response) => response.map(drop),
             Err(error) => self.fail(error),
         }
@@ -692,7 +713,8 @@ impl Cluster {
     pub(crate) fn flush_log_lines(&mut self) {
         let lines = std::mem::take(&mut self.host.borrow_mut().log_lines);
         for line in lines {
-            let (component, node) = (line.component.as_str().to_owned(), Some(line.node));
+            let component = line.component.as_str().to_owned();
+            let node = Some(line.node);
             let entry = NoticeEntry {
                 component,
                 event: None,
@@ -745,7 +767,9 @@ impl Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         let result = self.shut_down();
-        if let Some(error) = result.err().filter(|_| !std::thread::panicking()) {
+        if let Err(error) = result
+            && !std::thread::panicking()
+        {
             self.flush_log_lines();
             self.fail(error);
         }

@@ -1,5 +1,5 @@
-//! The faults that a test has injected. They outlive monitors, and one for a single call is used up
-//! on all nodes together.
+//! The faults that a test has injected. They outlive monitors. A fault for a single call is cleared
+//! on all nodes once any node has used it.
 
 use std::collections::BTreeMap;
 

@@ -53,11 +53,16 @@ impl Disks {
         Disks { dir: dir.to_owned(), mounts: BTreeMap::new() }
     }
 
-    /// Makes a resource that `node` knows a disk, unless it is one.
+    /// Registers a resource that `node` knows as a disk, unless it is registered already.
     pub(crate) fn add(&mut self, world: &mut World, node: NodeId, id: Guid) {
-        let Some(state) = world.state_of(node).filter(|_| !self.contains(id)) else { return };
+        let Some(state) = world.state_of(node) else { return };
+        if self.contains(id) {
+            return;
+        }
+
         let timing = Device::for_resource(state, id, Witness::Disk).timing;
         world.add_device(id, Witness::Disk, timing);
+
         std::fs::create_dir_all(self.contents(id))
             .expect("a test needs a writable temporary directory");
         self.mounts.insert(id, BTreeSet::new());
@@ -79,8 +84,8 @@ impl Disks {
         node_paths::volume(&self.dir, &disk_name(id))
     }
 
-    /// The path that the disk names to its dependents on a node. It leads to the disk only while
-    /// that is online there.
+    /// The path that the disk reports to its dependents on a node. The path is valid only while the
+    /// disk is online on that node.
     pub(crate) fn path_on(&self, id: Guid, node: NodeId) -> PathBuf {
         self.paths(node).mount_dir().join(disk_name(id))
     }
@@ -114,19 +119,19 @@ impl Disks {
                 .and_then(|machine| machine.instances.get(&id))
                 .is_some_and(|disk| disk.is_online)
         };
+
         let mut changed = Vec::new();
         for (id, nodes) in &self.mounts {
-            let candidates =
-                world.machines().keys().filter(|node| nodes.contains(node) != is_mounting);
-            changed.extend(
-                candidates
-                    .filter(|node| is_online(*id, **node) == is_mounting)
-                    .map(|node| (*id, *node)),
-            );
+            for node in world.machines().keys() {
+                let is_mounted = nodes.contains(node);
+                if is_mounted != is_mounting && is_online(*id, *node) == is_mounting {
+                    changed.push((*id, *node));
+                }
+            }
         }
+
         for (id, node) in changed {
             let nodes = self.mounts.entry(id).or_default();
-
             if is_mounting {
                 nodes.insert(node);
             } else {

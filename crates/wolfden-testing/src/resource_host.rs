@@ -66,11 +66,12 @@ type Key = (NodeId, Guid);
 
 /// A resource on a node.
 struct HostedResource {
-    /// Tells its reports from those of an earlier process.
+    /// Distinguishes its reports from those of an earlier process.
     serial: u64,
     spec: Arc<OpenSpec>,
     process: MonitorProcess,
-    /// The monitor that the engine believes it to be in; `None` once the engine no longer hears it.
+    /// The monitor that the engine believes it to be in; `None` once its reports no longer reach
+    /// the engine.
     monitor_key: Option<MonitorKey>,
     /// Close has been requested: the simulation no longer lists it, though it has yet to report
     /// that it is closed.
@@ -179,11 +180,11 @@ impl ResourceHost {
         resource: Guid,
         nodes: &[NodeId],
         entry: &'static str,
-        fault: (Fault, bool),
+        (fault, is_once): (Fault, bool),
     ) {
         let points: Vec<InjectionPoint> =
             nodes.iter().map(|node| (*node, resource, entry)).collect();
-        self.faults.inject(&points, fault.0, fault.1);
+        self.faults.inject(&points, fault, is_once);
         self.send_faults(&points);
     }
 
@@ -194,7 +195,7 @@ impl ResourceHost {
         self.send_faults(&points);
     }
 
-    /// Tells the monitors what holds at these points now.
+    /// Sends the current faults at these points to the monitors.
     fn send_faults(&mut self, points: &[InjectionPoint]) {
         for &(node, resource, entry) in points {
             if let Some(hosted) = self.hosted.get_mut(&(node, resource)) {
@@ -219,7 +220,7 @@ impl ResourceHost {
         Some(request)
     }
 
-    /// The same for a type, in any monitor that has it loaded.
+    /// Sends a control code to a type, in any monitor that has it loaded.
     pub(crate) fn send_type_control(
         &mut self,
         type_name: &str,
@@ -251,27 +252,32 @@ impl ResourceHost {
             self.handle_report(world, serial, report);
         }
         self.complete_writes(world);
+
         let mut calls = world.take_hosted_calls();
         loop {
             for call in calls {
                 self.dispatch_call(world, call);
             }
             self.reap_dead_monitors(world);
+
             let due =
                 self.hosted.iter().filter(|(_, hosted)| hosted.process.needs_turn(world.now().0));
             for key in due.map(|(key, _)| *key).collect::<Vec<_>>() {
                 self.run_until_idle(world, key);
             }
+
             calls = world.take_hosted_calls();
             if calls.is_empty() {
                 break;
             }
         }
+
         self.disks.update(world, false);
         self.limit_closed_monitors();
+
         let soon = world.now().0 + 1;
         let deadline = |process: &MonitorProcess| {
-            process.needs_turn(soon).then_some(soon).or(process.next_deadline)
+            if process.needs_turn(soon) { Some(soon) } else { process.next_deadline }
         };
         self.hosted
             .values()
@@ -285,27 +291,27 @@ impl ResourceHost {
         let EntryPoint::Open(spec) = entry else {
             let Some(hosted) = self.find_open((node, resource)) else { return };
             hosted.is_closing |= entry == EntryPoint::Close;
-            return hosted.process.push_message(ToMonitor::Call {
-                resource,
-                generation,
-                entry,
-                arguments,
-            });
+            hosted.process.push_message(ToMonitor::Call { resource, generation, entry, arguments });
+            return;
         };
+
         let Some(library) = self.library(&spec.resource_type.name).cloned() else {
-            // A disk or an address: the simulator plays it from here on.
+            // A disk or an address: the simulator runs it from here on.
             world.set_hosted(resource, false);
             if names::same(&spec.resource_type.name, providers::DISK_TYPE) {
                 self.disks.add(world, node, resource);
             }
-            return world.report_hosted_status(node, resource, generation, Status::Opened);
+            world.report_hosted_status(node, resource, generation, Status::Opened);
+            return;
         };
-        self.end((node, resource));
+
+        self.stop_monitor((node, resource));
         let incarnation = world.machines().get(&node).map_or(0, |machine| machine.incarnation);
         if self.boots.insert(node, incarnation) != Some(incarnation) {
             let paths = NodePaths::new(&self.subdir("shared"), &node_name(world, node));
             paths.reset_temp_dir().expect("a test needs a writable temporary directory");
         }
+
         let setup = Setup {
             library,
             resource,
@@ -319,6 +325,7 @@ impl ResourceHost {
         };
         let serial = self.next_number();
         let process = MonitorProcess::open(setup, serial, self.report_sender.clone());
+
         let hosted = HostedResource {
             serial,
             spec,
@@ -351,13 +358,15 @@ impl ResourceHost {
             hosted.process.begin_turn(now);
             while self.hosted.values().any(|hosted| hosted.process.is_running) {
                 self.receive(world);
+
                 // Its code may be waiting for a thread of another resource, which in turn waits for
                 // the registry.
                 if self.hosted.get(&key).is_some_and(|hosted| hosted.process.is_running) {
-                    let processes = self.hosted.values_mut().map(|hosted| &mut hosted.process);
-                    let waiting =
-                        processes.filter(|process| process.has_work && !process.is_running);
-                    waiting.for_each(|process| process.begin_turn(now));
+                    for other in self.hosted.values_mut() {
+                        if other.process.has_work && !other.process.is_running {
+                            other.process.begin_turn(now);
+                        }
+                    }
                 }
             }
         }
@@ -376,19 +385,25 @@ impl ResourceHost {
         }
     }
 
-    /// Brings the processes in line with the simulation. Those of a node that has lost its power
-    /// and of a monitor that was killed end without any call; those of a service that has stopped
-    /// are closed; on a frozen node the lease ends.
+    /// Brings the processes in line with the simulation. If a node has lost power or a monitor was
+    /// killed, the processes are killed without any call. If the service has stopped, its resources
+    /// are closed. On a frozen node, the lease expires.
     pub(crate) fn reap_dead_monitors(&mut self, world: &mut World) {
-        let (mut killed, mut stopped) = (Vec::new(), Vec::new());
+        let mut killed = Vec::new();
+        let mut stopped = Vec::new();
         for (key, hosted) in &mut self.hosted {
             let machine = world.machines().get(&key.0);
             let Some(machine) = machine.filter(|machine| machine.engine.is_some()) else {
                 let is_orderly =
                     machine.is_none_or(|machine| machine.stopped || machine.rejoining.is_some());
-                if is_orderly { &mut stopped } else { &mut killed }.push(*key);
+                if is_orderly {
+                    stopped.push(*key);
+                } else {
+                    killed.push(*key);
+                }
                 continue;
             };
+
             let simulated = machine.instances.get(&key.1);
             let has_lost_lease =
                 machine.frozen && simulated.is_some_and(|instance| !instance.is_running);
@@ -396,12 +411,18 @@ impl ResourceHost {
                 hosted.process.push(Input::LoseLease);
             }
             hosted.has_lost_lease = has_lost_lease;
+
             if simulated.is_none() && !hosted.is_closing && !hosted.is_closed {
                 killed.push(*key);
             }
         }
-        killed.into_iter().for_each(|key| drop(self.remove(key)));
-        stopped.into_iter().for_each(|key| self.shut_down(world, key));
+
+        for key in killed {
+            drop(self.remove(key));
+        }
+        for key in stopped {
+            self.shut_down(world, key);
+        }
     }
 
     /// Terminates and closes all resources, at the end of a test.
@@ -418,19 +439,21 @@ impl ResourceHost {
         hosted.monitor_key = None;
         hosted.process.push(Input::ShutDown);
         self.run_until_idle(world, key);
-        self.end(key);
+        self.stop_monitor(key);
     }
 
-    /// Ends the oldest monitors of closed resources, beyond [`MAX_CLOSED_MONITORS`].
+    /// Stops the oldest monitors of closed resources, beyond [`MAX_CLOSED_MONITORS`].
     fn limit_closed_monitors(&mut self) {
         let closed = self.hosted.iter().filter(|(_, hosted)| hosted.is_closed);
         let by_age: BTreeMap<u64, Key> =
             closed.map(|(key, hosted)| (hosted.serial, *key)).collect();
-        by_age.into_values().rev().skip(MAX_CLOSED_MONITORS).for_each(|key| self.end(key));
+        for key in by_age.into_values().rev().skip(MAX_CLOSED_MONITORS) {
+            self.stop_monitor(key);
+        }
     }
 
     /// Lets the monitor of a closed resource exit, and kills any other.
-    fn end(&mut self, key: Key) {
+    fn stop_monitor(&mut self, key: Key) {
         if let Some(hosted) = self.remove(key).filter(|hosted| hosted.is_closed) {
             hosted.process.exit(self.real_time_limit);
         }

@@ -100,6 +100,7 @@ impl Cluster {
                 .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
                 .collect(),
         };
+
         let loader = crate::arbitration::loader(self.host.borrow().libraries.clone());
         if let Err(error) = witness.load(&loader) {
             self.fail(wolfden_sim::scenario::SimError::from(error));
@@ -132,13 +133,15 @@ impl Cluster {
 
     #[track_caller]
     fn set_witness(&mut self, id: Guid, kind: Witness) {
-        let (resource, kind) = (Some(id.into()), Some(kind));
+        let resource = Some(id.into());
+        let kind = Some(kind);
         self.submit_or_fail(Operation::SetQuorum {
             resource,
             kind,
             size: HYBRID_SIZE,
             path: String::new(),
         });
+
         self.until("the witness has no vote", |cluster| {
             cluster
                 .cluster_state()
@@ -172,7 +175,7 @@ impl Cluster {
         Ok(true)
     }
 
-    /// Gives a new resource that the simulator plays what it needs: an address has its `Address`.
+    /// Sets the `Address` of a new simulated IP Address. Other providers need no configuration.
     pub(crate) fn configure_provider(
         &mut self,
         name: &str,
@@ -181,6 +184,7 @@ impl Cluster {
         if !wolfden_api::names::same(type_name, ADDRESS_TYPE) {
             return Ok(());
         }
+
         let object = Object::Resource(self.resource_id(name));
         let values =
             vec![(ADDRESS.to_owned(), Some(Value::sz(&providers::new_address().to_string())))];

@@ -43,9 +43,9 @@ const OPEN_TIME: Millis = Millis(100);
 /// How a scenario is run.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// That of [`Cluster::patience`].
+    /// See [`Cluster::patience`].
     pub real_time_limit: Duration,
-    /// Those of [`Cluster::allow_call`].
+    /// See [`Cluster::allow_call`].
     pub allowed_calls: Vec<String>,
     /// The seed of a [storm](Cluster::storm) to run after the last line.
     pub storm_seed: Option<u64>,
@@ -68,20 +68,23 @@ pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report 
     let mut cluster = Cluster::unformed().patience(options.real_time_limit);
     cluster.host.borrow_mut().libraries = libraries.to_vec();
     cluster.host.borrow_mut().allowed_calls.clone_from(&options.allowed_calls);
+
     let mut report =
         scenario::run_with(text, Some(crate::arbitration::loader(libraries.to_vec())), |_| {
             LibraryRunner(&mut cluster)
         });
+
     let last_line = scenario::golden::split(text).0.lines().count().max(1);
-    if let Some(seed) = options
-        .storm_seed
-        .filter(|_| report.verdict == Verdict::Passed && report.sequence.is_none())
+    if let Some(seed) = options.storm_seed
+        && report.verdict == Verdict::Passed
+        && report.sequence.is_none()
     {
         let error = storm::run(&mut cluster, seed, &mut |_| {}).err();
         let failures =
             error.map(|error| Failure::at(last_line, error.to_string())).into_iter().collect();
         report = Report::from_runner(failures, &LibraryRunner(&mut cluster));
     }
+
     if let Err(error) = cluster.shut_down() {
         report.failures.push(Failure::at(last_line, format!("at the end: {error}")));
         report.verdict = Verdict::Failed;
@@ -110,7 +113,8 @@ impl LibraryRunner<'_> {
         let host = self.0.host.borrow();
         let mut text = text.replace(DIR_PLACEHOLDER, &host.subdir("files").display().to_string());
         for resource in self.0.cluster_state().resources.values() {
-            let (id, name) = (resource.id, &resource.config.name);
+            let id = resource.id;
+            let name = &resource.config.name;
             if host.disks.contains(id) {
                 text = text.replace(
                     &format!("{{disk:{name}}}"),
@@ -120,6 +124,7 @@ impl LibraryRunner<'_> {
                 text = text.replace(&format!("{{address:{name}}}"), &address);
             }
         }
+
         for (noun, type_name) in [("disk", DISK_TYPE), ("address", ADDRESS_TYPE)] {
             if let Some(start) = text.find(&format!("{{{noun}:")) {
                 let placeholder =
@@ -166,6 +171,7 @@ impl LibraryRunner<'_> {
             {
                 continue;
             }
+
             let value = Value::Sz(self.expand(text)?);
             if let Err(code) = self.0.set_private(resource, name, value)? {
                 let refusal = Refusal::new(
@@ -191,16 +197,17 @@ impl Runner for LibraryRunner<'_> {
             }
             self.simulate(|runner| runner.setup(step))?;
             self.0.configure_provider(name, type_name)?;
-            // It is the simulator's once a node has opened it.
+            // The simulator takes the resource over once a node has opened it.
             return self.advance(Moment::After(OPEN_TIME));
         }
+
         self.simulate(|runner| runner.setup(step))?;
         if matches!(step, Setup::Nodes { .. }) {
             self.0.attach_host();
             let libraries = self.0.host.borrow().libraries.clone();
-            libraries.iter().try_for_each(|library| {
-                self.0.create_type(library.type_name(), &library.spec.dll_name)
-            })?;
+            for library in &libraries {
+                self.0.create_type(library.type_name(), &library.spec.dll_name)?;
+            }
         }
         Ok(())
     }
@@ -243,7 +250,8 @@ impl Runner for LibraryRunner<'_> {
         } else if let fault::Fault::SetBehaviour { resource, behaviour, nodes } = fault
             && let Some(id) = self.0.hosted_id(resource)
         {
-            let (nodes, mut host) = (self.affected_nodes(nodes)?, self.0.host.borrow_mut());
+            let nodes = self.affected_nodes(nodes)?;
+            let mut host = self.0.host.borrow_mut();
             match behaviour {
                 Behaviour::Works => host.clear_faults(id, &nodes),
                 Behaviour::HangsInCheck(check) => {
@@ -253,11 +261,12 @@ impl Runner for LibraryRunner<'_> {
             }
         } else {
             self.simulate(|runner| runner.inject_fault(fault, text))?;
-            // Before the next line can start a node again that has lost its power.
+            // Reap now, before the next line can restart a node that has lost power.
             let host = std::rc::Rc::clone(&self.0.host);
             host.borrow_mut().reap_dead_monitors(self.0.world());
             return Ok(());
         }
+
         self.0.log_action(text);
         Ok(())
     }

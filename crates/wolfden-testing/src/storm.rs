@@ -1,4 +1,4 @@
-//! Storms: faults and requests drawn from a seed, for the cluster and the resources of a test.
+//! Storms: faults and requests generated from a seed, for the cluster and the resources of a test.
 //!
 //! Each is a line of a scenario, so a storm that fails is printed as one. The simulator checks its
 //! invariants after every step, and crashes and forbidden calls count as ever. Afterwards
@@ -21,7 +21,8 @@ use crate::{Cluster, WITHIN};
 const SEED_VARIABLE: &str = "WOLFDEN_SEED";
 /// Faults and requests in a storm.
 const ACTIONS: u32 = 24;
-/// Every other pause is at most this long, so that a fault meets what the last one has set off.
+/// Half of the pauses are at most this long, so that a fault overlaps the effects of the previous
+/// fault.
 const MAX_SHORT_PAUSE_MS: u64 = 1_500;
 /// The other pauses: long enough to lose a node and to win its disk.
 const MAX_LONG_PAUSE_MS: u64 = 30_000;
@@ -85,17 +86,16 @@ pub(crate) fn run(
     seed: u64,
     check: &mut dyn FnMut(&mut Cluster),
 ) -> Result<(), StepError> {
-    let state = cluster
-        .world()
-        .newest_state()
-        .is_some()
-        .then(|| cluster.cluster_state())
-        .ok_or(SimError::NoNodeRuns)?;
-    let configs = state
+    if cluster.world().newest_state().is_none() {
+        return Err(SimError::NoNodeRuns.into());
+    }
+
+    let state = cluster.cluster_state();
+    let hosted = state
         .resources
         .values()
         .filter(|resource| cluster.hosted_id(&resource.config.name).is_some());
-    let targets = configs
+    let targets = hosted
         .filter_map(|resource| {
             Some((
                 resource.config.name.clone(),
@@ -103,6 +103,7 @@ pub(crate) fn run(
             ))
         })
         .collect();
+
     let mut storm = Storm { cluster, seed, rng: Rng::new(seed), targets, script: Vec::new() };
     let result = storm.begin().and_then(|online| {
         storm.inject_faults(check)?;
@@ -115,6 +116,7 @@ pub(crate) fn run(
         error: Box::new(error),
         script: storm.script.join("\n"),
     })?;
+
     check(storm.cluster);
     Ok(())
 }
@@ -126,13 +128,14 @@ impl Storm<'_> {
         self.settle()?;
         if !self.is_any_target_online() {
             for (_, group) in self.targets.clone() {
-                self.play(&format!("online {group:?}"))?;
+                self.run_line(&format!("online {group:?}"))?;
             }
             self.settle()?;
         }
         if !self.is_any_target_online() && !self.cluster.world().has_custom_witness() {
             return Err(StepError::NothingOnline);
         }
+
         let names = self
             .cluster
             .cluster_state()
@@ -147,37 +150,44 @@ impl Storm<'_> {
     }
 
     fn inject_faults(&mut self, check: &mut dyn FnMut(&mut Cluster)) -> Result<(), StepError> {
-        // A node in quarantine would stay away for hours.
-        self.play("set QuarantineThreshold 0")?;
+        // A node in quarantine would be unavailable for hours.
+        self.run_line("set QuarantineThreshold 0")?;
         for _ in 0..ACTIONS {
             for line in self.next_lines() {
-                self.play(&line)?;
+                self.run_line(&line)?;
             }
+
             let longest =
                 if self.rng.chance_permille(500) { MAX_SHORT_PAUSE_MS } else { MAX_LONG_PAUSE_MS };
             let pause = self.rng.between(1, longest);
-            self.play(&format!("after {pause}ms"))?;
+            self.run_line(&format!("after {pause}ms"))?;
             check(self.cluster);
         }
         Ok(())
     }
 
-    /// Draws the next action. Faults of nodes prefer the owner of a resource under test.
+    /// Chooses the next action at random. Node faults prefer the owner of a resource under test.
     fn next_lines(&mut self) -> Vec<String> {
         let nodes = self.nodes(|_| true);
-        let (down, frozen) =
-            (self.nodes(|node| node.engine.is_none()), self.nodes(|node| node.frozen));
-        let (other, target) = (self.pick(&nodes), self.rng.pick(&self.targets).cloned());
-        let owner = target.as_ref().filter(|_| self.rng.chance_permille(700));
-        let node = owner
-            .map(|(resource, _)| self.cluster.owner(resource))
-            .filter(|owner| nodes.contains(owner));
-        let node = node.unwrap_or_else(|| self.pick(&nodes));
+        let down = self.nodes(|node| node.engine.is_none());
+        let frozen = self.nodes(|node| node.frozen);
+        let other = self.pick(&nodes);
+        let target = self.rng.pick(&self.targets).cloned();
+
+        let owner = match &target {
+            Some((resource, _)) if self.rng.chance_permille(700) => {
+                Some(self.cluster.owner(resource))
+            }
+            _ => None,
+        };
+        let node = owner.filter(|owner| nodes.contains(owner)).unwrap_or_else(|| self.pick(&nodes));
+
         let has_custom_witness = self.cluster.world().has_custom_witness();
         let has_disks = has_custom_witness || !self.cluster.host.borrow().disks.is_empty();
         // One node always runs, so that the test can ask for states.
         let is_any_stopping = self.cluster.cluster_state().nodes.values().any(|node| node.leaving);
         let has_spare = nodes.len() > 2 && !is_any_stopping;
+
         let line = match (self.rng.between(0, 19), target) {
             (0..=9, _) if !down.is_empty() => format!("start {}", self.pick(&down)),
             (0..=9, _) if !frozen.is_empty() => format!("thaw {}", self.pick(&frozen)),
@@ -225,14 +235,15 @@ impl Storm<'_> {
     }
 
     fn restore(&mut self) -> Result<(), StepError> {
-        self.play("heal")?;
+        self.run_line("heal")?;
         if self.cluster.world().has_custom_witness() {
             // Until the faults that wait for a device call of the owner are over.
-            self.play(&format!("after {}ms", 4 * MAX_LONG_PAUSE_MS))?;
+            self.run_line(&format!("after {}ms", 4 * MAX_LONG_PAUSE_MS))?;
         }
         for (resource, _) in self.targets.clone() {
-            self.play(&format!("{resource:?} works"))?;
+            self.run_line(&format!("{resource:?} works"))?;
         }
+
         // Twice: a node that was draining stops only when the others are back.
         for _ in 0..2 {
             let thaws =
@@ -242,7 +253,7 @@ impl Storm<'_> {
                 .into_iter()
                 .map(|node| format!("start {node}"));
             for line in thaws.chain(starts) {
-                self.play(&line)?;
+                self.run_line(&line)?;
             }
             self.settle()?;
         }
@@ -251,7 +262,9 @@ impl Storm<'_> {
 
     fn check_recovery(&mut self, resources: &[String]) -> Result<(), StepError> {
         for _ in 0..ONLINE_ATTEMPTS {
-            let Some(_) = self.first_not_online(resources) else { break };
+            if self.first_not_online(resources).is_none() {
+                break;
+            }
             for resource in resources {
                 let resource = self.cluster.resource_id(resource).into();
                 // A refusal shows in the state.
@@ -262,14 +275,17 @@ impl Storm<'_> {
             }
             self.settle()?;
         }
+
         if let Some(resource) = self.first_not_online(resources) {
-            let (state, reason) = (self.cluster.state(resource), self.cluster.reason(resource));
+            let state = self.cluster.state(resource);
+            let reason = self.cluster.reason(resource);
             return Err(StepError::NotRecovered {
                 unmet: format!("'{resource}' stayed {state}: {reason}"),
             });
         }
+
         let failures = self.cluster.events(RESOURCE_FAILED);
-        self.play(&format!("after {}s", OBSERVATION.as_secs()))?;
+        self.run_line(&format!("after {}s", OBSERVATION.as_secs()))?;
         if self.cluster.events(RESOURCE_FAILED) > failures {
             return Err(StepError::NotRecovered {
                 unmet: "a resource came online, but then failed by itself".to_owned(),
@@ -289,9 +305,10 @@ impl Storm<'_> {
 
     /// Runs a line. One that the cluster refuses, or that does not apply at this moment, becomes a
     /// comment.
-    fn play(&mut self, line: &str) -> Result<(), StepError> {
+    fn run_line(&mut self, line: &str) -> Result<(), StepError> {
         let step = parse_line(line, self.cluster.runner.names());
         self.script.push(line.to_owned());
+
         let mut runner = LibraryRunner(self.cluster);
         let is_done = match step {
             Ok(StepKind::Advance(pause @ Moment::After(_))) => {
@@ -306,7 +323,8 @@ impl Storm<'_> {
             },
             other => unreachable!("a storm makes no line like {line:?}: {other:?}"),
         };
-        if let Some(last) = self.script.last_mut().filter(|_| !is_done) {
+
+        if !is_done && let Some(last) = self.script.last_mut() {
             last.insert_str(0, "# without effect: ");
         }
         Ok(())
@@ -324,7 +342,7 @@ impl Storm<'_> {
 }
 
 impl Drop for Storm<'_> {
-    /// A check of the test's own that panics says nothing of the storm.
+    /// Prints the storm if the test's own check panics, because that panic does not mention it.
     fn drop(&mut self) {
         if std::thread::panicking() {
             eprintln!(

@@ -8,7 +8,8 @@
 //! A real file cannot run in virtual time, so test the type in real time:
 //!
 //! ```text
-//! cluster arbitration test --real target/debug/libarbitrate_resource.so --type "File Lock" --set 'Path={dir}/lock'
+//! cluster arbitration test --real target/debug/libarbitrate_resource.so \
+//!     --type "File Lock" --set 'Path={dir}/lock'
 //! ```
 #![forbid(unsafe_code)]
 
@@ -78,17 +79,21 @@ impl FileLock {
     /// already held.
     fn acquire(&self, path: &Path) -> Result {
         let mut held = self.file();
-        if held.is_none() {
-            let file = File::create(path)?;
-            match file.try_lock() {
-                Ok(()) => *held = Some(file),
-                Err(TryLockError::WouldBlock) => {
-                    return Err(Error::new(ERROR_QUORUM_OWNER_ALIVE, "another node has the lock"));
-                }
-                Err(TryLockError::Error(error)) => return Err(error.into()),
-            }
+        if held.is_some() {
+            return Ok(());
         }
-        Ok(())
+
+        let file = File::create(path)?;
+        match file.try_lock() {
+            Ok(()) => {
+                *held = Some(file);
+                Ok(())
+            }
+            Err(TryLockError::WouldBlock) => {
+                Err(Error::new(ERROR_QUORUM_OWNER_ALIVE, "another node has the lock"))
+            }
+            Err(TryLockError::Error(error)) => Err(error.into()),
+        }
     }
 
     fn file(&self) -> MutexGuard<'_, Option<File>> {

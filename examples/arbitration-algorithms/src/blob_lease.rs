@@ -1,9 +1,9 @@
-//! The lease of a blob store: the device's own clock ends it, and the device refuses everybody
-//! else's writes meanwhile. So a dead owner is replaced within the lease, and there are never two
+//! A blob store's lease. It expires by the device's own clock, and until then the device refuses
+//! writes from other nodes. So a dead owner is replaced within the lease, and there are never two
 //! writers, whatever the nodes believe.
 //!
-//! The twin relies on that, and gives up only when the device refuses a renewal. An owner whose
-//! path is cut is never told.
+//! The flawed twin gives up only when the device refuses a renewal. An owner whose storage path is
+//! cut therefore never learns that it has lost the lease.
 
 use std::time::Duration;
 
@@ -31,7 +31,10 @@ impl<const IS_FLAWED: bool> Algorithm for BlobLease<IS_FLAWED> {
     type Properties = Settings;
 
     fn acquire(settings: Self::Properties, context: &Context) -> Result {
-        let (clock, device, granted) = (context.clock(), context.device(), settings.lease);
+        let clock = context.clock();
+        let device = context.device();
+        let granted = settings.lease;
+
         for _ in 0..=POLLS_PER_LEASE {
             let since = clock.now();
             if device.acquire_lease(granted)? {
@@ -42,6 +45,7 @@ impl<const IS_FLAWED: bool> Algorithm for BlobLease<IS_FLAWED> {
             }
             clock.sleep(granted / POLLS_PER_LEASE)?;
         }
+
         Err(owned_by_another())
     }
 
@@ -53,5 +57,10 @@ impl<const IS_FLAWED: bool> Algorithm for BlobLease<IS_FLAWED> {
 /// Renews the lease, and writes the blob under it.
 fn renew(context: &Context) -> Result<bool> {
     let device = context.device();
-    Ok(device.renew_lease()? && device.write(OWNER, &lease::new_claim(context)?).map(|()| true)?)
+    if !device.renew_lease()? {
+        return Ok(false);
+    }
+
+    device.write(OWNER, &lease::new_claim(context)?)?;
+    Ok(true)
 }

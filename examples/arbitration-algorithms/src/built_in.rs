@@ -1,8 +1,8 @@
 //! The Physical Disk and the File Share Witness of Wolfden: the state machine that those types and
 //! the simulator run ([`wolfden_api::reservation`]), here with its record on the device.
 //!
-//! The twin of the disk overlooks the holder's counter of defences, and so takes a holder that
-//! stays the same for dead. That of the share is [`crate::tag_share`].
+//! The disk's flawed twin ignores the holder's defence counter, so it assumes that an unchanged
+//! holder is dead. The share's flawed twin is [`crate::tag_share`].
 
 use std::time::Duration;
 
@@ -65,15 +65,16 @@ fn challenge(context: &Context, timing: ArbitrationTiming, ignores_defences: boo
     let mut challenge = Challenge::new(contender(context)?, timing);
     loop {
         let (text, mut record) = read(context)?;
-        if let Some(holder) = record.holder.as_mut().filter(|_| ignores_defences) {
+        if ignores_defences && let Some(holder) = &mut record.holder {
             holder.defence = 0;
         }
+
         let now_ms = now_ms(context);
         match challenge.observe(now_ms, &record) {
             ChallengeStep::Take(proposed) => {
                 if swap(context, &text, &proposed)? {
-                    let (own_context, timer) =
-                        (context.clone(), DefenceTimer::new(timing.interval_ms, now_ms));
+                    let own_context = context.clone();
+                    let timer = DefenceTimer::new(timing.interval_ms, now_ms);
                     return context.start_defender(move || defend(&own_context, timer));
                 }
             }
@@ -89,6 +90,7 @@ fn defend(context: &Context, mut timer: DefenceTimer) -> Result {
         if let Some(wait_ms) = due_ms.checked_sub(now_ms(context)) {
             context.clock().sleep(Duration::from_millis(wait_ms))?;
         }
+
         let started_ms = now_ms(context);
         match defend_once(context) {
             Ok(true) => {
@@ -108,6 +110,7 @@ fn defend_once(context: &Context) -> Result<bool> {
     if record.defend(&contender(context)?).is_err() {
         return Ok(false);
     }
+
     if swap(context, &text, &record)? {
         Ok(true)
     } else {
@@ -116,7 +119,8 @@ fn defend_once(context: &Context) -> Result<bool> {
 }
 
 fn release(context: &Context) -> Result {
-    let ((text, mut record), contender) = (read(context)?, contender(context)?);
+    let (text, mut record) = read(context)?;
+    let contender = contender(context)?;
     if record.is_held_by(&contender) {
         record.release(&contender);
         swap(context, &text, &record)?;
@@ -124,7 +128,7 @@ fn release(context: &Context) -> Result {
     Ok(())
 }
 
-/// The record, as it is stored and decoded.
+/// Returns the record's stored text, which [`swap`] compares, and its decoded form.
 fn read(context: &Context) -> Result<(String, Reservation)> {
     let text = context.device().read(RECORD)?;
     let record = if text.is_empty() {
@@ -136,11 +140,8 @@ fn read(context: &Context) -> Result<(String, Reservation)> {
 }
 
 fn swap(context: &Context, expected: &str, record: &Reservation) -> Result<bool> {
-    context.device().compare_and_swap(
-        RECORD,
-        expected,
-        &serde_json::to_string(record).map_err(invalid)?,
-    )
+    let text = serde_json::to_string(record).map_err(invalid)?;
+    context.device().compare_and_swap(RECORD, expected, &text)
 }
 
 fn invalid(error: serde_json::Error) -> Error {

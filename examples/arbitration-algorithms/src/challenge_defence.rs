@@ -3,9 +3,9 @@
 //!
 //! That is enough for two nodes. Among three, one challenger's reset can land just before the other
 //! reserves, which then wins against a healthy owner. So the owner also writes a record with each
-//! renewal, and a challenger wins only if that is unchanged.
+//! renewal, and a challenger wins only if the record is unchanged.
 //!
-//! The twin waits 2 s, so a third of its challenges fall between two renewals.
+//! The flawed twin waits 2 s, so a third of its challenges fall between two renewals.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use resapi::{Context, Properties, Result};
 use crate::lease::{self, Lease, OWNER};
 use crate::{Algorithm, owned_by_another};
 
-/// An owner whose requests fail gives up after so many intervals.
+/// An owner whose requests fail gives up after this many intervals.
 const INTERVALS_PER_LEASE: u32 = 2;
 
 pub(crate) struct ChallengeDefence<const IS_FLAWED: bool>;
@@ -25,7 +25,12 @@ pub(crate) struct Settings<const IS_FLAWED: bool> {
     #[property(name = "RenewMs", default = 3_000, range = 10..=600_000, unit = "ms")]
     renew: Duration,
     /// How long a challenger waits after its reset
-    #[property(name = "WaitMs", default = if IS_FLAWED { 2_000 } else { 10_000 }, range = 0..=600_000, unit = "ms")]
+    #[property(
+        name = "WaitMs",
+        default = if IS_FLAWED { 2_000 } else { 10_000 },
+        range = 0..=600_000,
+        unit = "ms"
+    )]
     wait: Duration,
 }
 
@@ -35,12 +40,15 @@ impl<const IS_FLAWED: bool> Algorithm for ChallengeDefence<IS_FLAWED> {
     type Properties = Settings<IS_FLAWED>;
 
     fn acquire(settings: Self::Properties, context: &Context) -> Result {
-        let (clock, device) = (context.clock(), context.device());
+        let clock = context.clock();
+        let device = context.device();
+
         let before = device.read(OWNER)?;
         device.reset()?;
         if !before.is_empty() {
             clock.sleep(settings.wait)?;
         }
+
         let since = clock.now();
         if !device.reserve()? {
             return Err(owned_by_another());
@@ -49,6 +57,7 @@ impl<const IS_FLAWED: bool> Algorithm for ChallengeDefence<IS_FLAWED> {
             device.release()?;
             return Err(owned_by_another());
         }
+
         let interval = settings.renew;
         Lease { since, interval, duration: interval * INTERVALS_PER_LEASE }.defend(context, renew)
     }

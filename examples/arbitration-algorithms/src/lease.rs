@@ -9,45 +9,55 @@ use crate::owned_by_another;
 
 /// The record that names the owner. It is empty while the device is free.
 pub(crate) const OWNER: &str = "owner";
-/// How often per interval a renewal that has failed is tried again.
+/// How often per interval a failed renewal is retried.
 const RETRIES_PER_INTERVAL: u32 = 4;
 
-/// The times of an owner, by its own clock.
+/// The timing of an owner's lease, by the owner's clock.
 #[derive(Clone, Copy)]
 pub(crate) struct Lease {
     /// Just before the request that won the device. The answer may have come much later.
     pub(crate) since: Duration,
     /// From one renewal to the next.
     pub(crate) interval: Duration,
-    /// How long after the last renewal an owner gives up whose requests fail.
+    /// How long after its last renewal an owner gives up if its requests fail.
     pub(crate) duration: Duration,
 }
 
 impl Lease {
-    /// Starts the defender. `renew` returns false if the device is another's, and an error if it
-    /// cannot tell.
+    /// Starts the defender. `renew` returns false if another node owns the device, and an error if
+    /// the outcome is unknown.
     pub(crate) fn defend(self, context: &Context, renew: fn(&Context) -> Result<bool>) -> Result {
-        let (own_context, clock) = (context.clone(), context.clock());
+        let own_context = context.clone();
+        let clock = context.clock();
         context.start_defender(move || {
-            let (mut renewed_at, mut due) = (self.since, self.since + self.interval);
+            let mut renewed_at = self.since;
+            let mut due = self.since + self.interval;
             let mut failure = None;
+
             loop {
                 let expiry = renewed_at.saturating_add(self.duration);
                 if let Some(wait) = due.min(expiry).checked_sub(clock.now()) {
                     clock.sleep(wait)?;
                 }
+
                 let started = clock.now();
-                // An owner that has only stalled asks the device, which knows whether anybody has
-                // won meanwhile.
-                if let Some(failure) = failure.take().filter(|_| started >= expiry) {
+                // Expiry alone is not a loss. An owner that has only stalled asks the device, which
+                // knows whether another node has won meanwhile.
+                if let Some(failure) = failure.take()
+                    && started >= expiry
+                {
                     return Err(failure);
                 }
+
                 match renew(&own_context) {
-                    Ok(true) => (renewed_at, due) = (started, started + self.interval),
+                    Ok(true) => {
+                        renewed_at = started;
+                        due = started + self.interval;
+                    }
                     Ok(false) => return Err(owned_by_another()),
                     Err(error) => {
-                        (failure, due) =
-                            (Some(error), clock.now() + self.interval / RETRIES_PER_INTERVAL)
+                        failure = Some(error);
+                        due = clock.now() + self.interval / RETRIES_PER_INTERVAL;
                     }
                 }
             }
@@ -64,7 +74,8 @@ pub(crate) fn new_claim(context: &Context) -> Result<String> {
 /// The text of [`OWNER`], if it names this instance.
 pub(crate) fn own_claim(context: &Context) -> Result<Option<String>> {
     let prefix = claim_prefix(context)?;
-    Ok(Some(context.device().read(OWNER)?).filter(|claim| claim.starts_with(&prefix)))
+    let claim = context.device().read(OWNER)?;
+    Ok(claim.starts_with(&prefix).then_some(claim))
 }
 
 /// Changes [`OWNER`] if it names this instance. It is read first, because a renewal whose answer

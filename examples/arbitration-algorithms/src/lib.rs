@@ -23,7 +23,7 @@ use crate::challenge_defence::ChallengeDefence;
 use crate::tag_share::TagShare;
 use crate::timed_lease::TimedLease;
 
-/// The const parameter of an algorithm that selects it, and not its twin.
+/// The values of `IS_FLAWED`, which select an algorithm or its flawed twin.
 const SOUND: bool = false;
 const FLAWED: bool = true;
 
@@ -79,8 +79,7 @@ impl<A: Algorithm> ResourceType for Witness<A> {
     }
 
     fn is_alive(&self, _: &mut (), cx: &Context) -> Result {
-        let is_defending = cx.is_defending();
-        if is_defending {
+        if cx.is_defending() {
             Ok(())
         } else {
             Err(Error::new(ERROR_INVALID_STATE, "the device is not defended"))

@@ -2,9 +2,9 @@
 //! no lock and does not defend. When the cluster splits, both sides arbitrate: the owner at once,
 //! any other node after ArbitrationDelay. The first to raise the tag, under a short lock, wins.
 //!
-//! So an owner that notices the split more than that delay after the other side loses, although it
-//! is alive. On Windows the tag then keeps its side from going on. Judged as an Arbitrate alone, it
-//! is the flawed twin of the built-in share.
+//! So an owner loses, although it is alive, if it notices the split more than ArbitrationDelay
+//! after the other side. On Windows, the tag then prevents the owner's side from continuing. Judged
+//! by Arbitrate alone, this algorithm is the flawed twin of the built-in share.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use resapi::{Context, Properties, ResourceClass, Result};
 use crate::lease::{self, Lease, OWNER};
 use crate::{Algorithm, owned_by_another};
 
-/// How often the owner looks whether the tag is still its own.
+/// How often the owner checks that the tag is still its own.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(crate) struct TagShare;
@@ -35,14 +35,17 @@ impl Algorithm for TagShare {
         if !tag.is_empty() {
             context.clock().sleep(settings.arbitration_delay)?;
         }
+
         let since = context.clock().now();
         raise_tag(context, &tag)?;
+
         let lease = Lease { since, interval: CHECK_INTERVAL, duration: 2 * CHECK_INTERVAL };
         lease.defend(context, |context| Ok(lease::own_claim(context)?.is_some()))
     }
 
     fn confirm(context: &Context) -> Result {
-        raise_tag(context, &lease::own_claim(context)?.ok_or_else(owned_by_another)?)
+        let tag = lease::own_claim(context)?.ok_or_else(owned_by_another)?;
+        raise_tag(context, &tag)
     }
 
     fn give_up(context: &Context) -> Result {
@@ -54,8 +57,13 @@ impl Algorithm for TagShare {
 fn raise_tag(context: &Context, tag: &str) -> Result {
     let device = context.device();
     let raise = || -> Result<bool> {
-        Ok(device.lock()? && device.compare_and_swap(OWNER, tag, &lease::new_claim(context)?)?)
+        if !device.lock()? {
+            return Ok(false);
+        }
+        device.compare_and_swap(OWNER, tag, &lease::new_claim(context)?)
     };
+
+    // Unlock even after an error: a request whose answer was lost may have taken the lock.
     let is_raised = raise();
     device.unlock()?;
     if is_raised? { Ok(()) } else { Err(owned_by_another()) }

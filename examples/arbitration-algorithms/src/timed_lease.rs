@@ -1,12 +1,12 @@
 //! A lease by time alone: the holder gives up after L without a renewal, and a challenger takes a
 //! record that has not changed for W.
 //!
-//! If the holder's clock is slow by d and the challenger's fast by d, the holder believes for L /
-//! (1 - d) and the challenger waits for W / (1 + d). So they do not overlap while (1 + d) / (1 - d)
-//! < W / L.
+//! If the holder's clock is slow by d and the challenger's is fast by d, the holder keeps the lease
+//! for `L / (1 - d)` and the challenger waits for `W / (1 + d)`. So they do not overlap while
+//! `(1 + d) / (1 - d) < W / L`.
 //!
-//! The twin looks and then writes, without compare-and-swap: whoever is paused between the two
-//! overwrites a winner.
+//! The flawed twin reads and then writes, without compare-and-swap. A node that is paused between
+//! the two steps overwrites the winner's claim.
 
 use std::time::Duration;
 
@@ -34,20 +34,29 @@ impl<const IS_FLAWED: bool> Algorithm for TimedLease<IS_FLAWED> {
     type Properties = Settings;
 
     fn acquire(settings: Self::Properties, context: &Context) -> Result {
-        let (clock, device) = (context.clock(), context.device());
+        let clock = context.clock();
+        let device = context.device();
+
         let before = device.read(OWNER)?;
         if !before.is_empty() {
             clock.sleep(settings.wait)?;
         }
-        let (since, claim) = (clock.now(), lease::new_claim(context)?);
+
+        let since = clock.now();
+        let claim = lease::new_claim(context)?;
         let is_won = if IS_FLAWED {
-            device.read(OWNER)? == before && device.write(OWNER, &claim).map(|()| true)?
+            let is_unchanged = device.read(OWNER)? == before;
+            if is_unchanged {
+                device.write(OWNER, &claim)?;
+            }
+            is_unchanged
         } else {
             device.compare_and_swap(OWNER, &before, &claim)?
         };
         if !is_won {
             return Err(owned_by_another());
         }
+
         let duration = settings.lease;
         Lease { since, interval: duration / RENEWALS_PER_LEASE, duration }
             .defend(context, lease::renew_claim)

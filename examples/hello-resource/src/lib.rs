@@ -1,5 +1,6 @@
 //! A resource type: while it is online, a file holds a greeting.
 #![forbid(unsafe_code)]
+
 use std::{fs, io::Write, path::PathBuf};
 
 use resapi::{Context, Guard, Properties, ResourceType, Result, Worker};
@@ -21,6 +22,7 @@ impl ResourceType for Hello {
     fn open(_: &Context) -> Result<Self> {
         Ok(Hello)
     }
+
     fn online(&self, settings: Settings, cx: &Worker) -> Result<Self::Running> {
         cx.log().info("saying hello");
         let mut file = fs::File::create(&settings.path)?;
@@ -28,10 +30,12 @@ impl ResourceType for Hello {
         file.write_all(settings.greeting.as_bytes())?;
         Ok(path)
     }
+
     fn is_alive(&self, path: &mut Self::Running, _: &Context) -> Result {
         path.metadata()?;
         Ok(())
     }
+
     fn offline(&self, path: Self::Running, _: &Worker) -> Result {
         drop(path);
         Ok(())

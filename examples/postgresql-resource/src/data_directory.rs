@@ -28,8 +28,8 @@ impl DataDirectory {
         self.path.exists()
     }
 
-    /// Runs `initdb` in another folder and renames the result, so that a node that dies meanwhile
-    /// leaves no half of it.
+    /// Runs `initdb` in a staging folder and renames the result, so that a node that dies meanwhile
+    /// leaves no partial data directory.
     pub(crate) fn initialize(
         &self,
         installation: &Installation,
@@ -43,6 +43,7 @@ impl DataDirectory {
             );
             return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text));
         };
+
         let staging = self.path.with_file_name(format!(".{}.initdb", settings.data_directory));
         ignore_missing(fs::remove_dir_all(&staging))?;
         fs::create_dir(&staging)?;
@@ -66,6 +67,7 @@ impl DataDirectory {
             .arg(password_file.path())
             .arg(&new);
         initdb.run(settings.start_timeout, cx)?;
+
         let mut rules = File::options().append(true).open(new.join("pg_hba.conf"))?;
         writeln!(rules, "{CLIENT_RULE}")?;
         rules.sync_all()?;
@@ -78,8 +80,8 @@ impl DataDirectory {
         Ok(fs::remove_dir_all(&staging)?)
     }
 
-    /// Removes the lock file of a server that died. Its process id may be that of another computer,
-    /// where it means nothing; that only one server runs is for the cluster to ensure.
+    /// Removes the lock file of a server that died. The process id in the file may come from
+    /// another node, so it means nothing here. The cluster ensures that only one server runs.
     pub(crate) fn remove_lock_file(&self) -> io::Result<()> {
         ignore_missing(fs::remove_file(self.path.join(LOCK_FILE)))
     }
@@ -95,6 +97,7 @@ impl DataDirectory {
                 format!("it has not written {LOCK_FILE}"),
             ));
         }
+
         match line(STATUS_LINE).unwrap_or("starting") {
             "ready" | "standby" => Ok(()),
             status => Err(Error::new(win32::ERROR_NOT_READY, format!("it is {status}"))),
@@ -103,6 +106,8 @@ impl DataDirectory {
 }
 
 fn ignore_missing(result: io::Result<()>) -> io::Result<()> {
-    result
-        .or_else(|error| if error.kind() == io::ErrorKind::NotFound { Ok(()) } else { Err(error) })
+    match result {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        other => other,
+    }
 }

@@ -7,14 +7,14 @@ use resapi::Program;
 
 use crate::Settings;
 
-/// Debian and Ubuntu keep each major version in a folder of this one.
+/// Debian and Ubuntu install each major version in a subfolder of this folder.
 const VERSIONS_DIR: &str = "/usr/lib/postgresql";
 
 pub(crate) struct Installation {
     /// Empty if the programs are looked for in the PATH.
     bin: PathBuf,
     pub(crate) account: String,
-    /// The working directory: the account may not be able to enter that of the monitor.
+    /// The working directory: the account may not have access to the monitor's directory.
     directory: PathBuf,
 }
 
@@ -31,8 +31,8 @@ impl Installation {
 
 fn newest_version() -> Option<PathBuf> {
     let versions = fs::read_dir(VERSIONS_DIR).ok()?.flatten().filter_map(|entry| {
-        let (number, bin) =
-            (entry.file_name().to_str()?.parse::<u32>().ok()?, entry.path().join("bin"));
+        let number = entry.file_name().to_str()?.parse::<u32>().ok()?;
+        let bin = entry.path().join("bin");
         bin.join("postgres").exists().then_some((number, bin))
     });
     versions.max().map(|(_, bin)| bin)

@@ -7,7 +7,6 @@ mod installation;
 
 use std::net::IpAddr;
 use std::path::{Component, Path, PathBuf};
-
 use std::time::Duration;
 
 use resapi::codes::win32;
@@ -20,7 +19,7 @@ use resapi::{
 use crate::data_directory::DataDirectory;
 use crate::installation::Installation;
 
-/// How long `pg_isready` itself may take. It ends much earlier, after ProbeTimeout.
+/// How long `pg_isready` itself may take. It normally exits much earlier, after ProbeTimeout.
 const PROBE_LIMIT: Duration = Duration::from_secs(120);
 
 struct PostgreSql;
@@ -75,6 +74,7 @@ impl ResourceType for PostgreSql {
     fn online(&self, settings: Settings, cx: &Worker) -> Result<Server> {
         let disk = cx.disk_path()?;
         let address = cx.address()?;
+
         let installation = Installation::find(&settings, &disk);
         let data = DataDirectory { path: disk.join(&settings.data_directory) };
         if !data.exists() {
@@ -84,9 +84,11 @@ impl ResourceType for PostgreSql {
 
         // What was committed is in the write-ahead log, so Terminate may kill the server at any
         // moment.
-        let process = Process::spawn(&settings.server_program(&installation, &data, address), cx)?;
-        process
-            .wait_until_ready(settings.start_timeout, cx, || data.check_served_by(process.id()))?;
+        let program = settings.server_program(&installation, &data, address);
+        let process = Process::spawn(&program, cx)?;
+        let check_ready = || data.check_served_by(process.id());
+        process.wait_until_ready(settings.start_timeout, cx, check_ready)?;
+
         Ok(Server {
             process,
             probe: settings.probe_program(&installation, address),
@@ -99,6 +101,7 @@ impl ResourceType for PostgreSql {
         if output.exit.is_success() {
             return Ok(());
         }
+
         Err(Error::new(
             win32::ERROR_RESOURCE_FAILED,
             format!("pg_isready says: {}", output.text.trim()),
@@ -111,12 +114,14 @@ impl ResourceType for PostgreSql {
 
     fn validate_properties(&self, proposed: &Settings) -> Result {
         let folder = &proposed.data_directory;
-        if !matches!(Path::new(folder).components().collect::<Vec<_>>()[..], [Component::Normal(_)])
-        {
+        let components: Vec<_> = Path::new(folder).components().collect();
+        let is_single_folder = matches!(components[..], [Component::Normal(_)]);
+        if !is_single_folder {
             let text =
                 format!("DataDirectory is `{folder}`; name one folder of the disk, such as pgdata");
             return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text));
         }
+
         match proposed.settings.iter().find(|setting| !setting.contains('=')) {
             Some(setting) => Err(Error::new(
                 win32::ERROR_INVALID_PARAMETER,

@@ -80,7 +80,9 @@ impl Behaviours {
     pub fn change(&mut self, nodes: &[String], change: impl Fn(&mut Behaviour)) {
         if nodes.is_empty() {
             change(&mut self.common);
-            self.by_node.values_mut().for_each(&change);
+            for behaviour in self.by_node.values_mut() {
+                change(behaviour);
+            }
             self.by_node.retain(|_, behaviour| *behaviour != self.common);
         }
         for node in nodes {
@@ -106,6 +108,7 @@ pub fn is_running_on(folder: &Path, node: &str) -> io::Result<bool> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
         Err(error) => return Err(error),
     };
+
     match file.try_lock() {
         Ok(()) => Ok(false),
         Err(fs::TryLockError::WouldBlock) => Ok(true),
@@ -133,9 +136,11 @@ pub fn update<T>(folder: &Path, change: impl FnOnce(&mut Behaviours) -> T) -> io
     let lock =
         File::options().create(true).truncate(false).write(true).open(folder.join(LOCK_FILE))?;
     lock.lock()?;
+
     let before = read(folder)?;
     let mut behaviours = before.clone();
     let result = change(&mut behaviours);
+
     if behaviours != before {
         let new = folder.join("behaviour.new");
         fs::write(&new, serialize(&behaviours))?;
@@ -159,6 +164,7 @@ fn parse(text: &str) -> io::Result<Behaviours> {
             behaviour = behaviours.by_node.entry(value.to_owned()).or_default();
             continue;
         }
+
         let number: u64 = value.parse().map_err(|_| invalid_line())?;
         let times = u32::try_from(number).unwrap_or(u32::MAX);
         match key {
@@ -180,11 +186,11 @@ fn parse(text: &str) -> io::Result<Behaviours> {
 }
 
 fn serialize(behaviours: &Behaviours) -> String {
-    let sections = behaviours
-        .by_node
-        .iter()
-        .map(|(node, behaviour)| format!("node {node}\n{}", settings(behaviour)));
-    std::iter::once(settings(&behaviours.common)).chain(sections).collect()
+    let mut text = settings(&behaviours.common);
+    for (node, behaviour) in &behaviours.by_node {
+        text += &format!("node {node}\n{}", settings(behaviour));
+    }
+    text
 }
 
 fn settings(behaviour: &Behaviour) -> String {

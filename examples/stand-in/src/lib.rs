@@ -16,7 +16,6 @@ pub mod behaviour;
 use std::fs::{self, File};
 use std::io;
 use std::path::PathBuf;
-
 use std::time::Duration;
 
 use resapi::codes::win32;
@@ -64,6 +63,7 @@ impl ResourceType for StandIn {
         let file = File::options().create(true).truncate(false).write(true).open(path)?;
         file.lock_shared()?;
         let lock = cx.guard(file, |file| Ok(file.unlock()?))?;
+
         let behaviour = self.behaviour()?;
         self.simulate_call(
             "Online",
@@ -79,6 +79,7 @@ impl ResourceType for StandIn {
         if fs::remove_file(self.folder().join(CRASH_FILE)).is_ok() {
             std::process::abort();
         }
+
         let result = self.behaviour().and_then(|behaviour| {
             self.simulate_check("LooksAlive", behaviour.hangs_looks_alive, |settings| {
                 &mut settings.fail_looks_alive
@@ -91,6 +92,7 @@ impl ResourceType for StandIn {
         self.simulate_check("IsAlive", self.behaviour()?.hangs_is_alive, |settings| {
             &mut settings.fail_is_alive
         })?;
+
         match fs::remove_file(self.folder().join(FAIL_FILE)) {
             Ok(()) => Err(Error::new(win32::ERROR_RESOURCE_FAILED, "it was told to fail")),
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -146,14 +148,16 @@ impl StandIn {
             let remaining = failures(behaviours.on(&node_name()));
             let is_failing = *remaining > 0;
             // `u32::MAX` means always, and is not counted down.
-            *remaining =
-                if *remaining == u32::MAX { *remaining } else { remaining.saturating_sub(1) };
+            if is_failing && *remaining != u32::MAX {
+                *remaining -= 1;
+            }
             is_failing
         })?;
-        match is_failing {
-            true => Err(Error::new(win32::ERROR_GEN_FAILURE, format!("{call} was told to fail"))),
-            false => Ok(()),
+
+        if is_failing {
+            return Err(Error::new(win32::ERROR_GEN_FAILURE, format!("{call} was told to fail")));
         }
+        Ok(())
     }
 
     fn behaviour(&self) -> Result<Behaviour> {

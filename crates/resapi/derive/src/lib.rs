@@ -40,13 +40,15 @@ fn expand_struct(item: ItemStruct) -> Result<TokenStream> {
             initializers.push(quote!(#ident: stored.unknown()));
             continue;
         }
+
         let snake_case = ident.unraw().to_string().trim_start_matches('_').to_owned();
         let key = format_ident!("{}", snake_case.to_uppercase(), span = ident.span());
         let attributes = field_attributes(field, &snake_case)?;
         let doc = format!("The key of the field `{ident}`.");
         constants.push(quote_spanned! {ident.span()=>
             #[doc = #doc]
-            #vis const #key: ::resapi::properties::Key<#ty> = ::resapi::properties::Key::declare(#attributes);
+            #vis const #key: ::resapi::properties::Key<#ty> =
+                ::resapi::properties::Key::declare(#attributes);
         });
         initializers.push(quote!(#ident: Self::#key.load(stored)?));
         keys.push(key);
@@ -56,11 +58,12 @@ fn expand_struct(item: ItemStruct) -> Result<TokenStream> {
     let checks = custom_checks(&item.attrs)?;
     let (impl_generics, type_generics, where_clause) = item.generics.split_for_impl();
     // This makes `cargo check` evaluate the table, and so report a default that is out of range.
-    let evaluation = item
-        .generics
-        .params
-        .is_empty()
-        .then(|| quote!(const _: &[::resapi::properties::Property] = <#ident as ::resapi::Properties>::TABLE;));
+    let evaluation = item.generics.params.is_empty().then(|| {
+        quote! {
+            const _: &[::resapi::properties::Property] = <#ident as ::resapi::Properties>::TABLE;
+        }
+    });
+
     Ok(quote! {
         impl #impl_generics #ident #type_generics #where_clause { #(#constants)* }
 
@@ -126,9 +129,15 @@ fn field_attributes(field: &Field, snake_case: &str) -> Result<TokenStream> {
             Ok(())
         })?;
     }
+
     let help = field.attrs.iter().filter_map(doc_line).collect::<Vec<_>>().join(" ");
     Ok(quote! {
-        ::resapi::properties::Attributes { name: #name, help: #help, #(#members,)* ..::resapi::properties::Attributes::NONE }
+        ::resapi::properties::Attributes {
+            name: #name,
+            help: #help,
+            #(#members,)*
+            ..::resapi::properties::Attributes::NONE
+        }
     })
 }
 
@@ -151,13 +160,17 @@ fn expand_enum(item: ItemEnum) -> Result<TokenStream> {
     if let Some(variant) = item.variants.iter().find(|variant| !variant.fields.is_empty()) {
         return Err(Error::new_spanned(variant, "a choice cannot have fields"));
     }
+
     let variants: Vec<&Ident> = item.variants.iter().map(|variant| &variant.ident).collect();
     let names: Vec<String> =
         variants.iter().map(|variant| kebab_case(&variant.unraw().to_string())).collect();
     let (format, arms) = if item.variants.iter().any(|variant| variant.discriminant.is_some()) {
         (
             quote!(NamedNumbers(&[#((Self::#variants as u32, #names)),*])),
-            quote!(#(::resapi::Value::Dword(number) if *number == Self::#variants as u32 => Ok(Self::#variants),)*),
+            quote! {#(
+                ::resapi::Value::Dword(number) if *number == Self::#variants as u32
+                    => Ok(Self::#variants),
+            )*},
         )
     } else {
         (
@@ -165,6 +178,7 @@ fn expand_enum(item: ItemEnum) -> Result<TokenStream> {
             quote!(#(::resapi::Value::Sz(text) if text == #names => Ok(Self::#variants),)*),
         )
     };
+
     let ident = &item.ident;
     let advice = format!("choose one of {}", names.join(", "));
     Ok(quote! {
@@ -174,7 +188,10 @@ fn expand_enum(item: ItemEnum) -> Result<TokenStream> {
             fn parse(value: &::resapi::Value, _unit: &str) -> ::resapi::Result<Self> {
                 match value {
                     #arms
-                    _ => Err(::resapi::Error::new(::resapi::codes::win32::ERROR_INVALID_PARAMETER, #advice)),
+                    _ => Err(::resapi::Error::new(
+                        ::resapi::codes::win32::ERROR_INVALID_PARAMETER,
+                        #advice,
+                    )),
                 }
             }
         }

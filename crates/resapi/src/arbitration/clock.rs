@@ -48,11 +48,10 @@ impl Clock {
     /// [`Error::cancelled`] as soon as the calling method or defender is asked to stop. Propagate
     /// it with `?`.
     pub fn sleep(&self, duration: Duration) -> Result {
-        self.context
-            .arbitration()
-            .scheduler
-            .iter()
-            .try_for_each(|scheduler| scheduler.check_thread())?;
+        if let Some(scheduler) = &self.context.arbitration().scheduler {
+            scheduler.check_thread()?;
+        }
+
         let worker = current_worker().unwrap_or_default();
         let started = self.now();
         let mut remaining = duration;
@@ -91,6 +90,7 @@ fn read_lab_clock() -> Option<Duration> {
     let path = std::env::var("WOLFDEN_LAB_CLOCK").ok()?;
     // Under Wine, drive Z: is the file system of the host.
     let path = if cfg!(windows) { format!("Z:{path}") } else { path };
+
     for _ in 0..READ_ATTEMPTS {
         let bytes = std::fs::read(&path).ok()?;
         // The two halves differ while the file is being written.

@@ -14,9 +14,9 @@ use crate::{Context, Error, QuorumLost, Result};
 pub(super) struct Defence {
     /// The `arbitrate` that is running.
     arbitration: Option<Arc<Task>>,
-    /// That of the last `arbitrate`, until the device is given up.
+    /// The loss callback of the last `arbitrate`, until the device is given up.
     lost: Option<QuorumLost>,
-    /// Those that may still run. All but the last have been asked to stop.
+    /// The defenders that may still be running. All but the last have been asked to stop.
     defenders: Vec<Arc<Task>>,
 }
 
@@ -36,15 +36,20 @@ impl Context {
     /// can be created.
     pub fn start_defender(&self, defend: impl FnOnce() -> Result + Send + 'static) -> Result {
         self.stop_defender();
+
         // Locked throughout: a Release either is seen here, or finds the new defender.
         let mut defence = self.defence();
         if current_worker().is_some_and(|caller| caller.is_stop_requested()) {
             return Err(Error::cancelled());
         }
+
         let worker = Arc::new(Task::default());
-        let (context, own_worker) = (self.clone(), Arc::clone(&worker));
+        let context = self.clone();
+        let own_worker = Arc::clone(&worker);
         worker.spawn("defender", move || context.run_defender(&own_worker, defend))?;
-        defence.defenders.iter().for_each(|earlier| earlier.request_stop());
+        for earlier in &defence.defenders {
+            earlier.request_stop();
+        }
         defence.defenders.push(worker);
         Ok(())
     }
@@ -52,9 +57,14 @@ impl Context {
     /// Stops the defender, if there is one, and waits for it to finish. No loss is reported.
     pub fn stop_defender(&self) {
         let defenders = self.defence().defenders.clone();
-        defenders.iter().for_each(|defender| defender.request_stop());
-        for defender in defenders.iter().filter(|defender| defender.join(None)) {
-            self.defence().defenders.retain(|other| !Arc::ptr_eq(other, defender));
+        for defender in &defenders {
+            defender.request_stop();
+        }
+
+        for defender in &defenders {
+            if defender.join(None) {
+                self.defence().defenders.retain(|other| !Arc::ptr_eq(other, defender));
+            }
         }
     }
 
@@ -69,18 +79,21 @@ impl Context {
         let worker = Arc::new(Task::default());
         {
             let mut defence = self.defence();
-            (defence.arbitration, defence.lost) = (Some(Arc::clone(&worker)), Some(lost.clone()));
+            defence.arbitration = Some(Arc::clone(&worker));
+            defence.lost = Some(lost.clone());
         }
         let result = interruptible(&worker, arbitrate);
         self.defence().arbitration = None;
         result
     }
 
-    /// Asks a running `arbitrate` to stop. The cluster no longer wants to hear of a loss.
+    /// Asks a running `arbitrate` to stop. A later loss is not reported to the cluster.
     pub(crate) fn abort_arbitration(&self) {
         let mut defence = self.defence();
         defence.lost = None;
-        defence.arbitration.iter().for_each(|arbitration| arbitration.request_stop());
+        if let Some(arbitration) = &defence.arbitration {
+            arbitration.request_stop();
+        }
     }
 
     fn run_defender(&self, worker: &Arc<Task>, defend: impl FnOnce() -> Result) {
@@ -88,10 +101,16 @@ impl Context {
             .and_then(|outcome| outcome);
         let was_stopped = worker.is_stop_requested();
         worker.request_stop();
-        let (Err(failure), false) = (outcome, was_stopped) else { return };
+        if was_stopped {
+            return;
+        }
+        let Err(failure) = outcome else { return };
+
         self.log().severe(format_args!("the device is lost: {failure}"));
         let lost = self.defence().lost.take();
-        lost.iter().for_each(QuorumLost::report);
+        if let Some(lost) = &lost {
+            lost.report();
+        }
         scheduler::report(|| Report::Failed);
         self.fail(format_args!("the device is lost: {}", failure.message));
     }

@@ -67,7 +67,9 @@ impl Device {
     /// Writes `text` if the record holds `expected`, and returns whether it did.
     #[track_caller]
     pub fn compare_and_swap(&self, record: &str, expected: &str, text: &str) -> Result<bool> {
-        let (record, expected, text) = (record.to_owned(), expected.to_owned(), text.to_owned());
+        let record = record.to_owned();
+        let expected = expected.to_owned();
+        let text = text.to_owned();
         self.is_done(DeviceRequest::CompareAndSwap { record, expected, text })
     }
 

@@ -3,7 +3,7 @@
 //! Each version of the [`DeviceState`] is a file, named by its number. A change publishes the next
 //! version under a name that must not exist yet, so of two changes to one version only one
 //! succeeds, and a process that is frozen in the middle of a request blocks nobody. Each connection
-//! keeps a file of its own locked, by which the others see that it lasts. Leases use the lab's
+//! keeps its own file locked, which shows other nodes that it is still open. Leases use the lab's
 //! clock, or the wall clock outside a lab. Nothing is flushed: the device is not meant to outlast
 //! the computer.
 
@@ -52,6 +52,7 @@ impl FolderDevice {
         #[cfg(unix)]
         std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
         builder.recursive(true).create(&folder)?;
+
         let mut connection = u64::try_from(wall_time().as_micros()).unwrap_or(0);
         let locked_file = loop {
             match create_new(&connection_file(&folder, connection, "lock")) {
@@ -62,6 +63,7 @@ impl FolderDevice {
         locked_file.lock()?;
         create_new(&connection_file(&folder, connection, "path"))?
             .write_all(run_dir.to_string_lossy().as_bytes())?;
+
         let initiator = Initiator { node, connection };
         Ok(FolderDevice {
             folder,
@@ -77,11 +79,13 @@ impl FolderDevice {
         let Some(version) = self.versions()?.into_iter().max() else {
             return Ok(Some((0, DeviceState::default())));
         };
+
         let path = self.version_file(version);
         let text = match fs::read_to_string(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             read => read?,
         };
+
         let state = DeviceState::decode(&text).ok_or_else(|| {
             let text =
                 format!("the device is damaged; remove {} if no node uses it", path.display());
@@ -101,22 +105,24 @@ impl FolderDevice {
             Err(error) if error.kind() == ErrorKind::AlreadyExists => return Ok(false),
             linked => linked?,
         }
+
         let versions = self.versions()?;
-        // If this process stood still for long, it cannot tell whether the number had been used and
-        // removed before.
+        // After a long stall, this process cannot know whether the version number had already been
+        // used and removed.
         if versions.iter().any(|other| *other >= version + VERSIONS_KEPT) {
             return Err(Error::new(
                 ERROR_TIMEOUT,
                 "the request took so long that its outcome is unknown",
             ));
         }
+
         for old in versions.into_iter().filter(|old| old + VERSIONS_KEPT <= version) {
             let _ = fs::remove_file(self.version_file(old));
         }
         Ok(true)
     }
 
-    /// Whether the process of another connection lives, and reaches the device.
+    /// Whether the process of another connection is still running and can reach the device.
     fn is_connected(&self, other: &Initiator) -> io::Result<bool> {
         let opened = fs::read_to_string(connection_file(&self.folder, other.connection, "path"))
             .and_then(|marker| {
@@ -126,6 +132,7 @@ impl FolderDevice {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
             opened => opened?,
         };
+
         match file.try_lock_shared() {
             Ok(()) => Ok(false),
             Err(TryLockError::WouldBlock) => Ok(!self.is_cut(Path::new(&run_dir))),
@@ -165,6 +172,7 @@ impl DeviceBackend for FolderDevice {
             *was_cut = true;
             return Err(Error::new(ERROR_NOT_READY, "the storage path of this node is cut"));
         }
+
         for _ in 0..MAX_ATTEMPTS {
             let Some((version, before)) = self.read()? else { continue };
             let mut state = before.clone();
@@ -178,6 +186,7 @@ impl DeviceBackend for FolderDevice {
                     state.disconnect(holder);
                 }
             }
+
             let now = super::clock::lab_time().unwrap_or_else(wall_time);
             let now_ms = u64::try_from(now.as_millis()).unwrap_or(u64::MAX);
             let answer = state.apply(&self.initiator, request, now_ms);

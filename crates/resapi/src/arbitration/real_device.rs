@@ -1,4 +1,4 @@
-//! Where a [`super::Device`] is in real time.
+//! The backends of a [`super::Device`] outside the simulator.
 
 use std::collections::BTreeMap;
 use std::fmt::Debug;
@@ -37,6 +37,7 @@ pub(super) fn connect(context: &Context) -> Result<Arc<dyn DeviceBackend>> {
         let initiator = Initiator { node: context.node()?, connection };
         return Ok(Arc::new(MemoryDevice { resource: context.name().to_owned(), initiator }));
     }
+
     let folder =
         monitor_folder("WOLFDEN_SHARED_DIR")?.join("devices").join(folder_name(context.name()));
     let run_dir = monitor_folder("WOLFDEN_RUN_DIR")?;
@@ -80,11 +81,8 @@ impl DeviceBackend for MemoryDevice {
         let (origin, state) = devices
             .entry(self.resource.clone())
             .or_insert_with(|| (Instant::now(), DeviceState::default()));
-        Ok(state.apply(
-            &self.initiator,
-            request,
-            u64::try_from(origin.elapsed().as_millis()).unwrap_or(u64::MAX),
-        ))
+        let now_ms = u64::try_from(origin.elapsed().as_millis()).unwrap_or(u64::MAX);
+        Ok(state.apply(&self.initiator, request, now_ms))
     }
 }
 

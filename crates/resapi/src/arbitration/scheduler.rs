@@ -23,7 +23,8 @@ use crate::{Error, Result};
 const MAX_TURN: Duration = Duration::from_secs(30);
 /// A turn in which the system has put the thread to sleep counts as blocked if it takes this long.
 const MIN_BLOCKED_TURN: Duration = Duration::from_millis(1);
-/// The same for any turn; not every system tells whether a thread has slept.
+/// Any turn counts as blocked if it takes this long, because not every system reports whether a
+/// thread has slept.
 const MIN_SLOW_TURN: Duration = Duration::from_millis(250);
 /// How often an instance may use its clock and device while virtual time stands still.
 const MAX_CALLS_AT_ONE_TIME: u32 = 10_000;
@@ -50,7 +51,7 @@ struct State {
     reports: Vec<Report>,
     waiters: VecDeque<Waiter>,
     last_wait: u64,
-    /// Of the waits that the simulator has ended, until their threads run.
+    /// The outcomes of the waits that the simulator has ended, kept until their threads run.
     outcomes: BTreeMap<u64, Outcome>,
     /// The wait whose thread has the turn.
     turn: Option<u64>,
@@ -61,7 +62,7 @@ struct State {
     final_code: Option<u32>,
     /// The node is dead: every wait fails at once.
     is_ended: bool,
-    /// A thread has kept its turn, so none is given another.
+    /// A thread has exceeded [`MAX_TURN`], so no thread gets another turn.
     is_stuck: bool,
 }
 
@@ -83,7 +84,7 @@ pub(crate) fn current() -> Option<Arc<Scheduler>> {
     CURRENT.try_with(|current| current.borrow().clone()).ok().flatten()
 }
 
-/// Tells the simulator, if this thread is simulated. Returns whether it is.
+/// Reports to the simulator if this thread is simulated. Returns whether it is simulated.
 pub(crate) fn report(report: impl FnOnce() -> Report) -> bool {
     let Some(scheduler) = current() else { return false };
     scheduler.report(report());
@@ -107,7 +108,8 @@ impl Scheduler {
         name: &str,
         body: impl FnOnce() + Send + 'static,
     ) -> std::io::Result<()> {
-        let (scheduler, wait) = (Arc::clone(self), self.lock().new_wait());
+        let scheduler = Arc::clone(self);
+        let wait = self.lock().new_wait();
         let run = move || {
             CURRENT.set(Some(Arc::clone(&scheduler)));
             thread::park();
@@ -116,6 +118,7 @@ impl Scheduler {
             let _ = catch_unwind(AssertUnwindSafe(body));
             scheduler.end_turn(None);
         };
+
         let thread = thread::Builder::new().name(name.to_owned()).spawn(run)?.thread().clone();
         self.lock().waiters.push_back(Waiter { wait, thread, condition: Box::new(|| true) });
         Ok(())
@@ -134,15 +137,18 @@ impl Scheduler {
         self.lock().is_ended = true;
     }
 
-    /// Gives turns at this time until every thread waits. Returns what they have done.
+    /// Runs the threads at time `now_ms` until all of them are waiting. Returns their reports.
     pub(crate) fn run(&self, now_ms: u64) -> Vec<Report> {
         let mut state = self.lock();
-        (state.now_ms, state.calls) = (state.now_ms.max(now_ms), 0);
+        state.now_ms = state.now_ms.max(now_ms);
+        state.calls = 0;
+
         for _ in 0..MAX_TURNS {
             let Some(waiter) = state.take_runnable() else { break };
             state.turn = Some(waiter.wait);
             drop(state);
             waiter.thread.unpark();
+
             let waited = self
                 .turn_ended
                 .wait_timeout_while(self.lock(), MAX_TURN, |state| state.turn.is_some());
@@ -158,6 +164,7 @@ impl Scheduler {
                 state.reports.push(Report::Escaped { text });
             }
         }
+
         std::mem::take(&mut state.reports)
     }
 
@@ -191,8 +198,10 @@ impl Scheduler {
     ) -> bool {
         self.count_call();
         let ms = u64::try_from(duration.as_nanos().div_ceil(1_000_000)).unwrap_or(u64::MAX).max(1);
-        !is_interrupted()
-            && self.wait(|wait| Some(Report::Sleeps { wait, ms }), is_interrupted).is_some()
+        if is_interrupted() {
+            return false;
+        }
+        self.wait(|wait| Some(Report::Sleeps { wait, ms }), is_interrupted).is_some()
     }
 
     /// Lets the other threads run until `condition` holds, or the node dies.
@@ -204,6 +213,7 @@ impl Scheduler {
     pub(crate) fn request(&self, request: DeviceRequest) -> Result<DeviceAnswer> {
         self.check_thread()?;
         self.count_call();
+
         let caller = Location::caller();
         let location = format!("{}:{}", caller.file(), caller.line());
         match self.wait(|wait| Some(Report::Requests { wait, request, location }), || false) {
@@ -215,11 +225,12 @@ impl Scheduler {
         }
     }
 
-    /// Fails, and tells the simulator, on a thread that it does not know.
+    /// Fails, and reports to the simulator, if this scheduler did not start the current thread.
     pub(crate) fn check_thread(&self) -> Result {
         if current().is_some_and(|current| std::ptr::eq(Arc::as_ptr(&current), self)) {
             return Ok(());
         }
+
         let text = "it uses its clock or device on a thread that it created. Start the thread with \
             Context::start_defender.";
         self.report(Report::Escaped { text: text.to_owned() });
@@ -251,6 +262,7 @@ impl Scheduler {
             state.reports.extend(report(wait));
             wait
         };
+
         self.end_turn(Some(Waiter {
             wait,
             thread: thread::current(),
@@ -273,11 +285,16 @@ impl Scheduler {
     fn end_turn(&self, waiter: Option<Waiter>) {
         let ended = self.is_watched.then(|| (Instant::now(), voluntary_switches()));
         let mut state = self.lock();
-        if let Some(((began_at, before), (ended_at, after))) = state.turn_began.take().zip(ended)
-            && ended_at - began_at >= if after > before { MIN_BLOCKED_TURN } else { MIN_SLOW_TURN }
+        if let Some((began_at, switches_before)) = state.turn_began.take()
+            && let Some((ended_at, switches_after)) = ended
         {
-            state.reports.push(Report::Blocked);
+            let has_slept = switches_after > switches_before;
+            let threshold = if has_slept { MIN_BLOCKED_TURN } else { MIN_SLOW_TURN };
+            if ended_at - began_at >= threshold {
+                state.reports.push(Report::Blocked);
+            }
         }
+
         state.waiters.extend(waiter);
         state.turn = None;
         drop(state);
@@ -291,12 +308,15 @@ impl State {
         self.last_wait
     }
 
-    /// Of the threads that can go on, the one that has waited longest.
+    /// Removes the runnable thread that has waited longest.
     fn take_runnable(&mut self) -> Option<Waiter> {
         let can_run = |waiter: &Waiter| {
             self.is_ended || self.outcomes.contains_key(&waiter.wait) || (waiter.condition)()
         };
-        let index = self.waiters.iter().position(can_run).filter(|_| !self.is_stuck)?;
+        let index = self.waiters.iter().position(can_run)?;
+        if self.is_stuck {
+            return None;
+        }
         self.waiters.remove(index)
     }
 }

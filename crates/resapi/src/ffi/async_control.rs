@@ -38,6 +38,7 @@ fn complete_async(
     // SAFETY: not NULL as the caller has checked, and writable by the monitor's promise. Written
     // before the thread exists, because the thread may complete the call first.
     unsafe { is_async.write(1) };
+
     let body = move || {
         let buffers = buffers;
         let code = handler(&buffers);
@@ -69,7 +70,7 @@ pub(super) unsafe extern "system" fn begin_resource_control(
 ) -> u32 {
     let is_slow = !is_async.is_null()
         && instance_table::find(resource as usize).is_some_and(|instance| instance.is_slow(code));
-    if let Some(completion) = is_slow.then(|| ControlCompletion::for_resource(context)).flatten() {
+    if is_slow && let Some(completion) = ControlCompletion::for_resource(context) {
         let buffers = ControlBuffers { input, input_size, output, output_size, returned };
         let id = resource as usize;
         return complete_async(is_async, buffers, completion, move |buffers| {
@@ -88,6 +89,7 @@ pub(super) unsafe extern "system" fn begin_resource_control(
             }
         });
     }
+
     // SAFETY: the monitor's promises, passed on.
     unsafe {
         mark_synchronous(is_async);
@@ -107,7 +109,7 @@ pub(super) unsafe extern "system" fn begin_type_control<T: ResourceType>(
     is_async: *mut BOOL,
 ) -> u32 {
     let is_slow = !is_async.is_null() && T::SLOW_CONTROLS.contains(&code);
-    if let Some(completion) = is_slow.then(|| ControlCompletion::for_type(context)).flatten() {
+    if is_slow && let Some(completion) = ControlCompletion::for_type(context) {
         let buffers = ControlBuffers { input, input_size, output, output_size, returned };
         return complete_async(is_async, buffers, completion, move |buffers| {
             let no_name = std::ptr::null();
@@ -125,6 +127,7 @@ pub(super) unsafe extern "system" fn begin_type_control<T: ResourceType>(
             }
         });
     }
+
     // SAFETY: the monitor's promises, passed on.
     unsafe {
         mark_synchronous(is_async);

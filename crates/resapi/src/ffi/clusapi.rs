@@ -82,16 +82,19 @@ pub(crate) fn query_cluster(name: &str, code: u32, input: &[u8]) -> Result<Vec<u
         unsafe { OpenClusterResource(cluster.0, units.as_ptr()) },
         CloseClusterResource,
     )?;
+
     match code {
         DESCRIBE_RESOURCE => describe(&resource, name).map(ResourceSummary::encode),
         code => control(&resource, code, input),
     }
 }
 
-/// The node is the owner, which is this one while `online` or `offline` runs.
+/// The reported node is the owner, which is the local node while `online` or `offline` runs.
 fn describe(resource: &Handle<i32>, name: &str) -> Result<ResourceSummary, u32> {
-    let (mut node, mut group) = (vec![0; NAME_UNITS as usize], vec![0; NAME_UNITS as usize]);
-    let (mut node_units, mut group_units) = (NAME_UNITS, NAME_UNITS);
+    let mut node = vec![0; NAME_UNITS as usize];
+    let mut group = vec![0; NAME_UNITS as usize];
+    let mut node_units = NAME_UNITS;
+    let mut group_units = NAME_UNITS;
     // SAFETY: the resource is open, and both buffers have the room stated.
     let state = unsafe {
         GetClusterResourceState(
@@ -105,6 +108,7 @@ fn describe(resource: &Handle<i32>, name: &str) -> Result<ResourceSummary, u32> 
     if state == ClusterResourceStateUnknown {
         return Err(last_error());
     }
+
     Ok(ResourceSummary {
         name: name.to_owned(),
         type_name: wide::decode(&control(resource, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE, &[])?)
@@ -122,11 +126,14 @@ fn providers(resource: &Handle<i32>) -> Result<Vec<String>, u32> {
         unsafe { ClusterResourceOpenEnum(resource.0, ENUM_DEPENDS) },
         ClusterResourceCloseEnum,
     )?;
-    let (mut names, mut name) = (Vec::new(), vec![0; NAME_UNITS as usize]);
+
+    let mut names = Vec::new();
+    let mut name = vec![0; NAME_UNITS as usize];
     loop {
-        let (mut kind, mut units) = (0, NAME_UNITS);
+        let mut kind = 0;
+        let mut units = NAME_UNITS;
         // SAFETY: the enumeration is open, and the buffer has the room stated.
-        match unsafe {
+        let status = unsafe {
             ClusterResourceEnum(
                 list.0,
                 names.len() as u32,
@@ -134,7 +141,8 @@ fn providers(resource: &Handle<i32>) -> Result<Vec<String>, u32> {
                 name.as_mut_ptr(),
                 &mut units,
             )
-        } {
+        };
+        match status {
             ERROR_SUCCESS => names.push(text(&name)),
             ERROR_NO_MORE_ITEMS => return Ok(names),
             code => return Err(code),
@@ -147,10 +155,11 @@ fn control(resource: &Handle<i32>, code: u32, input: &[u8]) -> Result<Vec<u8>, u
     let mut size = FIRST_OUTPUT_BYTES;
     for _ in 0..MAX_ATTEMPTS {
         let mut output = vec![0u8; size as usize];
-        let (buffer, input_size) = (output.as_mut_ptr().cast(), input.len() as u32);
+        let buffer = output.as_mut_ptr().cast();
+        let input_size = input.len() as u32;
         // SAFETY: the resource is open, NULL names its owner, and both buffers have the sizes
         // stated.
-        match unsafe {
+        let status = unsafe {
             ClusterResourceControl(
                 resource.0,
                 null_mut(),
@@ -161,7 +170,8 @@ fn control(resource: &Handle<i32>, code: u32, input: &[u8]) -> Result<Vec<u8>, u
                 size,
                 &mut size,
             )
-        } {
+        };
+        match status {
             ERROR_MORE_DATA => {}
             ERROR_SUCCESS => {
                 output.truncate(size as usize);

@@ -150,6 +150,7 @@ fn validate_list(
     if input.is_empty() {
         return Err(Error::new(ERROR_INVALID_DATA, "the property list is missing: send one"));
     }
+
     let malformed = |error: property_list::ListError| Error::new(error.win32(), error.to_string());
     let list = property_list::parse(input).map_err(malformed)?;
     if list.len() > MAX_PROPERTIES_PER_SET {
@@ -158,6 +159,7 @@ fn validate_list(
         );
         return Err(Error::new(ERROR_INVALID_DATA, message));
     }
+
     let mut changes = Vec::new();
     for item in list {
         let entry = item.first();
@@ -178,6 +180,7 @@ fn validate_list(
         };
         changes.push((item.name, value));
     }
+
     resource.validate_properties(&properties.with_changes(&changes))?;
     Ok(changes)
 }
@@ -197,11 +200,13 @@ fn set_properties(
     if changes.is_empty() {
         return Ok(ControlResponse::from_code(ERROR_SUCCESS));
     }
+
     current.write(&changes)?;
     if !is_in_service {
         // The resource is not running with the former values, so it may see the new ones at once.
         let _ = properties.refresh();
     }
+
     let mut needs_restart = false;
     let mut has_immediate_change = false;
     for (name, value) in &changes {
@@ -216,6 +221,7 @@ fn set_properties(
     if has_immediate_change {
         on_immediate_change();
     }
+
     let code = if needs_restart { ERROR_RESOURCE_PROPERTIES_STORED } else { ERROR_SUCCESS };
     Ok(ControlResponse::from_code(code))
 }

@@ -46,6 +46,7 @@ fn open_instance(
         Ok(Err(code)) => code,
         Err(panic) => panic.code.get(),
     };
+
     if let Some(host) = host() {
         host.set_last_error(code);
     }
@@ -94,6 +95,7 @@ pub(super) unsafe extern "system" fn online_v2(
         // SAFETY: not NULL, and writable by the monitor's promise.
         unsafe { event.write(std::ptr::null_mut()) };
     }
+
     // SAFETY: the monitor promises `parameters_size` readable bytes.
     let Some(parameters) = (unsafe { copy_buffer(parameters, parameters_size) }) else {
         return ERROR_INVALID_PARAMETER;
@@ -238,6 +240,7 @@ unsafe fn with_control_buffers(
     if (input.is_null() && input_size > 0) || (output.is_null() && output_size > 0) {
         return ERROR_INVALID_PARAMETER;
     }
+
     // A copy: the caller may have given the same memory for input and output.
     let input = if input_size == 0 {
         Vec::new()
@@ -246,6 +249,7 @@ unsafe fn with_control_buffers(
         unsafe { std::slice::from_raw_parts(input.cast::<u8>(), input_size as usize) }.to_vec()
     };
     let response = body(&input);
+
     let Ok(length) = u32::try_from(response.output.len()) else { return ERROR_MORE_DATA };
     if !returned.is_null() {
         // SAFETY: not NULL, and writable by the caller's promise.
@@ -254,6 +258,7 @@ unsafe fn with_control_buffers(
     if length > output_size {
         return ERROR_MORE_DATA;
     }
+
     if length > 0 {
         // SAFETY: `output` has room for `output_size` bytes, at least `length`; the response is our
         // own memory.

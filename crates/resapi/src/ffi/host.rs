@@ -70,6 +70,7 @@ mod unix {
             let monitor =
                 find::<unsafe extern "system" fn() -> *const HostTable>(c"WolfdenHostTable");
             let monitor = monitor.and_then(|table| HostClient::new(table()).ok());
+
             HostClient::new(&HostTable {
                 ClusterRegOpenKey: find(c"ClusterRegOpenKey"),
                 ClusterRegCreateKey: find(c"ClusterRegCreateKey"),
@@ -96,8 +97,11 @@ mod unix {
     unsafe fn find<F: Copy>(name: &core::ffi::CStr) -> Option<F> {
         // SAFETY: the name is NUL-terminated.
         let address = unsafe { dlsym(RTLD_DEFAULT as *mut c_void, name.as_ptr()) };
+        if address.is_null() {
+            return None;
+        }
         // SAFETY: the caller's promise; such a pointer has the size of an address.
-        (!address.is_null()).then(|| unsafe { std::mem::transmute_copy(&address) })
+        Some(unsafe { std::mem::transmute_copy(&address) })
     }
 }
 

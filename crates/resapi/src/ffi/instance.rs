@@ -101,10 +101,13 @@ impl Instance {
     ) -> Result<Arc<Instance>> {
         let monitor = Monitor::new(handle);
         let host = host();
-        let key =
-            host.filter(|_| key != 0).map(|host| RegistryKey::duplicate(host, key)).transpose();
+        let key = match host {
+            Some(host) if key != 0 => RegistryKey::duplicate(host, key).map(Some),
+            _ => Ok(None),
+        };
         let key =
             key.inspect_err(|failure| monitor.log(LOG_ERROR, &format!("Open failed: {failure}")))?;
+
         let properties =
             Stored::new(descriptor.properties, descriptor.accepts_unknown, key.clone());
         let context = Context::new(name, descriptor.name, monitor, properties, key, host);
@@ -125,12 +128,13 @@ impl Instance {
         let context =
             Context::new(name.to_owned(), name, Monitor::SIMULATED, properties.clone(), None, None);
         let instance = Self::create(descriptor, context)?;
+
         catch_panic("validate_properties", || {
-            let mut set = properties
-                .table()
-                .iter()
-                .filter_map(|property| Some((property.name, properties.get(property.name)?)));
-            set.try_for_each(|(name, value)| instance.resource().validate_property(name, &value))?;
+            for property in properties.table() {
+                if let Some(value) = properties.get(property.name) {
+                    instance.resource().validate_property(property.name, &value)?;
+                }
+            }
             instance.resource().validate_properties(&properties)
         })??;
         Ok(instance)
@@ -185,11 +189,14 @@ impl Instance {
         if let Some(predecessor) = &predecessor {
             predecessor.abandon();
         }
+
         match transition {
             Transition::Online => self.context.arm_failure_notice(),
             Transition::Offline => self.context.disarm_failure_notice(),
         }
-        let (instance, thread_worker) = (Arc::clone(&self), Arc::clone(&worker));
+
+        let instance = Arc::clone(&self);
+        let thread_worker = Arc::clone(&worker);
         // If the worker has the last reference to the instance, the type is dropped before it
         // counts as finished.
         let body =
@@ -223,6 +230,7 @@ impl Instance {
         if let Some(predecessor) = predecessor {
             predecessor.join(None);
         }
+
         let outcome = interruptible(worker, || match transition {
             _ if worker.is_abandoned() => Err(Error::cancelled()),
             Transition::Online => self.bring_online(&cx),
@@ -235,6 +243,7 @@ impl Instance {
         } else {
             self.report_outcome(transition, worker, outcome);
         }
+
         if transition == Transition::Online && worker.is_dismissed() {
             self.drop_running();
             self.call_terminate();
@@ -247,6 +256,7 @@ impl Instance {
         self.context.stored().refresh()?;
         self.context.stored().check_required()?;
         cx.check_cancelled()?;
+
         let running = catch_panic("online", || self.resource().online(cx))??;
         self.keep_running(running);
         Ok(())
@@ -257,6 +267,7 @@ impl Instance {
         let Some(mut running) = running else {
             return catch_panic("terminate", || self.resource().terminate(cx));
         };
+
         catch_panic("offline", || match self.resource().before_offline(&mut running, cx) {
             Ok(()) => self.resource().offline(running, cx),
             Err(decline) => {
@@ -295,6 +306,7 @@ impl Instance {
             drop(slot);
             return body(None);
         };
+
         let outcome = interruptible(&self.context.scope().task(), || {
             catch_panic(method, || body(Some(running)))
         });
@@ -310,6 +322,7 @@ impl Instance {
         });
         slot.has_pending_change = false;
         drop(slot);
+
         if let Err(failure) = outcome.flatten() {
             self.context.fail(failure);
         }
@@ -318,7 +331,8 @@ impl Instance {
     /// Sends the final report. Unless the resource is online then, the monitor's response changes
     /// nothing.
     fn report_outcome(&self, transition: Transition, worker: &Task, outcome: Result) {
-        let (monitor, checkpoint) = (self.context.monitor(), worker.next_checkpoint());
+        let monitor = self.context.monitor();
+        let checkpoint = worker.next_checkpoint();
         match (transition, outcome) {
             (Transition::Online, Ok(())) => {
                 let (state, event) = self.final_online_state();
@@ -431,7 +445,9 @@ impl Instance {
 
         // No limit of our own: to return would tell the cluster that the resource may start
         // elsewhere. The monitor's DeadlockTimeout ends the wait, and the process with it.
-        if let Some(worker) = worker.filter(|worker| !worker.join(Some(SLOW_STOP))) {
+        if let Some(worker) = worker
+            && !worker.join(Some(SLOW_STOP))
+        {
             self.context.log().warning(
                 "Terminate is waiting for online or offline to return: wait with Worker::sleep, or \
                  add a guard that unblocks it",
@@ -463,6 +479,7 @@ impl Instance {
             self.context.log().error(format_args!("IsAlive failed: {reason}"));
             return false;
         }
+
         let check = |resource: &dyn DynResource| {
             self.with_running("IsAlive", |running| match running {
                 Some(running) => resource.is_alive(running, &self.context),
@@ -476,11 +493,12 @@ impl Instance {
         // Other nodes may have set the properties since this one opened the resource, which was
         // never online here.
         let is_in_service = self.lock_state().is_in_service;
-        if let Err(failure) = if is_in_service { Ok(()) } else { self.context.stored().refresh() } {
+        if !is_in_service && let Err(failure) = self.context.stored().refresh() {
             self.context.log().warning(format_args!(
                 "Arbitrate continues with the previous properties: {failure}"
             ));
         }
+
         self.context.run_arbitration(&lost, || {
             self.call_logged("Arbitrate", |resource| {
                 resource.arbitrate(lost.clone(), &self.context)
@@ -496,7 +514,8 @@ impl Instance {
 
     pub(super) fn control(&self, code: u32, input: &[u8]) -> ControlResponse {
         let is_in_service = self.lock_state().is_in_service;
-        let (resource, properties) = (self.resource(), self.context.stored());
+        let resource = self.resource();
+        let properties = self.context.stored();
         let on_immediate_change = || {
             self.lock_slot().has_pending_change = true;
             self.deliver_pending_change();
@@ -504,6 +523,7 @@ impl Instance {
         let ask_type = |running: Option<&mut Running>| {
             resource.control(running, code, input, &self.context).map(controls::to_response)
         };
+
         let respond = || match controls::resource_control(
             self.descriptor,
             resource,

@@ -52,6 +52,7 @@ pub(crate) fn catch_panic<R>(entry_point: &str, body: impl FnOnce() -> R) -> Res
             .map(|text| (*text).to_owned())
             .or_else(|| panic.downcast_ref::<String>().cloned())
             .unwrap_or_else(|| "no text".to_owned());
+
         // Dropping the panic payload may panic again; that payload is leaked.
         let _ = catch_unwind(AssertUnwindSafe(|| drop(panic))).map_err(std::mem::forget);
         let text = format!("the resource type panicked in {entry_point}: {text}");

@@ -99,7 +99,7 @@ pub(crate) struct Monitor {
 }
 
 impl Monitor {
-    /// That of a simulated instance, whose reports and log go to its scheduler.
+    /// The monitor of a simulated instance, whose reports and log go to its scheduler.
     pub(super) const SIMULATED: Self = Self { handle: -1, callbacks: Callbacks::NONE };
 
     pub(super) fn new(handle: RESOURCE_HANDLE) -> Self {
@@ -168,6 +168,7 @@ impl Monitor {
             scheduler.replace_final_code(is_final.then_some(code));
             return true;
         }
+
         if let Some(set_status_ex) = self.callbacks.set_status_ex {
             let mut status = RESOURCE_STATUS_EX {
                 ResourceState: state,
@@ -181,6 +182,7 @@ impl Monitor {
             let exit_state = unsafe { set_status_ex(self.handle, &mut status) };
             return exit_state != ResourceExitStateTerminate as u32;
         }
+
         let Some(set_status) = self.callbacks.set_status else { return true };
         let mut status = RESOURCE_STATUS {
             ResourceState: state,
@@ -205,6 +207,7 @@ impl Monitor {
             crate::testing::callback_recorder::log(self.handle, level, line);
             return;
         }
+
         let Some(log_event) = self.callbacks.log_event else { return };
         // A long message must not push its event out of the line.
         let (text, event) = FailureEvent::split_line(line);
@@ -212,8 +215,10 @@ impl Monitor {
         let room = LOG_LINE_MAX_CHARS.saturating_sub(event.chars().count());
         let line: String =
             text.chars().take(room).chain(event.chars()).take(LOG_LINE_MAX_CHARS).collect();
+
         // The line is an insert, never the format: a % in it stays a %.
-        let (format, line) = (wide::to_units("%1"), wide::to_units(&line));
+        let format = wide::to_units("%1");
+        let line = wide::to_units(&line);
         // SAFETY: the monitor promised signature, threads and lifetime in `install`; the format
         // asks for one string, and one NUL-terminated string follows.
         unsafe { log_event(self.handle, level, format.as_ptr(), line.as_ptr()) };
@@ -268,7 +273,12 @@ impl QuorumLost {
     /// Another node won the quorum resource, or it broke: the Cluster service on this node stops,
     /// because it has lost quorum (reference 01.3). The first call counts.
     pub fn report(&self) {
-        if self.is_reported.swap(true, Ordering::SeqCst) || scheduler::report(|| Report::Lost) {
+        if self.is_reported.swap(true, Ordering::SeqCst) {
+            return;
+        }
+
+        let is_simulated = scheduler::report(|| Report::Lost);
+        if is_simulated {
             return;
         }
         if let Some(callback) = self.callback {

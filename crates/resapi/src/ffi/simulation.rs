@@ -27,7 +27,7 @@ use crate::{Request, ResourceType, Result, Value};
 pub type ReplyRoutine =
     unsafe extern "system" fn(context: *mut c_void, text: *const u8, length: usize);
 
-/// By their numbers.
+/// The open instances, by number.
 type Instances = BTreeMap<u64, (Arc<Scheduler>, Arc<Instance>)>;
 
 static INSTANCES: Mutex<Instances> = Mutex::new(BTreeMap::new());
@@ -52,7 +52,7 @@ pub unsafe fn simulate_export(
     unsafe { reply(context, text.as_ptr(), text.len()) };
 }
 
-/// The same for a type that is linked into the simulator's program.
+/// Like [`simulate_export`], for a type that is linked into the simulator's program.
 pub fn simulate_for<T: ResourceType>(message: &str) -> String {
     simulate(&[TypeEntry::new::<T>()], message)
 }
@@ -133,6 +133,7 @@ fn open(
 ) -> Vec<Report> {
     static NEXT: AtomicU64 = AtomicU64::new(1);
     log_simulated_panics();
+
     let own = Arc::clone(scheduler);
     start(scheduler, "Open", now_ms, move || {
         let opened = parse_properties(descriptor, &values)
@@ -148,8 +149,8 @@ fn open(
     })
 }
 
-/// Sends the place of a panic to the log of its run. Shrinking repeats a panic hundreds of times,
-/// which would flood the terminal.
+/// Sends the location of a panic to the log of its run. Shrinking repeats a panic hundreds of
+/// times, which would flood the terminal.
 fn log_simulated_panics() {
     static INSTALL: Once = Once::new();
     INSTALL.call_once(|| {
@@ -175,6 +176,7 @@ fn parse_properties(
             properties.update_cached(name, Some(&Value::Sz(text.clone())));
             continue;
         };
+
         let invalid = |problem: &str| property.failure(ERROR_INVALID_PARAMETER, problem);
         let value = match property.default_value() {
             Value::Sz(_) => Value::Sz(text.clone()),
@@ -191,6 +193,7 @@ fn parse_properties(
         };
         properties.update_cached(property.name, Some(&property.check(value)?));
     }
+
     properties.check_required()?;
     Ok(properties)
 }
@@ -234,7 +237,7 @@ pub(crate) fn voluntary_switches() -> u64 {
     u64::try_from(usage.ru_nvcsw).unwrap_or(0)
 }
 
-/// Only Linux counts them for each thread.
+/// Only Linux counts context switches per thread.
 #[cfg(not(target_os = "linux"))]
 pub(crate) fn voluntary_switches() -> u64 {
     0

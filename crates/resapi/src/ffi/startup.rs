@@ -213,6 +213,7 @@ unsafe fn select_table(
         if table.is_null() {
             return ERROR_INVALID_PARAMETER;
         }
+
         let exact_match =
             entries.iter().find(|entry| wolfden_api::names::same(entry.name, &type_name));
         let Some(entry) =
@@ -223,6 +224,7 @@ unsafe fn select_table(
         let Some(selected) = entry.table(min_version, max_version) else {
             return ERROR_REVISION_MISMATCH;
         };
+
         // SAFETY: the monitor's promise about the callbacks, passed on.
         unsafe { callbacks.install() };
         // SAFETY: not NULL, and writable by the monitor's promise. The table itself is constant:

@@ -37,9 +37,11 @@ impl TestDriver {
         if code != 0 {
             return Err(code);
         }
+
         log_event::set_sink(callback_recorder::log);
         // The shim is C code, which Miri cannot run.
         let log = if cfg!(miri) { None } else { Some(log_event::LOG_EVENT) };
+
         let type_name = wide::to_units(T::NAME);
         let mut table: *mut CLRES_FUNCTION_TABLE = std::ptr::null_mut();
         let mut callbacks = CLRES_CALLBACK_FUNCTION_TABLE {
@@ -50,7 +52,9 @@ impl TestDriver {
             // SAFETY: the table has only nullable functions.
             ..unsafe { std::mem::zeroed() }
         };
-        let (entries, version) = ([TypeEntry::new::<T>()], CLRES_VERSION_V1_00);
+
+        let entries = [TypeEntry::new::<T>()];
+        let version = CLRES_VERSION_V1_00;
         // SAFETY: the name is NUL-terminated, the callbacks are functions of this process, the
         // result is ours.
         let code = unsafe {
@@ -59,6 +63,7 @@ impl TestDriver {
         if code != 0 {
             return Err(code);
         }
+
         // SAFETY: success promises a static table, and version 1 was asked for.
         let functions = unsafe { (*table).Anonymous.V1Functions };
         Ok(Self { functions, type_name })
@@ -176,6 +181,7 @@ fn call_with_growing_buffer(
     let mut input = input.to_vec();
     let input_size = input.len() as u32;
     let mut output = vec![0u8; INITIAL_OUTPUT_BYTES];
+
     loop {
         let capacity = output.len() as u32;
         let mut returned = 0;

@@ -65,9 +65,10 @@ impl fmt::Display for Exit {
 /// Does nothing for `""`.
 pub fn change_owner(path: impl AsRef<Path>, account: &str) -> Result {
     let path = path.as_ref();
-    let result =
-        if account.is_empty() { Ok(()) } else { crate::ffi::child::change_owner(path, account) };
-    result.map_err(|failure| {
+    if account.is_empty() {
+        return Ok(());
+    }
+    crate::ffi::child::change_owner(path, account).map_err(|failure| {
         failure.prefixed(format_args!("{} cannot be given to {account}", path.display()))
     })
 }

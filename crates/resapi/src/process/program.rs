@@ -121,7 +121,7 @@ impl Program {
 
     /// Gives `command` the environment and the directory.
     pub(crate) fn configure(&self, command: &mut Command) {
-        // With this a program could pose as the monitor.
+        // With the token, a program could pose as the monitor.
         command
             .env_remove("WOLFDEN_MONITOR_TOKEN")
             .envs(self.environment.iter().map(|(name, value)| (name, value)));

@@ -91,6 +91,7 @@ impl Running {
         let path = program.path.to_string_lossy();
         let running = Running::spawn(program, log, notice)
             .context(format_args!("{path} cannot be started"))?;
+
         let log = cx.log();
         cx.guard(running, move |running| {
             if running.wait(Duration::ZERO).is_none() {
@@ -117,13 +118,17 @@ impl Running {
             let message = format!("its directory {} does not exist", directory.display());
             return Err(Error::new(ERROR_PATH_NOT_FOUND, message));
         }
+
         let state = Mutex::new(State { notice, ..State::default() });
         let shared = Arc::new(Shared { name: program.name(), state, changed: Condvar::new() });
+
         let (sender, started) = mpsc::channel();
-        let (thread_shared, thread_program) = (Arc::clone(&shared), program.clone());
+        let thread_shared = Arc::clone(&shared);
+        let thread_program = program.clone();
         let waiter = Builder::new()
             .name("child".into())
             .spawn(move || thread_shared.supervise(&thread_program, log, &sender))?;
+
         match started
             .recv()
             .unwrap_or_else(|_| Err(Error::new(ERROR_PROCESS_ABORTED, "its thread has ended")))
@@ -161,7 +166,7 @@ impl Running {
         Error::new(ERROR_PROCESS_ABORTED, self.shared.describe(exit))
     }
 
-    /// From now on an exit is no failure.
+    /// From now on, an exit does not count as a failure.
     pub(super) fn expect_exit(&self) {
         self.shared.take_notice();
     }
@@ -182,8 +187,11 @@ impl Running {
         let exit = state.exit?;
         let waiter = state.waiter.take();
         drop(state);
-        // Setting the exit was its last action.
-        let _ = waiter.map(JoinHandle::join);
+
+        // Setting the exit was the waiter's last action.
+        if let Some(waiter) = waiter {
+            let _ = waiter.join();
+        }
         Some(exit)
     }
 
@@ -206,6 +214,7 @@ impl Running {
             if exit.is_some() || is_done() || started_at.elapsed() >= limit {
                 return Ok(self.exit());
             }
+
             if reported_at.elapsed() >= CHECKPOINT_INTERVAL {
                 reported_at = Instant::now();
                 cx.checkpoint()?;
@@ -240,12 +249,14 @@ impl Shared {
             }
         };
         let _ = started.send(Ok(child.control()));
+
         let exit = child.wait();
         let is_output_closed =
             self.wait_until(OUTPUT_TIMEOUT, |state| state.is_output_closed).is_output_closed;
         if is_output_closed {
             let _ = reader.join();
         }
+
         if let Some(notice) = self.take_notice() {
             notice.fire(self.describe(exit));
         }
@@ -254,7 +265,8 @@ impl Shared {
     }
 
     fn read_output(&self, output: PipeReader, log: Option<Log>) {
-        let (mut output, mut bytes) = (BufReader::new(output), Vec::new());
+        let mut output = BufReader::new(output);
+        let mut bytes = Vec::new();
         while output
             .by_ref()
             .take(MAX_KEPT_BYTES as u64)
@@ -263,6 +275,7 @@ impl Shared {
         {
             let line = String::from_utf8_lossy(&bytes).trim_end_matches(['\n', '\r']).to_owned();
             bytes.clear();
+
             // After the exit the resource may be closed, and its log with it.
             if self.lock().exit.is_some() {
                 break;
@@ -274,6 +287,7 @@ impl Shared {
             }
             self.lock().output.push(&line);
         }
+
         self.lock().is_output_closed = true;
         self.changed.notify_all();
     }

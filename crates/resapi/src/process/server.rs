@@ -48,6 +48,7 @@ impl Process {
             last_check = check();
             last_check.is_ok()
         })?;
+
         if exit.is_some() {
             return Err(self.running.failure());
         }
@@ -112,6 +113,7 @@ impl Process {
         if self.running.exit().is_some() {
             return Ok(());
         }
+
         let name = self.running.name();
         if let Err(error) = request() {
             cx.log().warning(format_args!("{name} cannot be asked to stop: {error}"));

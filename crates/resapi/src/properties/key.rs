@@ -72,6 +72,7 @@ impl<T: PropertyValue> Key<T> {
             Format::Bytes => Property::bytes(name),
             Format::FileTime => Property::file_time(name),
         };
+
         let is_number = matches!(property.kind, Kind::Number { .. });
         assert!(is_number || attributes.range.is_none(), "only a number has a range");
         assert!(
@@ -82,6 +83,7 @@ impl<T: PropertyValue> Key<T> {
             !attributes.expand || matches!(T::FORMAT, Format::Text),
             "only text can be expanded"
         );
+
         if let Some(text) = attributes.default_text {
             if let Format::Choices(choices) = T::FORMAT {
                 assert!(
@@ -97,6 +99,7 @@ impl<T: PropertyValue> Key<T> {
         if !attributes.help.is_empty() {
             property = property.help(attributes.help);
         }
+
         let has_default = attributes.default_text.is_some() || attributes.default_number.is_some();
         property.is_required = !has_default && !T::MAY_BE_EMPTY && !attributes.read_only;
         property.is_read_only = attributes.read_only;
@@ -158,6 +161,7 @@ const fn contains(choices: &[&str], text: &str) -> bool {
             _ => left.len() == right.len(),
         }
     }
+
     match choices {
         [first, rest @ ..] => are_equal(first.as_bytes(), text.as_bytes()) || contains(rest, text),
         [] => false,

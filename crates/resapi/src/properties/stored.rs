@@ -60,7 +60,10 @@ impl Stored {
     pub fn store(&self, name: &str, value: Value) -> Result {
         let value = match self.property(name) {
             Some(property) => property.check(value)?,
-            None => self.refuse_unknown(name).map(|()| value)?,
+            None => {
+                self.refuse_unknown(name)?;
+                value
+            }
         };
         self.write(&[(name.to_owned(), Some(value))])
     }
@@ -72,6 +75,7 @@ impl Stored {
         if self.inner.key.is_none() {
             return Ok(());
         }
+
         let (stored, first_error) = self.load()?;
         if let Some(failure) = first_error {
             return Err(failure);
@@ -85,6 +89,7 @@ impl Stored {
         let mut stored = Values::new();
         let mut first_error = None;
         let Some(parameters) = self.parameters_key()? else { return Ok((stored, first_error)) };
+
         // One request to the Cluster service, not one for each property.
         let all = parameters.raw_values()?;
         for property in self.inner.table {
@@ -101,6 +106,7 @@ impl Stored {
                 Err(failure) => first_error = first_error.or(Some(failure)),
             }
         }
+
         if self.inner.accepts_unknown {
             for (name, value) in parameters.values()? {
                 if self.property(&name).is_none() {
@@ -135,6 +141,7 @@ impl Stored {
                 "this host offers no cluster registry to store properties in",
             ));
         };
+
         let parameters = key.create_key(PARAMETERS)?;
         for (name, value) in changes {
             let property = self.property(name);
@@ -174,7 +181,9 @@ impl Stored {
     pub(crate) fn with_changes(&self, changes: &[(String, Option<Value>)]) -> Self {
         let copy = Self::new(self.inner.table, self.inner.accepts_unknown, None);
         *copy.inner.stored.write().unwrap_or_else(PoisonError::into_inner) = self.read().clone();
-        changes.iter().for_each(|(name, value)| copy.update_cached(name, value.as_ref()));
+        for (name, value) in changes {
+            copy.update_cached(name, value.as_ref());
+        }
         copy
     }
 

@@ -144,6 +144,7 @@ impl Property {
         let Kind::Number { default, .. } = self.kind else {
             panic!("only numbers have named values; texts have choices")
         };
+
         let mut index = 0;
         while index < named_values.len() && named_values[index].0 != default {
             index += 1;
@@ -193,6 +194,7 @@ impl Property {
                 None
             }
         };
+
         let texts = self.choices.iter().map(|name| (*name, None));
         let numbers = self.named_values.iter().map(|(number, name)| (*name, Some(*number)));
         Description {
@@ -231,6 +233,7 @@ impl Property {
             let problem = format!("has the wrong type: send it as {:?}", self.format());
             return Err(self.failure(ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, &problem));
         }
+
         if entry.data.is_empty() {
             if self.is_required {
                 return Err(
@@ -239,6 +242,7 @@ impl Property {
             }
             return Ok(None);
         }
+
         let value =
             entry.value().map_err(|error| self.failure(ERROR_INVALID_DATA, error.problem))?;
         let value = self.check(value)?;
@@ -267,6 +271,7 @@ impl Property {
             );
             return Err(self.failure(ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, &problem));
         }
+
         let value =
             Value::from_bytes(self.format().list_value(), &stored.data).ok_or_else(|| {
                 let problem = if stored.kind == REG_DWORD {
@@ -296,6 +301,7 @@ impl Property {
         let refuse = |given: &dyn std::fmt::Debug, allowed: String| {
             self.failure(ERROR_INVALID_PARAMETER, &format!("is {given:?}: choose {allowed}"))
         };
+
         match (self.kind, &value) {
             (Kind::Number { minimum, maximum, .. }, &Value::Dword(number)) => {
                 if !self.named_values.is_empty()

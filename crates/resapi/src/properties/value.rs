@@ -98,7 +98,8 @@ property_value!(String, PathBuf, IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr:
     Format::Text, Value::Sz(text) => text.parse().map_err(invalid));
 property_value!(u32: Format::Number { max: u32::MAX }, &Value::Dword(number) => Ok(number));
 property_value!(u8, u16:
-    Format::Number { max: Self::MAX as _ }, &Value::Dword(number) => number.try_into().map_err(invalid));
+    Format::Number { max: Self::MAX as _ },
+    &Value::Dword(number) => number.try_into().map_err(invalid));
 property_value!(bool: Format::Number { max: 1 }, &Value::Dword(number) => Ok(number != 0));
 property_value!(Vec<String>: Format::List, Value::MultiSz(list) => Ok(list.clone()));
 property_value!(Vec<u8>: Format::Bytes, Value::Binary(bytes) => Ok(bytes.clone()));

@@ -103,12 +103,14 @@ pub(crate) fn report(handle: RESOURCE_HANDLE, status: &RESOURCE_STATUS_EX) -> u3
     recorded.reports.push((state, status.CheckPoint));
     if state < ClusterResourcePending {
         recorded.final_state = Some(state);
-        (recorded.code, recorded.flags) = (status.ApplicationSpecificErrorCode, status.Flags);
+        recorded.code = status.ApplicationSpecificErrorCode;
+        recorded.flags = status.Flags;
         // After a declined Offline the event of Online still counts.
         if status.Flags == 0 {
             recorded.event = status.EventHandle as usize;
         }
     }
+
     let exit_state = if recorded.answers_terminated {
         ResourceExitStateTerminate
     } else {

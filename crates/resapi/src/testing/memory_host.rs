@@ -173,6 +173,7 @@ impl Host for MemoryHost {
         let mut state = self.lock();
         let full = state.subkey_path(key, path)?;
         let is_new = !state.keys.contains_key(&full);
+
         let mut level = state.path(key)?;
         for name in path.split('\\').filter(|name| !name.is_empty()) {
             level = format!("{level}\\{}", wolfden_api::names::fold(name));

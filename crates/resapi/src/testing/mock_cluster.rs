@@ -37,7 +37,7 @@ pub struct MockCluster {
 }
 
 impl MockProvider {
-    /// The output of a control code, or 1.
+    /// The output of a control code, or error 1 (`ERROR_INVALID_FUNCTION`).
     pub fn control(&self, code: u32) -> Result<Vec<u8>, u32> {
         let class_info = |class: ResourceClass| {
             [class.number().to_le_bytes(), class.subclass().to_le_bytes()].concat()
@@ -78,12 +78,14 @@ impl MockCluster {
             node: "n1".to_owned(),
             ..ResourceSummary::default()
         };
+
         if resource.is_empty() && code == DESCRIBE_RESOURCE {
             let providers = self.providers.iter().map(|(name, _)| name.clone()).collect();
             return Ok(
                 ResourceSummary { providers, ..summary(&self.name, &self.type_name) }.encode()
             );
         }
+
         let (name, provider) = self
             .providers
             .iter()

@@ -91,17 +91,21 @@ static NEXT_HANDLE: AtomicIsize = AtomicIsize::new(1);
 pub fn open<T: ResourceType>(name: &str, properties: &[(&str, Value)]) -> Result<Resource, u32> {
     crate::arbitration::keep_devices_in_memory();
     let driver = TestDriver::startup::<T>(&memory_host::TABLE)?;
+
     let handle = NEXT_HANDLE.fetch_add(1, Ordering::Relaxed);
     let key = MemoryHost::create_resource(handle);
-    MemoryHost::change_cluster(key, |own| {
-        (own.name, own.type_name) = (name.to_owned(), T::NAME.to_owned())
+    MemoryHost::change_cluster(key, |cluster| {
+        cluster.name = name.to_owned();
+        cluster.type_name = T::NAME.to_owned();
     });
+
     let recorder = CallbackRecorder::new(handle);
     let registry = host().and_then(|host| RegistryKey::duplicate(host, key).ok());
     let mut resource = Resource { driver, id: 0, handle, key, registry, recorder };
     for (property, value) in properties {
         resource.set(property, value.clone());
     }
+
     match resource.driver.open(name, key, handle) {
         Some(id) => {
             resource.id = id;
@@ -115,15 +119,15 @@ impl Resource {
     /// Makes the resource depend on an online Physical Disk, which is mounted at the absolute
     /// `path`.
     pub fn add_disk(&self, name: &str, path: impl Into<PathBuf>) {
-        MemoryHost::change_cluster(self.key, |own| {
-            own.providers.push((name.to_owned(), MockProvider::Disk(path.into())))
+        MemoryHost::change_cluster(self.key, |cluster| {
+            cluster.providers.push((name.to_owned(), MockProvider::Disk(path.into())))
         });
     }
 
     /// Makes the resource depend on an online IP Address.
     pub fn add_address(&self, name: &str, address: impl Into<IpAddr>) {
         let provider = (name.to_owned(), MockProvider::Address(address.into()));
-        MemoryHost::change_cluster(self.key, |own| own.providers.push(provider));
+        MemoryHost::change_cluster(self.key, |cluster| cluster.providers.push(provider));
     }
 
     /// Calls `Online` and awaits completion.

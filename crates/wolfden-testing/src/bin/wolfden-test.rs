@@ -51,15 +51,21 @@ fn main() -> ExitCode {
             Ok(libraries) => libraries,
             Err(error) => return file_error(&error),
         };
+
     let mut code = ExitCode::SUCCESS;
     for file in &options.scenarios {
         let text = match std::fs::read_to_string(file) {
             Ok(text) => text,
             Err(error) => return file_error(&format!("{}: {error}", file.display())),
         };
+
         let seeds = options.seed.map(|seed| seed..=seed).or(options.storms.map(|count| 1..=count));
         let run = |seed| run_file(&options, &libraries, file, &text, seed);
-        if !seeds.map_or_else(|| run(None), |seeds| seeds.map(Some).all(run)) {
+        let has_passed = match seeds {
+            Some(seeds) => seeds.map(Some).all(run),
+            None => run(None),
+        };
+        if !has_passed {
             code = ExitCode::FAILURE;
         }
     }
@@ -82,6 +88,7 @@ fn run_file(
         libraries,
         &scenario::Options { real_time_limit, allowed_calls, storm_seed },
     );
+
     let name = format!(
         "{}{}",
         file.display(),
@@ -91,11 +98,16 @@ fn run_file(
     if has_passed {
         println!("ok      {name} ({} ms)", started_at.elapsed().as_millis());
     } else {
-        report.failures.iter().for_each(|failure| println!("FAILED  {name}, {failure}"));
+        for failure in &report.failures {
+            println!("FAILED  {name}, {failure}");
+        }
         println!("{}\nWhat happened:", report.diff.unwrap_or_default());
     }
+
     if options.print_log || !has_passed {
-        report.log.iter().for_each(|line| println!("{line}"));
+        for line in &report.log {
+            println!("{line}");
+        }
     }
     has_passed
 }

@@ -35,6 +35,7 @@ extern "C" fn become_monitor_if_asked() {
     if std::env::var_os(MONITOR_VARIABLE).is_none() {
         return;
     }
+
     let connection =
         std::io::stdin().as_fd().try_clone_to_owned().expect("the test passes its connection");
     let nothing = File::open("/dev/null").expect("every system has it");

@@ -66,8 +66,10 @@ impl MonitorProcess {
             ("WOLFDEN_SHARED_DIR", setup.shared_dir.as_path()),
         ];
         variables.extend(temp_variables.iter().map(|(name, folder)| (*name, folder.as_path())));
+
         let mut process = MonitorProcess::start(&variables);
         process.send(&Request::Open(Box::new(setup)));
+
         let mut reader =
             BufReader::new(process.connection.try_clone().expect("a test needs free descriptors"));
         std::thread::spawn(move || {
@@ -77,6 +79,7 @@ impl MonitorProcess {
             }
             let _ = reports.send((serial, None));
         });
+
         // Its first turn is due at any time.
         process.next_deadline = Some(0);
         process
@@ -86,6 +89,7 @@ impl MonitorProcess {
         let (connection, other_end) = UnixStream::pair().expect("a test needs free descriptors");
         let nanos = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos();
         let mark = format!("{} {:?} {nanos}", std::process::id(), std::thread::current().id());
+
         let own_path = wolfden_os::current_exe().ok().filter(|path| path.exists());
         let own_path = own_path.or_else(wolfden_os::extras::running_executable);
         let mut command = Command::new(own_path.expect("a test program has a file"));
@@ -94,6 +98,7 @@ impl MonitorProcess {
         // run.
         command.env("CLUSTER_ENDPOINT", "none").env(process_tree::MARK_VARIABLE, &mark);
         let child = command.stdin(OwnedFd::from(other_end)).process_group(0).spawn();
+
         MonitorProcess {
             child: child.expect(
                 "a test program must be able to start itself, as the monitor of a resource",
@@ -128,18 +133,21 @@ impl MonitorProcess {
     }
 
     pub(crate) fn begin_turn(&mut self, now: u64) {
-        (self.now, self.is_running, self.has_work) = (now, true, false);
+        self.now = now;
+        self.is_running = true;
+        self.has_work = false;
+
         let inputs = std::mem::take(&mut self.inputs);
         self.send(&Request::Run { now, inputs });
     }
 
-    /// Whether the process has ended. It is not reaped, so its number stays its own.
+    /// Whether the process has exited. It is not reaped, so its id cannot be reused.
     pub(crate) fn has_ended(&self) -> bool {
         wolfden_os::process_info::start_time(Pid::from_child(&self.child).as_raw_nonzero().get())
             .is_none()
     }
 
-    /// Lets the process end by itself within `timeout`.
+    /// Asks the process to exit, and kills it after `timeout`.
     pub(crate) fn exit(self, timeout: Duration) {
         self.send(&Request::Exit);
         let started_at = Instant::now();
@@ -148,7 +156,7 @@ impl MonitorProcess {
         }
     }
 
-    /// Kills the process with all that it has started, and says how it has ended.
+    /// Kills the process and its descendants, and returns a description of its exit status.
     pub(crate) fn kill(&mut self) -> String {
         if let Some(mark) = self.mark.take() {
             process_tree::kill(Pid::from_child(&self.child), &mark);
@@ -173,6 +181,7 @@ impl Drop for MonitorProcess {
 pub(crate) fn check_library(type_name: &str, file: &Path) -> Result<(), String> {
     let mut process = MonitorProcess::start(&[]);
     process.send(&Request::Check { type_name: type_name.to_owned(), file: file.to_owned() });
+
     // Without a limit the check only waits longer.
     let _ = process.connection.set_read_timeout(Some(CHECK_TIMEOUT));
     match FRAMES.read(&process.connection) {

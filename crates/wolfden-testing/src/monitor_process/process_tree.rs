@@ -1,7 +1,7 @@
-//! Ends a monitor and every process that its resource has started, at once.
+//! Kills a monitor and every process that its resource has started, at once.
 //!
-//! They are found by process group, by ancestry and by a variable that they inherit, so a daemon is
-//! too.
+//! Processes are found by process group, by ancestry and by an inherited environment variable, so
+//! daemons are found too.
 
 use std::time::{Duration, Instant};
 
@@ -27,7 +27,7 @@ pub(super) fn kill(monitor: Pid, mark: &str) {
     }
 }
 
-/// The same from inside a monitor whose test has ended.
+/// Kills this monitor and its descendants, after its test has exited.
 pub(super) fn kill_own() {
     let others = processes(getpid(), &std::env::var(MARK_VARIABLE).unwrap_or_default());
     ProcessSet { roots: process_info::children(std::process::id().cast_signed()), ..others }.kill();

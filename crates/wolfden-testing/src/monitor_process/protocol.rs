@@ -30,7 +30,7 @@ pub(crate) enum Request {
         now: u64,
         inputs: Vec<Input>,
     },
-    /// End as a program does, so that buffers and coverage data are written.
+    /// Exit normally, so that buffers and coverage data are written.
     Exit,
 }
 
@@ -39,7 +39,7 @@ pub(crate) enum Request {
 pub(crate) struct Setup {
     pub(crate) library: Library,
     pub(crate) resource: Guid,
-    /// That of the Open call.
+    /// The generation of the Open call.
     pub(crate) generation: u64,
     pub(crate) spec: Arc<OpenSpec>,
     pub(crate) node: String,

@@ -22,13 +22,13 @@ struct Server {
     monitor: VirtualMonitor,
     /// The virtual time of the last turn.
     now: Option<u64>,
-    /// The deadline that the test was told.
+    /// The deadline that was last reported to the test.
     next_deadline: Option<u64>,
     /// The test will give another turn without being asked again.
     is_turn_due: bool,
 }
 
-/// Serves the test until it asks for the end, or ends itself.
+/// Serves the test until it requests an exit, or exits itself.
 pub(super) fn serve(connection: UnixStream) -> ! {
     let signal = ActivitySignal::new();
     let requests = read_requests(&connection, &signal);
@@ -52,6 +52,7 @@ fn read_requests(connection: &UnixStream, signal: &Arc<ActivitySignal>) -> Recei
     let mut reader =
         BufReader::new(connection.try_clone().expect("a new process has descriptors to spare"));
     let signal = Arc::clone(signal);
+
     std::thread::spawn(move || {
         while let Ok(Some(request)) = FRAMES.read(&mut reader) {
             let _ = sender.send(request);
@@ -70,6 +71,7 @@ impl Server {
                 virtual_monitor::Library::from_file(setup.library.type_name(), file)
             }
         };
+
         let options = Options {
             real_time_limit: setup.real_time_limit,
             uses_virtual_clock: setup.uses_virtual_clock,
@@ -83,6 +85,7 @@ impl Server {
             setup.generation,
             &setup.spec,
         );
+
         monitor.own_all_threads();
         Server { connection, signal, monitor, now: None, next_deadline: None, is_turn_due: true }
     }
@@ -110,9 +113,12 @@ impl Server {
     fn run_turn(&mut self, now: u64, inputs: Vec<Input>) {
         // The inputs must see the present time, yet come before whatever is due now. Nothing is due
         // earlier.
-        if self.now.replace(now).is_some_and(|last| last + 1 < now) && !inputs.is_empty() {
+        let previous = self.now.replace(now);
+        let has_skipped_time = previous.is_some_and(|last| last + 1 < now);
+        if has_skipped_time && !inputs.is_empty() {
             let _ = self.monitor.advance_to(now - 1);
         }
+
         for input in inputs {
             match input {
                 Input::Message(message) => self.monitor.receive(*message),
@@ -123,14 +129,17 @@ impl Server {
                 Input::ShutDown => self.monitor.shut_down(),
             }
         }
+
         while let Some(timeout) = self.monitor.advance_to(now) {
             self.send_events();
             self.signal.wait(timeout);
         }
-        // Asked first: the events of a resource that is closed are complete.
+
+        // Checked before the events are sent: once a resource is closed, its events are complete.
         let is_closed = self.monitor.is_closed();
         self.send_events();
-        (self.next_deadline, self.is_turn_due) = (self.monitor.next_deadline(), false);
+        self.next_deadline = self.monitor.next_deadline();
+        self.is_turn_due = false;
         self.send(&Report::Idle { next_deadline: self.next_deadline, is_closed });
     }
 

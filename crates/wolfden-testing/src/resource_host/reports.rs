@@ -18,14 +18,15 @@ use crate::error::StepError;
 use crate::monitor_process::protocol::{Report, entry_name};
 
 impl ResourceHost {
-    /// Handles a report of the process with this serial number; `None` is its end.
+    /// Handles a report of the process with this serial number; `None` means that it has exited.
     pub(super) fn handle_report(&mut self, world: &mut World, serial: u64, report: Option<Report>) {
-        // What a process has said before it was killed no longer counts.
+        // Reports that a process sent before it was killed are ignored.
         let Some((&key, hosted)) =
             self.hosted.iter_mut().find(|(_, hosted)| hosted.serial == serial)
         else {
             return;
         };
+
         match report {
             None => self.on_crash(world, key),
             Some(Report::Called(entry)) => self.on_called(world, key, entry_name(&entry)),
@@ -33,7 +34,8 @@ impl ResourceHost {
             Some(Report::HasWork) => hosted.process.has_work = true,
             Some(Report::Idle { next_deadline, is_closed }) => {
                 hosted.is_closed = is_closed;
-                (hosted.process.is_running, hosted.process.next_deadline) = (false, next_deadline);
+                hosted.process.is_running = false;
+                hosted.process.next_deadline = next_deadline;
             }
             Some(Report::Checked(_)) => {}
         }
@@ -41,12 +43,16 @@ impl ResourceHost {
 
     fn on_crash(&mut self, world: &mut World, key: Key) {
         let Some(mut hosted) = self.remove(key) else { return };
-        let (resource, node, status) =
-            (hosted.spec.name.clone(), node_name(world, key.0), hosted.process.kill());
+        let resource = hosted.spec.name.clone();
+        let node = node_name(world, key.0);
+        let status = hosted.process.kill();
         let error = StepError::Crashed { resource, node, status };
         self.log(world, key.0, Level::Error, LogComponent::Rhs, error.to_string());
         self.errors.push(error);
-        if let Some(monitor_key) = hosted.monitor_key.filter(|_| !hosted.is_closed) {
+
+        if !hosted.is_closed
+            && let Some(monitor_key) = hosted.monitor_key
+        {
             world.crash_monitor(key.0, monitor_key);
         }
     }
@@ -55,6 +61,7 @@ impl ResourceHost {
         self.calls.push((key.1, RecordedCall { node: node_name(world, key.0), entry }));
         let used_up = self.faults.on_called((key.0, key.1, entry));
         self.send_faults(&used_up);
+
         // Polls would flood the log.
         if !matches!(entry, "LooksAlive" | "IsAlive" | "ResourceControl") {
             let text = format!("calls {entry} of '{}'", self.hosted[&key].spec.name);
@@ -73,6 +80,7 @@ impl ResourceHost {
             Some(EngineInput::Command(command)) => drop(world.submit(key.0, command)),
             None => {}
         }
+
         if let FromMonitor::Registry { request, call } = message {
             self.on_registry_call(world, key, request, call);
         } else if let FromMonitor::ControlResponse { request, code, output, .. } = message {
@@ -95,12 +103,14 @@ impl ResourceHost {
         if self.allowed_calls.iter().any(|allowed| names::same(allowed, &call)) {
             return;
         }
+
         let place = match entry_point {
             Some(entry_point) => format!("in {entry_point}"),
             None if thread == "worker" => "on a worker".to_owned(),
             None => "on a thread of its own".to_owned(),
         };
-        let (resource, node) = (self.hosted[&key].spec.name.clone(), node_name(world, key.0));
+        let resource = self.hosted[&key].spec.name.clone();
+        let node = node_name(world, key.0);
         self.errors.push(StepError::ForbiddenCall {
             resource,
             node,
@@ -116,7 +126,7 @@ impl ResourceHost {
             FromMonitor::Log { level, component, resource, text } => (
                 *level,
                 *component,
-                resource.map_or_else(|| text.clone(), |_| format!("<{name}>: {text}")),
+                if resource.is_some() { format!("<{name}>: {text}") } else { text.clone() },
             ),
             FromMonitor::Status { status: Status::OpenFailed { code, message }, .. } => (
                 Level::Information,
@@ -165,8 +175,10 @@ impl ResourceHost {
         if let Some(action) =
             world.state_of(key.0).and_then(|state| cluster_queries::evaluate(state, key.0, &call))
         {
-            return self.on_query(world, key, request, action);
+            self.on_query(world, key, request, action);
+            return;
         }
+
         let response =
             match world.state_of(key.0).map(|state| registry_calls::evaluate(&state.hive, call)) {
                 None => Err(Refusal::new(
@@ -178,16 +190,18 @@ impl ResourceHost {
                     let ticket = world.submit(key.0, command);
                     self.pending_writes.push(PendingWrite { ticket, key, request, created });
                     // A refusal may come at once.
-                    return self.complete_writes(world);
+                    self.complete_writes(world);
+                    return;
                 }
             };
+
         self.respond(key, request, response);
         if let Some(hosted) = self.hosted.get_mut(&key) {
             hosted.process.has_work = true;
         }
     }
 
-    /// Passes a control code on to a provider under test; answers for one that the simulator plays.
+    /// Passes a control code on to a provider under test, or answers it for a simulated provider.
     fn on_query(&mut self, world: &World, key: Key, request: RequestId, action: QueryAction) {
         let response = match action {
             QueryAction::Respond(response) => response,
@@ -196,6 +210,7 @@ impl ResourceHost {
                     self.pending_queries.insert(sent, (key, request));
                     return;
                 }
+
                 let provider = world
                     .state_of(key.0)
                     .and_then(|state| self.disks.mock_provider(state, resource, key.0));

@@ -53,10 +53,9 @@ enum Target {
 /// Starts a program with both its outputs going to `output`. The calling thread must live until it
 /// has ended.
 pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
-    let account = Some(&program.account)
-        .filter(|name| !name.is_empty())
-        .map(|name| Account::find(name))
-        .transpose()?;
+    let account =
+        if program.account.is_empty() { None } else { Some(Account::find(&program.account)?) };
+
     let guard = std::env::var_os("WOLFDEN_GUARD").zip(std::env::var_os("WOLFDEN_RUN_DIR"));
     let mut command = match &guard {
         Some((guard, run_dir)) => guard_command(guard, Path::new(run_dir), program),
@@ -69,6 +68,7 @@ pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
             .env("LOGNAME", &program.account);
     }
     program.configure(&mut command);
+
     let mut process = command.args(&program.arguments).stderr(output).process_group(0).spawn()?;
     let (id, target, reports) = match process.stdin.take().zip(process.stdout.take()) {
         None => (process.id() as i32, Target::Child, None),
@@ -90,8 +90,10 @@ pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
 fn guard_command(guard: &OsStr, run_dir: &Path, program: &Program) -> Command {
     // Each library has a counter of its own, at an address of its own.
     static COUNT: AtomicU64 = AtomicU64::new(0);
-    let (library, number) = ((&raw const COUNT).addr(), COUNT.fetch_add(1, Ordering::Relaxed));
+    let library = (&raw const COUNT).addr();
+    let number = COUNT.fetch_add(1, Ordering::Relaxed);
     let pid_file = run_dir.join(format!("child-{}-{library:x}-{number}.pgid", std::process::id()));
+
     let mut command = Command::new(guard);
     command.args(["guard", "--pid-file"]).arg(pid_file);
     if !program.account.is_empty() {
@@ -105,12 +107,14 @@ fn own_command(program: &Program, output: PipeWriter) -> Result<Command> {
     let mut command = Command::new(&program.path);
     command.stdin(Stdio::null()).stdout(output);
     run_as(&mut command, &program.account)?;
+
     let restore_signals = || {
         reset_signals();
         Ok(())
     };
     // SAFETY: the closure neither allocates nor locks.
     unsafe { command.pre_exec(restore_signals) };
+
     // After the change of account, which clears this setting.
     #[cfg(target_os = "linux")]
     {
@@ -121,6 +125,7 @@ fn own_command(program: &Program, output: PipeWriter) -> Result<Command> {
         // SAFETY: the closure neither allocates nor locks.
         unsafe { command.pre_exec(die_with_parent) };
     }
+
     Ok(command)
 }
 
@@ -145,6 +150,7 @@ pub fn reset_signals() {
                 libc::signal(signal, libc::SIG_DFL);
             }
         }
+
         let mut none: libc::sigset_t = std::mem::zeroed();
         libc::sigemptyset(&raw mut none);
         libc::pthread_sigmask(libc::SIG_SETMASK, &raw const none, std::ptr::null_mut());
@@ -186,6 +192,7 @@ impl Child {
                 None
             }
         };
+
         let mut target = self.control.target();
         // Our own child has ended, or the guard was killed.
         if reported.is_none() {
@@ -193,6 +200,7 @@ impl Child {
         }
         *target = Target::Ended;
         drop(target);
+
         let status = self.process.wait().ok();
         let own = status.and_then(|status| {
             status.code().map(Exit::Code).or(status.signal().map(Exit::Signalled))
@@ -247,9 +255,9 @@ fn wait_without_reaping(id: u32) {
         // SAFETY: all zeros are a valid `siginfo_t`.
         let mut info: libc::siginfo_t = unsafe { std::mem::zeroed() };
         // SAFETY: `info` is ours, and has the type that the call writes.
-        match check(unsafe {
-            libc::waitid(libc::P_PID, id, &raw mut info, libc::WEXITED | libc::WNOWAIT)
-        }) {
+        let result =
+            unsafe { libc::waitid(libc::P_PID, id, &raw mut info, libc::WEXITED | libc::WNOWAIT) };
+        match check(result) {
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             // macOS also reports a child that is only stopped.
             Ok(()) if info.si_code == libc::CLD_STOPPED => {
@@ -283,8 +291,8 @@ impl Account {
             )
         };
         let c_name = CString::new(name).map_err(|_| unknown())?;
-        let (mut entry, mut found) =
-            (std::mem::MaybeUninit::<libc::passwd>::zeroed(), std::ptr::null_mut());
+        let mut entry = std::mem::MaybeUninit::<libc::passwd>::zeroed();
+        let mut found = std::ptr::null_mut();
         let mut texts = vec![0; ACCOUNT_BYTES];
         // SAFETY: the name is NUL-terminated; the rest is ours, and `texts` has the room stated.
         unsafe {
@@ -296,12 +304,15 @@ impl Account {
                 &mut found,
             )
         };
+
         // SAFETY: NULL, or `entry`, which the call has filled.
         let entry = unsafe { found.as_ref() }.ok_or_else(unknown)?;
         // SAFETY: the call has made it point to a NUL-terminated text in `texts`.
         let home =
             OsString::from(OsStr::from_bytes(unsafe { CStr::from_ptr(entry.pw_dir) }.to_bytes()));
-        let (mut groups, mut count) = (vec![entry.pw_gid; MAX_GROUPS], MAX_GROUPS as libc::c_int);
+
+        let mut groups = vec![entry.pw_gid; MAX_GROUPS];
+        let mut count = MAX_GROUPS as libc::c_int;
         // SAFETY: `groups` has room for `count` ids, which macOS declares as signed.
         unsafe {
             libc::getgrouplist(
@@ -312,6 +323,7 @@ impl Account {
             )
         };
         groups.truncate(count.unsigned_abs() as usize);
+
         // SAFETY: takes nothing, and cannot fail.
         let own = unsafe { libc::geteuid() };
         if own != 0 && own != entry.pw_uid {
@@ -320,6 +332,7 @@ impl Account {
             );
             return Err(Error::new(ERROR_ACCESS_DENIED, message));
         }
+
         Ok(Account {
             user: entry.pw_uid,
             group: entry.pw_gid,
@@ -338,8 +351,9 @@ pub fn run_as(command: &mut Command, account: &str) -> Result {
     let Account { user, group, groups, is_own: false, .. } = Account::find(account)? else {
         return Ok(());
     };
-    // SAFETY: `groups` has the length stated. The user comes last, because it takes the right to
-    // the other two.
+
+    // SAFETY: `groups` has the length stated. The user comes last, because changing it drops the
+    // privilege to change the groups.
     let switch = move || unsafe {
         check(libc::setgroups(groups.len() as _, groups.as_ptr()))?;
         check(libc::setgid(group))?;

@@ -86,6 +86,7 @@ pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
     if !program.account.is_empty() {
         return Err(no_accounts());
     }
+
     let job = create_job()?;
     let mut command = Command::new(&program.path);
     command
@@ -94,18 +95,21 @@ pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
         .stdout(output.try_clone()?)
         .stderr(output);
     program.configure(&mut command);
+
     // Suspended, so that it starts nothing before it is in the job. It gets no process group of its
     // own, because Wine would then ignore Ctrl+Break.
     let mut process = command.creation_flags(CREATE_SUSPENDED).spawn()?;
     let handle = process.as_raw_handle();
     // SAFETY: both handles are open.
-    if unsafe {
+    let has_failed = unsafe {
         AssignProcessToJobObject(job.as_raw_handle(), handle) == 0 || NtResumeProcess(handle) < 0
-    } {
+    };
+    if has_failed {
         let error = io::Error::last_os_error();
         let _ = process.kill().and_then(|()| process.wait());
         return Err(Error::from(error).prefixed("it cannot run in a job"));
     }
+
     let control = Arc::new(Control {
         id: process.id(),
         process: process.as_handle().try_clone_to_owned()?,
@@ -122,17 +126,19 @@ fn create_job() -> io::Result<OwnedHandle> {
     }
     // SAFETY: the handle is open, and nobody else has it.
     let job = unsafe { OwnedHandle::from_raw_handle(job) };
+
     let limits = Limits { flags: JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE, ..Limits::default() };
     let size = size_of::<Limits>() as u32;
     // SAFETY: the job is open, and `limits` is the structure of this class.
-    match unsafe {
+    let result = unsafe {
         SetInformationJobObject(
             job.as_raw_handle(),
             JOB_OBJECT_EXTENDED_LIMIT_INFORMATION,
             &limits,
             size,
         )
-    } {
+    };
+    match result {
         0 => Err(io::Error::last_os_error()),
         _ => Ok(job),
     }
@@ -171,6 +177,7 @@ impl Control {
         let routine = unsafe {
             GetProcAddress(GetModuleHandleA(c"kernelbase".as_ptr()), c"CtrlRoutine".as_ptr())
         };
+
         let mut is_32_bit = 0;
         // SAFETY: the handle is open, and the flag is ours to write.
         if routine.is_null()
@@ -179,6 +186,7 @@ impl Control {
         {
             return Err(io::ErrorKind::Unsupported.into());
         }
+
         let event = CTRL_BREAK_EVENT as usize;
         // SAFETY: the handle is open, and a system library has the same address in all 64-bit
         // processes.
@@ -196,6 +204,7 @@ impl Control {
         if thread.is_null() {
             return Err(io::Error::last_os_error());
         }
+
         // SAFETY: the handle is open, and nobody else has it.
         drop(unsafe { OwnedHandle::from_raw_handle(thread) });
         Ok(())
