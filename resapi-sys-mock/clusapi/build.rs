@@ -7,6 +7,7 @@ fn main() {
     if std::env::var_os("CARGO_CFG_WINDOWS").is_some() {
         return;
     }
+
     let is_apple = std::env::var("CARGO_CFG_TARGET_VENDOR").is_ok_and(|vendor| vendor == "apple");
     let name =
         if is_apple { "-install_name,@rpath/libclusapi.dylib" } else { "-soname,libclusapi.so" };

@@ -14,17 +14,20 @@ fn main() {
     if std::env::var_os("CARGO_CFG_WINDOWS").is_some() {
         return;
     }
+
     let declared =
         std::fs::read_to_string(IMPORTS).expect("the list of imports is part of this crate");
     let names = declared
         .lines()
         .filter_map(|line| line.trim().strip_prefix("pub(crate) fn ")?.split('(').next());
     let source: String = names.map(|name| format!("void {name}(void) {{}}\n")).collect();
+
     let folder = PathBuf::from(std::env::var_os("OUT_DIR").expect("cargo sets OUT_DIR"));
     let is_apple = std::env::var("CARGO_CFG_TARGET_VENDOR").is_ok_and(|vendor| vendor == "apple");
     let extension = if is_apple { "dylib" } else { "so" };
     let own_folder = if is_apple { "@loader_path" } else { "$ORIGIN" };
     let set_name = if is_apple { "-Wl,-install_name,@rpath/" } else { "-Wl,-soname," };
+
     let source_path = folder.join("clusapi.c");
     let library = folder.join(format!("libclusapi.{extension}"));
     std::fs::write(&source_path, source).expect("the folder of this build can be written");
@@ -35,6 +38,7 @@ fn main() {
         .arg(&source_path);
     let status = command.status().expect("a C compiler, as for the other crates");
     assert!(status.success(), "the import library was not made");
+
     println!("cargo::rustc-link-search=native={}", folder.display());
     println!("cargo::rustc-cdylib-link-arg=-lclusapi");
     println!("cargo::rustc-cdylib-link-arg=-Wl,-rpath,{own_folder}");

@@ -1,5 +1,5 @@
-//! Tells the Resource Monitor of each Cluster API call that a resource DLL makes, for the trace of
-//! its resource.
+//! Reports each Cluster API call that a resource DLL makes to the Resource Monitor, for the
+//! resource's trace.
 //!
 //! [`export::run`](crate::export::run) surrounds every exported function with `begin` and `end`.
 //! Meanwhile the code that resolves the arguments says what the call is about. Outside a monitor
@@ -27,9 +27,11 @@ thread_local! {
 
 /// The DLL has called `function`. True if [`end`] must follow.
 pub(crate) fn begin(function: &str) -> bool {
-    let Some(monitor) = call_guard::monitor().filter(|_| !UNTRACED.contains(&function)) else {
+    let Some(monitor) = call_guard::monitor() else { return false };
+    if UNTRACED.contains(&function) {
         return false;
-    };
+    }
+
     // Fails on a thread that is ending.
     let is_traced = CALLS.try_with(|calls| calls.borrow_mut().push(Call::default())).is_ok();
     if is_traced {
@@ -38,8 +40,8 @@ pub(crate) fn begin(function: &str) -> bool {
     is_traced
 }
 
-/// The function returns: with what to show of its value, which may be nothing, or with a Win32
-/// code.
+/// Reports that the innermost call has returned. `outcome` is the value to show, which may be
+/// empty, or a Win32 code.
 pub(crate) fn end(outcome: Result<String, u32>) {
     let _last_error = LastError::save();
     let (Some(monitor), Ok(Some(call))) =
@@ -47,6 +49,7 @@ pub(crate) fn end(outcome: Result<String, u32>) {
     else {
         return;
     };
+
     let arguments = call.object.into_iter().chain(call.argument).collect::<Vec<_>>().join(", ");
     match outcome {
         Ok(value) => monitor.call_ends(&arguments, 0, &call.result.unwrap_or(value)),
@@ -79,8 +82,8 @@ fn note(field: fn(&mut Call) -> &mut Option<String>, text: &str) {
     });
 }
 
-/// Restores the thread's last error when it is dropped. Only Windows keeps that where the monitor's
-/// work changes it.
+/// Restores the thread's last error on drop. Needed only on Windows, where the monitor's own work
+/// overwrites the last error.
 struct LastError(#[cfg(windows)] u32);
 
 #[cfg(windows)]

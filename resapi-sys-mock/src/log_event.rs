@@ -80,6 +80,7 @@ unsafe extern "C" fn receive(
         .map(|(_, sink)| sink)
         .or(*SINK.read().unwrap_or_else(PoisonError::into_inner));
     let Some(sink) = sink else { return };
+
     // A panic must not unwind into the calling C frame, and cannot be reported.
     let _ = std::panic::catch_unwind(|| {
         // SAFETY: the shim's array is `count` long and lives in its frame during this call.
@@ -133,6 +134,7 @@ fn render(
         let Some(next) = rest.chars().next() else {
             break;
         };
+
         match next {
             '1'..='9' => rest = render_insert(rest, inserts, read_text, &mut line),
             '0' => return to_single_line(line),
@@ -147,6 +149,7 @@ fn render(
             }
         }
     }
+
     line.push_str(rest);
     to_single_line(line)
 }
@@ -161,12 +164,14 @@ fn render_insert<'a>(
     let digits = rest.bytes().take(2).take_while(u8::is_ascii_digit).count();
     let mut index = rest[..digits].parse::<usize>().map_or(0, |number| number - 1);
     let mut rest = &rest[digits..];
+
     let mut spec = "s";
     if let Some((inside, after)) = rest.strip_prefix('!').and_then(|inside| inside.split_once('!'))
     {
         spec = inside;
         rest = after;
     }
+
     let mut next = || {
         let insert = inserts.get(index).copied();
         index += 1;
@@ -199,7 +204,10 @@ struct Spec {
 impl Spec {
     /// Parses a printf-style format specification; `None` if it is invalid.
     fn parse(spec: &str, next: &mut dyn FnMut() -> Option<usize>) -> Option<Self> {
-        let (mut left_align, mut zero_pad, mut alternate, mut plus) = (false, false, false, false);
+        let mut left_align = false;
+        let mut zero_pad = false;
+        let mut alternate = false;
+        let mut plus = false;
         let mut rest = spec;
         while let Some(flag @ ('-' | '0' | '#' | '+' | ' ')) = rest.chars().next() {
             match flag {
@@ -211,12 +219,14 @@ impl Spec {
             }
             rest = &rest[1..];
         }
+
         let width = parse_width(&mut rest, next)?.unwrap_or(0);
         let mut precision = None;
         if let Some(after) = rest.strip_prefix('.') {
             rest = after;
             precision = Some(parse_width(&mut rest, next)?.unwrap_or(0));
         }
+
         let (kind_text, bits, text) = [
             ("I64", 64, TextWidth::Wide),
             ("I32", 32, TextWidth::Wide),
@@ -229,6 +239,7 @@ impl Spec {
         .into_iter()
         .find_map(|(prefix, bits, text)| rest.strip_prefix(prefix).map(|kind| (kind, bits, text)))
         .unwrap_or((rest, 32, TextWidth::Wide));
+
         let mut letters = kind_text.chars();
         let kind = letters.next()?;
         let text = if kind == 'S' || kind == 'C' { TextWidth::Narrow } else { text };
@@ -257,19 +268,17 @@ impl Spec {
             32 => i64::from(insert as i32),
             _ => insert as i64,
         };
+
         let body = match self.kind {
             's' | 'S' => {
                 let text = read_text(insert, self.text);
-                return self.pad(
-                    "",
-                    &text.chars().take(self.precision.unwrap_or(usize::MAX)).collect::<String>(),
-                );
+                let shown: String =
+                    text.chars().take(self.precision.unwrap_or(usize::MAX)).collect();
+                return self.pad("", &shown);
             }
             'c' | 'C' => {
-                return self.pad(
-                    "",
-                    &char::from_u32(unsigned as u32 & 0xFFFF).unwrap_or('\u{FFFD}').to_string(),
-                );
+                let character = char::from_u32(unsigned as u32 & 0xFFFF).unwrap_or('\u{FFFD}');
+                return self.pad("", &character.to_string());
             }
             'd' | 'i' => {
                 let sign = match (signed < 0, self.plus) {
@@ -285,6 +294,7 @@ impl Spec {
             'o' => format!("{unsigned:o}"),
             _ => format!("{insert:016X}"),
         };
+
         let prefix = match (self.alternate, self.kind) {
             (true, 'x') => "0x",
             (true, 'X') => "0X",

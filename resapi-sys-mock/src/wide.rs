@@ -68,6 +68,7 @@ pub unsafe fn read(pointer: LPCWSTR) -> Option<String> {
     if pointer.is_null() {
         return None;
     }
+
     let mut units = Vec::new();
     while units.len() < READ_MAX_UNITS {
         // SAFETY: the counterpart promised a NUL-terminated text; no earlier unit was the NUL, so

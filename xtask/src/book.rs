@@ -40,16 +40,20 @@ pub(crate) fn build(options: &Options) -> Result<PathBuf> {
     let site = target_dir().join("site");
     let mut build = node("site/build/main.mjs");
     build.arg("--program").arg(program).arg("--out").arg(&site);
+
     if pictures != Pictures::Committed {
         let folder = target_dir().join("pictures");
         let files = make_pictures(&folder)?;
-        for file in files.iter().filter(|_| pictures == Pictures::Update) {
-            let committed = root().join("docs/images").join(file.strip_prefix(&folder)?);
-            fs::copy(file, &committed)
-                .with_context(|| format!("cannot write {}", committed.display()))?;
+        if pictures == Pictures::Update {
+            for file in &files {
+                let committed = root().join("docs/images").join(file.strip_prefix(&folder)?);
+                fs::copy(file, &committed)
+                    .with_context(|| format!("cannot write {}", committed.display()))?;
+            }
         }
         build.arg("--pictures").arg(folder);
     }
+
     run(&mut build)?;
     Ok(site)
 }
@@ -77,9 +81,11 @@ fn make_pictures(folder: &Path) -> Result<Vec<PathBuf>> {
         fs::remove_dir_all(folder).with_context(context)?;
     }
     fs::create_dir_all(folder).with_context(context)?;
+
     let mut test =
         cargo(&format!("test --locked --workspace --test system -- --exact {PICTURES_TEST}"));
     run(test.env("WOLFDEN_PICTURES", folder))?;
+
     let files: Vec<PathBuf> =
         fs::read_dir(folder).with_context(context)?.flatten().map(|entry| entry.path()).collect();
     ensure!(

@@ -153,9 +153,12 @@ pub(crate) fn run_steps(options: &Options) -> ! {
         [] => step.smallest_suite() <= suite,
         named => named.contains(step),
     };
-    let (mut total, mut summary) = (Tally::default(), Vec::new());
+
+    let mut total = Tally::default();
+    let mut summary = Vec::new();
     // If this fails, the step `test` fails in the same way and reports it.
-    let background_build = options.steps.is_empty().then(|| start_building_tests(suite));
+    let background_build =
+        if options.steps.is_empty() { Some(start_building_tests(suite)) } else { None };
     for step in Step::value_variants().iter().filter(is_selected) {
         let name = format!("{step:?}").to_lowercase();
         println!("\n=== {name}");
@@ -164,6 +167,7 @@ pub(crate) fn run_steps(options: &Options) -> ! {
             eprintln!("error: {error:#}");
             Tally::FAILED
         });
+
         let hint = if tally.failed > 0 {
             format!("; FAILED, repeat with: ./test.sh {name}{flag}")
         } else {
@@ -172,9 +176,11 @@ pub(crate) fn run_steps(options: &Options) -> ! {
         summary.push(format!("{name:<11}{:>5} s  ({tally}){hint}", start.elapsed().as_secs()));
         total += tally;
     }
+
     if let Some(Ok(build)) = background_build {
         let _ = build.join();
     }
+
     if suite == Suite::Default && options.steps.is_empty() {
         summary.push(
             "`./test.sh --full` adds the lints, the other real-process tests and longer searches."
@@ -388,6 +394,7 @@ fn test_crates() -> Result<Tally> {
         tally += Tally::SKIPPED;
         return Ok(tally);
     }
+
     let mut smoke_tests = cargo("test --locked --workspace --test system -- --exact");
     let smoke = run_libtest(
         smoke_tests.args(SMOKE_TESTS).env("WOLFDEN_BUILT", target_dir().join("debug")),
@@ -414,6 +421,7 @@ fn test_everything(
     if let Err(error) = windows::build(false) {
         eprintln!("warning: the tests under Wine cannot run: {error:#}");
     }
+
     let mut nextest = cargo(&format!("nextest run --locked --workspace --profile {profile}"));
     nextest.env("WOLFDEN_BUILT", target_dir().join("debug"));
     nextest.envs(environment.iter().copied().filter(|(name, _)| std::env::var_os(name).is_none()));
@@ -421,17 +429,18 @@ fn test_everything(
         println!("To repeat this search, run: WOLFDEN_FIRST_SEED={seed} ./test.sh --long test");
         nextest.envs(SEED_VARIABLES.map(|name| (name, &seed)));
     }
+
     let runner = root().join("tests/support/run-in-network-namespace.sh");
     if succeeds(Command::new(&runner).arg("true")) {
-        nextest.env(
-            format!("CARGO_TARGET_{}_RUNNER", host_triple()?.to_uppercase().replace('-', "_")),
-            runner,
-        );
+        let variable =
+            format!("CARGO_TARGET_{}_RUNNER", host_triple()?.to_uppercase().replace('-', "_"));
+        nextest.env(variable, runner);
     } else {
         eprintln!(
             "warning: network namespaces are not available, so the system tests run one at a time"
         );
     }
+
     run_junit(&mut nextest, &root().join(format!("target/nextest/{profile}/junit.xml")))
 }
 
@@ -471,6 +480,7 @@ fn miri() -> Result<Tally> {
         rustup.current_dir(root()).args(arguments.split(' ')).env_remove("CARGO");
         rustup
     };
+
     if !succeeds(&mut rustup("run nightly rustc --version")) {
         println!(
             "SKIPPED: Miri needs `rustup toolchain install nightly --component miri,rust-src`"
@@ -482,6 +492,7 @@ fn miri() -> Result<Tally> {
     {
         bail!("Miri is missing: `rustup toolchain install nightly --component miri,rust-src`");
     }
+
     // Handles cross the ABI as integers, so provenance is permissive. The tests of control codes
     // take the same paths.
     let mut miri = rustup(

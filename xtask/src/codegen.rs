@@ -40,9 +40,10 @@ fn generate(root: &Path) -> Result<Vec<(PathBuf, String)>> {
     let codes = read_csv(root, "control-codes.csv")?;
     let common = read_csv(root, "common-properties.csv")?;
     let common = properties::parse(&common)?;
-    let (types, private) =
-        (read_csv(root, "resource-types.csv")?, read_csv(root, "private-properties.csv")?);
+    let types = read_csv(root, "resource-types.csv")?;
+    let private = read_csv(root, "private-properties.csv")?;
     let constants = read_csv(root, "header-constants.csv")?;
+
     let files = [
         (
             "crates/clusres/src/types/simulated/table.rs",
@@ -120,15 +121,16 @@ fn read_csv(root: &Path, name: &str) -> Result<Rows> {
 fn render_errors_rs(rows: &Rows) -> String {
     const NAME: usize = 0;
     const VALUE: usize = 1;
+
     let mut text = String::from(
         "//! Win32 error numbers that a cluster speaks. Made from docs/reference/data/errors.csv \
          by `cargo xtask codegen`.\n\n\
          super::table! {\n    /// Name and number of every error of this module, in ascending \
          order.\n    ALL {\n",
     );
-    rows.iter().for_each(|row| {
-        push_line(&mut text, format_args!("        {} = {};", row[NAME], row[VALUE]))
-    });
+    for row in rows {
+        push_line(&mut text, format_args!("        {} = {};", row[NAME], row[VALUE]));
+    }
     text.push_str(
         "    }\n}\n\n/// Name of an error number, for logs and answers; `None` when this crate \
          does not know it.\n\
@@ -142,6 +144,7 @@ fn render_events_rs(rows: &Rows) -> String {
     const ID: usize = 0;
     const SYMBOL: usize = 2;
     const PARAMETERS: usize = 4;
+
     let mut text = String::from(
         "//! Events of the source FailoverClustering. Made from docs/reference/data/events.csv by \
          `cargo xtask codegen`.\n\n\
@@ -156,6 +159,7 @@ fn render_events_rs(rows: &Rows) -> String {
          {\n    Event { id, symbol, parameters }\n}\n\n\
          /// All of them.\n#[rustfmt::skip]\npub const ALL: &[Event] = &[\n",
     );
+
     // Remarks in brackets are for readers of the table.
     let strip_remark = |cell: &str| cell.split(" (").next().unwrap_or_default().trim().to_owned();
     for row in rows {
@@ -176,6 +180,7 @@ fn render_events_rs(rows: &Rows) -> String {
         );
     }
     text.push_str("];\n\n");
+
     for row in rows {
         push_line(
             &mut text,
@@ -193,6 +198,7 @@ fn render_control_codes_rs(rows: &Rows) -> String {
     const NAME: usize = 0;
     const OBJECT: usize = 1;
     const VALUE: usize = 2;
+
     let mut text = String::from(
         "//! Control codes of every object. Made from docs/reference/data/control-codes.csv by \
          `cargo xtask codegen`.\n",
@@ -217,17 +223,20 @@ fn render_errors_h(rows: &Rows) -> String {
     const NAME: usize = 0;
     const VALUE: usize = 1;
     const CHECKED_IN: usize = 3;
+
     let mut text = String::from(
         "/* The error numbers that a resource DLL or a program of the cluster API meets.\n \
          * On Windows <winerror.h> of the SDK has the same names.\n \
          * Made from docs/reference/data/errors.csv by `cargo xtask codegen`. */\n\
          #ifndef WOLFDEN_CLUSAPI_ERRORS_H\n#define WOLFDEN_CLUSAPI_ERRORS_H\n\n#ifndef _WIN32\n",
     );
+
     // Every <winerror.h> defines the common error codes; only the newest versions define the rest.
     let is_in_all_toolchains = |row: &&Vec<String>| row[CHECKED_IN].contains("mingw");
     for row in rows.iter().filter(is_in_all_toolchains) {
         push_line(&mut text, format_args!("#define {} {}", row[NAME], row[VALUE]));
     }
+
     text.push_str("#endif\n\n/* Younger than the <winerror.h> of some toolchains. */\n");
     for row in rows.iter().filter(|row| !is_in_all_toolchains(row)) {
         push_line(
@@ -243,6 +252,7 @@ fn render_control_codes_h(rows: &Rows, constants: &Rows) -> String {
     const NAME: usize = 0;
     const OBJECT: usize = 1;
     const VALUE: usize = 2;
+
     let mut text = constants::plain_codes(constants);
     for (object, table, heading) in OBJECTS {
         let codes = rows
@@ -257,6 +267,7 @@ fn render_control_codes_h(rows: &Rows, constants: &Rows) -> String {
             &codes.collect::<Vec<_>>(),
         ));
     }
+
     text.push_str("\n#include \"clusapi_errors.h\"\n");
     constants::header("CLUSAPI_CODES", "Control codes of every object.", "control-codes.csv", &text)
 }

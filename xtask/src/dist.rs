@@ -57,6 +57,7 @@ pub(crate) fn make(options: &Options) -> Result<Vec<PathBuf>> {
         !(target.is_macos() && target.is_cross),
         "the package for macOS is built on a Mac with Apple silicon"
     );
+
     let is_wanted = |format| {
         options.only.map_or(format == Format::Tar || !target.is_macos(), |only| only == format)
     };
@@ -64,6 +65,7 @@ pub(crate) fn make(options: &Options) -> Result<Vec<PathBuf>> {
         !is_wanted(Format::Deb) || succeeds(Command::new("dpkg-deb").arg("--version")),
         "a Debian package needs dpkg-deb. Without it, use `--only tar`."
     );
+
     let built = match &options.built {
         Some(folder) => folder.clone(),
         None => {
@@ -104,10 +106,12 @@ pub(crate) fn make(options: &Options) -> Result<Vec<PathBuf>> {
         run(tar.arg("--file").arg(&file).arg(&name).current_dir(&staging))?;
         files.push(file);
     }
+
     if is_wanted(Format::Deb) {
         files.push(make_deb(&staging, &tree, &out, target, options.uncompressed)?);
     }
     fs::remove_dir_all(&staging).with_context(|| staging.display().to_string())?;
+
     let names = files.iter().filter_map(|file| file.file_name());
     let mut checksum = Command::new(if target.is_macos() { "shasum" } else { "sha256sum" });
     if target.is_macos() {
@@ -132,16 +136,18 @@ fn check_complete(built: &Path, target: &Target) -> Result<()> {
          release build",
         built.display()
     );
+
     // The name of the page's script has a digest of its content, and the program lists its files by
     // name.
     let page = fs::read_to_string(root().join("web-ui/dist/index.html")).unwrap_or_default();
     let script = page
         .split('"')
         .find_map(|word| word.strip_prefix("./").filter(|path| path.starts_with("assets/")));
+    let has_dashboard = script.is_some_and(|script| {
+        succeeds(Command::new("grep").env("LC_ALL", "C").args(["-qF", script]).arg(&cluster))
+    });
     ensure!(
-        script.is_some_and(|script| succeeds(
-            Command::new("grep").env("LC_ALL", "C").args(["-qF", script]).arg(&cluster)
-        )),
+        has_dashboard,
         "{} does not contain the current dashboard; run `cargo xtask web`, and build it again",
         cluster.display()
     );
@@ -168,7 +174,8 @@ fn make_deb(
     is_uncompressed: bool,
 ) -> Result<PathBuf> {
     let package = staging.join("deb");
-    let (usr, metadata) = (package.join("usr"), package.join("DEBIAN"));
+    let usr = package.join("usr");
+    let metadata = package.join("DEBIAN");
     fs::create_dir_all(&metadata)?;
     fs::rename(tree, &usr)?;
     adapt_to_debian(&usr)?;
@@ -184,6 +191,7 @@ fn make_deb(
         .replace("@size@", size_kib.split_whitespace().next().unwrap_or_default())
         .replace("@libraries@", libraries);
     write(&metadata.join("control"), &control)?;
+
     let mut md5sum = Command::new("find");
     md5sum.args(["usr", "-type", "f", "-exec", "md5sum", "{}", "+"]).current_dir(&package);
     write(&metadata.join("md5sums"), &stdout(&mut md5sum)?)?;
@@ -222,6 +230,7 @@ fn adapt_to_debian(usr: &Path) -> Result<()> {
     run(Command::new("gzip")
         .args(["--recursive", "--best", "--no-name"])
         .arg(usr.join("share/man")))?;
+
     // pwsh looks below /usr/local, and not in /usr/share.
     let local = usr.join("local").join(POWERSHELL_MODULES);
     fs::create_dir_all(&local)?;

@@ -31,14 +31,20 @@ pub(crate) fn run_targets(options: &Options) -> Result<()> {
             all.join(", ")
         );
     }
-    for target in all.into_iter().filter(|name| {
-        options.targets.is_empty() || options.targets.iter().any(|selected| selected == name)
-    }) {
+
+    for target in all {
+        let is_selected =
+            options.targets.is_empty() || options.targets.iter().any(|name| name == target);
+        if !is_selected {
+            continue;
+        }
+
         let committed = root().join("tests/fuzz/corpus").join(target);
         // libFuzzer adds what it finds to the first folder.
         let working_corpus = target_dir().join("fuzz/corpus").join(target);
         fs::create_dir_all(&working_corpus)
             .with_context(|| format!("cannot create {}", working_corpus.display()))?;
+
         let mut fuzzer = fuzz_run(target);
         fuzzer.args([&working_corpus, &committed]).args([
             "--",
@@ -51,6 +57,7 @@ pub(crate) fn run_targets(options: &Options) -> Result<()> {
         run(&mut fuzzer).with_context(|| {
             format!("once it is fixed, move the input to {}", committed.display())
         })?;
+
         if options.merge {
             // Edges only: hit counts and compared values would keep thousands of nearly equal
             // inputs.

@@ -52,6 +52,7 @@ pub(crate) fn install(root: &Path, built: Option<&Path>, target: &Target) -> Res
     let source = workspace::root();
     let private_dir = root.join(PRIVATE_DIR);
     let mut installer = Installer { files: Vec::new() };
+
     for name in PROGRAMS {
         installer.copy(&built.join(name), &private_dir.join(name))?;
         installer.link(&format!("../lib/wolfden/{name}"), &root.join("bin").join(name))?;
@@ -66,6 +67,7 @@ pub(crate) fn install(root: &Path, built: Option<&Path>, target: &Target) -> Res
         let from = if top_level.is_file() { top_level } else { built.join("deps").join(name) };
         installer.copy(&from, &private_dir.join(name))?;
     }
+
     installer.copy_dir(&built.join(WINDOWS), &private_dir.join(WINDOWS))?;
     installer.copy_dir(&source.join("resapi-sys-mock/include"), &root.join("include/wolfden"))?;
     install_documents(&mut installer, source, &root.join("share/doc/wolfden"))?;
@@ -75,6 +77,7 @@ pub(crate) fn install(root: &Path, built: Option<&Path>, target: &Target) -> Res
     )?;
     installer.write(&root.join("lib/pkgconfig/wolfden.pc"), &pkg_config())?;
     install_powershell_modules(&mut installer, &source.join("cluster-svc/powershell"), root)?;
+
     // The programs write their own manual pages, so a cross build needs programs that run here too.
     let programs = if target.is_cross { build_for_host()? } else { private_dir };
     install_manuals_and_completions(&mut installer, root, &programs)?;
@@ -115,6 +118,7 @@ fn install_manuals_and_completions(
         let text = stdout(Command::new(&cluster).args(["completions", shell]))?;
         installer.write(&root.join(path), &text)?;
     }
+
     let manual = root.join("share/man/man1");
     fs::create_dir_all(&manual).with_context(|| manual.display().to_string())?;
     stdout(Command::new(&cluster).arg("manual").arg(&manual))?;
@@ -142,9 +146,10 @@ fn install_documents(installer: &mut Installer, source: &Path, folder: &Path) ->
     for name in DOCUMENTS {
         installer.copy(&source.join(name), &folder.join(name))?;
     }
-    ["docs", "examples"]
-        .iter()
-        .try_for_each(|name| installer.copy_dir(&source.join(name), &folder.join(name)))
+    for name in ["docs", "examples"] {
+        installer.copy_dir(&source.join(name), &folder.join(name))?;
+    }
+    Ok(())
 }
 
 /// Makes a release build with the dashboard, and returns its folder.

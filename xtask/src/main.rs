@@ -90,7 +90,10 @@ impl Task {
             }
             Task::Dist(options) => dist::make(&options)?,
         };
-        files.iter().for_each(|file| println!("{}", file.display()));
+
+        for file in files {
+            println!("{}", file.display());
+        }
         Ok(())
     }
 }
@@ -106,6 +109,7 @@ fn bench(arguments: &[OsString]) -> Result<()> {
     if let Err(error) = windows::build(true) {
         eprintln!("warning: nothing can be measured under Wine: {error:#}");
     }
+
     // The same programs as in a package. Built together with the example, they would get the
     // features of dev-dependencies.
     let packages = install::PACKAGES.join(" -p ");
@@ -114,6 +118,7 @@ fn bench(arguments: &[OsString]) -> Result<()> {
          wolfden-tests --lib --bin cluster --bin bench"
     )))?;
     run(&mut cargo("build --release --locked -p wolfden-sim --example large_cluster"))?;
+
     let built = target_dir().join("release");
     run(Command::new(built.join("bench")).args(arguments).env("WOLFDEN_BUILT", &built))
 }

@@ -66,6 +66,7 @@ impl Target {
         if !self.is_cross {
             return Ok(target_dir());
         }
+
         let gcc = self.tool("gcc");
         ensure!(
             succeeds(Command::new(&gcc).arg("--version")),
@@ -74,6 +75,7 @@ impl Target {
             self.debian_architecture()?
         );
         wolfden_prerequisites::ensure_target(&self.triple)?;
+
         cargo.args([
             "--target",
             &self.triple,

@@ -36,19 +36,23 @@ pub(crate) fn build(is_release: bool) -> Result<Vec<PathBuf>> {
          mingw64-gcc. On macOS: brew install mingw-w64."
     );
     wolfden_prerequisites::ensure_target(TARGET)?;
+
     let mut cargo = cargo(&format!("build --locked --target {TARGET}"));
     run(cargo
         .args(is_release.then_some("--release"))
         .args(ARTIFACTS.iter().flat_map(|(package, _)| ["-p", package])))?;
 
-    let (root, profile) = (root(), if is_release { "release" } else { "debug" });
-    let (from, to) =
-        (target_dir().join(TARGET).join(profile), target_dir().join(profile).join("windows"));
+    let root = root();
+    let profile = if is_release { "release" } else { "debug" };
+    let from = target_dir().join(TARGET).join(profile);
+    let to = target_dir().join(profile).join("windows");
     fs::create_dir_all(to.join("compat")).with_context(|| to.display().to_string())?;
+
     let mut files = Vec::new();
     for (_, file) in ARTIFACTS {
         files.push(replace_file(&from.join(file), &to.join(file))?);
     }
+
     files.push(build_compatibility_dll(root, &to.join("compat"))?);
     files.push(build_c_program(root, "stub", &to.join("compat"), &[])?);
     files.push(build_c_program(root, "timeout", &to.join("compat"), &[])?);

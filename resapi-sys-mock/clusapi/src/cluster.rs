@@ -75,15 +75,20 @@ exports! {
     }
 
     fn GetClusterInformation(
-        cluster: HCLUSTER, name: LPWSTR, name_units: *mut DWORD, version: *mut CLUSTERVERSIONINFO
+        cluster: HCLUSTER,
+        name: LPWSTR,
+        name_units: *mut DWORD,
+        version: *mut CLUSTERVERSIONINFO,
     ) -> Code {
         let cluster_info = handles::cluster(cluster)?.session.cluster()?;
+
         if !version.is_null() {
             let size = read_in(version.cast::<u32>())? as usize;
             // The older, shorter structure ends before dwClusterHighestVersion.
             if size < std::mem::offset_of!(CLUSTERVERSIONINFO, dwClusterHighestVersion) {
                 return Err(ERROR_INVALID_PARAMETER);
             }
+
             let (os_major, os_minor, os_build) = cluster_info.windows.os_version();
             let mut info = CLUSTERVERSIONINFO {
                 dwVersionInfoSize: size as u32,
@@ -100,9 +105,15 @@ exports! {
             let (major, minor, build) = cluster_info.version;
             let vendor = wide::to_units(&format!("Wolfden {major}.{minor}.{build}"));
             info.szVendorId[..vendor.len()].copy_from_slice(&vendor);
+
             let bytes = size.min(size_of::<CLUSTERVERSIONINFO>());
-            std::ptr::copy_nonoverlapping((&raw const info).cast::<u8>(), version.cast::<u8>(), bytes);
+            std::ptr::copy_nonoverlapping(
+                (&raw const info).cast::<u8>(),
+                version.cast::<u8>(),
+                bytes,
+            );
         }
+
         write_string(name, name_units, &cluster_info.name)
     }
 
@@ -115,8 +126,12 @@ exports! {
     }
 
     fn GetClusterQuorumResource(
-        cluster: HCLUSTER, resource: LPWSTR, resource_units: *mut DWORD, device: LPWSTR, device_units: *mut DWORD,
-        max_log: *mut DWORD
+        cluster: HCLUSTER,
+        resource: LPWSTR,
+        resource_units: *mut DWORD,
+        device: LPWSTR,
+        device_units: *mut DWORD,
+        max_log: *mut DWORD,
     ) -> Code {
         match handles::cluster(cluster)?.session.request(&Request::Quorum)? {
             Response::Quorum { resource: resource_name, device: path, size } => {
@@ -134,16 +149,25 @@ exports! {
         set_quorum(resource, read_optional_string(device), max_log, String::new())
     }
 
-    fn SetClusterQuorumResourceEx(resource: HRESOURCE, device: LPCWSTR, max_log: DWORD, reason: LPCWSTR) -> Code {
+    fn SetClusterQuorumResourceEx(
+        resource: HRESOURCE,
+        device: LPCWSTR,
+        max_log: DWORD,
+        reason: LPCWSTR,
+    ) -> Code {
         set_quorum(resource, read_optional_string(device), max_log, read_optional_string(reason))
     }
 
     fn GetNodeClusterState(node: LPCWSTR, state: *mut DWORD) -> Code {
         check_non_null(state)?;
+
         let node_name = wide::read(node);
         let cluster_state = match connect::open_with_node(node_name.as_deref()) {
             Ok((session, Some(name))) => {
-                let is_up = session.nodes().iter().any(|node| wolfden_api::names::same(&node.name, &name) && node.is_up);
+                let is_up = session
+                    .nodes()
+                    .iter()
+                    .any(|node| wolfden_api::names::same(&node.name, &name) && node.is_up);
                 if is_up { RUNNING } else { NOT_RUNNING }
             }
             // The name leads to no particular node, and the cluster responded.
@@ -152,34 +176,47 @@ exports! {
             Err(_) if node_name.is_none() => NOT_RUNNING,
             Err(code) => return Err(code),
         };
+
         write_out(state, cluster_state);
         Ok(())
     }
 
     notes "writes the registry as text, CLUSDB.reg; checkpoints are not in it"
     fn BackupClusterDatabase(cluster: HCLUSTER, path: LPCWSTR) -> Code {
-        let (object, path) = (handles::cluster(cluster)?, read_string(path)?);
+        let object = handles::cluster(cluster)?;
+        let path = read_string(path)?;
         let folder = std::path::Path::new(&path);
         if !folder.is_dir() {
             return Err(ERROR_PATH_NOT_FOUND);
         }
+
         match object.session.request(&Request::Export)? {
-            Response::Text(text) => std::fs::write(folder.join("CLUSDB.reg"), text).map_err(|_| ERROR_ACCESS_DENIED),
+            Response::Text(text) => {
+                std::fs::write(folder.join("CLUSDB.reg"), text).map_err(|_| ERROR_ACCESS_DENIED)
+            }
             _ => Err(RPC_S_CALL_FAILED),
         }
     }
 
-    fn SetClusterNetworkPriorityOrder(cluster: HCLUSTER, count: DWORD, networks: *const HNETWORK) -> Code {
+    fn SetClusterNetworkPriorityOrder(
+        cluster: HCLUSTER,
+        count: DWORD,
+        networks: *const HNETWORK,
+    ) -> Code {
         let object = handles::cluster(cluster)?;
         let network_handles = resapi_sys_mock::export::pointers::read_array(networks, count)?;
-        let id = |network| handles::object(network, Kind::Network).map(|network| network.id.to_ref());
+        let id =
+            |network| handles::object(network, Kind::Network).map(|network| network.id.to_ref());
         let networks = network_handles.into_iter().map(id).collect::<Result<_, _>>()?;
         object.execute(Operation::SetNetworkPriorities { networks }, String::new()).map(drop)
     }
 
     notes "progress is not reported, because the operation has only one step"
     fn ClusterUpgradeFunctionalLevel(
-        cluster: HCLUSTER, _perform: BOOL, _progress: PCLUSTER_UPGRADE_PROGRESS_CALLBACK, _argument: *const std::ffi::c_void
+        cluster: HCLUSTER,
+        _perform: BOOL,
+        _progress: PCLUSTER_UPGRADE_PROGRESS_CALLBACK,
+        _argument: *const std::ffi::c_void,
     ) -> Code {
         handles::cluster(cluster)?.execute(Operation::UpdateLevel, String::new()).map(drop)
     }
@@ -191,13 +228,16 @@ exports! {
         } else {
             read_in(handler)?
         };
+
         let mut current = REASON_HANDLER.write().unwrap_or_else(PoisonError::into_inner);
         let previous = std::mem::replace(&mut current.0, new);
         if previous.pfnHandler.is_none() {
             return Ok(std::ptr::null_mut());
         }
+
         // The caller frees the returned copy of the previous handler with LocalFree.
-        let block = resapi_sys_mock::export::memory::allocate(size_of::<CLUSAPI_REASON_HANDLER>(), true);
+        let block =
+            resapi_sys_mock::export::memory::allocate(size_of::<CLUSAPI_REASON_HANDLER>(), true);
         write_out(block.cast::<CLUSAPI_REASON_HANDLER>(), previous);
         Ok(block)
     }
@@ -208,6 +248,7 @@ exports! {
         if flags & !VALID_FLAGS != 0 {
             return Err(ERROR_INVALID_PARAMETER);
         }
+
         // Changes reach a majority before they are acknowledged, so a round trip is enough to
         // synchronize.
         object.session.cluster().map(drop)
@@ -216,12 +257,26 @@ exports! {
     fn DetermineCNOResTypeFromCluster(cluster: HCLUSTER, kind: *mut i32) -> Code {
         check_non_null(kind)?;
         let object = handles::cluster(cluster)?;
-        let Response::Objects(resources) = object.session.request(&Request::List(Kind::Resource))? else { return Err(RPC_S_CALL_FAILED) };
+        let Response::Objects(resources) =
+            object.session.request(&Request::List(Kind::Resource))?
+        else {
+            return Err(RPC_S_CALL_FAILED);
+        };
+
         let is_core = |object: &&wolfden_api::rpc::Object| object.flags & CLUS_FLAG_CORE != 0;
-        let name_resource = resources.iter().filter(is_core).find(|object| object.type_name.ends_with("Network Name"));
+        let name_resource = resources
+            .iter()
+            .filter(is_core)
+            .find(|object| object.type_name.ends_with("Network Name"));
         let resource = name_resource.ok_or(ERROR_RESOURCE_NOT_FOUND)?;
+
         let is_distributed = resource.type_name.starts_with("Distributed");
-        write_out(kind, if is_distributed { CLUSTER_MGMT_POINT_RESTYPE_DNN } else { CLUSTER_MGMT_POINT_RESTYPE_SNN });
+        let name_type = if is_distributed {
+            CLUSTER_MGMT_POINT_RESTYPE_DNN
+        } else {
+            CLUSTER_MGMT_POINT_RESTYPE_SNN
+        };
+        write_out(kind, name_type);
         Ok(())
     }
 

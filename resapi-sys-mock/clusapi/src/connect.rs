@@ -25,10 +25,12 @@ pub(crate) fn open_with_node(name: Option<&str>) -> Result<(Session, Option<Stri
         }
         Some(name) => name.to_owned(),
     };
+
     let destination = resolver::resolve(&name, recorded_labs).map_err(|error| match error {
         Error::Unknown { .. } => RPC_S_SERVER_UNAVAILABLE,
         Error::Unreachable { code, .. } => code,
     })?;
+
     let node = destination.find_node();
     Ok((Session::open(&destination.address, node.as_deref())?, node))
 }

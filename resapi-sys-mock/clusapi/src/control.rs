@@ -53,20 +53,17 @@ unsafe fn send_control(
     if buffers.input_size > MAX_INPUT_BYTES {
         return Err(ERROR_INVALID_PARAMETER);
     }
+
     // SAFETY: the caller's promise.
     let input = unsafe { read_bytes(buffers.input.cast(), buffers.input_size) }?.to_vec();
     if buffers.output.is_null() && buffers.output_size != 0 {
         return Err(ERROR_INVALID_PARAMETER);
     }
+
     // SAFETY: the caller's promise.
     unsafe { write_out(buffers.returned, 0) };
-    match object.session.request(&Request::Control {
-        target: target_id,
-        host,
-        code,
-        input,
-        as_user,
-    })? {
+    let request = Request::Control { target: target_id, host, code, input, as_user };
+    match object.session.request(&request)? {
         Response::ControlResult { code: ERROR_SUCCESS, mut output } => {
             if cfg!(windows) && code == CLUSCTL_RESOURCE_STORAGE_GET_MOUNTPOINTS {
                 output = windows_mount_points(output);
@@ -147,8 +144,14 @@ exports! {
     EXPORTS;
 
     fn ClusterControl(
-        cluster: HCLUSTER, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD, output: *mut c_void,
-        output_size: DWORD, returned: *mut DWORD
+        cluster: HCLUSTER,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
     ) -> Code {
         thread_state::enter_control("ClusterControl", code)?;
         let object = handles::cluster(cluster)?;
@@ -157,8 +160,15 @@ exports! {
     }
 
     fn ClusterControlEx(
-        cluster: HCLUSTER, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD, output: *mut c_void,
-        output_size: DWORD, returned: *mut DWORD, reason: LPCWSTR
+        cluster: HCLUSTER,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         thread_state::enter_control("ClusterControlEx", code)?;
         let object = handles::cluster(cluster)?;
@@ -168,16 +178,29 @@ exports! {
     }
 
     fn ClusterNodeControl(
-        node: HNODE, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD, output: *mut c_void,
-        output_size: DWORD, returned: *mut DWORD
+        node: HNODE,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
     ) -> Code {
         let buffers = Buffers { input, input_size, output, output_size, returned };
         control_by_handle("ClusterNodeControl", node, Kind::Node, host, code, buffers)
     }
 
     fn ClusterNodeControlEx(
-        node: HNODE, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD, output: *mut c_void,
-        output_size: DWORD, returned: *mut DWORD, reason: LPCWSTR
+        node: HNODE,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
         let buffers = Buffers { input, input_size, output, output_size, returned };
@@ -185,16 +208,29 @@ exports! {
     }
 
     fn ClusterGroupControl(
-        group: HGROUP, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD, output: *mut c_void,
-        output_size: DWORD, returned: *mut DWORD
+        group: HGROUP,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
     ) -> Code {
         let buffers = Buffers { input, input_size, output, output_size, returned };
         control_by_handle("ClusterGroupControl", group, Kind::Group, host, code, buffers)
     }
 
     fn ClusterGroupControlEx(
-        group: HGROUP, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD, output: *mut c_void,
-        output_size: DWORD, returned: *mut DWORD, reason: LPCWSTR
+        group: HGROUP,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
         let buffers = Buffers { input, input_size, output, output_size, returned };
@@ -202,16 +238,29 @@ exports! {
     }
 
     fn ClusterGroupSetControl(
-        set: HGROUPSET, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD, output: *mut c_void,
-        output_size: DWORD, returned: *mut DWORD
+        set: HGROUPSET,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
     ) -> Code {
         let buffers = Buffers { input, input_size, output, output_size, returned };
         control_by_handle("ClusterGroupSetControl", set, Kind::GroupSet, host, code, buffers)
     }
 
     fn ClusterGroupSetControlEx(
-        set: HGROUPSET, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD, output: *mut c_void,
-        output_size: DWORD, returned: *mut DWORD, reason: LPCWSTR
+        set: HGROUPSET,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
         let buffers = Buffers { input, input_size, output, output_size, returned };
@@ -219,16 +268,29 @@ exports! {
     }
 
     fn ClusterNetworkControl(
-        network: HNETWORK, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD, output: *mut c_void,
-        output_size: DWORD, returned: *mut DWORD
+        network: HNETWORK,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
     ) -> Code {
         let buffers = Buffers { input, input_size, output, output_size, returned };
         control_by_handle("ClusterNetworkControl", network, Kind::Network, host, code, buffers)
     }
 
     fn ClusterNetworkControlEx(
-        network: HNETWORK, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD, output: *mut c_void,
-        output_size: DWORD, returned: *mut DWORD, reason: LPCWSTR
+        network: HNETWORK,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
         let buffers = Buffers { input, input_size, output, output_size, returned };
@@ -236,33 +298,73 @@ exports! {
     }
 
     fn ClusterNetInterfaceControl(
-        interface: HNETINTERFACE, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD,
-        output: *mut c_void, output_size: DWORD, returned: *mut DWORD
+        interface: HNETINTERFACE,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
     ) -> Code {
         let buffers = Buffers { input, input_size, output, output_size, returned };
-        control_by_handle("ClusterNetInterfaceControl", interface, Kind::NetInterface, host, code, buffers)
+        control_by_handle(
+            "ClusterNetInterfaceControl",
+            interface,
+            Kind::NetInterface,
+            host,
+            code,
+            buffers,
+        )
     }
 
     fn ClusterNetInterfaceControlEx(
-        interface: HNETINTERFACE, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD,
-        output: *mut c_void, output_size: DWORD, returned: *mut DWORD, reason: LPCWSTR
+        interface: HNETINTERFACE,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
         let buffers = Buffers { input, input_size, output, output_size, returned };
-        control_by_handle("ClusterNetInterfaceControlEx", interface, Kind::NetInterface, host, code, buffers)
+        control_by_handle(
+            "ClusterNetInterfaceControlEx",
+            interface,
+            Kind::NetInterface,
+            host,
+            code,
+            buffers,
+        )
     }
 
     fn ClusterResourceControl(
-        resource: HRESOURCE, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD, output: *mut c_void,
-        output_size: DWORD, returned: *mut DWORD
+        resource: HRESOURCE,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
     ) -> Code {
         let buffers = Buffers { input, input_size, output, output_size, returned };
         control_by_handle("ClusterResourceControl", resource, Kind::Resource, host, code, buffers)
     }
 
     fn ClusterResourceControlEx(
-        resource: HRESOURCE, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD, output: *mut c_void,
-        output_size: DWORD, returned: *mut DWORD, reason: LPCWSTR
+        resource: HRESOURCE,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
         let buffers = Buffers { input, input_size, output, output_size, returned };
@@ -271,64 +373,168 @@ exports! {
 
     notes "there is one user: a library gets the token of its monitor"
     fn ClusterResourceControlAsUser(
-        resource: HRESOURCE, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD, output: *mut c_void,
-        output_size: DWORD, returned: *mut DWORD
+        resource: HRESOURCE,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
     ) -> Code {
         let buffers = Buffers { input, input_size, output, output_size, returned };
-        control_by_handle("ClusterResourceControlAsUser", resource, Kind::Resource, host, code, buffers)
+        control_by_handle(
+            "ClusterResourceControlAsUser",
+            resource,
+            Kind::Resource,
+            host,
+            code,
+            buffers,
+        )
     }
 
     notes "there is one user: a library gets the token of its monitor"
     fn ClusterResourceControlAsUserEx(
-        resource: HRESOURCE, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD, output: *mut c_void,
-        output_size: DWORD, returned: *mut DWORD, reason: LPCWSTR
+        resource: HRESOURCE,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
         let buffers = Buffers { input, input_size, output, output_size, returned };
-        control_by_handle("ClusterResourceControlAsUserEx", resource, Kind::Resource, host, code, buffers)
+        control_by_handle(
+            "ClusterResourceControlAsUserEx",
+            resource,
+            Kind::Resource,
+            host,
+            code,
+            buffers,
+        )
     }
 
     fn ClusterResourceTypeControl(
-        cluster: HCLUSTER, name: LPCWSTR, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD,
-        output: *mut c_void, output_size: DWORD, returned: *mut DWORD
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
     ) -> Code {
         let buffers = Buffers { input, input_size, output, output_size, returned };
-        control_by_name("ClusterResourceTypeControl", cluster, Kind::ResourceType, name, host, code, buffers)
+        control_by_name(
+            "ClusterResourceTypeControl",
+            cluster,
+            Kind::ResourceType,
+            name,
+            host,
+            code,
+            buffers,
+        )
     }
 
     fn ClusterResourceTypeControlEx(
-        cluster: HCLUSTER, name: LPCWSTR, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD,
-        output: *mut c_void, output_size: DWORD, returned: *mut DWORD, reason: LPCWSTR
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
         let buffers = Buffers { input, input_size, output, output_size, returned };
-        control_by_name("ClusterResourceTypeControlEx", cluster, Kind::ResourceType, name, host, code, buffers)
+        control_by_name(
+            "ClusterResourceTypeControlEx",
+            cluster,
+            Kind::ResourceType,
+            name,
+            host,
+            code,
+            buffers,
+        )
     }
 
     notes "there is one user: a library gets the token of its monitor"
     fn ClusterResourceTypeControlAsUser(
-        cluster: HCLUSTER, name: LPCWSTR, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD,
-        output: *mut c_void, output_size: DWORD, returned: *mut DWORD
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
     ) -> Code {
         let buffers = Buffers { input, input_size, output, output_size, returned };
-        control_by_name("ClusterResourceTypeControlAsUser", cluster, Kind::ResourceType, name, host, code, buffers)
+        control_by_name(
+            "ClusterResourceTypeControlAsUser",
+            cluster,
+            Kind::ResourceType,
+            name,
+            host,
+            code,
+            buffers,
+        )
     }
 
     notes "there is one user: a library gets the token of its monitor"
     fn ClusterResourceTypeControlAsUserEx(
-        cluster: HCLUSTER, name: LPCWSTR, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD,
-        output: *mut c_void, output_size: DWORD, returned: *mut DWORD, reason: LPCWSTR
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
         let buffers = Buffers { input, input_size, output, output_size, returned };
-        control_by_name("ClusterResourceTypeControlAsUserEx", cluster, Kind::ResourceType, name, host, code, buffers)
+        control_by_name(
+            "ClusterResourceTypeControlAsUserEx",
+            cluster,
+            Kind::ResourceType,
+            name,
+            host,
+            code,
+            buffers,
+        )
     }
 
     fn ClusterAffinityRuleControl(
-        cluster: HCLUSTER, name: LPCWSTR, host: HNODE, code: DWORD, input: *const c_void, input_size: DWORD,
-        output: *mut c_void, output_size: DWORD, returned: *mut DWORD
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        host: HNODE,
+        code: DWORD,
+        input: *const c_void,
+        input_size: DWORD,
+        output: *mut c_void,
+        output_size: DWORD,
+        returned: *mut DWORD,
     ) -> Code {
         let buffers = Buffers { input, input_size, output, output_size, returned };
-        control_by_name("ClusterAffinityRuleControl", cluster, Kind::AffinityRule, name, host, code, buffers)
+        control_by_name(
+            "ClusterAffinityRuleControl",
+            cluster,
+            Kind::AffinityRule,
+            name,
+            host,
+            code,
+            buffers,
+        )
     }
 }

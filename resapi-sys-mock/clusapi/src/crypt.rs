@@ -34,17 +34,17 @@ pub unsafe extern "system" fn WolfdenCrypt(
         if size > MAX_BYTES {
             return Err(ERROR_INVALID_PARAMETER);
         }
+
         // SAFETY: the caller's promise.
-        let (key, data) = unsafe { (read_string(key)?, read_bytes(data, size)?.to_vec()) };
+        let key = unsafe { read_string(key) }?;
+        // SAFETY: as above.
+        let data = unsafe { read_bytes(data, size) }?.to_vec();
         check_non_null(output)?;
         check_non_null(output_size)?;
+
         let action = if encrypt == 0 { CryptAction::Decrypt } else { CryptAction::Encrypt };
-        match object.session.request(&Request::Crypt {
-            resource: object.id.clone(),
-            key,
-            action,
-            data,
-        })? {
+        let request = Request::Crypt { resource: object.id.clone(), key, action, data };
+        match object.session.request(&request)? {
             Response::ControlResult { code: ERROR_SUCCESS, output: result } => {
                 // SAFETY: the caller's promise.
                 unsafe {

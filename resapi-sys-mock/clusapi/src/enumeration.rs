@@ -69,39 +69,38 @@ pub(crate) fn list_cluster_objects(
     if mask == 0 || mask & !valid_bits != 0 {
         return Err(ERROR_INVALID_PARAMETER);
     }
+
     let mut items = Vec::new();
     for (bit, kind) in CLUSTER_KINDS.into_iter().filter(|(bit, _)| mask & bit != 0) {
-        items.extend(
-            into_objects(target.session.request(&Request::List(kind))?)?
-                .into_iter()
-                .map(|object| (bit, object)),
-        );
+        let objects = into_objects(target.session.request(&Request::List(kind))?)?;
+        items.extend(objects.into_iter().map(|object| (bit, object)));
     }
+
     if mask & SHARED_VOLUMES != 0 {
         let disks = into_objects(target.session.request(&Request::SharedVolumes)?)?;
         let mut groups = into_objects(target.session.request(&Request::List(Kind::Group))?)?;
         groups.retain(|group| disks.iter().any(|disk| disk.parent == group.id.id));
         for (bit, objects) in [(SHARED_VOLUME_GROUP, groups), (SHARED_VOLUME_RESOURCE, disks)] {
-            items.extend(
-                objects.into_iter().filter(|_| mask & bit != 0).map(|object| (bit, object)),
-            );
+            if mask & bit != 0 {
+                items.extend(objects.into_iter().map(|object| (bit, object)));
+            }
         }
     }
+
     if mask & INTERNAL_NETWORK != 0 {
         items.extend(
             internal_networks(target)?.into_iter().map(|object| (INTERNAL_NETWORK, object)),
         );
     }
+
     Ok(items)
 }
 
 /// Networks with the cluster's own traffic (Role 1 or 3), by the value `Priority`.
 fn internal_networks(object: &OpenObject) -> Result<Vec<Object>, u32> {
     let read_dword = |key: &str, name: &str, default: u32| -> Result<u32, u32> {
-        match object
-            .session
-            .request(&Request::ReadValue { path: key.to_owned(), name: name.to_owned() })
-        {
+        let request = Request::ReadValue { path: key.to_owned(), name: name.to_owned() };
+        match object.session.request(&request) {
             Ok(Response::Value(value)) => {
                 Ok(value.bytes.first_chunk().map_or(default, |b| u32::from_le_bytes(*b)))
             }
@@ -109,14 +108,17 @@ fn internal_networks(object: &OpenObject) -> Result<Vec<Object>, u32> {
             Err(code) => Err(code),
         }
     };
+
     const ROLE_INTERNAL_USE: u32 = 1;
     const ROLE_INTERNAL_AND_CLIENT: u32 = 3;
+
     let mut networks = Vec::new();
     for network in into_objects(object.session.request(&Request::List(Kind::Network))?)? {
         if read_dword(&network.key, "Role", ROLE_INTERNAL_AND_CLIENT)? & ROLE_INTERNAL_USE != 0 {
             networks.push((read_dword(&network.key, "Priority", u32::MAX)?, network));
         }
     }
+
     networks.sort_by_key(|(priority, _)| *priority);
     Ok(networks.into_iter().map(|(_, network)| network).collect())
 }
@@ -154,6 +156,7 @@ pub(crate) fn open_related(
     if mask == 0 || mask & !valid_bits != 0 {
         return Err(ERROR_INVALID_PARAMETER);
     }
+
     let mut items = Vec::new();
     for (bit, relation) in relations.iter().filter(|(bit, _)| mask & bit != 0) {
         let response = target
@@ -215,7 +218,13 @@ exports! {
         count(enumeration, EnumFamily::Cluster)
     }
 
-    fn ClusterEnum(enumeration: HCLUSENUM, index: DWORD, kind: *mut DWORD, name: LPWSTR, units: *mut DWORD) -> Code {
+    fn ClusterEnum(
+        enumeration: HCLUSENUM,
+        index: DWORD,
+        kind: *mut DWORD,
+        name: LPWSTR,
+        units: *mut DWORD,
+    ) -> Code {
         name_at(enumeration, EnumFamily::Cluster, index, kind, name, units)
     }
 
@@ -226,14 +235,26 @@ exports! {
     fn ClusterNodeOpenEnum(node: HNODE, mask: DWORD) -> Handle {
         let object = handles::object(node, Kind::Node)?;
         let object_id = object.id.clone();
-        open_related(EnumFamily::Node, object, object_id, mask, crate::enumeration_ex::NODE_RELATIONS)
+        open_related(
+            EnumFamily::Node,
+            object,
+            object_id,
+            mask,
+            crate::enumeration_ex::NODE_RELATIONS,
+        )
     }
 
     fn ClusterNodeGetEnumCount(enumeration: HNODEENUM) -> Count {
         count(enumeration, EnumFamily::Node)
     }
 
-    fn ClusterNodeEnum(enumeration: HNODEENUM, index: DWORD, kind: *mut DWORD, name: LPWSTR, units: *mut DWORD) -> Code {
+    fn ClusterNodeEnum(
+        enumeration: HNODEENUM,
+        index: DWORD,
+        kind: *mut DWORD,
+        name: LPWSTR,
+        units: *mut DWORD,
+    ) -> Code {
         name_at(enumeration, EnumFamily::Node, index, kind, name, units)
     }
 
@@ -244,7 +265,10 @@ exports! {
     fn ClusterGroupOpenEnum(group: HGROUP, mask: DWORD) -> Handle {
         let object = handles::object(group, Kind::Group)?;
         let object_id = object.id.clone();
-        let relations = [(CLUSTER_GROUP_ENUM_CONTAINS, Relation::Members), (CLUSTER_GROUP_ENUM_NODES, Relation::Nodes)];
+        let relations = [
+            (CLUSTER_GROUP_ENUM_CONTAINS, Relation::Members),
+            (CLUSTER_GROUP_ENUM_NODES, Relation::Nodes),
+        ];
         open_related(EnumFamily::Group, object, object_id, mask, &relations)
     }
 
@@ -252,7 +276,13 @@ exports! {
         count(enumeration, EnumFamily::Group)
     }
 
-    fn ClusterGroupEnum(enumeration: HGROUPENUM, index: DWORD, kind: *mut DWORD, name: LPWSTR, units: *mut DWORD) -> Code {
+    fn ClusterGroupEnum(
+        enumeration: HGROUPENUM,
+        index: DWORD,
+        kind: *mut DWORD,
+        name: LPWSTR,
+        units: *mut DWORD,
+    ) -> Code {
         name_at(enumeration, EnumFamily::Group, index, kind, name, units)
     }
 
@@ -275,7 +305,13 @@ exports! {
         count(enumeration, EnumFamily::Resource)
     }
 
-    fn ClusterResourceEnum(enumeration: HRESENUM, index: DWORD, kind: *mut DWORD, name: LPWSTR, units: *mut DWORD) -> Code {
+    fn ClusterResourceEnum(
+        enumeration: HRESENUM,
+        index: DWORD,
+        kind: *mut DWORD,
+        name: LPWSTR,
+        units: *mut DWORD,
+    ) -> Code {
         name_at(enumeration, EnumFamily::Resource, index, kind, name, units)
     }
 
@@ -286,8 +322,10 @@ exports! {
     fn ClusterResourceTypeOpenEnum(cluster: HCLUSTER, name: LPCWSTR, mask: DWORD) -> Handle {
         let object = handles::cluster(cluster)?;
         let object_id = object.find(Kind::ResourceType, read_string(name)?)?.id;
-        let relations =
-            [(CLUSTER_RESOURCE_TYPE_ENUM_NODES, Relation::Nodes), (CLUSTER_RESOURCE_TYPE_ENUM_RESOURCES, Relation::Members)];
+        let relations = [
+            (CLUSTER_RESOURCE_TYPE_ENUM_NODES, Relation::Nodes),
+            (CLUSTER_RESOURCE_TYPE_ENUM_RESOURCES, Relation::Members),
+        ];
         open_related(EnumFamily::ResourceType, object, object_id, mask, &relations)
     }
 
@@ -296,7 +334,11 @@ exports! {
     }
 
     fn ClusterResourceTypeEnum(
-        enumeration: HRESTYPEENUM, index: DWORD, kind: *mut DWORD, name: LPWSTR, units: *mut DWORD
+        enumeration: HRESTYPEENUM,
+        index: DWORD,
+        kind: *mut DWORD,
+        name: LPWSTR,
+        units: *mut DWORD,
     ) -> Code {
         name_at(enumeration, EnumFamily::ResourceType, index, kind, name, units)
     }
@@ -317,7 +359,11 @@ exports! {
     }
 
     fn ClusterNetworkEnum(
-        enumeration: HNETWORKENUM, index: DWORD, kind: *mut DWORD, name: LPWSTR, units: *mut DWORD
+        enumeration: HNETWORKENUM,
+        index: DWORD,
+        kind: *mut DWORD,
+        name: LPWSTR,
+        units: *mut DWORD,
     ) -> Code {
         name_at(enumeration, EnumFamily::Network, index, kind, name, units)
     }
@@ -328,12 +374,19 @@ exports! {
 
     fn ClusterNetInterfaceOpenEnum(cluster: HCLUSTER, node: LPCWSTR, network: LPCWSTR) -> Handle {
         let target = handles::cluster(cluster)?;
-        let interfaces = target.session.interfaces(&read_optional_string(node), &read_optional_string(network))?;
+        let interfaces = target
+            .session
+            .interfaces(&read_optional_string(node), &read_optional_string(network))?;
         let items = interfaces.into_iter().map(|object| (0, object)).collect();
         Ok(open(EnumFamily::NetInterface, target, items))
     }
 
-    fn ClusterNetInterfaceEnum(enumeration: HNETINTERFACEENUM, index: DWORD, name: LPWSTR, units: *mut DWORD) -> Code {
+    fn ClusterNetInterfaceEnum(
+        enumeration: HNETINTERFACEENUM,
+        index: DWORD,
+        name: LPWSTR,
+        units: *mut DWORD,
+    ) -> Code {
         name_at(enumeration, EnumFamily::NetInterface, index, std::ptr::null_mut(), name, units)
     }
 
@@ -351,7 +404,12 @@ exports! {
         count(enumeration, EnumFamily::GroupSet)
     }
 
-    fn ClusterGroupSetEnum(enumeration: HGROUPSETENUM, index: DWORD, name: LPWSTR, units: *mut DWORD) -> Code {
+    fn ClusterGroupSetEnum(
+        enumeration: HGROUPSETENUM,
+        index: DWORD,
+        name: LPWSTR,
+        units: *mut DWORD,
+    ) -> Code {
         name_at(enumeration, EnumFamily::GroupSet, index, std::ptr::null_mut(), name, units)
     }
 

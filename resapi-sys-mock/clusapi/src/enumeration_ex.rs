@@ -80,6 +80,7 @@ impl ItemBuffer {
         if self.base.is_null() || capacity < needed {
             return Err(ERROR_MORE_DATA);
         }
+
         // SAFETY: the buffer has room for `needed` bytes: the structure, and behind it the rest.
         unsafe {
             write_out(self.base.cast::<T>(), item);
@@ -108,9 +109,11 @@ unsafe fn enum_item(
 ) -> Result<(), u32> {
     let enumeration = find(handle, family)?;
     let (type_bit, object) = item_at(&enumeration, index)?;
+
     let mut buffer = ItemBuffer::new(target.cast(), size_of::<CLUSTER_ENUM_ITEM>());
     let (id_bytes, id) = buffer.append_string(&object.id.id);
     let (name_bytes, name) = buffer.append_string(&object.name);
+
     let item = CLUSTER_ENUM_ITEM {
         dwVersion: ITEM_VERSION,
         dwType: *type_bit,
@@ -138,6 +141,7 @@ unsafe fn open_with_properties(
     let properties = unsafe {
         PropertySelection { common: read_name_list(common)?, read_only: read_name_list(read_only)? }
     };
+
     let family = if kind == Kind::Group { EnumFamily::GroupEx } else { EnumFamily::ResourceEx };
     let items = into_objects(target.session.request(&Request::List(kind))?)?
         .into_iter()
@@ -164,7 +168,11 @@ unsafe fn read_name_list((list, size): (LPCWSTR, u32)) -> Result<Vec<String>, u3
 exports! {
     EXPORTS;
 
-    fn ClusterOpenEnumEx(cluster: HCLUSTER, mask: DWORD, _options: *const core::ffi::c_void) -> Handle {
+    fn ClusterOpenEnumEx(
+        cluster: HCLUSTER,
+        mask: DWORD,
+        _options: *const core::ffi::c_void,
+    ) -> Handle {
         let object = handles::cluster(cluster)?;
         let items = list_cluster_objects(&object, mask)?;
         Ok(open(EnumFamily::ClusterEx, object, items))
@@ -174,7 +182,12 @@ exports! {
         count(enumeration, EnumFamily::ClusterEx)
     }
 
-    fn ClusterEnumEx(enumeration: HCLUSENUM, index: DWORD, item: *mut CLUSTER_ENUM_ITEM, size: *mut DWORD) -> Code {
+    fn ClusterEnumEx(
+        enumeration: HCLUSENUM,
+        index: DWORD,
+        item: *mut CLUSTER_ENUM_ITEM,
+        size: *mut DWORD,
+    ) -> Code {
         enum_item(enumeration, EnumFamily::ClusterEx, index, item, size)
     }
 
@@ -182,7 +195,11 @@ exports! {
         close(enumeration, EnumFamily::ClusterEx)
     }
 
-    fn ClusterNodeOpenEnumEx(node: HNODE, mask: DWORD, _options: *const core::ffi::c_void) -> Handle {
+    fn ClusterNodeOpenEnumEx(
+        node: HNODE,
+        mask: DWORD,
+        _options: *const core::ffi::c_void,
+    ) -> Handle {
         let object = handles::object(node, Kind::Node)?;
         let object_id = object.id.clone();
         open_related(EnumFamily::NodeEx, object, object_id, mask, NODE_RELATIONS)
@@ -192,7 +209,12 @@ exports! {
         count(enumeration, EnumFamily::NodeEx)
     }
 
-    fn ClusterNodeEnumEx(enumeration: HNODEENUM, index: DWORD, item: *mut CLUSTER_ENUM_ITEM, size: *mut DWORD) -> Code {
+    fn ClusterNodeEnumEx(
+        enumeration: HNODEENUM,
+        index: DWORD,
+        item: *mut CLUSTER_ENUM_ITEM,
+        size: *mut DWORD,
+    ) -> Code {
         enum_item(enumeration, EnumFamily::NodeEx, index, item, size)
     }
 
@@ -201,10 +223,19 @@ exports! {
     }
 
     fn ClusterGroupOpenEnumEx(
-        cluster: HCLUSTER, common: LPCWSTR, common_size: DWORD, read_only: LPCWSTR, read_only_size: DWORD,
-        _flags: DWORD
+        cluster: HCLUSTER,
+        common: LPCWSTR,
+        common_size: DWORD,
+        read_only: LPCWSTR,
+        read_only_size: DWORD,
+        _flags: DWORD,
     ) -> Handle {
-        open_with_properties(cluster, Kind::Group, (common, common_size), (read_only, read_only_size))
+        open_with_properties(
+            cluster,
+            Kind::Group,
+            (common, common_size),
+            (read_only, read_only_size),
+        )
     }
 
     fn ClusterGroupGetEnumCountEx(enumeration: HGROUPENUM) -> Count {
@@ -212,17 +243,24 @@ exports! {
     }
 
     fn ClusterGroupEnumEx(
-        enumeration: HGROUPENUM, index: DWORD, target: *mut CLUSTER_GROUP_ENUM_ITEM, size: *mut DWORD
+        enumeration: HGROUPENUM,
+        index: DWORD,
+        target: *mut CLUSTER_GROUP_ENUM_ITEM,
+        size: *mut DWORD,
     ) -> Code {
         let enumeration = find(enumeration, EnumFamily::GroupEx)?;
         let (_, object) = item_at(&enumeration, index)?;
+
         let mut buffer = ItemBuffer::new(target.cast(), size_of::<CLUSTER_GROUP_ENUM_ITEM>());
         let (id_bytes, id) = buffer.append_string(&object.id.id);
         let (name_bytes, name) = buffer.append_string(&object.name);
         let (owner_bytes, owner) = buffer.append_string(&object.owner);
-        let [common, read_only] = enumeration.object.session.common_properties(object, &enumeration.properties)?;
+
+        let [common, read_only] =
+            enumeration.object.session.common_properties(object, &enumeration.properties)?;
         let (common_bytes, common) = buffer.append_property_list(common);
         let (read_only_bytes, read_only) = buffer.append_property_list(read_only);
+
         let item = CLUSTER_GROUP_ENUM_ITEM {
             dwVersion: ITEM_VERSION,
             cbId: id_bytes,
@@ -246,10 +284,19 @@ exports! {
     }
 
     fn ClusterResourceOpenEnumEx(
-        cluster: HCLUSTER, common: LPCWSTR, common_size: DWORD, read_only: LPCWSTR, read_only_size: DWORD,
-        _flags: DWORD
+        cluster: HCLUSTER,
+        common: LPCWSTR,
+        common_size: DWORD,
+        read_only: LPCWSTR,
+        read_only_size: DWORD,
+        _flags: DWORD,
     ) -> Handle {
-        open_with_properties(cluster, Kind::Resource, (common, common_size), (read_only, read_only_size))
+        open_with_properties(
+            cluster,
+            Kind::Resource,
+            (common, common_size),
+            (read_only, read_only_size),
+        )
     }
 
     fn ClusterResourceGetEnumCountEx(enumeration: HRESENUM) -> Count {
@@ -257,18 +304,25 @@ exports! {
     }
 
     fn ClusterResourceEnumEx(
-        enumeration: HRESENUM, index: DWORD, target: *mut CLUSTER_RESOURCE_ENUM_ITEM, size: *mut DWORD
+        enumeration: HRESENUM,
+        index: DWORD,
+        target: *mut CLUSTER_RESOURCE_ENUM_ITEM,
+        size: *mut DWORD,
     ) -> Code {
         let enumeration = find(enumeration, EnumFamily::ResourceEx)?;
         let (_, object) = item_at(&enumeration, index)?;
+
         let mut buffer = ItemBuffer::new(target.cast(), size_of::<CLUSTER_RESOURCE_ENUM_ITEM>());
         let (id_bytes, id) = buffer.append_string(&object.id.id);
         let (name_bytes, name) = buffer.append_string(&object.name);
         let (group_bytes, group) = buffer.append_string(&object.parent_name);
         let (group_id_bytes, group_id) = buffer.append_string(&object.parent);
-        let [common, read_only] = enumeration.object.session.common_properties(object, &enumeration.properties)?;
+
+        let [common, read_only] =
+            enumeration.object.session.common_properties(object, &enumeration.properties)?;
         let (common_bytes, common) = buffer.append_property_list(common);
         let (read_only_bytes, read_only) = buffer.append_property_list(read_only);
+
         let item = CLUSTER_RESOURCE_ENUM_ITEM {
             dwVersion: ITEM_VERSION,
             cbId: id_bytes,

@@ -22,7 +22,11 @@ exports! {
         create(cluster, read_string(name)?, None)
     }
 
-    fn CreateClusterGroupEx(cluster: HCLUSTER, name: LPCWSTR, details: *const CLUSTER_CREATE_GROUP_INFO) -> Handle {
+    fn CreateClusterGroupEx(
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        details: *const CLUSTER_CREATE_GROUP_INFO,
+    ) -> Handle {
         let group_type = if details.is_null() {
             None
         } else {
@@ -39,7 +43,12 @@ exports! {
         open(cluster, Kind::Group, read_string(name)?)
     }
 
-    fn OpenClusterGroupEx(cluster: HCLUSTER, name: LPCWSTR, desired: DWORD, granted_access: *mut DWORD) -> Handle {
+    fn OpenClusterGroupEx(
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        desired: DWORD,
+        granted_access: *mut DWORD,
+    ) -> Handle {
         let (handle, access) = open_ex(cluster, Kind::Group, read_string(name)?, desired)?;
         write_out(granted_access, access);
         Ok(handle)
@@ -71,7 +80,12 @@ exports! {
         set_preferred_owners(group, &read_array(nodes, count)?, String::new())
     }
 
-    fn SetClusterGroupNodeListEx(group: HGROUP, count: DWORD, nodes: *const HNODE, reason: LPCWSTR) -> Code {
+    fn SetClusterGroupNodeListEx(
+        group: HGROUP,
+        count: DWORD,
+        nodes: *const HNODE,
+        reason: LPCWSTR,
+    ) -> Code {
         set_preferred_owners(group, &read_array(nodes, count)?, read_optional_string(reason))
     }
 
@@ -80,13 +94,24 @@ exports! {
     }
 
     notes "all flags except IGNORE_RESOURCE_STATUS are ignored"
-    fn OnlineClusterGroupEx(group: HGROUP, node: HNODE, flags: DWORD, input: *const u8, size: DWORD) -> Code {
+    fn OnlineClusterGroupEx(
+        group: HGROUP,
+        node: HNODE,
+        flags: DWORD,
+        input: *const u8,
+        size: DWORD,
+    ) -> Code {
         online(group, node, flags, read_bytes(input, size)?, String::new())
     }
 
     notes "all flags except IGNORE_RESOURCE_STATUS are ignored"
     fn OnlineClusterGroupEx2(
-        group: HGROUP, node: HNODE, flags: DWORD, input: *const u8, size: DWORD, reason: LPCWSTR
+        group: HGROUP,
+        node: HNODE,
+        flags: DWORD,
+        input: *const u8,
+        size: DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         online(group, node, flags, read_bytes(input, size)?, read_optional_string(reason))
     }
@@ -99,7 +124,13 @@ exports! {
         offline(group, flags, read_bytes(input, size)?, String::new())
     }
 
-    fn OfflineClusterGroupEx2(group: HGROUP, flags: DWORD, input: *const u8, size: DWORD, reason: LPCWSTR) -> Code {
+    fn OfflineClusterGroupEx2(
+        group: HGROUP,
+        flags: DWORD,
+        input: *const u8,
+        size: DWORD,
+        reason: LPCWSTR,
+    ) -> Code {
         offline(group, flags, read_bytes(input, size)?, read_optional_string(reason))
     }
 
@@ -109,14 +140,25 @@ exports! {
 
     notes "HIGH_PRIORITY_START and IGNORE_AFFINITY_RULE are ignored; a move is queued only if a \
         library is busy"
-    fn MoveClusterGroupEx(group: HGROUP, node: HNODE, flags: DWORD, input: *const u8, size: DWORD) -> Code {
+    fn MoveClusterGroupEx(
+        group: HGROUP,
+        node: HNODE,
+        flags: DWORD,
+        input: *const u8,
+        size: DWORD,
+    ) -> Code {
         move_to(group, node, flags, read_bytes(input, size)?, String::new())
     }
 
     notes "HIGH_PRIORITY_START and IGNORE_AFFINITY_RULE are ignored; a move is queued only if a \
         library is busy"
     fn MoveClusterGroupEx2(
-        group: HGROUP, node: HNODE, flags: DWORD, input: *const u8, size: DWORD, reason: LPCWSTR
+        group: HGROUP,
+        node: HNODE,
+        flags: DWORD,
+        input: *const u8,
+        size: DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         move_to(group, node, flags, read_bytes(input, size)?, read_optional_string(reason))
     }
@@ -149,10 +191,8 @@ exports! {
 
 fn create(cluster: HANDLE, name: String, group_type: Option<u32>) -> Result<HANDLE, u32> {
     let object = handles::cluster(cluster)?;
-    let created = into_object(
-        object
-            .execute(Operation::CreateGroup { id: Guid::NIL, name, group_type }, String::new())?,
-    )?;
+    let operation = Operation::CreateGroup { id: Guid::NIL, name, group_type };
+    let created = into_object(object.execute(operation, String::new())?)?;
     Ok(object.open(created.id))
 }
 

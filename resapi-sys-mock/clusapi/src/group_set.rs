@@ -20,9 +20,12 @@ exports! {
 
     notes "fault domains and update domains are stored, but do not affect placement"
     fn CreateClusterAvailabilitySet(
-        cluster: HCLUSTER, name: LPCWSTR, config: *const CLUSTER_AVAILABILITY_SET_CONFIG
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        config: *const CLUSTER_AVAILABILITY_SET_CONFIG,
     ) -> Handle {
-        let (name, config) = (read_string(name)?, read_in(config)?);
+        let name = read_string(name)?;
+        let config = read_in(config)?;
         let settings = [
             ("UpdateDomains", config.dwUpdateDomains),
             ("FaultDomains", config.dwFaultDomains),
@@ -57,13 +60,22 @@ exports! {
     }
 
     notes "fault domains and update domains are stored, but do not affect placement"
-    fn ClusterAddGroupToGroupSetWithDomains(set: HGROUPSET, group: HGROUP, fault: DWORD, update: DWORD) -> Code {
+    fn ClusterAddGroupToGroupSetWithDomains(
+        set: HGROUPSET,
+        group: HGROUP,
+        fault: DWORD,
+        update: DWORD,
+    ) -> Code {
         add_to_set(set, group, Some((fault, update)))
     }
 
     notes "fault domains and update domains are stored, but do not affect placement"
     fn ClusterAddGroupToGroupSetWithDomainsEx(
-        set: HGROUPSET, group: HGROUP, fault: DWORD, update: DWORD, reason: LPCWSTR
+        set: HGROUPSET,
+        group: HGROUP,
+        fault: DWORD,
+        update: DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
         add_to_set(set, group, Some((fault, update)))
@@ -100,7 +112,11 @@ exports! {
         update_dependency(set, Kind::GroupSet, provider, Kind::GroupSet, true)
     }
 
-    fn AddClusterGroupSetDependencyEx(set: HGROUPSET, provider: HGROUPSET, reason: LPCWSTR) -> Code {
+    fn AddClusterGroupSetDependencyEx(
+        set: HGROUPSET,
+        provider: HGROUPSET,
+        reason: LPCWSTR,
+    ) -> Code {
         read_optional_string(reason);
         update_dependency(set, Kind::GroupSet, provider, Kind::GroupSet, true)
     }
@@ -109,7 +125,11 @@ exports! {
         update_dependency(set, Kind::GroupSet, provider, Kind::GroupSet, false)
     }
 
-    fn RemoveClusterGroupSetDependencyEx(set: HGROUPSET, provider: HGROUPSET, reason: LPCWSTR) -> Code {
+    fn RemoveClusterGroupSetDependencyEx(
+        set: HGROUPSET,
+        provider: HGROUPSET,
+        reason: LPCWSTR,
+    ) -> Code {
         read_optional_string(reason);
         update_dependency(set, Kind::GroupSet, provider, Kind::GroupSet, false)
     }
@@ -118,7 +138,11 @@ exports! {
         update_dependency(group, Kind::Group, provider, Kind::GroupSet, true)
     }
 
-    fn AddClusterGroupToGroupSetDependencyEx(group: HGROUP, provider: HGROUPSET, reason: LPCWSTR) -> Code {
+    fn AddClusterGroupToGroupSetDependencyEx(
+        group: HGROUP,
+        provider: HGROUPSET,
+        reason: LPCWSTR,
+    ) -> Code {
         read_optional_string(reason);
         update_dependency(group, Kind::Group, provider, Kind::GroupSet, true)
     }
@@ -127,7 +151,11 @@ exports! {
         update_dependency(group, Kind::Group, provider, Kind::GroupSet, false)
     }
 
-    fn RemoveClusterGroupToGroupSetDependencyEx(group: HGROUP, provider: HGROUPSET, reason: LPCWSTR) -> Code {
+    fn RemoveClusterGroupToGroupSetDependencyEx(
+        group: HGROUP,
+        provider: HGROUPSET,
+        reason: LPCWSTR,
+    ) -> Code {
         read_optional_string(reason);
         update_dependency(group, Kind::Group, provider, Kind::GroupSet, false)
     }
@@ -149,7 +177,11 @@ exports! {
     }
 
     notes "every provider in the expression is required; OR is treated as AND"
-    fn SetClusterGroupSetDependencyExpressionEx(set: HGROUPSET, expression: LPCWSTR, reason: LPCWSTR) -> Code {
+    fn SetClusterGroupSetDependencyExpressionEx(
+        set: HGROUPSET,
+        expression: LPCWSTR,
+        reason: LPCWSTR,
+    ) -> Code {
         read_optional_string(reason);
         set_expression(set, Kind::GroupSet, &read_optional_string(expression))
     }
@@ -160,7 +192,9 @@ exports! {
 
     fn ClusterCreateAffinityRule(cluster: HCLUSTER, name: LPCWSTR, kind: i32) -> Code {
         let rule_type = u32::try_from(kind).map_err(|_| ERROR_INVALID_PARAMETER)?;
-        handles::cluster(cluster)?.execute(Operation::create_affinity_rule(read_string(name)?, rule_type), String::new()).map(drop)
+        handles::cluster(cluster)?
+            .execute(Operation::create_affinity_rule(read_string(name)?, rule_type), String::new())
+            .map(drop)
     }
 
     fn ClusterRemoveAffinityRule(cluster: HCLUSTER, name: LPCWSTR) -> Code {
@@ -195,8 +229,8 @@ fn delete_set(set: HANDLE) -> Result<(), u32> {
 }
 
 fn add_to_set(set: HANDLE, group: HANDLE, domains: Option<(u32, u32)>) -> Result<(), u32> {
-    let (object, group) =
-        (handles::object(set, Kind::GroupSet)?, handles::object(group, Kind::Group)?);
+    let object = handles::object(set, Kind::GroupSet)?;
+    let group = handles::object(group, Kind::Group)?;
     let operation =
         Operation::AddToSet { set: object.to_object()?, group: group.id.to_ref(), domains };
     object.execute(operation, String::new()).map(drop)
@@ -216,8 +250,8 @@ fn update_dependency(
     provider_kind: Kind,
     add: bool,
 ) -> Result<(), u32> {
-    let (object, provider) =
-        (handles::object(dependent, kind)?, handles::object(provider, provider_kind)?);
+    let object = handles::object(dependent, kind)?;
+    let provider = handles::object(provider, provider_kind)?;
     let change = if add { ProviderChange::Add } else { ProviderChange::Remove };
     let operation = Operation::SetProviders {
         dependent: object.to_object()?,

@@ -77,8 +77,7 @@ pub(crate) fn insert(target: HandleTarget) -> HANDLE {
     handle as HANDLE
 }
 
-/// Allocates a handle for a key. A monitor is told, so that it notices a resource that never closes
-/// it.
+/// Allocates a handle for a key. The monitor is notified, so that it can detect leaked keys.
 pub(crate) fn insert_key(key: OpenKey) -> HANDLE {
     let handle = insert(HandleTarget::Key(Arc::new(key)));
     if let Some(monitor) = call_guard::monitor() {
@@ -161,12 +160,13 @@ pub(crate) fn close(handle: HANDLE, kind: Kind) -> Result<bool, u32> {
     Ok(true)
 }
 
-/// Looks up a key handle: one issued by this library or a [`MonitorKey`], for what the monitor
-/// cannot do with it.
+/// Looks up a key handle issued by this library. Also accepts a [`MonitorKey`], for operations that
+/// the monitor does not support.
 pub(crate) fn key(handle: HANDLE) -> Result<Arc<OpenKey>, u32> {
     let Some(MonitorKey { monitor, access, .. }) = MonitorKey::find(handle) else {
         return local_key(handle);
     };
+
     let path = monitor.key_path(handle as usize).map_err(|_| ERROR_INVALID_HANDLE)?;
     let session = if discovery::is_standalone() {
         Arc::new(Session::standalone(*monitor, handle as usize, path.clone()))

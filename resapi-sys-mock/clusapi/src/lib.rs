@@ -91,8 +91,8 @@ pub unsafe extern "system" fn WolfdenBindClusapi(table: *const HostTable) -> u32
     unsafe { call_guard::bind(table) }
 }
 
-/// The table of the monitor that has bound this library; NULL in any other program. With it
-/// `resapi` tells Wolfden's monitor what Windows has no function for.
+/// The table of the monitor that has bound this library; NULL in any other program. `resapi` uses
+/// the table to report information for which Windows has no function.
 #[unsafe(no_mangle)]
 #[allow(non_snake_case)]
 pub extern "system" fn WolfdenHostTable() -> *const HostTable {

@@ -34,7 +34,11 @@ pub(crate) struct MonitorKey {
 impl MonitorKey {
     /// `None` outside a monitor, and for a key of this library.
     pub(crate) fn find(handle: HANDLE) -> Option<MonitorKey> {
-        let monitor = call_guard::monitor().filter(|_| handles::local_key(handle).is_err())?;
+        let monitor = call_guard::monitor()?;
+        if handles::local_key(handle).is_ok() {
+            return None;
+        }
+
         let access = lock_access().get(&(handle as usize)).copied().unwrap_or(u32::MAX);
         Some(MonitorKey { monitor, handle: handle as usize, access })
     }
@@ -45,7 +49,7 @@ impl MonitorKey {
         Ok(opened as HANDLE)
     }
 
-    /// Opens a subkey, creating it if it is missing. The flag says whether it was.
+    /// Opens a subkey, creating it if it is missing. The flag is true if the subkey was created.
     pub(crate) fn create(&self, sub_key: &str, access: u32) -> Result<(HANDLE, bool), u32> {
         match self.open(sub_key, access) {
             Err(ERROR_FILE_NOT_FOUND) => self.check_access(KEY_CREATE_SUB_KEY)?,

@@ -20,7 +20,12 @@ exports! {
         open(cluster, Kind::Network, read_string(name)?)
     }
 
-    fn OpenClusterNetworkEx(cluster: HCLUSTER, name: LPCWSTR, desired: DWORD, granted_access: *mut DWORD) -> Handle {
+    fn OpenClusterNetworkEx(
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        desired: DWORD,
+        granted_access: *mut DWORD,
+    ) -> Handle {
         let (handle, access) = open_ex(cluster, Kind::Network, read_string(name)?, desired)?;
         write_out(granted_access, access);
         Ok(handle)
@@ -59,7 +64,10 @@ exports! {
     }
 
     fn OpenClusterNetInterfaceEx(
-        cluster: HCLUSTER, name: LPCWSTR, desired: DWORD, granted_access: *mut DWORD
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        desired: DWORD,
+        granted_access: *mut DWORD,
     ) -> Handle {
         let (handle, access) = open_ex(cluster, Kind::NetInterface, read_string(name)?, desired)?;
         write_out(granted_access, access);
@@ -81,16 +89,25 @@ exports! {
     }
 
     fn GetClusterNetInterface(
-        cluster: HCLUSTER, node: LPCWSTR, network: LPCWSTR, name: LPWSTR, units: *mut DWORD
+        cluster: HCLUSTER,
+        node: LPCWSTR,
+        network: LPCWSTR,
+        name: LPWSTR,
+        units: *mut DWORD,
     ) -> Code {
         let object = handles::cluster(cluster)?;
         check_non_null(units)?;
         let interfaces = object.session.interfaces(&read_string(node)?, &read_string(network)?)?;
-        write_string(name, units, &interfaces.first().ok_or(ERROR_CLUSTER_NETINTERFACE_NOT_FOUND)?.name)
+        let interface = interfaces.first().ok_or(ERROR_CLUSTER_NETINTERFACE_NOT_FOUND)?;
+        write_string(name, units, &interface.name)
     }
 
     fn GetClusterNetInterfaceEx(
-        cluster: HCLUSTER, node: LPCWSTR, network: LPCWSTR, names: LPWSTR, size: *mut DWORD
+        cluster: HCLUSTER,
+        node: LPCWSTR,
+        network: LPCWSTR,
+        names: LPWSTR,
+        size: *mut DWORD,
     ) -> Code {
         let object = handles::cluster(cluster)?;
         check_non_null(size)?;
@@ -98,6 +115,10 @@ exports! {
         if interfaces.is_empty() {
             return Err(ERROR_CLUSTER_NETINTERFACE_NOT_FOUND);
         }
-        write_value(names.cast(), size, &wide::encode_multi_sz(interfaces.iter().map(|interface| interface.name.as_str())))
+        write_value(
+            names.cast(),
+            size,
+            &wide::encode_multi_sz(interfaces.iter().map(|interface| interface.name.as_str())),
+        )
     }
 }

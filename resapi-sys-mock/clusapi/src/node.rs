@@ -34,6 +34,7 @@ pub(crate) fn open_ex(
     if access == 0 {
         return Err(ERROR_ACCESS_DENIED);
     }
+
     let id = object.find(kind, name)?.id;
     let handle = insert(HandleTarget::Object(Arc::new(OpenObject {
         session: Arc::clone(&object.session),
@@ -58,7 +59,12 @@ exports! {
         open(cluster, Kind::Node, read_string(name)?)
     }
 
-    fn OpenClusterNodeEx(cluster: HCLUSTER, name: LPCWSTR, desired: DWORD, granted_access: *mut DWORD) -> Handle {
+    fn OpenClusterNodeEx(
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        desired: DWORD,
+        granted_access: *mut DWORD,
+    ) -> Handle {
         let (handle, access) = open_ex(cluster, Kind::Node, read_string(name)?, desired)?;
         write_out(granted_access, access);
         Ok(handle)
@@ -99,7 +105,13 @@ exports! {
         pause(node, DrainMode::from_flags(drain != 0, flags), target, String::new())
     }
 
-    fn PauseClusterNodeEx2(node: HNODE, drain: BOOL, flags: DWORD, target: HNODE, reason: LPCWSTR) -> Code {
+    fn PauseClusterNodeEx2(
+        node: HNODE,
+        drain: BOOL,
+        flags: DWORD,
+        target: HNODE,
+        reason: LPCWSTR,
+    ) -> Code {
         pause(node, DrainMode::from_flags(drain != 0, flags), target, read_optional_string(reason))
     }
 
@@ -132,7 +144,12 @@ exports! {
         Ok(())
     }
 
-    fn EvictClusterNodeEx2(node: HNODE, _timeout_ms: DWORD, cleanup: *mut i32, reason: LPCWSTR) -> Code {
+    fn EvictClusterNodeEx2(
+        node: HNODE,
+        _timeout_ms: DWORD,
+        cleanup: *mut i32,
+        reason: LPCWSTR,
+    ) -> Code {
         evict(node, read_optional_string(reason))?;
         write_out(cleanup, 0);
         Ok(())

@@ -44,8 +44,10 @@ fn create(
     if open_object.is_none() && change != INVALID_HANDLE_VALUE {
         return Err(ERROR_INVALID_PARAMETER);
     }
+
     let (handle, port, is_new) = get_or_create_port(change)?;
     let Some(open_object) = open_object else { return Ok(handle) };
+
     for filter in filters {
         let session = Arc::clone(&open_object.session);
         let result = port.register(Registration {
@@ -81,7 +83,9 @@ fn kinds_in_filter(filter: u32) -> Vec<Kind> {
 /// Builds the registration for a key, cluster or object handle.
 fn new_registration(object: HANDLE, key: usize, filter: Filter) -> Result<Registration, u32> {
     let handle = object as usize;
-    if handles::local_key(object).is_ok() || !handles::is_own(object) {
+    // A handle that this library did not issue may be one of the monitor's keys.
+    let is_key = handles::local_key(object).is_ok() || !handles::is_own(object);
+    if is_key {
         let registry_key = handles::key(object)?;
         let with_subtree = match filter {
             Filter::V1(bits) => bits & SUBTREE != 0,
@@ -96,6 +100,7 @@ fn new_registration(object: HANDLE, key: usize, filter: Filter) -> Result<Regist
             subscription,
         });
     }
+
     let register_scope = |open_object: Arc<OpenObject>, scope| Registration {
         session: Arc::clone(&open_object.session),
         handle,
@@ -117,12 +122,21 @@ fn to_v2_filter(filter: &NOTIFY_FILTER_AND_TYPE) -> Filter {
 exports! {
     EXPORTS;
 
-    fn CreateClusterNotifyPort(change: HCHANGE, cluster: HCLUSTER, filter: DWORD, key: usize) -> Handle {
+    fn CreateClusterNotifyPort(
+        change: HCHANGE,
+        cluster: HCLUSTER,
+        filter: DWORD,
+        key: usize,
+    ) -> Handle {
         create(change, cluster, key, vec![Filter::V1(filter)])
     }
 
     fn CreateClusterNotifyPortV2(
-        change: HCHANGE, cluster: HCLUSTER, filters: *const NOTIFY_FILTER_AND_TYPE, count: DWORD, key: usize
+        change: HCHANGE,
+        cluster: HCLUSTER,
+        filters: *const NOTIFY_FILTER_AND_TYPE,
+        count: DWORD,
+        key: usize,
     ) -> Handle {
         let filters = read_array(filters, count)?;
         create(change, cluster, key, filters.iter().map(to_v2_filter).collect())
@@ -131,6 +145,7 @@ exports! {
     fn RegisterClusterNotify(change: HCHANGE, filter: DWORD, object: HANDLE, key: usize) -> Code {
         let port = handles::port(change)?;
         let registration = new_registration(object, key, Filter::V1(filter))?;
+
         // The bits must be those of the object's kind.
         let is_valid = match &registration.subscription.scope {
             Scope::Key(..) => filter & REGISTRY_BITS != 0,
@@ -140,12 +155,19 @@ exports! {
         if !is_valid {
             return Err(ERROR_INVALID_PARAMETER);
         }
+
         port.register(registration)
     }
 
-    fn RegisterClusterNotifyV2(change: HCHANGE, filter: NOTIFY_FILTER_AND_TYPE, object: HANDLE, key: usize) -> Code {
+    fn RegisterClusterNotifyV2(
+        change: HCHANGE,
+        filter: NOTIFY_FILTER_AND_TYPE,
+        object: HANDLE,
+        key: usize,
+    ) -> Code {
         let port = handles::port(change)?;
         let registration = new_registration(object, key, to_v2_filter(&filter))?;
+
         let is_valid = match &registration.subscription.scope {
             Scope::Key(..) => filter.dwObjectType == object_type::REGISTRY,
             Scope::Object(_) | Scope::All => filter.dwObjectType != object_type::REGISTRY,
@@ -153,11 +175,16 @@ exports! {
         if !is_valid || filter.FilterFlags == 0 {
             return Err(ERROR_INVALID_PARAMETER);
         }
+
         port.register(registration)
     }
 
     fn RegisterClusterResourceTypeNotifyV2(
-        change: HCHANGE, cluster: HCLUSTER, flags: i64, name: LPCWSTR, key: usize
+        change: HCHANGE,
+        cluster: HCLUSTER,
+        flags: i64,
+        name: LPCWSTR,
+        key: usize,
     ) -> Code {
         let port = handles::port(change)?;
         let open_object = handles::cluster(cluster)?;
@@ -165,21 +192,31 @@ exports! {
         if flags == 0 {
             return Err(ERROR_INVALID_PARAMETER);
         }
+
         port.register(Registration {
             session: Arc::clone(&open_object.session),
             handle: cluster as usize,
             key,
-            subscription: Subscription { filter: Filter::V2 { object_type: object_type::RESOURCE_TYPE, flags: flags as u64 }, scope: Scope::Object(id) },
+            subscription: Subscription {
+                filter: Filter::V2 { object_type: object_type::RESOURCE_TYPE, flags: flags as u64 },
+                scope: Scope::Object(id),
+            },
         })
     }
 
     notes "a pending state is not reported again when its checkpoint moves"
     fn GetClusterNotify(
-        change: HCHANGE, key: *mut usize, filter: *mut DWORD, name: LPWSTR, units: *mut DWORD, wait_ms: DWORD
+        change: HCHANGE,
+        key: *mut usize,
+        filter: *mut DWORD,
+        name: LPWSTR,
+        units: *mut DWORD,
+        wait_ms: DWORD,
     ) -> Code {
         let port = handles::port(change)?;
         check_non_null(key)?;
         check_non_null(filter)?;
+
         port.wait_for_event(wait_ms, |queued| {
             write_string(name, units, &queued.event.name)?;
             write_out(key, queued.key);
@@ -190,12 +227,24 @@ exports! {
 
     notes "a pending state is not reported again when its checkpoint moves"
     fn GetClusterNotifyV2(
-        change: HCHANGE, key: *mut usize, filter: *mut NOTIFY_FILTER_AND_TYPE, buffer: *mut u8, size: *mut DWORD,
-        object_id: LPWSTR, object_units: *mut DWORD, parent_id: LPWSTR, parent_units: *mut DWORD, name: LPWSTR,
-        name_units: *mut DWORD, type_name: LPWSTR, type_units: *mut DWORD, wait_ms: DWORD
+        change: HCHANGE,
+        key: *mut usize,
+        filter: *mut NOTIFY_FILTER_AND_TYPE,
+        buffer: *mut u8,
+        size: *mut DWORD,
+        object_id: LPWSTR,
+        object_units: *mut DWORD,
+        parent_id: LPWSTR,
+        parent_units: *mut DWORD,
+        name: LPWSTR,
+        name_units: *mut DWORD,
+        type_name: LPWSTR,
+        type_units: *mut DWORD,
+        wait_ms: DWORD,
     ) -> Code {
         let port = handles::port(change)?;
         check_non_null(key)?;
+
         port.wait_for_event(wait_ms, |queued| {
             let event = &queued.event;
             // Report every size, whichever buffer is too small.
@@ -207,8 +256,15 @@ exports! {
                 write_string(type_name, type_units, &event.type_name),
             ];
             written.into_iter().collect::<Result<(), u32>>()?;
+
             write_out(key, queued.key);
-            write_out(filter, NOTIFY_FILTER_AND_TYPE { dwObjectType: event.object_type, FilterFlags: event.flags as i64 });
+            write_out(
+                filter,
+                NOTIFY_FILTER_AND_TYPE {
+                    dwObjectType: event.object_type,
+                    FilterFlags: event.flags as i64,
+                },
+            );
             Ok(())
         })
     }

@@ -120,11 +120,13 @@ impl Port {
     ) -> Result<R, u32> {
         let deadline = (wait_ms != INFINITE)
             .then(|| Instant::now() + Duration::from_millis(u64::from(wait_ms)));
+
         let mut inner = lock(&self.inner);
         loop {
             if inner.is_closed {
                 return Err(ERROR_INVALID_HANDLE);
             }
+
             if let Some(queued) = inner.queue.front() {
                 let result = consume(queued);
                 if !matches!(result, Err(ERROR_MORE_DATA)) {
@@ -133,6 +135,7 @@ impl Port {
                 }
                 return result;
             }
+
             inner = match deadline {
                 None => self.ready.wait(inner).unwrap_or_else(PoisonError::into_inner),
                 Some(deadline) => {
@@ -183,6 +186,7 @@ impl Port {
                 Some((registration.key, registration.subscription.filter_event(event)?))
             })
             .collect();
+
         for (key, event) in matches {
             self.push(&mut inner, QueuedEvent { key, event });
         }
@@ -198,6 +202,7 @@ impl Port {
             .partition(|registration: &Registration| registration.handle == handle);
         inner.registrations = remaining;
         let closed: Vec<Registration> = closed;
+
         for registration in closed {
             let Some(event) = registration.handle_close_event() else { continue };
             self.push(&mut inner, QueuedEvent { key: registration.key, event });
@@ -224,7 +229,6 @@ impl Registration {
                         abi::CLUSTER_CHANGE_NETINTERFACE_HANDLE_CLOSE_V2
                     }
                     object_type::REGISTRY => abi::CLUSTER_CHANGE_REGISTRY_HANDLE_CLOSE_V2,
-
                     _ => 0,
                 };
                 (flags & bit != 0).then_some(Event { object_type: type_id, flags: bit, ..empty })
@@ -254,9 +258,11 @@ fn watch(session: &Arc<Session>) -> Result<(), u32> {
     if watched.iter().filter_map(Weak::upgrade).any(|other| Arc::ptr_eq(&other, session)) {
         return Ok(());
     }
+
     let last = poll_events(session, None)?.last;
     let session = Arc::clone(session);
     watched.push(Arc::downgrade(&session));
+
     let builder = std::thread::Builder::new().name("clusapi-notify".into());
     builder
         .spawn(move || run_watcher(&session, last))
@@ -284,16 +290,18 @@ fn run_watcher(session: &Arc<Session>, start_after: u64) {
                 if batch.has_gap && last.is_some() {
                     broadcast(session, &cluster_event((0, LOST_NOTIFICATIONS)));
                 }
+
                 last = Some(batch.last);
                 for entry in batch.items {
-                    entry.events.iter().for_each(|event| broadcast(session, event));
+                    for event in &entry.events {
+                        broadcast(session, event);
+                    }
                     if !entry.keys.is_empty() {
-                        let is_same_session =
-                            |port: &Arc<BatchPort>| Arc::ptr_eq(&port.key.session, session);
-                        batch_ports()
-                            .into_iter()
-                            .filter(is_same_session)
-                            .for_each(|port| port.enqueue(&entry.keys));
+                        for port in batch_ports() {
+                            if Arc::ptr_eq(&port.key.session, session) {
+                                port.enqueue(&entry.keys);
+                            }
+                        }
                     }
                 }
             }
@@ -307,6 +315,7 @@ fn run_watcher(session: &Arc<Session>, start_after: u64) {
             }
         }
     }
+
     lock(&WATCHED)
         .retain(|other| !other.upgrade().is_some_and(|other| Arc::ptr_eq(&other, session)));
 }
@@ -317,15 +326,17 @@ fn has_subscribers(session: &Arc<Session>) -> bool {
         let inner = lock(&port.inner);
         inner.registrations.iter().any(|registration| Arc::ptr_eq(&registration.session, session))
     };
-    // The thread starts before the registration is added, so check again after a delay.
-    if ports().iter().any(is_subscribed)
-        || batch_ports().iter().any(|port| Arc::ptr_eq(&port.key.session, session))
-    {
+    let has_port = || {
+        ports().iter().any(is_subscribed)
+            || batch_ports().iter().any(|port| Arc::ptr_eq(&port.key.session, session))
+    };
+    if has_port() {
         return true;
     }
+
+    // The thread starts before the registration is added, so check again after a delay.
     std::thread::sleep(RETRY_INTERVAL);
-    ports().iter().any(is_subscribed)
-        || batch_ports().iter().any(|port| Arc::ptr_eq(&port.key.session, session))
+    has_port()
 }
 
 fn broadcast(session: &Arc<Session>, event: &Event) {

@@ -21,6 +21,7 @@ pub(crate) const KEY_SET_VALUE: u32 = 2;
 pub(crate) const KEY_CREATE_SUB_KEY: u32 = 4;
 pub(crate) const KEY_ENUMERATE_SUB_KEYS: u32 = 8;
 const GENERIC_WRITE: u32 = 0x4000_0000;
+
 /// Applies registry commands atomically.
 pub(crate) fn apply_commands(
     session: &Session,
@@ -141,7 +142,9 @@ exports! {
             write_out(result, key.open(&read_string(sub_key)?, access)?);
             return Ok(());
         }
-        let (key, sub_key) = (handles::key(key)?, read_string(sub_key)?);
+
+        let key = handles::key(key)?;
+        let sub_key = read_string(sub_key)?;
         check_non_null(result)?;
         let path = key.subkey_path(&sub_key)?;
         read_key(&key.session, path.clone())?;
@@ -150,8 +153,13 @@ exports! {
     }
 
     fn ClusterRegCreateKey(
-        key: HKEY, sub_key: LPCWSTR, options: DWORD, access: REGSAM, _security: *const core::ffi::c_void,
-        result: *mut HKEY, disposition: *mut DWORD
+        key: HKEY,
+        sub_key: LPCWSTR,
+        options: DWORD,
+        access: REGSAM,
+        _security: *const core::ffi::c_void,
+        result: *mut HKEY,
+        disposition: *mut DWORD,
     ) -> Long {
         let (opened, is_new) = create_key(key, read_string(sub_key)?, options, access, result)?;
         write_out(result, opened);
@@ -160,8 +168,14 @@ exports! {
     }
 
     fn ClusterRegCreateKeyEx(
-        key: HKEY, sub_key: LPCWSTR, options: DWORD, access: REGSAM, _security: *const core::ffi::c_void,
-        result: *mut HKEY, disposition: *mut DWORD, reason: LPCWSTR
+        key: HKEY,
+        sub_key: LPCWSTR,
+        options: DWORD,
+        access: REGSAM,
+        _security: *const core::ffi::c_void,
+        result: *mut HKEY,
+        disposition: *mut DWORD,
+        reason: LPCWSTR,
     ) -> Long {
         read_optional_string(reason);
         let (opened, is_new) = create_key(key, read_string(sub_key)?, options, access, result)?;
@@ -183,27 +197,48 @@ exports! {
         delete_key(key, read_string(sub_key)?)
     }
 
-    fn ClusterRegEnumKey(key: HKEY, index: DWORD, name: LPWSTR, units: *mut DWORD, last_write: *mut FILETIME) -> Long {
+    fn ClusterRegEnumKey(
+        key: HKEY,
+        index: DWORD,
+        name: LPWSTR,
+        units: *mut DWORD,
+        last_write: *mut FILETIME,
+    ) -> Long {
         // The monitor does not know when a key was written.
-        if let Some(key) = MonitorKey::find(key).filter(|_| last_write.is_null()) {
+        if let Some(key) = MonitorKey::find(key)
+            && last_write.is_null()
+        {
             check_non_null(units)?;
             return write_string(name, units, &key.subkey_at(index)?);
         }
+
         let key = handles::key(key)?;
         key.check_access(KEY_ENUMERATE_SUB_KEYS)?;
         check_non_null(units)?;
+
         let contents = key.read()?;
         let (sub, ticks) = contents.subkeys.get(index as usize).ok_or(ERROR_NO_MORE_ITEMS)?;
         write_out(last_write, FILETIME::from(*ticks));
         write_string(name, units, sub)
     }
 
-    fn ClusterRegSetValue(key: HKEY, name: LPCWSTR, kind: DWORD, data: *const u8, size: DWORD) -> Code {
+    fn ClusterRegSetValue(
+        key: HKEY,
+        name: LPCWSTR,
+        kind: DWORD,
+        data: *const u8,
+        size: DWORD,
+    ) -> Code {
         set_value(key, read_optional_string(name), kind, read_bytes(data, size)?)
     }
 
     fn ClusterRegSetValueEx(
-        key: HKEY, name: LPCWSTR, kind: DWORD, data: *const u8, size: DWORD, reason: LPCWSTR
+        key: HKEY,
+        name: LPCWSTR,
+        kind: DWORD,
+        data: *const u8,
+        size: DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
         set_value(key, read_optional_string(name), kind, read_bytes(data, size)?)
@@ -218,14 +253,26 @@ exports! {
         delete_value(key, read_optional_string(name))
     }
 
-    fn ClusterRegQueryValue(key: HKEY, name: LPCWSTR, kind: *mut DWORD, data: *mut u8, size: *mut DWORD) -> Long {
+    fn ClusterRegQueryValue(
+        key: HKEY,
+        name: LPCWSTR,
+        kind: *mut DWORD,
+        data: *mut u8,
+        size: *mut DWORD,
+    ) -> Long {
         let value = query_value(key, read_optional_string(name))?;
         write_out(kind, value.kind);
         write_value(data, size, &value.bytes)
     }
 
     fn ClusterRegEnumValue(
-        key: HKEY, index: DWORD, name: LPWSTR, units: *mut DWORD, kind: *mut DWORD, data: *mut u8, size: *mut DWORD
+        key: HKEY,
+        index: DWORD,
+        name: LPWSTR,
+        units: *mut DWORD,
+        kind: *mut DWORD,
+        data: *mut u8,
+        size: *mut DWORD,
     ) -> Code {
         let (entry, value) = value_at(key, index, units)?;
         write_out(kind, value.kind);
@@ -236,18 +283,34 @@ exports! {
     }
 
     fn ClusterRegQueryInfoKey(
-        key: HKEY, subkeys: *mut DWORD, max_subkey: *mut DWORD, values: *mut DWORD, max_name: *mut DWORD,
-        max_value: *mut DWORD, security: *mut DWORD, last_write: *mut FILETIME
+        key: HKEY,
+        subkeys: *mut DWORD,
+        max_subkey: *mut DWORD,
+        values: *mut DWORD,
+        max_name: *mut DWORD,
+        max_value: *mut DWORD,
+        security: *mut DWORD,
+        last_write: *mut FILETIME,
     ) -> Long {
         let key = handles::key(key)?;
         key.check_access(KEY_QUERY_VALUE)?;
         let contents = key.read()?;
+
         let utf16_len = |text: &str| text.encode_utf16().count() as u32;
         write_out(subkeys, contents.subkeys.len() as u32);
-        write_out(max_subkey, contents.subkeys.iter().map(|(name, _)| utf16_len(name)).max().unwrap_or(0));
+        write_out(
+            max_subkey,
+            contents.subkeys.iter().map(|(name, _)| utf16_len(name)).max().unwrap_or(0),
+        );
         write_out(values, contents.values.len() as u32);
-        write_out(max_name, contents.values.iter().map(|(name, _)| utf16_len(name)).max().unwrap_or(0));
-        write_out(max_value, contents.values.iter().map(|(_, value)| value.bytes.len() as u32).max().unwrap_or(0));
+        write_out(
+            max_name,
+            contents.values.iter().map(|(name, _)| utf16_len(name)).max().unwrap_or(0),
+        );
+        write_out(
+            max_value,
+            contents.values.iter().map(|(_, value)| value.bytes.len() as u32).max().unwrap_or(0),
+        );
         if !security.is_null() {
             write_out(security, key.session.key_security(&key.path)?.len() as u32);
         }
@@ -256,9 +319,15 @@ exports! {
     }
 
     notes "security descriptors are stored but not enforced"
-    fn ClusterRegGetKeySecurity(key: HKEY, _wanted: DWORD, target: *mut core::ffi::c_void, size: *mut DWORD) -> Long {
+    fn ClusterRegGetKeySecurity(
+        key: HKEY,
+        _wanted: DWORD,
+        target: *mut core::ffi::c_void,
+        size: *mut DWORD,
+    ) -> Long {
         let key = handles::key(key)?;
         check_non_null(size)?;
+
         let descriptor = key.session.key_security(&key.path)?;
         let capacity = read_in(size)?;
         write_out(size, descriptor.len() as u32);
@@ -266,18 +335,26 @@ exports! {
             // RegGetKeySecurity returns 122 rather than 234, and so does the cluster registry.
             return Err(ERROR_INSUFFICIENT_BUFFER);
         }
+
         std::ptr::copy_nonoverlapping(descriptor.as_ptr(), target.cast::<u8>(), descriptor.len());
         Ok(())
     }
 
     notes "security descriptors are stored but not enforced"
-    fn ClusterRegSetKeySecurity(key: HKEY, _given: DWORD, descriptor: *const core::ffi::c_void) -> Long {
+    fn ClusterRegSetKeySecurity(
+        key: HKEY,
+        _given: DWORD,
+        descriptor: *const core::ffi::c_void,
+    ) -> Long {
         set_security(key, descriptor)
     }
 
     notes "security descriptors are stored but not enforced"
     fn ClusterRegSetKeySecurityEx(
-        key: HKEY, _given: DWORD, descriptor: *const core::ffi::c_void, reason: LPCWSTR
+        key: HKEY,
+        _given: DWORD,
+        descriptor: *const core::ffi::c_void,
+        reason: LPCWSTR,
     ) -> Long {
         read_optional_string(reason);
         set_security(key, descriptor)
@@ -296,9 +373,12 @@ fn create_key(
         // Keys of the cluster are never volatile.
         if options == 0 { Ok(()) } else { Err(ERROR_INVALID_PARAMETER) }
     };
+
     if let Some(key) = MonitorKey::find(key) {
-        return check_arguments().and_then(|()| key.create(&sub_key, access));
+        check_arguments()?;
+        return key.create(&sub_key, access);
     }
+
     let key = handles::key(key)?;
     check_arguments()?;
     let path = key.subkey_path(&sub_key)?;
@@ -307,6 +387,7 @@ fn create_key(
         Err(ERROR_FILE_NOT_FOUND) => {}
         Err(code) => return Err(code),
     }
+
     key.check_access(KEY_CREATE_SUB_KEY)?;
     apply_commands(
         &key.session,
@@ -344,7 +425,8 @@ fn query_value(key: HANDLE, name: String) -> Result<RegValue, u32> {
 /// `units` is only checked: it is where the caller wants the length of the name.
 fn value_at(key: HANDLE, index: u32, units: *mut DWORD) -> Result<(String, RegValue), u32> {
     if let Some(key) = MonitorKey::find(key) {
-        return check_non_null(units).and_then(|()| key.value_at(index));
+        check_non_null(units)?;
+        return key.value_at(index);
     }
     let key = handles::key(key)?;
     key.check_access(KEY_QUERY_VALUE)?;
@@ -394,6 +476,7 @@ unsafe fn read_security_descriptor(descriptor: *const u8) -> Result<Vec<u8>, u32
     const HEADER_BYTES: u32 = 20;
     const SELF_RELATIVE: u16 = 0x8000;
     const MAX_BYTES: u32 = 0x1_0000;
+
     // SAFETY: every descriptor has this header.
     let header = unsafe { read_bytes(descriptor, HEADER_BYTES) }?;
     let read_u32 = |offset: usize| {
@@ -404,11 +487,15 @@ unsafe fn read_security_descriptor(descriptor: *const u8) -> Result<Vec<u8>, u32
             header[offset + 3],
         ])
     };
-    let (revision, control) = (header[0], u16::from_le_bytes([header[2], header[3]]));
+
+    let revision = header[0];
+    let control = u16::from_le_bytes([header[2], header[3]]);
     if revision != 1 || control & SELF_RELATIVE == 0 {
         return Err(ERROR_INVALID_SECURITY_DESCR);
     }
+
     let mut end = HEADER_BYTES;
+    // The header holds the offsets of the owner SID, the group SID, the SACL and the DACL.
     for (offset, is_acl) in [(4, false), (8, false), (12, true), (16, true)] {
         let start = read_u32(offset);
         if start == 0 {
@@ -417,15 +504,18 @@ unsafe fn read_security_descriptor(descriptor: *const u8) -> Result<Vec<u8>, u32
         if !(HEADER_BYTES..=MAX_BYTES).contains(&start) {
             return Err(ERROR_INVALID_SECURITY_DESCR);
         }
+
         // SAFETY: an offset of a whole descriptor; both parts begin with at least four bytes.
         let part = unsafe { read_bytes(descriptor.add(start as usize), 4) }?;
         let length = if is_acl {
             u32::from(u16::from_le_bytes([part[2], part[3]]))
         } else {
+            // A SID has 8 fixed bytes, and 4 for each subauthority.
             8 + 4 * u32::from(part[1])
         };
         end = end.max(start + length);
     }
+
     if end > MAX_BYTES {
         return Err(ERROR_INVALID_SECURITY_DESCR);
     }

@@ -82,6 +82,7 @@ impl BatchPort {
         if entries.is_empty() {
             return;
         }
+
         let mut queue = self.queue.lock().unwrap_or_else(PoisonError::into_inner);
         if queue.pending.len() < MAX_NOTIFICATIONS {
             queue.pending.push_back(entries);
@@ -135,12 +136,18 @@ exports! {
         let key = handles::key(key)?;
         check_non_null(result)?;
         key.check_access(KEY_SET_VALUE)?;
-        write_out(result, insert(HandleTarget::Batch(Arc::new(Mutex::new(Batch { key, commands: Vec::new() })))));
+        let batch = Batch { key, commands: Vec::new() };
+        write_out(result, insert(HandleTarget::Batch(Arc::new(Mutex::new(batch)))));
         Ok(())
     }
 
     fn ClusterRegBatchAddCommand(
-        batch: HREGBATCH, command_id: i32, name: LPCWSTR, options: DWORD, data: *const core::ffi::c_void, size: DWORD
+        batch: HREGBATCH,
+        command_id: i32,
+        name: LPCWSTR,
+        options: DWORD,
+        data: *const core::ffi::c_void,
+        size: DWORD,
     ) -> Long {
         let batch = handles::batch(batch)?;
         let command_id = command_id as u32;
@@ -150,20 +157,25 @@ exports! {
             | CLUSREG_CONDITION_IS_NOT_EQUAL
             | CLUSREG_CONDITION_IS_GREATER_THAN
             | CLUSREG_CONDITION_IS_LESS_THAN => (true, false),
-            CLUSREG_CREATE_KEY | CLUSREG_DELETE_KEY | CLUSREG_CONDITION_KEY_EXISTS | CLUSREG_CONDITION_KEY_NOT_EXISTS => {
-                (false, true)
+            CLUSREG_CREATE_KEY
+            | CLUSREG_DELETE_KEY
+            | CLUSREG_CONDITION_KEY_EXISTS
+            | CLUSREG_CONDITION_KEY_NOT_EXISTS => (false, true),
+            CLUSREG_DELETE_VALUE | CLUSREG_CONDITION_EXISTS | CLUSREG_CONDITION_NOT_EXISTS => {
+                (false, false)
             }
-            CLUSREG_DELETE_VALUE | CLUSREG_CONDITION_EXISTS | CLUSREG_CONDITION_NOT_EXISTS => (false, false),
             _ => return Err(ERROR_INVALID_PARAMETER),
         };
         if needs_name && name.is_null() {
             return Err(ERROR_INVALID_PARAMETER);
         }
+
         let value = if has_value {
             RegValue { kind: options, bytes: read_bytes(data.cast(), size)?.to_vec() }
         } else {
             empty_value()
         };
+
         let mut batch = batch.lock().unwrap_or_else(PoisonError::into_inner);
         if batch.commands.len() >= MAX_COMMANDS {
             return Err(ERROR_NOT_ENOUGH_MEMORY);
@@ -184,11 +196,16 @@ exports! {
         let key = handles::key(key)?;
         check_non_null(result)?;
         key.check_access(KEY_QUERY_VALUE)?;
-        write_out(result, insert(HandleTarget::ReadBatch(Arc::new(Mutex::new(ReadBatch { key, reads: Vec::new() })))));
+        let batch = ReadBatch { key, reads: Vec::new() };
+        write_out(result, insert(HandleTarget::ReadBatch(Arc::new(Mutex::new(batch)))));
         Ok(())
     }
 
-    fn ClusterRegReadBatchAddCommand(batch: HREGREADBATCH, sub_key: LPCWSTR, value: LPCWSTR) -> Long {
+    fn ClusterRegReadBatchAddCommand(
+        batch: HREGREADBATCH,
+        sub_key: LPCWSTR,
+        value: LPCWSTR,
+    ) -> Long {
         let batch = handles::read_batch(batch)?;
         let sub_key = read_string(sub_key)?;
         let mut batch = batch.lock().unwrap_or_else(PoisonError::into_inner);
@@ -203,24 +220,33 @@ exports! {
         execute_read_batch(batch, reply)
     }
 
-    fn ClusterRegCloseReadBatchEx(batch: HREGREADBATCH, _flags: DWORD, reply: *mut HREGREADBATCHREPLY) -> Long {
+    fn ClusterRegCloseReadBatchEx(
+        batch: HREGREADBATCH,
+        _flags: DWORD,
+        reply: *mut HREGREADBATCHREPLY,
+    ) -> Long {
         execute_read_batch(batch, reply)
     }
 
     fn ClusterRegReadBatchReplyNextCommand(
-        reply: HREGREADBATCHREPLY, target: *mut CLUSTER_READ_BATCH_COMMAND
+        reply: HREGREADBATCHREPLY,
+        target: *mut CLUSTER_READ_BATCH_COMMAND,
     ) -> Long {
         let reply = handles::reply(reply)?;
         check_non_null(target)?;
         let entry = next_entry(&reply.entries, &reply.cursor)?;
-        write_out(target, CLUSTER_READ_BATCH_COMMAND {
-            Command: entry.command as i32,
-            dwOptions: entry.kind,
-            wzSubkeyName: entry.name.as_ptr(),
-            wzValueName: entry.value.as_ref().map_or(std::ptr::null(), |value| value.as_ptr()),
-            lpData: data_ptr(entry),
-            cbData: entry.bytes.len() as u32,
-        });
+
+        write_out(
+            target,
+            CLUSTER_READ_BATCH_COMMAND {
+                Command: entry.command as i32,
+                dwOptions: entry.kind,
+                wzSubkeyName: entry.name.as_ptr(),
+                wzValueName: entry.value.as_ref().map_or(std::ptr::null(), |value| value.as_ptr()),
+                lpData: data_ptr(entry),
+                cbData: entry.bytes.len() as u32,
+            },
+        );
         Ok(())
     }
 
@@ -231,31 +257,43 @@ exports! {
     fn ClusterRegCreateBatchNotifyPort(key: HKEY, result: *mut HREGBATCHPORT) -> Long {
         let key = handles::key(key)?;
         check_non_null(result)?;
-        let batch_port = Arc::new(BatchPort { key, queue: Mutex::default(), ready: Condvar::new() });
+        let batch_port =
+            Arc::new(BatchPort { key, queue: Mutex::default(), ready: Condvar::new() });
         notify_port::watch_keys(&batch_port)?;
         write_out(result, insert(HandleTarget::BatchPort(batch_port)));
         Ok(())
     }
 
-    fn ClusterRegGetBatchNotification(port: HREGBATCHPORT, result: *mut HREGBATCHNOTIFICATION) -> Long {
+    fn ClusterRegGetBatchNotification(
+        port: HREGBATCHPORT,
+        result: *mut HREGBATCHNOTIFICATION,
+    ) -> Long {
         let port = handles::batch_port(port)?;
         check_non_null(result)?;
         let entries = port.wait()?;
-        write_out(result, insert(HandleTarget::Notification(Arc::new(Notification { entries, cursor: Mutex::new(0) }))));
+        let notification = Notification { entries, cursor: Mutex::new(0) };
+        write_out(result, insert(HandleTarget::Notification(Arc::new(notification))));
         Ok(())
     }
 
-    fn ClusterRegBatchReadCommand(notification: HREGBATCHNOTIFICATION, target: *mut CLUSTER_BATCH_COMMAND) -> Long {
+    fn ClusterRegBatchReadCommand(
+        notification: HREGBATCHNOTIFICATION,
+        target: *mut CLUSTER_BATCH_COMMAND,
+    ) -> Long {
         let notification = handles::notification(notification)?;
         check_non_null(target)?;
         let entry = next_entry(&notification.entries, &notification.cursor)?;
-        write_out(target, CLUSTER_BATCH_COMMAND {
-            Command: entry.command as i32,
-            dwOptions: entry.kind,
-            wzName: entry.name.as_ptr(),
-            lpData: data_ptr(entry),
-            cbData: entry.bytes.len() as u32,
-        });
+
+        write_out(
+            target,
+            CLUSTER_BATCH_COMMAND {
+                Command: entry.command as i32,
+                dwOptions: entry.kind,
+                wzName: entry.name.as_ptr(),
+                lpData: data_ptr(entry),
+                cbData: entry.bytes.len() as u32,
+            },
+        );
         Ok(())
     }
 
@@ -272,7 +310,7 @@ exports! {
 /// Commits or discards a batch. The handle is closed either way.
 ///
 /// # Safety
-/// `failed` is NULL or writable.
+/// `failed_index` is NULL or writable.
 unsafe fn close_batch(batch: HANDLE, commit: bool, failed_index: *mut i32) -> Result<(), u32> {
     let batch = handles::close_batch(batch)?;
     let mut batch = batch.lock().unwrap_or_else(PoisonError::into_inner);
@@ -282,6 +320,7 @@ unsafe fn close_batch(batch: HANDLE, commit: bool, failed_index: *mut i32) -> Re
     if !commit || commands.is_empty() {
         return Ok(());
     }
+
     batch.key.session.apply_registry_batch(batch.key.path.clone(), commands).map_err(
         |(index, code)| {
             // SAFETY: the caller's promise.
@@ -299,6 +338,7 @@ unsafe fn execute_read_batch(batch: HANDLE, reply: *mut HANDLE) -> Result<(), u3
     check_non_null(reply)?;
     let batch = handles::close_read_batch(batch)?;
     let batch = batch.lock().unwrap_or_else(PoisonError::into_inner);
+
     let mut reads = Vec::new();
     for (sub_key, value) in &batch.reads {
         reads.push((batch.key.subkey_path(sub_key)?, value.clone()));
@@ -306,6 +346,7 @@ unsafe fn execute_read_batch(batch: HANDLE, reply: *mut HANDLE) -> Result<(), u3
     let Response::Values(result) = batch.key.session.request(&Request::ReadMany(reads))? else {
         return Err(RPC_S_CALL_FAILED);
     };
+
     let entries = batch.reads.iter().zip(result).map(|((sub_key, value), result)| {
         let (command, kind, bytes) = match result {
             Ok(Some(result)) => (CLUSREG_READ_VALUE, result.kind, result.bytes),
@@ -320,6 +361,7 @@ unsafe fn execute_read_batch(batch: HANDLE, reply: *mut HANDLE) -> Result<(), u3
             bytes,
         }
     });
+
     let batch_reply = ReadBatchReply { entries: entries.collect(), cursor: Mutex::new(0) };
     // SAFETY: the caller's promise.
     unsafe { write_out(reply, insert(HandleTarget::Reply(Arc::new(batch_reply)))) };

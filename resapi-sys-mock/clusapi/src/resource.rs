@@ -22,21 +22,41 @@ const MAX_LEVELS: usize = 100;
 exports! {
     EXPORTS;
 
-    fn CreateClusterResource(group: HGROUP, name: LPCWSTR, type_name: LPCWSTR, flags: DWORD) -> Handle {
+    fn CreateClusterResource(
+        group: HGROUP,
+        name: LPCWSTR,
+        type_name: LPCWSTR,
+        flags: DWORD,
+    ) -> Handle {
         create(group, read_string(name)?, read_string(type_name)?, flags, String::new())
     }
 
     fn CreateClusterResourceEx(
-        group: HGROUP, name: LPCWSTR, type_name: LPCWSTR, flags: DWORD, reason: LPCWSTR
+        group: HGROUP,
+        name: LPCWSTR,
+        type_name: LPCWSTR,
+        flags: DWORD,
+        reason: LPCWSTR,
     ) -> Handle {
-        create(group, read_string(name)?, read_string(type_name)?, flags, read_optional_string(reason))
+        create(
+            group,
+            read_string(name)?,
+            read_string(type_name)?,
+            flags,
+            read_optional_string(reason),
+        )
     }
 
     fn OpenClusterResource(cluster: HCLUSTER, name: LPCWSTR) -> Handle {
         open(cluster, Kind::Resource, read_string(name)?)
     }
 
-    fn OpenClusterResourceEx(cluster: HCLUSTER, name: LPCWSTR, desired: DWORD, granted_access: *mut DWORD) -> Handle {
+    fn OpenClusterResourceEx(
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        desired: DWORD,
+        granted_access: *mut DWORD,
+    ) -> Handle {
         let (handle, access) = open_ex(cluster, Kind::Resource, read_string(name)?, desired)?;
         write_out(granted_access, access);
         Ok(handle)
@@ -51,7 +71,11 @@ exports! {
     }
 
     fn GetClusterResourceState(
-        resource: HRESOURCE, node: LPWSTR, node_units: *mut DWORD, group: LPWSTR, group_units: *mut DWORD
+        resource: HRESOURCE,
+        node: LPWSTR,
+        node_units: *mut DWORD,
+        group: LPWSTR,
+        group_units: *mut DWORD,
     ) -> State {
         let info = handles::object(resource, Kind::Resource)?.fetch()?;
         // Report both lengths, whichever buffer is too small.
@@ -74,13 +98,22 @@ exports! {
     }
 
     notes "all flags except IGNORE_RESOURCE_STATUS are ignored"
-    fn OnlineClusterResourceEx(resource: HRESOURCE, flags: DWORD, input: *const u8, size: DWORD) -> Code {
+    fn OnlineClusterResourceEx(
+        resource: HRESOURCE,
+        flags: DWORD,
+        input: *const u8,
+        size: DWORD,
+    ) -> Code {
         online(resource, flags, read_bytes(input, size)?, String::new())
     }
 
     notes "all flags except IGNORE_RESOURCE_STATUS are ignored"
     fn OnlineClusterResourceEx2(
-        resource: HRESOURCE, flags: DWORD, input: *const u8, size: DWORD, reason: LPCWSTR
+        resource: HRESOURCE,
+        flags: DWORD,
+        input: *const u8,
+        size: DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         online(resource, flags, read_bytes(input, size)?, read_optional_string(reason))
     }
@@ -90,19 +123,32 @@ exports! {
     }
 
     notes "DO_NOT_UPDATE_PERSISTENT_STATE is only passed on to the libraries"
-    fn OfflineClusterResourceEx(resource: HRESOURCE, flags: DWORD, input: *const u8, size: DWORD) -> Code {
+    fn OfflineClusterResourceEx(
+        resource: HRESOURCE,
+        flags: DWORD,
+        input: *const u8,
+        size: DWORD,
+    ) -> Code {
         offline(resource, flags, read_bytes(input, size)?, String::new())
     }
 
     notes "DO_NOT_UPDATE_PERSISTENT_STATE is only passed on to the libraries"
     fn OfflineClusterResourceEx2(
-        resource: HRESOURCE, flags: DWORD, input: *const u8, size: DWORD, reason: LPCWSTR
+        resource: HRESOURCE,
+        flags: DWORD,
+        input: *const u8,
+        size: DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         offline(resource, flags, read_bytes(input, size)?, read_optional_string(reason))
     }
 
     fn AddResourceToClusterSharedVolumes(resource: HRESOURCE) -> Code {
-        execute_on_resource(resource, |resource| Operation::ShareDisk { resource, volume: None }, String::new())
+        execute_on_resource(
+            resource,
+            |resource| Operation::ShareDisk { resource, volume: None },
+            String::new(),
+        )
     }
 
     fn RemoveResourceFromClusterSharedVolumes(resource: HRESOURCE) -> Code {
@@ -117,11 +163,19 @@ exports! {
     }
 
     fn FailClusterResource(resource: HRESOURCE) -> Code {
-        execute_on_resource(resource, |resource| Operation::FailResource { resource }, String::new())
+        execute_on_resource(
+            resource,
+            |resource| Operation::FailResource { resource },
+            String::new(),
+        )
     }
 
     fn FailClusterResourceEx(resource: HRESOURCE, reason: LPCWSTR) -> Code {
-        execute_on_resource(resource, |resource| Operation::FailResource { resource }, read_optional_string(reason))
+        execute_on_resource(
+            resource,
+            |resource| Operation::FailResource { resource },
+            read_optional_string(reason),
+        )
     }
 
     notes "flags are ignored; the resource fails once, and its restart policy applies"
@@ -135,11 +189,19 @@ exports! {
     }
 
     fn DeleteClusterResource(resource: HRESOURCE) -> Code {
-        execute_on_resource(resource, |resource| Operation::DeleteResource { resource }, String::new())
+        execute_on_resource(
+            resource,
+            |resource| Operation::DeleteResource { resource },
+            String::new(),
+        )
     }
 
     fn DeleteClusterResourceEx(resource: HRESOURCE, reason: LPCWSTR) -> Code {
-        execute_on_resource(resource, |resource| Operation::DeleteResource { resource }, read_optional_string(reason))
+        execute_on_resource(
+            resource,
+            |resource| Operation::DeleteResource { resource },
+            read_optional_string(reason),
+        )
     }
 
     fn ChangeClusterResourceGroup(resource: HRESOURCE, group: HGROUP) -> Code {
@@ -153,25 +215,50 @@ exports! {
     }
 
     notes "FORCE_MOVE_TO_CSV is refused: the group of a shared volume holds only its disk"
-    fn ChangeClusterResourceGroupEx2(resource: HRESOURCE, group: HGROUP, flags: u64, reason: LPCWSTR) -> Code {
+    fn ChangeClusterResourceGroupEx2(
+        resource: HRESOURCE,
+        group: HGROUP,
+        flags: u64,
+        reason: LPCWSTR,
+    ) -> Code {
         wolfden_api::flags::check_change_resource_group(flags)?;
         change_group(resource, group, read_optional_string(reason))
     }
 
     fn AddClusterResourceNode(resource: HRESOURCE, node: HNODE) -> Code {
-        update_possible_owner(resource, node, |resource, node| Operation::AddPossibleOwner { resource, node }, String::new())
+        update_possible_owner(
+            resource,
+            node,
+            |resource, node| Operation::AddPossibleOwner { resource, node },
+            String::new(),
+        )
     }
 
     fn AddClusterResourceNodeEx(resource: HRESOURCE, node: HNODE, reason: LPCWSTR) -> Code {
-        update_possible_owner(resource, node, |resource, node| Operation::AddPossibleOwner { resource, node }, read_optional_string(reason))
+        update_possible_owner(
+            resource,
+            node,
+            |resource, node| Operation::AddPossibleOwner { resource, node },
+            read_optional_string(reason),
+        )
     }
 
     fn RemoveClusterResourceNode(resource: HRESOURCE, node: HNODE) -> Code {
-        update_possible_owner(resource, node, |resource, node| Operation::RemovePossibleOwner { resource, node }, String::new())
+        update_possible_owner(
+            resource,
+            node,
+            |resource, node| Operation::RemovePossibleOwner { resource, node },
+            String::new(),
+        )
     }
 
     fn RemoveClusterResourceNodeEx(resource: HRESOURCE, node: HNODE, reason: LPCWSTR) -> Code {
-        update_possible_owner(resource, node, |resource, node| Operation::RemovePossibleOwner { resource, node }, read_optional_string(reason))
+        update_possible_owner(
+            resource,
+            node,
+            |resource, node| Operation::RemovePossibleOwner { resource, node },
+            read_optional_string(reason),
+        )
     }
 }
 
@@ -182,7 +269,11 @@ exports! {
         update_dependency(dependent, provider, true, String::new())
     }
 
-    fn AddClusterResourceDependencyEx(dependent: HRESOURCE, provider: HRESOURCE, reason: LPCWSTR) -> Code {
+    fn AddClusterResourceDependencyEx(
+        dependent: HRESOURCE,
+        provider: HRESOURCE,
+        reason: LPCWSTR,
+    ) -> Code {
         update_dependency(dependent, provider, true, read_optional_string(reason))
     }
 
@@ -190,24 +281,37 @@ exports! {
         update_dependency(dependent, provider, false, String::new())
     }
 
-    fn RemoveClusterResourceDependencyEx(dependent: HRESOURCE, provider: HRESOURCE, reason: LPCWSTR) -> Code {
+    fn RemoveClusterResourceDependencyEx(
+        dependent: HRESOURCE,
+        provider: HRESOURCE,
+        reason: LPCWSTR,
+    ) -> Code {
         update_dependency(dependent, provider, false, read_optional_string(reason))
     }
 
     fn CanResourceBeDependent(dependent: HRESOURCE, provider: HRESOURCE) -> Bool {
         let object = handles::object(dependent, Kind::Resource)?;
         let provider = handles::object(provider, Kind::Resource)?.id.id.clone();
-        object.session.request(&Request::CanDependOn { dependent: object.id.id.clone(), provider })?;
+        object
+            .session
+            .request(&Request::CanDependOn { dependent: object.id.id.clone(), provider })?;
         Ok(true)
     }
 
     fn SetClusterResourceDependencyExpression(resource: HRESOURCE, expression: LPCWSTR) -> Code {
         let object = handles::object(resource, Kind::Resource)?;
-        let (dependent, expression) = (object.id.to_ref(), read_optional_string(expression));
-        object.execute(Operation::SetDependencies { dependent, expression }, String::new()).map(drop)
+        let dependent = object.id.to_ref();
+        let expression = read_optional_string(expression);
+        object
+            .execute(Operation::SetDependencies { dependent, expression }, String::new())
+            .map(drop)
     }
 
-    fn GetClusterResourceDependencyExpression(resource: HRESOURCE, buffer: LPWSTR, units: *mut DWORD) -> Code {
+    fn GetClusterResourceDependencyExpression(
+        resource: HRESOURCE,
+        buffer: LPWSTR,
+        units: *mut DWORD,
+    ) -> Code {
         let object = handles::object(resource, Kind::Resource)?;
         check_non_null(units)?;
         match object.session.request(&Request::Expression(object.id.clone()))? {
@@ -216,16 +320,29 @@ exports! {
         }
     }
 
-    fn GetClusterResourceNetworkName(resource: HRESOURCE, buffer: LPWSTR, units: *mut DWORD) -> Bool {
+    fn GetClusterResourceNetworkName(
+        resource: HRESOURCE,
+        buffer: LPWSTR,
+        units: *mut DWORD,
+    ) -> Bool {
         let object = handles::object(resource, Kind::Resource)?;
         check_non_null(units)?;
+
         let name_resource = find_network_name(&object)?;
         let path = format!("{}\\Parameters", name_resource.key);
-        let read = |name: &str| match object.session.request(&Request::ReadValue { path: path.clone(), name: name.into() }) {
-            Ok(Response::Value(value)) => resapi_sys_mock::wide::decode(&value.bytes).filter(|text| !text.is_empty()),
-            Ok(_) | Err(_) => None,
+        let read = |name: &str| {
+            let request = Request::ReadValue { path: path.clone(), name: name.into() };
+            match object.session.request(&request) {
+                Ok(Response::Value(value)) => {
+                    resapi_sys_mock::wide::decode(&value.bytes).filter(|text| !text.is_empty())
+                }
+                Ok(_) | Err(_) => None,
+            }
         };
-        let name = read("Name").or_else(|| read("DnsName").as_deref().map(netbios_name)).unwrap_or(name_resource.name);
+
+        let name = read("Name")
+            .or_else(|| read("DnsName").as_deref().map(netbios_name))
+            .unwrap_or(name_resource.name);
         write_string(buffer, units, &name)?;
         Ok(true)
     }
@@ -241,7 +358,8 @@ fn create(
     let object = handles::object(group, Kind::Group)?;
     wolfden_api::flags::check_create_resource(flags)?;
     let separate_monitor = flags & SEPARATE_MONITOR != 0;
-    let (group, type_name) = (object.id.to_ref(), TypeRef::Name(type_name));
+    let group = object.id.to_ref();
+    let type_name = TypeRef::Name(type_name);
     let operation =
         Operation::CreateResource { id: Guid::NIL, group, name, type_name, separate_monitor };
     let created = into_object(object.execute(operation, reason)?)?;
@@ -332,11 +450,8 @@ fn find_network_name(object: &OpenObject) -> Result<Object, u32> {
     for _ in 0..MAX_LEVELS {
         let mut next = Vec::new();
         for resource_id in level {
-            let Response::Objects(providers) = object.session.request(&Request::Related {
-                object: resource_id,
-                relation: Relation::DependsOn,
-            })?
-            else {
+            let request = Request::Related { object: resource_id, relation: Relation::DependsOn };
+            let Response::Objects(providers) = object.session.request(&request)? else {
                 return Err(RPC_S_CALL_FAILED);
             };
             for provider in providers {
@@ -346,6 +461,7 @@ fn find_network_name(object: &OpenObject) -> Result<Object, u32> {
                 next.push(provider.id);
             }
         }
+
         if next.is_empty() {
             break;
         }

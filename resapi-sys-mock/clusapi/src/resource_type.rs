@@ -15,26 +15,53 @@ exports! {
     EXPORTS;
 
     fn CreateClusterResourceType(
-        cluster: HCLUSTER, name: LPCWSTR, display_name: LPCWSTR, dll: LPCWSTR, looks_alive_ms: DWORD,
-        is_alive_ms: DWORD
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        display_name: LPCWSTR,
+        dll: LPCWSTR,
+        looks_alive_ms: DWORD,
+        is_alive_ms: DWORD,
     ) -> Code {
-        create(cluster, read_string(name)?, read_string(display_name)?, read_string(dll)?, (looks_alive_ms, is_alive_ms), String::new())
+        create(
+            cluster,
+            read_string(name)?,
+            read_string(display_name)?,
+            read_string(dll)?,
+            (looks_alive_ms, is_alive_ms),
+            String::new(),
+        )
     }
 
     fn CreateClusterResourceTypeEx(
-        cluster: HCLUSTER, name: LPCWSTR, display_name: LPCWSTR, dll: LPCWSTR, looks_alive_ms: DWORD,
-        is_alive_ms: DWORD, reason: LPCWSTR
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        display_name: LPCWSTR,
+        dll: LPCWSTR,
+        looks_alive_ms: DWORD,
+        is_alive_ms: DWORD,
+        reason: LPCWSTR,
     ) -> Code {
         let intervals_ms = (looks_alive_ms, is_alive_ms);
-        create(cluster, read_string(name)?, read_string(display_name)?, read_string(dll)?, intervals_ms, read_optional_string(reason))
+        create(
+            cluster,
+            read_string(name)?,
+            read_string(display_name)?,
+            read_string(dll)?,
+            intervals_ms,
+            read_optional_string(reason),
+        )
     }
 
     fn DeleteClusterResourceType(cluster: HCLUSTER, name: LPCWSTR) -> Code {
-        handles::cluster(cluster)?.execute(Operation::DeleteType { name: TypeRef::Name(read_string(name)?) }, String::new()).map(drop)
+        let object = handles::cluster(cluster)?;
+        let name = TypeRef::Name(read_string(name)?);
+        object.execute(Operation::DeleteType { name }, String::new()).map(drop)
     }
 
     fn DeleteClusterResourceTypeEx(cluster: HCLUSTER, name: LPCWSTR, reason: LPCWSTR) -> Code {
-        handles::cluster(cluster)?.execute(Operation::DeleteType { name: TypeRef::Name(read_string(name)?) }, read_optional_string(reason)).map(drop)
+        let object = handles::cluster(cluster)?;
+        let name = TypeRef::Name(read_string(name)?);
+        object.execute(Operation::DeleteType { name }, read_optional_string(reason)).map(drop)
     }
 }
 
@@ -50,15 +77,14 @@ fn create(
     if name.is_empty() || dll_name.is_empty() {
         return Err(ERROR_INVALID_PARAMETER);
     }
+
     // 0 and `u32::MAX` (CLUSTER_RESTYPE_DEFAULT_LOOKS_ALIVE and the like) select the default.
     let or_default =
         |value: u32, default: u32| if value == 0 || value == u32::MAX { default } else { value };
     let looks_alive_ms = or_default(intervals_ms.0, DEFAULT_POLL_INTERVALS_MS.0);
     let is_alive_ms = or_default(intervals_ms.1, DEFAULT_POLL_INTERVALS_MS.1);
-    object
-        .execute(
-            Operation::CreateType { name, display_name, dll_name, looks_alive_ms, is_alive_ms },
-            reason,
-        )
-        .map(drop)
+
+    let operation =
+        Operation::CreateType { name, display_name, dll_name, looks_alive_ms, is_alive_ms };
+    object.execute(operation, reason).map(drop)
 }

@@ -104,7 +104,7 @@ pub extern "system" fn LocalAlloc(flags: u32, bytes: usize) -> *mut c_void {
 /// Frees memory returned by LocalAlloc or a cluster API function. Returns NULL on success.
 ///
 /// # Safety
-/// The caller promises that the block is one of those, given back once.
+/// The block must come from one of those functions, and must be freed only once.
 #[cfg(not(windows))]
 #[unsafe(no_mangle)]
 #[allow(non_snake_case)]

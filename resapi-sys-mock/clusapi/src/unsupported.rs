@@ -20,7 +20,9 @@ exports! {
 
     refuses "the Cluster service cannot be started remotely; use `cluster node run`"
     fn CreateCluster(
-        config: *const c_void, _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK, _argument: *const c_void
+        config: *const c_void,
+        _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK,
+        _argument: *const c_void,
     ) -> Handle {
         check_non_null(config)?;
         Err(UNSUPPORTED)
@@ -28,7 +30,9 @@ exports! {
 
     refuses "the Cluster service cannot be started remotely; use `cluster node run`"
     fn CreateClusterCNOless(
-        config: *const c_void, _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK, _argument: *const c_void
+        config: *const c_void,
+        _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK,
+        _argument: *const c_void,
     ) -> Handle {
         check_non_null(config)?;
         Err(UNSUPPORTED)
@@ -36,7 +40,10 @@ exports! {
 
     refuses "the Cluster service cannot be removed remotely"
     fn DestroyCluster(
-        cluster: HCLUSTER, _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK, _argument: *const c_void, _delete: BOOL
+        cluster: HCLUSTER,
+        _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK,
+        _argument: *const c_void,
+        _delete: BOOL,
     ) -> Code {
         handles::cluster(cluster)?;
         Err(UNSUPPORTED)
@@ -44,7 +51,10 @@ exports! {
 
     refuses "there is no directory service with computer accounts"
     fn CreateClusterNameAccount(
-        cluster: HCLUSTER, config: *const c_void, _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK, _argument: *const c_void
+        cluster: HCLUSTER,
+        config: *const c_void,
+        _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK,
+        _argument: *const c_void,
     ) -> Code {
         handles::cluster(cluster)?;
         check_non_null(config)?;
@@ -53,7 +63,10 @@ exports! {
 
     refuses "there is no directory service with computer accounts"
     fn RepairClusterNameAccount(
-        cluster: HCLUSTER, config: *const c_void, _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK, _argument: *const c_void
+        cluster: HCLUSTER,
+        config: *const c_void,
+        _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK,
+        _argument: *const c_void,
     ) -> Code {
         handles::cluster(cluster)?;
         check_non_null(config)?;
@@ -68,7 +81,10 @@ exports! {
 
     refuses "a node cannot be added remotely; run `cluster node join` on the node"
     fn AddClusterNode(
-        cluster: HCLUSTER, name: LPCWSTR, _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK, _argument: *const c_void
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK,
+        _argument: *const c_void,
     ) -> Handle {
         handles::cluster(cluster)?;
         read_string(name)?;
@@ -77,8 +93,11 @@ exports! {
 
     refuses "a node cannot be added remotely; run `cluster node join` on the node"
     fn AddClusterNodeEx(
-        cluster: HCLUSTER, name: LPCWSTR, _flags: DWORD, _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK,
-        _argument: *const c_void
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        _flags: DWORD,
+        _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK,
+        _argument: *const c_void,
     ) -> Handle {
         handles::cluster(cluster)?;
         read_string(name)?;
@@ -87,8 +106,12 @@ exports! {
 
     refuses "there are no storage nodes (Storage Spaces Direct)"
     fn AddClusterStorageNode(
-        cluster: HCLUSTER, name: LPCWSTR, _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK, _argument: *const c_void,
-        _description: LPCWSTR, _location: LPCWSTR
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        _progress: PCLUSTER_SETUP_PROGRESS_CALLBACK,
+        _argument: *const c_void,
+        _description: LPCWSTR,
+        _location: LPCWSTR,
     ) -> Code {
         handles::cluster(cluster)?;
         read_string(name)?;
@@ -96,7 +119,12 @@ exports! {
     }
 
     refuses "there are no storage nodes (Storage Spaces Direct)"
-    fn RemoveClusterStorageNode(cluster: HCLUSTER, name: LPCWSTR, _timeout: DWORD, _flags: DWORD) -> Code {
+    fn RemoveClusterStorageNode(
+        cluster: HCLUSTER,
+        name: LPCWSTR,
+        _timeout: DWORD,
+        _flags: DWORD,
+    ) -> Code {
         handles::cluster(cluster)?;
         read_string(name)?;
         Err(UNSUPPORTED)
@@ -111,7 +139,11 @@ exports! {
     }
 
     refuses "cluster sets are not emulated"
-    fn AddCrossClusterGroupSetDependency(set: HGROUPSET, cluster: LPCWSTR, remote: LPCWSTR) -> Code {
+    fn AddCrossClusterGroupSetDependency(
+        set: HGROUPSET,
+        cluster: LPCWSTR,
+        remote: LPCWSTR,
+    ) -> Code {
         handles::object(set, Kind::GroupSet)?;
         read_string(cluster)?;
         read_string(remote)?;
@@ -119,7 +151,11 @@ exports! {
     }
 
     refuses "cluster sets are not emulated"
-    fn RemoveCrossClusterGroupSetDependency(set: HGROUPSET, cluster: LPCWSTR, remote: LPCWSTR) -> Code {
+    fn RemoveCrossClusterGroupSetDependency(
+        set: HGROUPSET,
+        cluster: LPCWSTR,
+        remote: LPCWSTR,
+    ) -> Code {
         handles::object(set, Kind::GroupSet)?;
         read_string(cluster)?;
         read_string(remote)?;
@@ -134,7 +170,11 @@ exports! {
 
     refuses "the service runs as the user who started it, without a password of its own"
     fn SetClusterServiceAccountPassword(
-        cluster: LPCWSTR, password: LPCWSTR, _flags: DWORD, _status: *mut c_void, _size: *mut DWORD
+        cluster: LPCWSTR,
+        password: LPCWSTR,
+        _flags: DWORD,
+        _status: *mut c_void,
+        _size: *mut DWORD,
     ) -> Code {
         read_string(cluster)?;
         read_string(password)?;
@@ -143,7 +183,12 @@ exports! {
 
     refuses "clients with the token of the cluster have full access; there are no accounts to \
         grant it to"
-    fn ClusterSetAccountAccess(cluster: HCLUSTER, sid: LPCWSTR, _access: DWORD, _control: DWORD) -> Code {
+    fn ClusterSetAccountAccess(
+        cluster: HCLUSTER,
+        sid: LPCWSTR,
+        _access: DWORD,
+        _control: DWORD,
+    ) -> Code {
         handles::cluster(cluster)?;
         read_string(sid)?;
         Err(UNSUPPORTED)
@@ -156,13 +201,21 @@ exports! {
     }
 
     refuses "nodes outside a cluster cannot be queried"
-    fn DetermineCNOResTypeFromNodelist(count: DWORD, names: *const LPCWSTR, kind: *mut i32) -> Code {
+    fn DetermineCNOResTypeFromNodelist(
+        count: DWORD,
+        names: *const LPCWSTR,
+        kind: *mut i32,
+    ) -> Code {
         check_non_null(names)?;
         check_non_null(kind)?;
         Err(if count == 0 { ERROR_INVALID_PARAMETER } else { UNSUPPORTED })
     }
 
-    fn DetermineClusterCloudTypeFromNodelist(count: DWORD, names: *const LPCWSTR, kind: *mut i32) -> Code {
+    fn DetermineClusterCloudTypeFromNodelist(
+        count: DWORD,
+        names: *const LPCWSTR,
+        kind: *mut i32,
+    ) -> Code {
         check_non_null(names)?;
         check_non_null(kind)?;
         if count == 0 {

@@ -47,6 +47,7 @@ fn open(resource: String, key: String, flags: DWORD) -> Result<HCLUSCRYPTPROVIDE
     }
     // Fail early if the resource does not exist.
     handles::open_resource(Cluster::local()?.0, &resource, 0)?;
+
     let mut providers = lock();
     let providers = providers.get_or_insert_default();
     let handle = FIRST_HANDLE + providers.open_count;
@@ -68,6 +69,7 @@ unsafe fn crypt(
         .as_ref()
         .and_then(|providers| providers.by_handle.get(&(provider as usize)).cloned());
     let provider = entry.ok_or(ERROR_INVALID_HANDLE)?;
+
     let cluster = Cluster::local()?;
     let resource = handles::open_resource(cluster.0, &provider.resource, 0)?;
     let key = wide::to_units(&provider.key);
@@ -81,28 +83,42 @@ exports! {
     EXPORTS;
 
     notes "name and type of the provider are ignored: the cluster encrypts with XChaCha20-Poly1305"
-    fn OpenClusterCryptProvider(resource: LPCWSTR, provider: *const c_char, _kind: DWORD, flags: DWORD) -> Handle {
+    fn OpenClusterCryptProvider(
+        resource: LPCWSTR,
+        provider: *const c_char,
+        _kind: DWORD,
+        flags: DWORD,
+    ) -> Handle {
         check_non_null(provider)?;
         open(read_string(resource)?, String::new(), flags)
     }
 
     notes "name and type of the provider are ignored: the cluster encrypts with XChaCha20-Poly1305"
     fn OpenClusterCryptProviderEx(
-        resource: LPCWSTR, key: LPCWSTR, provider: *const c_char, _kind: DWORD, flags: DWORD
+        resource: LPCWSTR,
+        key: LPCWSTR,
+        provider: *const c_char,
+        _kind: DWORD,
+        flags: DWORD,
     ) -> Handle {
         check_non_null(provider)?;
         open(read_string(resource)?, read_string(key)?, flags)
     }
 
     fn CloseClusterCryptProvider(provider: HCLUSCRYPTPROVIDER) -> Code {
-        let closed = lock().as_mut().and_then(|providers| providers.by_handle.remove(&(provider as usize)));
+        let closed =
+            lock().as_mut().and_then(|providers| providers.by_handle.remove(&(provider as usize)));
         closed.map(drop).ok_or(ERROR_INVALID_HANDLE)
     }
 
     notes "anyone with full access to the cluster can decrypt the data; the registry, exports and \
         checkpoints contain only ciphertext"
     fn ClusterEncrypt(
-        provider: HCLUSCRYPTPROVIDER, data: *const u8, size: DWORD, output: *mut *mut u8, output_size: *mut DWORD
+        provider: HCLUSCRYPTPROVIDER,
+        data: *const u8,
+        size: DWORD,
+        output: *mut *mut u8,
+        output_size: *mut DWORD,
     ) -> Code {
         crypt(provider, true, (data, size), output, output_size)
     }
@@ -110,7 +126,11 @@ exports! {
     notes "returns error 13 if the data was modified, or was encrypted by another resource, key or \
         cluster"
     fn ClusterDecrypt(
-        provider: HCLUSCRYPTPROVIDER, data: *const u8, size: DWORD, output: *mut *mut u8, output_size: *mut DWORD
+        provider: HCLUSCRYPTPROVIDER,
+        data: *const u8,
+        size: DWORD,
+        output: *mut *mut u8,
+        output_size: *mut DWORD,
     ) -> Code {
         crypt(provider, false, (data, size), output, output_size)
     }

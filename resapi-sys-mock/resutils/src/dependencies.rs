@@ -47,6 +47,7 @@ fn find_provider(
                 next.extend(handles::related_names(provider.0, CLUSTER_RESOURCE_ENUM_DEPENDS)?);
             }
         }
+
         if next.is_empty() {
             break;
         }
@@ -87,49 +88,78 @@ exports! {
         find_provider_by_type(cluster.0, resource, &read_string(type_name)?, false, 0)
     }
 
-    fn ResUtilGetResourceDependencyEx(resource: HANDLE, type_name: LPCWSTR, desired: DWORD) -> Handle {
+    fn ResUtilGetResourceDependencyEx(
+        resource: HANDLE,
+        type_name: LPCWSTR,
+        desired: DWORD,
+    ) -> Handle {
         let cluster = handles::cluster_of(resource)?;
         find_provider_by_type(cluster.0, resource, &read_string(type_name)?, false, desired)
     }
 
-    fn ResUtilGetResourceDependencyByName(cluster: HCLUSTER, resource: HANDLE, type_name: LPCWSTR, recursive: BOOL) -> Handle {
+    fn ResUtilGetResourceDependencyByName(
+        cluster: HCLUSTER,
+        resource: HANDLE,
+        type_name: LPCWSTR,
+        recursive: BOOL,
+    ) -> Handle {
         find_provider_by_type(cluster, resource, &read_string(type_name)?, recursive != 0, 0)
     }
 
     fn ResUtilGetResourceDependencyByNameEx(
-        cluster: HCLUSTER, resource: HANDLE, type_name: LPCWSTR, recursive: BOOL, desired: DWORD
+        cluster: HCLUSTER,
+        resource: HANDLE,
+        type_name: LPCWSTR,
+        recursive: BOOL,
+        desired: DWORD,
     ) -> Handle {
         find_provider_by_type(cluster, resource, &read_string(type_name)?, recursive != 0, desired)
     }
 
     fn ResUtilGetResourceDependencyByClass(
-        cluster: HCLUSTER, resource: HANDLE, class: *mut CLUS_RESOURCE_CLASS_INFO, recursive: BOOL
+        cluster: HCLUSTER,
+        resource: HANDLE,
+        class: *mut CLUS_RESOURCE_CLASS_INFO,
+        recursive: BOOL,
     ) -> Handle {
         find_provider_by_class(cluster, resource, read_in(class)?, recursive != 0, 0)
     }
 
     fn ResUtilGetResourceDependencyByClassEx(
-        cluster: HCLUSTER, resource: HANDLE, class: *mut CLUS_RESOURCE_CLASS_INFO, recursive: BOOL, desired: DWORD
+        cluster: HCLUSTER,
+        resource: HANDLE,
+        class: *mut CLUS_RESOURCE_CLASS_INFO,
+        recursive: BOOL,
+        desired: DWORD,
     ) -> Handle {
         find_provider_by_class(cluster, resource, read_in(class)?, recursive != 0, desired)
     }
 
     fn ResUtilGetResourceNameDependency(name: LPCWSTR, type_name: LPCWSTR) -> Handle {
-        let (name, type_name) = (read_string(name)?, read_string(type_name)?);
+        let name = read_string(name)?;
+        let type_name = read_string(type_name)?;
         let cluster = Cluster::local()?;
         let resource = handles::open_resource(cluster.0, &name, 0)?;
         find_provider_by_type(cluster.0, resource.0, &type_name, false, 0)
     }
 
-    fn ResUtilGetResourceNameDependencyEx(name: LPCWSTR, type_name: LPCWSTR, desired: DWORD) -> Handle {
-        let (name, type_name) = (read_string(name)?, read_string(type_name)?);
+    fn ResUtilGetResourceNameDependencyEx(
+        name: LPCWSTR,
+        type_name: LPCWSTR,
+        desired: DWORD,
+    ) -> Handle {
+        let name = read_string(name)?;
+        let type_name = read_string(type_name)?;
         let cluster = Cluster::local()?;
         let resource = handles::open_resource(cluster.0, &name, 0)?;
         find_provider_by_type(cluster.0, resource.0, &type_name, false, desired)
     }
 
     fn ResUtilResourceDepEnum(
-        resource: HRESOURCE, mask: DWORD, callback: LPRESOURCE_CALLBACK_EX, parameter: *mut c_void
+        resource: HRESOURCE,
+        mask: DWORD,
+        callback: LPRESOURCE_CALLBACK_EX,
+        parameter: *mut c_void,
     ) -> Code {
         let callback = callback.ok_or(ERROR_INVALID_PARAMETER)?;
         let cluster = handles::cluster_of(resource)?;

@@ -150,7 +150,7 @@ pub(crate) fn network_control(cluster: HCLUSTER, name: &str, code: u32) -> Resul
     control(ClusterNetworkControl, network.0, code)
 }
 
-/// ClusterResourceControl, or its like for another kind of handle.
+/// ClusterResourceControl, or its equivalent for another kind of handle.
 type ControlFn<H> = unsafe extern "system" fn(
     H,
     HNODE,
@@ -164,12 +164,17 @@ type ControlFn<H> = unsafe extern "system" fn(
 
 fn control<H>(function: ControlFn<H>, object: H, code: u32) -> Result<Vec<u8>, u32> {
     let mut output = vec![0_u8; OUTPUT_BYTES];
-    let (no_node, no_input, mut returned) = (std::ptr::null_mut(), std::ptr::null(), 0);
-    let (buffer, capacity) = (output.as_mut_ptr().cast(), OUTPUT_BYTES as u32);
+    let no_node = std::ptr::null_mut();
+    let no_input = std::ptr::null();
+    let mut returned = 0;
+    let buffer = output.as_mut_ptr().cast();
+    let capacity = OUTPUT_BYTES as u32;
+
     // SAFETY: libclusapi checks the handle; the buffer has the room stated; there is no input.
     let status =
         unsafe { function(object, no_node, code, no_input, 0, buffer, capacity, &mut returned) };
     crate::registry_key::check_status(status)?;
+
     output.truncate(returned as usize);
     Ok(output)
 }

@@ -62,6 +62,7 @@ fn read_faults(root: &OwnedKey) -> Result<Vec<CLUSTER_HEALTH_FAULT>, u32> {
         Err(ERROR_FILE_NOT_FOUND) => return Ok(Vec::new()),
         Err(code) => return Err(code),
     };
+
     let mut faults = Vec::new();
     for id in faults_key.0.subkeys()? {
         // Removed meanwhile.
@@ -73,6 +74,7 @@ fn read_faults(root: &OwnedKey) -> Result<Vec<CLUSTER_HEALTH_FAULT>, u32> {
             let bytes = key.0.read(name).map(|(_, bytes)| bytes).unwrap_or_default();
             bytes.first_chunk().map_or(0, |bytes| u32::from_le_bytes(*bytes))
         };
+
         faults.push(CLUSTER_HEALTH_FAULT {
             Id: memory::alloc_string(&id)?,
             ErrorType: dword_value("ErrorType"),
@@ -97,7 +99,10 @@ exports! {
 
     fn InitializeClusterHealthFaultArray(faults: *mut CLUSTER_HEALTH_FAULT_ARRAY) -> Code {
         check_non_null(faults)?;
-        write_out(faults, CLUSTER_HEALTH_FAULT_ARRAY { numFaults: 0, faults: std::ptr::null_mut() });
+        write_out(
+            faults,
+            CLUSTER_HEALTH_FAULT_ARRAY { numFaults: 0, faults: std::ptr::null_mut() },
+        );
         Ok(())
     }
 
@@ -113,17 +118,27 @@ exports! {
             }
             memory::release(array.faults.cast());
         }
-        write_out(faults, CLUSTER_HEALTH_FAULT_ARRAY { numFaults: 0, faults: std::ptr::null_mut() });
+        write_out(
+            faults,
+            CLUSTER_HEALTH_FAULT_ARRAY { numFaults: 0, faults: std::ptr::null_mut() },
+        );
         Ok(())
     }
 
-    fn ClusAddClusterHealthFault(cluster: HCLUSTER, fault: *const CLUSTER_HEALTH_FAULT, _reserved: DWORD) -> Code {
+    fn ClusAddClusterHealthFault(
+        cluster: HCLUSTER,
+        fault: *const CLUSTER_HEALTH_FAULT,
+        _reserved: DWORD,
+    ) -> Code {
         let fault = read_in(fault)?;
         let key = open_root_key(cluster)?.0.create(&fault_key_path(&read_string(fault.Id)?)?)?;
+
         for (name, value) in [("Description", fault.Description), ("Provider", fault.Provider)] {
             key.0.write(name, REG_SZ, &wide::to_bytes(&read_optional_string(value)))?;
         }
-        for (name, value) in [("ErrorType", fault.ErrorType), ("ErrorCode", fault.ErrorCode), ("Flags", fault.Flags)] {
+        for (name, value) in
+            [("ErrorType", fault.ErrorType), ("ErrorCode", fault.ErrorCode), ("Flags", fault.Flags)]
+        {
             key.0.write(name, REG_DWORD, &value.to_le_bytes())?;
         }
         Ok(())
@@ -135,14 +150,20 @@ exports! {
         check_status(ClusterRegDeleteKey(root.0.0, path.as_ptr()) as u32)
     }
 
-    fn ClusGetClusterHealthFaults(cluster: HCLUSTER, target: *mut CLUSTER_HEALTH_FAULT_ARRAY, _flags: DWORD) -> Code {
+    fn ClusGetClusterHealthFaults(
+        cluster: HCLUSTER,
+        target: *mut CLUSTER_HEALTH_FAULT_ARRAY,
+        _flags: DWORD,
+    ) -> Code {
         check_non_null(target)?;
         let stored = read_faults(&open_root_key(cluster)?)?;
+
         let bytes = size_of_val(stored.as_slice());
         let faults = memory::allocate(bytes, true).cast::<CLUSTER_HEALTH_FAULT>();
         if faults.is_null() {
             return Err(ERROR_NOT_ENOUGH_MEMORY);
         }
+
         std::ptr::copy_nonoverlapping(stored.as_ptr(), faults, stored.len());
         write_out(target, CLUSTER_HEALTH_FAULT_ARRAY { numFaults: stored.len() as u32, faults });
         Ok(())

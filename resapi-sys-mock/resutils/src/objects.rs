@@ -77,6 +77,7 @@ fn for_each_resource(
     } else {
         Some(handles::resource_control_string(caller, CLUSCTL_RESOURCE_GET_ID)?)
     };
+
     for name in handles::list_names(cluster, CLUSTER_ENUM_RESOURCE)? {
         let resource = match handles::open_resource(cluster, &name, desired) {
             Ok(resource) => resource,
@@ -84,15 +85,17 @@ fn for_each_resource(
             Err(ERROR_RESOURCE_NOT_FOUND) => continue,
             Err(code) => return Err(code),
         };
-        if caller_id.is_some()
+
+        let is_caller = caller_id.is_some()
             && handles::resource_control_string(resource.0, CLUSCTL_RESOURCE_GET_ID).ok()
-                == caller_id
-        {
+                == caller_id;
+        if is_caller {
             continue;
         }
         if !type_name.is_empty() && !is_of_type(resource.0, type_name) {
             continue;
         }
+
         match run_callback(|| visit(resource.0)) {
             ERROR_SUCCESS => {}
             STOP_ENUMERATION => return Ok(()),
@@ -118,20 +121,23 @@ fn for_each_group(
     } else {
         Some(handles::group_control_string(caller, CLUSCTL_GROUP_GET_ID)?)
     };
+
     for name in handles::list_names(cluster, CLUSTER_ENUM_GROUP)? {
         let group = match handles::open_group(cluster, &name) {
             Ok(group) => group,
             Err(ERROR_GROUP_NOT_FOUND) => continue,
             Err(code) => return Err(code),
         };
-        if caller_id.is_some()
-            && handles::group_control_string(group.0, CLUSCTL_GROUP_GET_ID).ok() == caller_id
-        {
+
+        let is_caller = caller_id.is_some()
+            && handles::group_control_string(group.0, CLUSCTL_GROUP_GET_ID).ok() == caller_id;
+        if is_caller {
             continue;
         }
         if group_type.is_some_and(|expected_type| type_of_group(group.0) != Ok(expected_type)) {
             continue;
         }
+
         match run_callback(|| visit(group.0)) {
             ERROR_SUCCESS => {}
             STOP_ENUMERATION => return Ok(()),
@@ -186,6 +192,7 @@ fn quorum_resource(cluster: HCLUSTER, desired: u32) -> Result<Option<Resource>, 
         )
     };
     crate::registry_key::check_status(code)?;
+
     let name = String::from_utf16_lossy(&name[..units as usize]);
     if name.is_empty() {
         Ok(None)
@@ -197,14 +204,26 @@ fn quorum_resource(cluster: HCLUSTER, desired: u32) -> Result<Option<Resource>, 
 exports! {
     EXPORTS;
 
-    fn ResUtilEnumResources(caller: HRESOURCE, type_name: LPCWSTR, callback: LPRESOURCE_CALLBACK, parameter: *mut c_void) -> Code {
+    fn ResUtilEnumResources(
+        caller: HRESOURCE,
+        type_name: LPCWSTR,
+        callback: LPRESOURCE_CALLBACK,
+        parameter: *mut c_void,
+    ) -> Code {
         let callback = callback.ok_or(ERROR_INVALID_PARAMETER)?;
-        let cluster = if caller.is_null() { Cluster::local()? } else { handles::cluster_of(caller)? };
-        for_each_resource(cluster.0, caller, &read_optional_string(type_name), 0, |other| callback(caller, other, parameter))
+        let cluster =
+            if caller.is_null() { Cluster::local()? } else { handles::cluster_of(caller)? };
+        for_each_resource(cluster.0, caller, &read_optional_string(type_name), 0, |other| {
+            callback(caller, other, parameter)
+        })
     }
 
     fn ResUtilEnumResourcesEx(
-        cluster: HCLUSTER, caller: HRESOURCE, type_name: LPCWSTR, callback: LPRESOURCE_CALLBACK_EX, parameter: *mut c_void
+        cluster: HCLUSTER,
+        caller: HRESOURCE,
+        type_name: LPCWSTR,
+        callback: LPRESOURCE_CALLBACK_EX,
+        parameter: *mut c_void,
     ) -> Code {
         let callback = callback.ok_or(ERROR_INVALID_PARAMETER)?;
         for_each_resource(cluster, caller, &read_optional_string(type_name), 0, |other| {
@@ -213,8 +232,12 @@ exports! {
     }
 
     fn ResUtilEnumResourcesEx2(
-        cluster: HCLUSTER, caller: HRESOURCE, type_name: LPCWSTR, callback: LPRESOURCE_CALLBACK_EX,
-        parameter: *mut c_void, desired: DWORD
+        cluster: HCLUSTER,
+        caller: HRESOURCE,
+        type_name: LPCWSTR,
+        callback: LPRESOURCE_CALLBACK_EX,
+        parameter: *mut c_void,
+        desired: DWORD,
     ) -> Code {
         let callback = callback.ok_or(ERROR_INVALID_PARAMETER)?;
         for_each_resource(cluster, caller, &read_optional_string(type_name), desired, |other| {
@@ -222,19 +245,34 @@ exports! {
         })
     }
 
-    fn ResUtilEnumGroups(cluster: HCLUSTER, caller: HGROUP, callback: LPGROUP_CALLBACK_EX, parameter: *mut c_void) -> Code {
+    fn ResUtilEnumGroups(
+        cluster: HCLUSTER,
+        caller: HGROUP,
+        callback: LPGROUP_CALLBACK_EX,
+        parameter: *mut c_void,
+    ) -> Code {
         let callback = callback.ok_or(ERROR_INVALID_PARAMETER)?;
         for_each_group(cluster, caller, None, |other| callback(cluster, caller, other, parameter))
     }
 
     fn ResUtilEnumGroupsEx(
-        cluster: HCLUSTER, caller: HGROUP, group_type: i32, callback: LPGROUP_CALLBACK_EX, parameter: *mut c_void
+        cluster: HCLUSTER,
+        caller: HGROUP,
+        group_type: i32,
+        callback: LPGROUP_CALLBACK_EX,
+        parameter: *mut c_void,
     ) -> Code {
         let callback = callback.ok_or(ERROR_INVALID_PARAMETER)?;
-        for_each_group(cluster, caller, Some(group_type as u32), |other| callback(cluster, caller, other, parameter))
+        for_each_group(cluster, caller, Some(group_type as u32), |other| {
+            callback(cluster, caller, other, parameter)
+        })
     }
 
-    fn ResUtilNodeEnum(cluster: HCLUSTER, callback: LPNODE_CALLBACK, parameter: *mut c_void) -> Code {
+    fn ResUtilNodeEnum(
+        cluster: HCLUSTER,
+        callback: LPNODE_CALLBACK,
+        parameter: *mut c_void,
+    ) -> Code {
         let callback = callback.ok_or(ERROR_INVALID_PARAMETER)?;
         for name in handles::list_names(cluster, CLUSTER_ENUM_NODE)? {
             let Ok(node) = handles::open_node(cluster, &name) else { continue };
@@ -271,11 +309,15 @@ exports! {
 
     fn ResUtilResourceTypesEqual(type_name: LPCWSTR, resource: HRESOURCE) -> Bool {
         let expected = read_string(type_name)?;
-        let actual = handles::resource_control_string(resource, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE)?;
+        let actual =
+            handles::resource_control_string(resource, CLUSCTL_RESOURCE_GET_RESOURCE_TYPE)?;
         Ok(wolfden_api::names::same(&actual, &expected))
     }
 
-    fn ResUtilIsResourceClassEqual(class: *mut CLUS_RESOURCE_CLASS_INFO, resource: HRESOURCE) -> Bool {
+    fn ResUtilIsResourceClassEqual(
+        class: *mut CLUS_RESOURCE_CLASS_INFO,
+        resource: HRESOURCE,
+    ) -> Bool {
         let expected = read_in(class)?;
         Ok(crate::dependencies::class_of(resource)? == expected.rc)
     }
@@ -294,13 +336,19 @@ exports! {
     }
 
     fn ResUtilGetCoreClusterResources(
-        cluster: HCLUSTER, name: *mut HRESOURCE, address: *mut HRESOURCE, quorum: *mut HRESOURCE
+        cluster: HCLUSTER,
+        name: *mut HRESOURCE,
+        address: *mut HRESOURCE,
+        quorum: *mut HRESOURCE,
     ) -> Code {
         get_core_resources(cluster, (name, address, quorum), 0)
     }
 
     fn ResUtilGetCoreClusterResourcesEx(
-        cluster: HCLUSTER, name: *mut HRESOURCE, quorum: *mut HRESOURCE, desired: DWORD
+        cluster: HCLUSTER,
+        name: *mut HRESOURCE,
+        quorum: *mut HRESOURCE,
+        desired: DWORD,
     ) -> Code {
         get_core_resources(cluster, (name, std::ptr::null_mut(), quorum), desired)
     }
@@ -329,13 +377,18 @@ exports! {
             return Err(last_error());
         }
         let key = crate::registry_key::OwnedKey(Key(key));
+
         let (_, value) = key.0.read("ClusterInstanceID")?;
-        write_out(id, parse_guid(&wide::decode(&value).ok_or(ERROR_INVALID_DATA)?).ok_or(ERROR_INVALID_DATA)?);
+        let text = wide::decode(&value).ok_or(ERROR_INVALID_DATA)?;
+        write_out(id, parse_guid(&text).ok_or(ERROR_INVALID_DATA)?);
         Ok(())
     }
 
     fn ResUtilGetClusterRoleState(cluster: HCLUSTER, role: i32) -> State {
-        let type_name = usize::try_from(role).ok().and_then(|role| ROLES.get(role)).ok_or(ERROR_INVALID_PARAMETER)?;
+        let type_name = usize::try_from(role)
+            .ok()
+            .and_then(|role| ROLES.get(role))
+            .ok_or(ERROR_INVALID_PARAMETER)?;
         let mut exists = false;
         for_each_resource(cluster, std::ptr::null_mut(), type_name, 0, |_| {
             exists = true;
@@ -348,7 +401,10 @@ exports! {
         Ok(paxos_sort_key(&read_in(left)?) == paxos_sort_key(&read_in(right)?))
     }
 
-    fn ResUtilLeftPaxosIsLessThanRight(left: *const PaxosTagCStruct, right: *const PaxosTagCStruct) -> Bool {
+    fn ResUtilLeftPaxosIsLessThanRight(
+        left: *const PaxosTagCStruct,
+        right: *const PaxosTagCStruct,
+    ) -> Bool {
         Ok(paxos_sort_key(&read_in(left)?) < paxos_sort_key(&read_in(right)?))
     }
 
@@ -379,6 +435,7 @@ unsafe fn get_core_resources(
 ) -> Result<(), u32> {
     // Reject an invalid cluster handle even if no output is requested.
     handles::list_names(cluster, CLUSTER_ENUM_NODE)?;
+
     let null = std::ptr::null_mut();
     let mut resources = [None, None, None];
     if !name.is_null() {
@@ -397,20 +454,25 @@ unsafe fn get_core_resources(
     if !quorum.is_null() {
         resources[2] = quorum_resource(cluster, desired)?;
     }
-    let [first, second, third] = resources.map(|entry| entry.map_or(null, Resource::into_raw));
+
+    let [name_handle, address_handle, quorum_handle] =
+        resources.map(|entry| entry.map_or(null, Resource::into_raw));
     // SAFETY: the caller's promise.
     unsafe {
-        write_out(name, first);
-        write_out(address, second);
-        write_out(quorum, third);
+        write_out(name, name_handle);
+        write_out(address, address_handle);
+        write_out(quorum, quorum_handle);
     }
     Ok(())
 }
 
 fn parse_guid(text: &str) -> Option<GUID> {
     let digits: String = text.chars().filter(char::is_ascii_hexdigit).collect();
+    if digits.len() != 32 {
+        return None;
+    }
+
     let parse_hex = |from: usize, to: usize| u64::from_str_radix(digits.get(from..to)?, 16).ok();
-    (digits.len() == 32).then_some(())?;
     Some(GUID {
         data1: parse_hex(0, 8)? as u32,
         data2: parse_hex(8, 12)? as u16,

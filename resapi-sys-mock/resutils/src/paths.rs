@@ -98,12 +98,16 @@ exports! {
     fn ResUtilGetEnvironmentWithNetName(resource: HRESOURCE) -> Handle {
         let name = network_name(resource)?;
         let mut variables: BTreeMap<String, String> = std::env::vars_os()
-            .map(|(name, value)| (name.to_string_lossy().into_owned(), value.to_string_lossy().into_owned()))
+            .map(|(name, value)| {
+                (name.to_string_lossy().into_owned(), value.to_string_lossy().into_owned())
+            })
             .collect();
         for variable in NETWORK_NAME_VARIABLES {
             variables.insert(variable.to_owned(), name.clone());
         }
-        let lines: Vec<String> = variables.into_iter().map(|(name, value)| format!("{name}={value}")).collect();
+
+        let lines: Vec<String> =
+            variables.into_iter().map(|(name, value)| format!("{name}={value}")).collect();
         Ok(memory::alloc_bytes(&wide::encode_multi_sz(lines.iter().map(String::as_str)))?.cast())
     }
 

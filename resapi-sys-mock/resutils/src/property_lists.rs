@@ -30,9 +30,10 @@ unsafe fn find(
     formats: &[Format],
 ) -> Result<Vec<u8>, u32> {
     // SAFETY: the caller's promise.
-    let (name, list) = unsafe {
-        (read_string(name)?, read_bytes(list.cast(), size).map_err(|_| ERROR_INVALID_DATA)?)
-    };
+    let name = unsafe { read_string(name) }?;
+    // SAFETY: as above.
+    let list = unsafe { read_bytes(list.cast(), size) }.map_err(|_| ERROR_INVALID_DATA)?;
+
     let parsed = property_list::parse(list).map_err(|error| error.win32())?;
     let property = property_list::find(&parsed, &name).ok_or(ERROR_FILE_NOT_FOUND)?;
     let entry = property.first();
@@ -95,50 +96,93 @@ unsafe fn find_bytes(
 exports! {
     FIND_EXPORTS;
 
-    fn ResUtilFindSzProperty(list: *const c_void, size: DWORD, name: LPCWSTR, target: *mut LPWSTR) -> Code {
+    fn ResUtilFindSzProperty(
+        list: *const c_void,
+        size: DWORD,
+        name: LPCWSTR,
+        target: *mut LPWSTR,
+    ) -> Code {
         find_text(list, size, name, &[Format::Sz, Format::ExpandSz, Format::ExpandedSz], target)
     }
 
-    fn ResUtilFindExpandSzProperty(list: *const c_void, size: DWORD, name: LPCWSTR, target: *mut LPWSTR) -> Code {
+    fn ResUtilFindExpandSzProperty(
+        list: *const c_void,
+        size: DWORD,
+        name: LPCWSTR,
+        target: *mut LPWSTR,
+    ) -> Code {
         find_text(list, size, name, &[Format::ExpandSz], target)
     }
 
-    fn ResUtilFindExpandedSzProperty(list: *const c_void, size: DWORD, name: LPCWSTR, target: *mut LPWSTR) -> Code {
+    fn ResUtilFindExpandedSzProperty(
+        list: *const c_void,
+        size: DWORD,
+        name: LPCWSTR,
+        target: *mut LPWSTR,
+    ) -> Code {
         find_text(list, size, name, &[Format::ExpandedSz], target)
     }
 
-    fn ResUtilFindDwordProperty(list: *const c_void, size: DWORD, name: LPCWSTR, target: *mut DWORD) -> Code {
+    fn ResUtilFindDwordProperty(
+        list: *const c_void,
+        size: DWORD,
+        name: LPCWSTR,
+        target: *mut DWORD,
+    ) -> Code {
         let value = find(list, size, name, &[Format::Dword])?;
         write_out(target, u32::from_le_bytes(to_array(&value)?));
         Ok(())
     }
 
-    fn ResUtilFindLongProperty(list: *const c_void, size: DWORD, name: LPCWSTR, target: *mut LONG) -> Code {
+    fn ResUtilFindLongProperty(
+        list: *const c_void,
+        size: DWORD,
+        name: LPCWSTR,
+        target: *mut LONG,
+    ) -> Code {
         let value = find(list, size, name, &[Format::Long])?;
         write_out(target, i32::from_le_bytes(to_array(&value)?));
         Ok(())
     }
 
-    fn ResUtilFindULargeIntegerProperty(list: *const c_void, size: DWORD, name: LPCWSTR, target: *mut u64) -> Code {
+    fn ResUtilFindULargeIntegerProperty(
+        list: *const c_void,
+        size: DWORD,
+        name: LPCWSTR,
+        target: *mut u64,
+    ) -> Code {
         let value = find(list, size, name, &[Format::ULargeInteger])?;
         write_out(target, u64::from_le_bytes(to_array(&value)?));
         Ok(())
     }
 
-    fn ResUtilFindFileTimeProperty(list: *const c_void, size: DWORD, name: LPCWSTR, target: *mut FILETIME) -> Code {
+    fn ResUtilFindFileTimeProperty(
+        list: *const c_void,
+        size: DWORD,
+        name: LPCWSTR,
+        target: *mut FILETIME,
+    ) -> Code {
         let value = find(list, size, name, &[Format::FileTime])?;
         write_out(target, FILETIME::from(u64::from_le_bytes(to_array(&value)?)));
         Ok(())
     }
 
     fn ResUtilFindBinaryProperty(
-        list: *const c_void, size: DWORD, name: LPCWSTR, target: *mut *mut u8, length: *mut DWORD
+        list: *const c_void,
+        size: DWORD,
+        name: LPCWSTR,
+        target: *mut *mut u8,
+        length: *mut DWORD,
     ) -> Code {
         find_bytes(list, size, name, &[Format::Binary], target, length)
     }
 
     fn ResUtilFindMultiSzProperty(
-        list: *const c_void, size: DWORD, name: LPCWSTR, target: *mut LPWSTR, length: *mut DWORD
+        list: *const c_void,
+        size: DWORD,
+        name: LPCWSTR,
+        target: *mut LPWSTR,
+        length: *mut DWORD,
     ) -> Code {
         find_bytes(list, size, name, &[Format::MultiSz], target.cast(), length)
     }
@@ -148,8 +192,8 @@ exports! {
 /// past it.
 ///
 /// # Safety
-/// The entry is NULL or lies in a list with at least `*remaining` bytes from it on; the list's
-/// pointer and size are NULL or readable and writable.
+/// `value` is NULL or readable for `*remaining` bytes; the list's pointer and size are NULL or
+/// readable and writable.
 unsafe fn take_entry<'a>(
     value: *const u8,
     format: Format,
@@ -162,14 +206,17 @@ unsafe fn take_entry<'a>(
     if (available as usize) < HEADER_BYTES {
         return Err(ERROR_INVALID_DATA);
     }
+
     // SAFETY: the caller promised `available` bytes, of which the header is the first part.
-    let (syntax, length) =
-        unsafe { (read_in(value.cast::<u32>())?, read_in(value.add(4).cast::<u32>())?) };
+    let syntax = unsafe { read_in(value.cast::<u32>()) }?;
+    // SAFETY: as above.
+    let length = unsafe { read_in(value.add(4).cast::<u32>()) }?;
     let padded = (length as usize).checked_next_multiple_of(4).ok_or(ERROR_INVALID_DATA)?;
     let entry_size = HEADER_BYTES.checked_add(padded).ok_or(ERROR_INVALID_DATA)?;
     if syntax != format.list_value() || HEADER_BYTES + length as usize > available as usize {
         return Err(ERROR_INVALID_DATA);
     }
+
     // SAFETY: the data ends within the `available` bytes.
     let data = unsafe { read_bytes(value.add(HEADER_BYTES), length) }?;
     let entry_size = entry_size.min(available as usize);
@@ -187,7 +234,11 @@ exports! {
     PARSE_EXPORTS;
 
     fn ResUtilGetSzProperty(
-        target: *mut LPWSTR, value: *const CLUSPROP_SZ, _old: LPCWSTR, list: *mut *mut u8, remaining: *mut DWORD
+        target: *mut LPWSTR,
+        value: *const CLUSPROP_SZ,
+        _old: LPCWSTR,
+        list: *mut *mut u8,
+        remaining: *mut DWORD,
     ) -> Code {
         check_non_null(target)?;
         let data = take_entry(value.cast(), Format::Sz, list, remaining)?;
@@ -196,8 +247,13 @@ exports! {
     }
 
     fn ResUtilGetMultiSzProperty(
-        target: *mut LPWSTR, length: *mut DWORD, value: *const CLUSPROP_SZ, _old: LPCWSTR, _old_size: DWORD,
-        list: *mut *mut u8, remaining: *mut DWORD
+        target: *mut LPWSTR,
+        length: *mut DWORD,
+        value: *const CLUSPROP_SZ,
+        _old: LPCWSTR,
+        _old_size: DWORD,
+        list: *mut *mut u8,
+        remaining: *mut DWORD,
     ) -> Code {
         check_non_null(target)?;
         let data = take_entry(value.cast(), Format::MultiSz, list, remaining)?;
@@ -207,8 +263,13 @@ exports! {
     }
 
     fn ResUtilGetBinaryProperty(
-        target: *mut *mut u8, length: *mut DWORD, value: *const CLUSPROP_BINARY, _old: *const u8, _old_size: DWORD,
-        list: *mut *mut u8, remaining: *mut DWORD
+        target: *mut *mut u8,
+        length: *mut DWORD,
+        value: *const CLUSPROP_BINARY,
+        _old: *const u8,
+        _old_size: DWORD,
+        list: *mut *mut u8,
+        remaining: *mut DWORD,
     ) -> Code {
         check_non_null(target)?;
         let data = take_entry(value.cast(), Format::Binary, list, remaining)?;
@@ -218,11 +279,17 @@ exports! {
     }
 
     fn ResUtilGetDwordProperty(
-        target: *mut DWORD, value: *const CLUSPROP_DWORD, _old: DWORD, min: DWORD, max: DWORD,
-        list: *mut *mut u8, remaining: *mut DWORD
+        target: *mut DWORD,
+        value: *const CLUSPROP_DWORD,
+        _old: DWORD,
+        min: DWORD,
+        max: DWORD,
+        list: *mut *mut u8,
+        remaining: *mut DWORD,
     ) -> Code {
         check_non_null(target)?;
-        let parsed_value = u32::from_le_bytes(to_array(take_entry(value.cast(), Format::Dword, list, remaining)?)?);
+        let data = take_entry(value.cast(), Format::Dword, list, remaining)?;
+        let parsed_value = u32::from_le_bytes(to_array(data)?);
         // Equal limits stand for "no range".
         if min != max && !(min..=max).contains(&parsed_value) {
             return Err(ERROR_INVALID_PARAMETER);
@@ -232,11 +299,17 @@ exports! {
     }
 
     fn ResUtilGetLongProperty(
-        target: *mut LONG, value: *const CLUSPROP_LONG, _old: LONG, min: LONG, max: LONG, list: *mut *mut u8,
-        remaining: *mut DWORD
+        target: *mut LONG,
+        value: *const CLUSPROP_LONG,
+        _old: LONG,
+        min: LONG,
+        max: LONG,
+        list: *mut *mut u8,
+        remaining: *mut DWORD,
     ) -> Code {
         check_non_null(target)?;
-        let parsed_value = i32::from_le_bytes(to_array(take_entry(value.cast(), Format::Long, list, remaining)?)?);
+        let data = take_entry(value.cast(), Format::Long, list, remaining)?;
+        let parsed_value = i32::from_le_bytes(to_array(data)?);
         if min != max && !(min..=max).contains(&parsed_value) {
             return Err(ERROR_INVALID_PARAMETER);
         }
@@ -245,12 +318,20 @@ exports! {
     }
 
     fn ResUtilGetFileTimeProperty(
-        target: *mut FILETIME, value: *const CLUSPROP_FILETIME, _old: FILETIME, min: FILETIME, max: FILETIME,
-        list: *mut *mut u8, remaining: *mut DWORD
+        target: *mut FILETIME,
+        value: *const CLUSPROP_FILETIME,
+        _old: FILETIME,
+        min: FILETIME,
+        max: FILETIME,
+        list: *mut *mut u8,
+        remaining: *mut DWORD,
     ) -> Code {
         check_non_null(target)?;
-        let parsed_value = u64::from_le_bytes(to_array(take_entry(value.cast(), Format::FileTime, list, remaining)?)?);
-        if u64::from(min) != u64::from(max) && !(u64::from(min)..=u64::from(max)).contains(&parsed_value) {
+        let data = take_entry(value.cast(), Format::FileTime, list, remaining)?;
+        let parsed_value = u64::from_le_bytes(to_array(data)?);
+        if u64::from(min) != u64::from(max)
+            && !(u64::from(min)..=u64::from(max)).contains(&parsed_value)
+        {
             return Err(ERROR_INVALID_PARAMETER);
         }
         write_out(target, FILETIME::from(parsed_value));

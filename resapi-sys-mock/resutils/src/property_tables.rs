@@ -101,15 +101,18 @@ unsafe fn set_table(
     target: *mut u8,
 ) -> Result<(), u32> {
     // SAFETY: the caller's promise.
-    let (table, input) = unsafe { (Table::read(table)?, optional_list(input.0, input.1)?) };
+    let table = unsafe { Table::read(table) }?;
+    // SAFETY: as above.
+    let input = unsafe { optional_list(input.0, input.1) }?;
+
     let checked = table.verify(allow_unknown, input)?;
     table.store(&checked, &Key(key), force)?;
     // SAFETY: the caller's promise.
     unsafe { fill_block(&table, &checked, target) }
 }
 
-/// Writes a parameter block to a key, then what the table does not know from a list, and copies the
-/// block.
+/// Writes a parameter block to a key, followed by the properties in `input` that the table does not
+/// declare. Then copies the block to `target`.
 ///
 /// # Safety
 /// The pointers as the header says.
@@ -123,7 +126,10 @@ unsafe fn set_block(
 ) -> Result<(), u32> {
     check_non_null(source)?;
     // SAFETY: the caller's promise.
-    let (table, input) = unsafe { (Table::read(table)?, optional_list(input.0, input.1)?) };
+    let table = unsafe { Table::read(table) }?;
+    // SAFETY: as above.
+    let input = unsafe { optional_list(input.0, input.1) }?;
+
     let mut properties = Vec::new();
     for (index, item) in table.items.iter().enumerate() {
         if item.is_read_only() {
@@ -140,6 +146,7 @@ unsafe fn set_block(
             value: is_present.then_some(value),
         });
     }
+
     table.store(&properties, &Key(key), force)?;
     if let Some(input) = input {
         set_unknown(&Key(key), &table, input)?;
@@ -166,7 +173,11 @@ exports! {
     EXPORTS;
 
     fn ResUtilEnumProperties(
-        table: *const RESUTIL_PROPERTY_ITEM, buffer: LPWSTR, capacity: DWORD, returned: *mut DWORD, required: *mut DWORD
+        table: *const RESUTIL_PROPERTY_ITEM,
+        buffer: LPWSTR,
+        capacity: DWORD,
+        returned: *mut DWORD,
+        required: *mut DWORD,
     ) -> Code {
         let table = Table::read(table)?;
         let names = wide::encode_multi_sz(table.items.iter().map(|item| item.name.as_str()));
@@ -174,7 +185,11 @@ exports! {
     }
 
     fn ResUtilEnumPrivateProperties(
-        key: HKEY, buffer: LPWSTR, capacity: DWORD, returned: *mut DWORD, required: *mut DWORD
+        key: HKEY,
+        buffer: LPWSTR,
+        capacity: DWORD,
+        returned: *mut DWORD,
+        required: *mut DWORD,
     ) -> Code {
         let properties = Key(key).list_values()?;
         let names = wide::encode_multi_sz(properties.iter().map(|(name, ..)| name.as_str()));
@@ -182,16 +197,24 @@ exports! {
     }
 
     fn ResUtilGetProperties(
-        key: HKEY, table: *const RESUTIL_PROPERTY_ITEM, buffer: *mut c_void, capacity: DWORD, returned: *mut DWORD,
-        required: *mut DWORD
+        key: HKEY,
+        table: *const RESUTIL_PROPERTY_ITEM,
+        buffer: *mut c_void,
+        capacity: DWORD,
+        returned: *mut DWORD,
+        required: *mut DWORD,
     ) -> Code {
         let values = read_and_declare(table)?.values(&Key(key))?;
         write_list(&property_list::build(values), buffer.cast(), capacity, returned, required)
     }
 
     fn ResUtilGetAllProperties(
-        key: HKEY, table: *const RESUTIL_PROPERTY_ITEM, buffer: *mut c_void, capacity: DWORD, returned: *mut DWORD,
-        required: *mut DWORD
+        key: HKEY,
+        table: *const RESUTIL_PROPERTY_ITEM,
+        buffer: *mut c_void,
+        capacity: DWORD,
+        returned: *mut DWORD,
+        required: *mut DWORD,
     ) -> Code {
         let table = read_and_declare(table)?;
         let mut values = table.values(&Key(key))?;
@@ -200,26 +223,43 @@ exports! {
     }
 
     fn ResUtilGetPrivateProperties(
-        key: HKEY, buffer: *mut c_void, capacity: DWORD, returned: *mut DWORD, required: *mut DWORD
+        key: HKEY,
+        buffer: *mut c_void,
+        capacity: DWORD,
+        returned: *mut DWORD,
+        required: *mut DWORD,
     ) -> Code {
         let values = Table { items: Vec::new() }.unknown(&Key(key))?;
         write_list(&property_list::build(values), buffer.cast(), capacity, returned, required)
     }
 
     fn ResUtilGetPropertyFormats(
-        table: *const RESUTIL_PROPERTY_ITEM, buffer: *mut c_void, capacity: DWORD, returned: *mut DWORD,
-        required: *mut DWORD
+        table: *const RESUTIL_PROPERTY_ITEM,
+        buffer: *mut c_void,
+        capacity: DWORD,
+        returned: *mut DWORD,
+        required: *mut DWORD,
     ) -> Code {
         let table = read_and_declare(table)?;
         let formats = table.items.iter().map(|item| (item.name.as_str(), item.format));
-        write_list(&property_list::build_formats(formats), buffer.cast(), capacity, returned, required)
+        write_list(
+            &property_list::build_formats(formats),
+            buffer.cast(),
+            capacity,
+            returned,
+            required,
+        )
     }
 
     fn ResUtilGetPropertySize(
-        key: HKEY, item: *const RESUTIL_PROPERTY_ITEM, size: *mut DWORD, count: *mut DWORD
+        key: HKEY,
+        item: *const RESUTIL_PROPERTY_ITEM,
+        size: *mut DWORD,
+        count: *mut DWORD,
     ) -> Code {
         let item = Item::read(&read_in(item)?)?;
-        let (total_size, properties) = (read_in(size)?, read_in(count)?);
+        let total_size = read_in(size)?;
+        let properties = read_in(count)?;
         let entry = encode_item(&item, &Key(key))?;
         // The sizes of several properties are added up by calling this once for each.
         write_out(size, total_size.saturating_add(entry.len() as u32));
@@ -228,15 +268,20 @@ exports! {
     }
 
     fn ResUtilGetProperty(
-        key: HKEY, item: *const RESUTIL_PROPERTY_ITEM, target: *mut *mut c_void, size: *mut DWORD
+        key: HKEY,
+        item: *const RESUTIL_PROPERTY_ITEM,
+        target: *mut *mut c_void,
+        size: *mut DWORD,
     ) -> Code {
         let item = Item::read(&read_in(item)?)?;
-        let (buffer, capacity) = (read_in(target)?, read_in(size)?);
+        let buffer = read_in(target)?;
+        let capacity = read_in(size)?;
         let entry = encode_item(&item, &Key(key))?;
         if buffer.is_null() || (capacity as usize) < entry.len() {
             write_out(size, entry.len() as u32);
             return Err(ERROR_MORE_DATA);
         }
+
         std::ptr::copy_nonoverlapping(entry.as_ptr(), buffer.cast::<u8>(), entry.len());
         // Advance the pointer and the remaining size to where the next property goes.
         write_out(target, buffer.cast::<u8>().add(entry.len()).cast());
@@ -245,8 +290,12 @@ exports! {
     }
 
     fn ResUtilVerifyPropertyTable(
-        table: *const RESUTIL_PROPERTY_ITEM, reserved: *const c_void, allow_unknown: BOOL, input: *const c_void,
-        size: DWORD, target: *mut u8
+        table: *const RESUTIL_PROPERTY_ITEM,
+        reserved: *const c_void,
+        allow_unknown: BOOL,
+        input: *const c_void,
+        size: DWORD,
+        target: *mut u8,
     ) -> Code {
         if !reserved.is_null() {
             return Err(ERROR_INVALID_PARAMETER);
@@ -257,50 +306,84 @@ exports! {
     }
 
     fn ResUtilSetPropertyTable(
-        key: HKEY, table: *const RESUTIL_PROPERTY_ITEM, _reserved: *const c_void, allow_unknown: BOOL,
-        input: *const c_void, size: DWORD, target: *mut u8
+        key: HKEY,
+        table: *const RESUTIL_PROPERTY_ITEM,
+        _reserved: *const c_void,
+        allow_unknown: BOOL,
+        input: *const c_void,
+        size: DWORD,
+        target: *mut u8,
     ) -> Code {
         set_table(key, table, allow_unknown != 0, (input, size), false, target)
     }
 
     fn ResUtilSetPropertyTableEx(
-        key: HKEY, table: *const RESUTIL_PROPERTY_ITEM, _reserved: *mut c_void, allow_unknown: BOOL,
-        input: *const c_void, size: DWORD, force: BOOL, target: *mut u8
+        key: HKEY,
+        table: *const RESUTIL_PROPERTY_ITEM,
+        _reserved: *mut c_void,
+        allow_unknown: BOOL,
+        input: *const c_void,
+        size: DWORD,
+        force: BOOL,
+        target: *mut u8,
     ) -> Code {
         set_table(key, table, allow_unknown != 0, (input, size), force != 0, target)
     }
 
     fn ResUtilSetPropertyParameterBlock(
-        key: HKEY, table: *const RESUTIL_PROPERTY_ITEM, _reserved: *mut c_void, source: *const u8,
-        input: *const c_void, size: DWORD, target: *mut u8
+        key: HKEY,
+        table: *const RESUTIL_PROPERTY_ITEM,
+        _reserved: *mut c_void,
+        source: *const u8,
+        input: *const c_void,
+        size: DWORD,
+        target: *mut u8,
     ) -> Code {
         set_block(key, table, source, (input, size), false, target)
     }
 
     fn ResUtilSetPropertyParameterBlockEx(
-        key: HKEY, table: *const RESUTIL_PROPERTY_ITEM, _reserved: *mut c_void, source: *const u8,
-        input: *const c_void, size: DWORD, force: BOOL, target: *mut u8
+        key: HKEY,
+        table: *const RESUTIL_PROPERTY_ITEM,
+        _reserved: *mut c_void,
+        source: *const u8,
+        input: *const c_void,
+        size: DWORD,
+        force: BOOL,
+        target: *mut u8,
     ) -> Code {
         set_block(key, table, source, (input, size), force != 0, target)
     }
 
     fn ResUtilSetUnknownProperties(
-        key: HKEY, table: *const RESUTIL_PROPERTY_ITEM, input: *const c_void, size: DWORD
+        key: HKEY,
+        table: *const RESUTIL_PROPERTY_ITEM,
+        input: *const c_void,
+        size: DWORD,
     ) -> Code {
         let table = Table::read(table)?;
         set_unknown(&Key(key), &table, optional_list(input, size)?.ok_or(ERROR_INVALID_DATA)?)
     }
 
     fn ResUtilAddUnknownProperties(
-        key: HKEY, table: *const RESUTIL_PROPERTY_ITEM, buffer: *mut c_void, capacity: DWORD, returned: *mut DWORD,
-        required: *mut DWORD
+        key: HKEY,
+        table: *const RESUTIL_PROPERTY_ITEM,
+        buffer: *mut c_void,
+        capacity: DWORD,
+        returned: *mut DWORD,
+        required: *mut DWORD,
     ) -> Code {
         let table = Table::read(table)?;
-        let present = optional_list(buffer, read_in(returned)?.min(capacity))?.filter(|list| !list.is_empty());
+        let present = optional_list(buffer, read_in(returned)?.min(capacity))?
+            .filter(|list| !list.is_empty());
+
         let mut values: Vec<(String, Value)> = Vec::new();
-        for property in property_list::parse(present.unwrap_or(&[0; 4])).map_err(|error| error.win32())? {
+        for property in
+            property_list::parse(present.unwrap_or(&[0; 4])).map_err(|error| error.win32())?
+        {
             values.push((property.name.clone(), property.value().map_err(|error| error.win32())?));
         }
+
         values.extend(table.unknown(&Key(key))?);
         write_list(&property_list::build(values), buffer.cast(), capacity, returned, required)
     }
@@ -316,13 +399,17 @@ exports! {
     }
 
     fn ResUtilGetPropertiesToParameterBlock(
-        key: HKEY, table: *const RESUTIL_PROPERTY_ITEM, target: *mut u8, check_required: BOOL,
-        name_in_error: *mut LPWSTR
+        key: HKEY,
+        table: *const RESUTIL_PROPERTY_ITEM,
+        target: *mut u8,
+        check_required: BOOL,
+        name_in_error: *mut LPWSTR,
     ) -> Code {
         write_out(name_in_error, std::ptr::null_mut());
         if target.is_null() {
             return Err(ERROR_BAD_ARGUMENTS);
         }
+
         let table = Table::read(table)?;
         for item in &table.items {
             let report_item = |code: u32| {
@@ -333,36 +420,52 @@ exports! {
                 }
                 code
             };
+
             let stored = Table::stored(item, &Key(key)).map_err(report_item)?;
             if stored.is_none() && item.is_required() && check_required != 0 {
                 return Err(report_item(ERROR_FILE_NOT_FOUND));
             }
+
             let is_stored = stored.is_some();
             let value = stored.unwrap_or_else(|| item.default_value());
             if !item.allows(&value) {
                 return Err(report_item(ERROR_INVALID_DATA));
             }
+
             // A text without a default stays a NULL pointer, unless an empty one is stored.
-            let is_empty = !is_stored && value.bytes().iter().all(|byte| *byte == 0) && item.has_no_default();
+            let is_empty =
+                !is_stored && value.bytes().iter().all(|byte| *byte == 0) && item.has_no_default();
             parameter_block::write(item, target, if is_empty { None } else { Some(&value) })?;
         }
         Ok(())
     }
 
     fn ResUtilPropertyListFromParameterBlock(
-        table: *const RESUTIL_PROPERTY_ITEM, buffer: *mut c_void, capacity: *mut DWORD, source: *const u8,
-        returned: *mut DWORD, required: *mut DWORD
+        table: *const RESUTIL_PROPERTY_ITEM,
+        buffer: *mut c_void,
+        capacity: *mut DWORD,
+        source: *const u8,
+        returned: *mut DWORD,
+        required: *mut DWORD,
     ) -> Code {
         let table = Table::read(table)?;
         let capacity = read_in(capacity)?;
         if source.is_null() {
             return Err(ERROR_BAD_ARGUMENTS);
         }
-        let values = table.items.iter().map(|item| (item.name.clone(), parameter_block::read(item, source).0));
+
+        let values = table
+            .items
+            .iter()
+            .map(|item| (item.name.clone(), parameter_block::read(item, source).0));
         write_list(&property_list::build(values), buffer.cast(), capacity, returned, required)
     }
 
-    fn ResUtilDupParameterBlock(target: *mut u8, source: *const u8, table: *const RESUTIL_PROPERTY_ITEM) -> Code {
+    fn ResUtilDupParameterBlock(
+        target: *mut u8,
+        source: *const u8,
+        table: *const RESUTIL_PROPERTY_ITEM,
+    ) -> Code {
         let table = Table::read(table)?;
         if target.is_null() || source.is_null() {
             return Err(ERROR_BAD_ARGUMENTS);
@@ -370,7 +473,11 @@ exports! {
         parameter_block::duplicate(&table, target, source)
     }
 
-    fn ResUtilFreeParameterBlock(target: *mut u8, source: *const u8, table: *const RESUTIL_PROPERTY_ITEM) -> Void {
+    fn ResUtilFreeParameterBlock(
+        target: *mut u8,
+        source: *const u8,
+        table: *const RESUTIL_PROPERTY_ITEM,
+    ) -> Void {
         let table = Table::read(table)?;
         check_non_null(target)?;
         parameter_block::release(&table, target, source);

@@ -28,8 +28,13 @@ exports! {
     EXPORTS;
 
     fn ResUtilGetResourceDependentIPAddressProps(
-        resource: HRESOURCE, address: LPWSTR, address_units: *mut DWORD, mask: LPWSTR, mask_units: *mut DWORD,
-        network: LPWSTR, network_units: *mut DWORD
+        resource: HRESOURCE,
+        address: LPWSTR,
+        address_units: *mut DWORD,
+        mask: LPWSTR,
+        mask_units: *mut DWORD,
+        network: LPWSTR,
+        network_units: *mut DWORD,
     ) -> Code {
         let cluster = handles::cluster_of(resource)?;
         let [address_text, mask_text, network_name] = address_properties(cluster.0, resource)?;
@@ -43,20 +48,24 @@ exports! {
     }
 
     fn ResUtilFindDependentDiskResourceDriveLetter(
-        cluster: HCLUSTER, resource: HRESOURCE, letter: LPWSTR, units: *mut DWORD
+        cluster: HCLUSTER,
+        resource: HRESOURCE,
+        letter: LPWSTR,
+        units: *mut DWORD,
     ) -> Code {
         check_non_null(units)?;
         write_counted(letter, units, &drive_letter(cluster, resource)?)
     }
 }
 
-/// Address, SubnetMask and Network of the first IP Address. What was left out is what the cluster
-/// has taken for it.
+/// Address, SubnetMask and Network of the first IP Address provider. Unset properties get the
+/// values that the cluster uses.
 fn address_properties(cluster: HCLUSTER, resource: HRESOURCE) -> Result<[String; 3], u32> {
     let provider = match find_provider_by_type(cluster, resource, "IP Address", false, 0) {
         Err(ERROR_DEPENDENCY_NOT_FOUND) => return Err(ERROR_NO_MORE_ITEMS),
         found => Resource::from_raw(found?)?,
     };
+
     let list = handles::resource_control(provider.0, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES)?;
     let [address, mut mask, mut network] =
         ["Address", "SubnetMask", "Network"].map(|name| text_in(&list, name));
@@ -68,6 +77,7 @@ fn address_properties(cluster: HCLUSTER, resource: HRESOURCE) -> Result<[String;
             network = network_of(cluster, parsed)?.unwrap_or_default();
         }
     }
+
     // In a lab, the caller needs the address that it can bind.
     let read_only =
         handles::resource_control(provider.0, CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES);
@@ -85,6 +95,7 @@ fn network_of(cluster: HCLUSTER, address: Ipv4Addr) -> Result<Option<String>, u3
     if names.len() == 1 {
         return Ok(names.pop());
     }
+
     for name in names {
         let list =
             handles::network_control(cluster, &name, CLUSCTL_NETWORK_GET_RO_COMMON_PROPERTIES)?;
@@ -129,7 +140,7 @@ fn first_partition(disk_info: &[u8]) -> Option<String> {
     ))
 }
 
-/// A text of a property list; empty if it is missing or no text.
+/// A string from a property list; empty if the property is missing or is not a string.
 fn text_in(list: &[u8], name: &str) -> String {
     let properties = property_list::parse(list).unwrap_or_default();
     match property_list::find(&properties, name).map(|property| property.value()) {
@@ -138,8 +149,8 @@ fn text_in(list: &[u8], name: &str) -> String {
     }
 }
 
-/// Like [`write_string`], but the count includes the NUL, as the documentation of these two
-/// functions has it.
+/// Like [`write_string`], but the count includes the NUL, as documented for this file's two
+/// exports.
 ///
 /// # Safety
 /// As for [`write_string`].

@@ -34,7 +34,8 @@ pub(crate) fn check_status(code: u32) -> Result<(), u32> {
 impl Key {
     /// Opens a subkey for reading.
     pub(crate) fn open(self, path: &str) -> Result<OwnedKey, u32> {
-        let (path, mut result) = (wide::to_units(path), std::ptr::null_mut());
+        let path = wide::to_units(path);
+        let mut result = std::ptr::null_mut();
         // SAFETY: the text is NUL-terminated, `result` is ours; libclusapi checks the handle.
         let status = unsafe { ClusterRegOpenKey(self.0, path.as_ptr(), KEY_READ, &mut result) };
         check_status(status as u32)?;
@@ -43,8 +44,10 @@ impl Key {
 
     /// Opens a subkey, creating it if missing.
     pub(crate) fn create(self, path: &str) -> Result<OwnedKey, u32> {
-        let (path, mut result) = (wide::to_units(path), std::ptr::null_mut());
-        let (no_security, no_disposition) = (std::ptr::null(), std::ptr::null_mut());
+        let path = wide::to_units(path);
+        let mut result = std::ptr::null_mut();
+        let no_security = std::ptr::null();
+        let no_disposition = std::ptr::null_mut();
         // SAFETY: as above; both NULLs are allowed.
         let code = unsafe {
             ClusterRegCreateKey(
@@ -64,13 +67,15 @@ impl Key {
     /// Type and bytes of a value. `ERROR_FILE_NOT_FOUND` if it is missing.
     pub(crate) fn read(self, name: &str) -> Result<(u32, Vec<u8>), u32> {
         let name = wide::to_units(name);
-        let (mut kind, mut size) = (0, 0);
+        let mut kind = 0;
+        let mut size = 0;
         // SAFETY: the text is NUL-terminated, the numbers are ours; without a buffer only the size
-        // is told.
+        // is returned.
         let status = unsafe {
             ClusterRegQueryValue(self.0, name.as_ptr(), &mut kind, std::ptr::null_mut(), &mut size)
         };
         check_status(status as u32)?;
+
         for _ in 0..MAX_READ_ATTEMPTS {
             // One byte more, so that an empty value does not look like a missing buffer.
             let mut bytes = vec![0; size as usize + 1];
@@ -85,6 +90,7 @@ impl Key {
                     &mut capacity,
                 )
             };
+
             match code as u32 {
                 ERROR_SUCCESS => {
                     bytes.truncate(capacity as usize);
@@ -130,6 +136,7 @@ impl Key {
                     std::ptr::null_mut(),
                 )
             };
+
             match code as u32 {
                 ERROR_SUCCESS => names.push(String::from_utf16_lossy(&name[..units as usize])),
                 ERROR_NO_MORE_ITEMS => return Ok(names),
@@ -202,6 +209,7 @@ impl Store for Key {
                     std::ptr::null_mut(),
                 )
             };
+
             match code {
                 ERROR_SUCCESS => {
                     let name = String::from_utf16_lossy(&name[..units as usize]);

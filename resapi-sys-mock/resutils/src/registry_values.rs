@@ -41,7 +41,10 @@ unsafe fn set_text(
     copy: *mut LPWSTR,
 ) -> Result<(), u32> {
     // SAFETY: the caller's promise.
-    let (name, value) = unsafe { (read_string(name)?, read_string(value)?) };
+    let name = unsafe { read_string(name) }?;
+    // SAFETY: as above.
+    let value = unsafe { read_string(value) }?;
+
     Key(key).write(&name, kind, &wide::to_bytes(&value))?;
     if !copy.is_null() {
         // SAFETY: the caller's promise.
@@ -63,7 +66,10 @@ unsafe fn set_bytes(
     size: *mut DWORD,
 ) -> Result<(), u32> {
     // SAFETY: the caller's promise.
-    let (name, value) = unsafe { (read_string(name)?, read_bytes(value.0, value.1)?) };
+    let name = unsafe { read_string(name) }?;
+    // SAFETY: as above.
+    let value = unsafe { read_bytes(value.0, value.1) }?;
+
     Key(key).write(&name, kind, value)?;
     if !copy.is_null() {
         // SAFETY: the caller's promise.
@@ -91,7 +97,8 @@ exports! {
         }
     }
 
-    notes "Windows Server 2003 and later do not export it: a DLL that imports it does not load there"
+    notes "Windows Server 2003 and later do not export it: a DLL that imports it does not load \
+        there"
     fn ResUtilGetExpandSzValue(key: HKEY, name: LPCWSTR, should_expand: BOOL) -> Text {
         let (kind, data) = Key(key).read(&read_string(name)?)?;
         if !matches!(kind, REG_SZ | REG_EXPAND_SZ) {
@@ -104,18 +111,25 @@ exports! {
     fn ResUtilGetDwordValue(key: HKEY, name: LPCWSTR, target: *mut DWORD, default: DWORD) -> Code {
         let name = read_string(name)?;
         check_non_null(target)?;
-        write_out(target, u32::from_le_bytes(read_integer(key, &name, REG_DWORD, default.to_le_bytes())?));
+        let bytes = read_integer(key, &name, REG_DWORD, default.to_le_bytes())?;
+        write_out(target, u32::from_le_bytes(bytes));
         Ok(())
     }
 
     fn ResUtilGetQwordValue(key: HKEY, name: LPCWSTR, target: *mut u64, default: u64) -> Code {
         let name = read_string(name)?;
         check_non_null(target)?;
-        write_out(target, u64::from_le_bytes(read_integer(key, &name, REG_QWORD, default.to_le_bytes())?));
+        let bytes = read_integer(key, &name, REG_QWORD, default.to_le_bytes())?;
+        write_out(target, u64::from_le_bytes(bytes));
         Ok(())
     }
 
-    fn ResUtilGetBinaryValue(key: HKEY, name: LPCWSTR, target: *mut *mut u8, size: *mut DWORD) -> Code {
+    fn ResUtilGetBinaryValue(
+        key: HKEY,
+        name: LPCWSTR,
+        target: *mut *mut u8,
+        size: *mut DWORD,
+    ) -> Code {
         let name = read_string(name)?;
         check_non_null(target)?;
         let (kind, data) = Key(key).read(&name)?;
@@ -123,6 +137,7 @@ exports! {
         if !matches!(kind, REG_BINARY | REG_MULTI_SZ) {
             return Err(ERROR_INVALID_PARAMETER);
         }
+
         write_out(target, memory::alloc_bytes(&data)?);
         write_out(size, data.len() as u32);
         Ok(())
@@ -132,7 +147,12 @@ exports! {
         set_text(key, name, REG_SZ, value, copy)
     }
 
-    fn ResUtilSetExpandSzValue(key: HKEY, name: LPCWSTR, value: LPCWSTR, copy: *mut LPWSTR) -> Code {
+    fn ResUtilSetExpandSzValue(
+        key: HKEY,
+        name: LPCWSTR,
+        value: LPCWSTR,
+        copy: *mut LPWSTR,
+    ) -> Code {
         set_text(key, name, REG_EXPAND_SZ, value, copy)
     }
 
@@ -149,18 +169,35 @@ exports! {
     }
 
     fn ResUtilSetBinaryValue(
-        key: HKEY, name: LPCWSTR, value: *const u8, size: DWORD, copy: *mut *mut u8, copy_size: *mut DWORD
+        key: HKEY,
+        name: LPCWSTR,
+        value: *const u8,
+        size: DWORD,
+        copy: *mut *mut u8,
+        copy_size: *mut DWORD,
     ) -> Code {
         set_bytes(key, name, REG_BINARY, (value, size), copy, copy_size)
     }
 
     fn ResUtilSetMultiSzValue(
-        key: HKEY, name: LPCWSTR, value: LPCWSTR, size: DWORD, copy: *mut LPWSTR, copy_size: *mut DWORD
+        key: HKEY,
+        name: LPCWSTR,
+        value: LPCWSTR,
+        size: DWORD,
+        copy: *mut LPWSTR,
+        copy_size: *mut DWORD,
     ) -> Code {
         set_bytes(key, name, REG_MULTI_SZ, (value.cast(), size), copy.cast(), copy_size)
     }
 
-    fn ResUtilSetValueEx(key: HKEY, name: LPCWSTR, kind: DWORD, value: *const u8, size: DWORD, flags: DWORD) -> Code {
+    fn ResUtilSetValueEx(
+        key: HKEY,
+        name: LPCWSTR,
+        kind: DWORD,
+        value: *const u8,
+        size: DWORD,
+        flags: DWORD,
+    ) -> Code {
         if flags != 0 {
             return Err(ERROR_INVALID_PARAMETER);
         }
@@ -179,7 +216,7 @@ exports! {
     }
 }
 
-/// Deletes a key with all below, children first.
+/// Deletes a key and all of its subkeys, children first.
 fn delete_tree(key: Key, path: &str) -> Result<(), u32> {
     let subkey = key.open(path)?;
     for sub in subkey.0.subkeys()? {
@@ -187,7 +224,6 @@ fn delete_tree(key: Key, path: &str) -> Result<(), u32> {
     }
     let path = wide::to_units(path);
     // SAFETY: the text is NUL-terminated; libclusapi checks the handle.
-    crate::registry_key::check_status(unsafe {
-        crate::imports::ClusterRegDeleteKey(key.0, path.as_ptr())
-    } as u32)
+    let status = unsafe { crate::imports::ClusterRegDeleteKey(key.0, path.as_ptr()) };
+    crate::registry_key::check_status(status as u32)
 }

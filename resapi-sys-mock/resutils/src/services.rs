@@ -66,7 +66,10 @@ exports! {
     notes "writes the variables of the network name; the service control manager of Wine 8 does \
         not give them to the service"
     fn ResUtilSetResourceServiceEnvironment(
-        name: LPCWSTR, resource: HRESOURCE, _log: PLOG_EVENT_ROUTINE, _handle: RESOURCE_HANDLE
+        name: LPCWSTR,
+        resource: HRESOURCE,
+        _log: PLOG_EVENT_ROUTINE,
+        _handle: RESOURCE_HANDLE,
     ) -> Code {
         let name = service_name(name)?;
         manager::open(&name, manager::ALL_ACCESS)?;
@@ -77,7 +80,9 @@ exports! {
 
     refuses_elsewhere "there is no service control manager, so no service exists (1060)"
     fn ResUtilRemoveResourceServiceEnvironment(
-        name: LPCWSTR, _log: PLOG_EVENT_ROUTINE, _handle: RESOURCE_HANDLE
+        name: LPCWSTR,
+        _log: PLOG_EVENT_ROUTINE,
+        _handle: RESOURCE_HANDLE,
     ) -> Code {
         let name = service_name(name)?;
         manager::open(&name, manager::ALL_ACCESS)?;
@@ -86,7 +91,11 @@ exports! {
 
     refuses_elsewhere "there is no service control manager, so no service exists (1060)"
     fn ResUtilSetResourceServiceStartParameters(
-        name: LPCWSTR, scm: SC_HANDLE, service: *mut SC_HANDLE, _log: PLOG_EVENT_ROUTINE, _handle: RESOURCE_HANDLE
+        name: LPCWSTR,
+        scm: SC_HANDLE,
+        service: *mut SC_HANDLE,
+        _log: PLOG_EVENT_ROUTINE,
+        _handle: RESOURCE_HANDLE,
     ) -> Code {
         write_out(service, std::ptr::null_mut());
         let opened = manager::open_in(scm, &service_name(name)?, manager::ALL_ACCESS)?;
@@ -99,8 +108,12 @@ exports! {
 
     refuses_elsewhere "there is no service control manager, so no service exists (1060)"
     fn ResUtilSetResourceServiceStartParametersEx(
-        name: LPCWSTR, scm: SC_HANDLE, service: *mut SC_HANDLE, desired: DWORD, _log: PLOG_EVENT_ROUTINE,
-        _handle: RESOURCE_HANDLE
+        name: LPCWSTR,
+        scm: SC_HANDLE,
+        service: *mut SC_HANDLE,
+        desired: DWORD,
+        _log: PLOG_EVENT_ROUTINE,
+        _handle: RESOURCE_HANDLE,
     ) -> Code {
         write_out(service, std::ptr::null_mut());
         let opened = manager::open_in(scm, &service_name(name)?, desired)?;
@@ -113,12 +126,18 @@ exports! {
 
     refuses_elsewhere "there is no service control manager, so no process is a service"
     fn ResUtilTerminateServiceProcessFromResDll(
-        process: DWORD, offline: BOOL, state: *mut DWORD, _log: PLOG_EVENT_ROUTINE, _handle: RESOURCE_HANDLE
+        process: DWORD,
+        offline: BOOL,
+        state: *mut DWORD,
+        _log: PLOG_EVENT_ROUTINE,
+        _handle: RESOURCE_HANDLE,
     ) -> Code {
         let result = manager::terminate_process(process);
         if manager::IS_AVAILABLE {
             let is_clean_offline = offline != 0 && result.is_ok();
-            write_out(state, (if is_clean_offline { ClusterResourceOffline } else { ClusterResourceFailed }) as DWORD);
+            let new_state =
+                if is_clean_offline { ClusterResourceOffline } else { ClusterResourceFailed };
+            write_out(state, new_state as DWORD);
         }
         result
     }

@@ -21,7 +21,11 @@ exports! {
     }
 
     refuses "backups of shared volumes are not emulated (5950)"
-    fn ClusterGetVolumeNameForVolumeMountPoint(path: LPCWSTR, target: LPWSTR, _units: DWORD) -> Bool {
+    fn ClusterGetVolumeNameForVolumeMountPoint(
+        path: LPCWSTR,
+        target: LPWSTR,
+        _units: DWORD,
+    ) -> Bool {
         read_string(path)?;
         check_non_null(target)?;
         Err(ERROR_NON_CSV_PATH)
@@ -29,7 +33,11 @@ exports! {
 
     refuses "backups of shared volumes are not emulated (5950)"
     fn ClusterPrepareSharedVolumeForBackup(
-        path: LPCWSTR, _volume_path: LPWSTR, volume_path_units: *mut DWORD, _volume: LPWSTR, volume_units: *mut DWORD
+        path: LPCWSTR,
+        _volume_path: LPWSTR,
+        volume_path_units: *mut DWORD,
+        _volume: LPWSTR,
+        volume_units: *mut DWORD,
     ) -> Code {
         read_string(path)?;
         check_non_null(volume_path_units)?;

@@ -58,6 +58,7 @@ impl Thread {
         if *lock(&self.id) == Some(std::thread::current().id()) {
             return false;
         }
+
         let deadline = (timeout_ms != INFINITE)
             .then(|| Instant::now() + Duration::from_millis(u64::from(timeout_ms)));
         let mut has_ended = lock(&self.has_ended);
@@ -130,6 +131,7 @@ unsafe fn terminate(
     let handle = unsafe { read_in(worker) }?.hThread;
     // A structure of zeroes, or of a worker that has ended: nothing to do, as on Windows.
     let Some(thread) = find_thread(handle) else { return Ok(()) };
+
     if !wait_only {
         // SAFETY: the caller's promise.
         unsafe { terminate_flag(worker) }.store(1, Ordering::SeqCst);
@@ -144,10 +146,19 @@ unsafe fn terminate(
 exports! {
     EXPORTS;
 
-    fn ClusWorkerCreate(worker: *mut CLUS_WORKER, routine: PWORKER_START_ROUTINE, parameter: *mut c_void) -> Code {
+    fn ClusWorkerCreate(
+        worker: *mut CLUS_WORKER,
+        routine: PWORKER_START_ROUTINE,
+        parameter: *mut c_void,
+    ) -> Code {
         check_non_null(worker)?;
         let routine = routine.ok_or(ERROR_INVALID_PARAMETER)?;
-        let thread = Arc::new(Thread { has_ended: Mutex::new(false), ended: Condvar::new(), id: Mutex::new(None) });
+
+        let thread = Arc::new(Thread {
+            has_ended: Mutex::new(false),
+            ended: Condvar::new(),
+            id: Mutex::new(None),
+        });
         let handle = {
             let mut threads = lock(&THREADS);
             let handle = threads.next;
@@ -155,14 +166,18 @@ exports! {
             threads.by_handle.get_or_insert_default().insert(handle, Arc::clone(&thread));
             handle
         };
+
         // The new thread may look at its structure at once.
         write_out(worker, CLUS_WORKER { hThread: handle as HANDLE, Terminate: 0 });
-        let (start, token) = (StartArgs { routine, worker, parameter }, WorkerToken::current());
-        let spawn_result = std::thread::Builder::new().name("clus-worker".into()).spawn(move || {
-            *lock(&thread.id) = Some(std::thread::current().id());
-            let _exit_guard = ExitGuard(Arc::clone(&thread));
-            token.run(|| start.run());
-        });
+        let start = StartArgs { routine, worker, parameter };
+        let token = WorkerToken::current();
+        let spawn_result =
+            std::thread::Builder::new().name("clus-worker".into()).spawn(move || {
+                *lock(&thread.id) = Some(std::thread::current().id());
+                let _exit_guard = ExitGuard(Arc::clone(&thread));
+                token.run(|| start.run());
+            });
+
         if spawn_result.is_err() {
             remove_thread(handle as HANDLE);
             write_out(worker, CLUS_WORKER { hThread: std::ptr::null_mut(), Terminate: 0 });
@@ -184,7 +199,12 @@ exports! {
         terminate(worker, timeout_ms, wait_only != 0)
     }
 
-    fn ClusWorkersTerminate(workers: *mut *mut CLUS_WORKER, count: usize, timeout_ms: DWORD, wait_only: BOOL) -> Code {
+    fn ClusWorkersTerminate(
+        workers: *mut *mut CLUS_WORKER,
+        count: usize,
+        timeout_ms: DWORD,
+        wait_only: BOOL,
+    ) -> Code {
         if count == 0 || count > MAX_WORKERS {
             return Err(ERROR_INVALID_PARAMETER);
         }
@@ -192,17 +212,21 @@ exports! {
         if workers.iter().any(|worker| worker.is_null()) {
             return Err(ERROR_INVALID_PARAMETER);
         }
+
         if wait_only == 0 {
             // Signal all workers before waiting for any.
             for worker in &workers {
                 terminate_flag(*worker).store(1, Ordering::SeqCst);
             }
         }
+
         let started_at = Instant::now();
         for worker in workers {
             let remaining = match timeout_ms {
                 INFINITE => INFINITE,
-                limit => limit.saturating_sub(u32::try_from(started_at.elapsed().as_millis()).unwrap_or(u32::MAX)),
+                limit => limit.saturating_sub(
+                    u32::try_from(started_at.elapsed().as_millis()).unwrap_or(u32::MAX),
+                ),
             };
             terminate(worker, remaining, true)?;
         }

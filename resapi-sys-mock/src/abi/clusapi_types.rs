@@ -93,50 +93,115 @@ macro_rules! structures {
 structures! {
     /// Version information from GetClusterInformation; `dwVersionInfoSize` is set by the caller.
     CLUSTERVERSIONINFO {
-        dwVersionInfoSize: u32, MajorVersion: u16, MinorVersion: u16, BuildNumber: u16, szVendorId: [WCHAR; 64],
-        szCSDVersion: [WCHAR; 64], dwClusterHighestVersion: u32, dwClusterLowestVersion: u32, dwFlags: u32,
+        dwVersionInfoSize: u32,
+        MajorVersion: u16,
+        MinorVersion: u16,
+        BuildNumber: u16,
+        szVendorId: [WCHAR; 64],
+        szCSDVersion: [WCHAR; 64],
+        dwClusterHighestVersion: u32,
+        dwClusterLowestVersion: u32,
+        dwFlags: u32,
         dwReserved: u32,
     }
     /// An object of ClusterEnumEx and ClusterNodeEnumEx; texts follow in the same buffer.
-    CLUSTER_ENUM_ITEM { dwVersion: u32, dwType: u32, cbId: u32, lpszId: LPWSTR, cbName: u32, lpszName: LPWSTR }
+    CLUSTER_ENUM_ITEM {
+        dwVersion: u32,
+        dwType: u32,
+        cbId: u32,
+        lpszId: LPWSTR,
+        cbName: u32,
+        lpszName: LPWSTR,
+    }
     /// A group of ClusterGroupEnumEx.
     CLUSTER_GROUP_ENUM_ITEM {
-        dwVersion: u32, cbId: u32, lpszId: LPWSTR, cbName: u32, lpszName: LPWSTR, state: i32, cbOwnerNode: u32,
-        lpszOwnerNode: LPWSTR, dwFlags: u32, cbProperties: u32, pProperties: *mut c_void, cbRoProperties: u32,
+        dwVersion: u32,
+        cbId: u32,
+        lpszId: LPWSTR,
+        cbName: u32,
+        lpszName: LPWSTR,
+        state: i32,
+        cbOwnerNode: u32,
+        lpszOwnerNode: LPWSTR,
+        dwFlags: u32,
+        cbProperties: u32,
+        pProperties: *mut c_void,
+        cbRoProperties: u32,
         pRoProperties: *mut c_void,
     }
     /// A resource of ClusterResourceEnumEx.
     CLUSTER_RESOURCE_ENUM_ITEM {
-        dwVersion: u32, cbId: u32, lpszId: LPWSTR, cbName: u32, lpszName: LPWSTR, cbOwnerGroupName: u32,
-        lpszOwnerGroupName: LPWSTR, cbOwnerGroupId: u32, lpszOwnerGroupId: LPWSTR, cbProperties: u32,
-        pProperties: *mut c_void, cbRoProperties: u32, pRoProperties: *mut c_void,
+        dwVersion: u32,
+        cbId: u32,
+        lpszId: LPWSTR,
+        cbName: u32,
+        lpszName: LPWSTR,
+        cbOwnerGroupName: u32,
+        lpszOwnerGroupName: LPWSTR,
+        cbOwnerGroupId: u32,
+        lpszOwnerGroupId: LPWSTR,
+        cbProperties: u32,
+        pProperties: *mut c_void,
+        cbRoProperties: u32,
+        pRoProperties: *mut c_void,
     }
     /// Input of CreateClusterGroupEx.
     CLUSTER_CREATE_GROUP_INFO { dwVersion: u32, groupType: i32 }
     /// Input of CreateClusterAvailabilitySet.
-    CLUSTER_AVAILABILITY_SET_CONFIG { dwVersion: u32, dwUpdateDomains: u32, dwFaultDomains: u32, bReserveSpareNode: BOOL }
+    CLUSTER_AVAILABILITY_SET_CONFIG {
+        dwVersion: u32,
+        dwUpdateDomains: u32,
+        dwFaultDomains: u32,
+        bReserveSpareNode: BOOL,
+    }
     /// An object type with the filter bits of that type, for notification ports of version 2.
     NOTIFY_FILTER_AND_TYPE { dwObjectType: u32, FilterFlags: i64 }
     /// One command of a batch notification.
-    CLUSTER_BATCH_COMMAND { Command: i32, dwOptions: u32, wzName: LPCWSTR, lpData: *const u8, cbData: u32 }
+    CLUSTER_BATCH_COMMAND {
+        Command: i32,
+        dwOptions: u32,
+        wzName: LPCWSTR,
+        lpData: *const u8,
+        cbData: u32,
+    }
     /// One result of a read batch.
     CLUSTER_READ_BATCH_COMMAND {
-        Command: i32, dwOptions: u32, wzSubkeyName: LPCWSTR, wzValueName: LPCWSTR, lpData: *const u8, cbData: u32,
+        Command: i32,
+        dwOptions: u32,
+        wzSubkeyName: LPCWSTR,
+        wzValueName: LPCWSTR,
+        lpData: *const u8,
+        cbData: u32,
     }
     /// What ClusapiSetReasonHandler sets.
     CLUSAPI_REASON_HANDLER { lpParameter: *mut c_void, pfnHandler: PCLUSAPI_PFN_REASON_HANDLER }
     /// A fault of ClusGetClusterHealthFaults.
     CLUSTER_HEALTH_FAULT {
-        Id: LPWSTR, ErrorType: u32, ErrorCode: u32, Description: LPWSTR, Provider: LPWSTR, Flags: u32, Reserved: u32,
+        Id: LPWSTR,
+        ErrorType: u32,
+        ErrorCode: u32,
+        Description: LPWSTR,
+        Provider: LPWSTR,
+        Flags: u32,
+        Reserved: u32,
     }
     /// All faults.
     CLUSTER_HEALTH_FAULT_ARRAY { numFaults: u32, faults: *mut CLUSTER_HEALTH_FAULT }
     /// The tag of a copy of the cluster registry.
     PaxosTagCStruct {
-        __padding__PaxosTagVtable: u64, __padding__NextEpochVtable: u64, __padding__NextEpoch_DateTimeVtable: u64,
-        NextEpoch_DateTime_ticks: u64, NextEpoch_Value: i32, __padding__BoundryNextEpoch: u32,
-        __padding__EpochVtable: u64, __padding__Epoch_DateTimeVtable: u64, Epoch_DateTime_ticks: u64, Epoch_Value: i32,
-        __padding__BoundryEpoch: u32, Sequence: i32, __padding__BoundrySequence: u32,
+        __padding__PaxosTagVtable: u64,
+        __padding__NextEpochVtable: u64,
+        __padding__NextEpoch_DateTimeVtable: u64,
+        NextEpoch_DateTime_ticks: u64,
+        NextEpoch_Value: i32,
+        __padding__BoundryNextEpoch: u32,
+        __padding__EpochVtable: u64,
+        __padding__Epoch_DateTimeVtable: u64,
+        Epoch_DateTime_ticks: u64,
+        Epoch_Value: i32,
+        __padding__BoundryEpoch: u32,
+        Sequence: i32,
+        __padding__BoundrySequence: u32,
     }
     /// A 128-bit identifier.
     GUID { data1: u32, data2: u16, data3: u16, data4: [u8; 8] }

@@ -9,7 +9,10 @@ use super::base_types::{
 
 /// Declares documented constants of one type, and a `(name, value)` table of them.
 macro_rules! constants {
-    ($(#[$table_doc:meta])* $table:ident: $type:ty { $($name:ident = $value:expr, $doc:literal;)* }) => {
+    (
+        $(#[$table_doc:meta])*
+        $table:ident: $type:ty { $($name:ident = $value:expr, $doc:literal;)* }
+    ) => {
         $(#[doc = $doc] pub const $name: $type = $value;)*
         $(#[$table_doc])*
         pub const $table: &[(&str, i64)] = &[$((stringify!($name), $name as i64)),*];
@@ -20,7 +23,8 @@ constants! {
     /// Names and numbers of the interface versions.
     VERSIONS: u32 {
         CLRES_VERSION_V1_00 = 0x100, "Startup and the eleven classic entry points.";
-        CLRES_VERSION_V2_00 = 0x200, "Server 2012: StartupEx, flags for Open, Online and Offline, Cancel.";
+        CLRES_VERSION_V2_00 = 0x200,
+            "Server 2012: StartupEx, flags for Open, Online and Offline, Cancel.";
         CLRES_VERSION_V3_00 = 0x300, "Server 2012 R2: control calls may finish later.";
         CLRES_VERSION_V4_00 = 0x400, "Server 2016: control calls on behalf of a user.";
     }
@@ -83,14 +87,17 @@ constants! {
     CHARACTERISTICS: u32 {
         CLUS_CHAR_UNKNOWN = 0, "Nothing special.";
         CLUS_CHAR_QUORUM = 0x1, "Can be the quorum resource: has Arbitrate and Release.";
-        CLUS_CHAR_DELETE_REQUIRES_ALL_NODES = 0x2, "Deleting is refused (5005) unless all nodes are up.";
+        CLUS_CHAR_DELETE_REQUIRES_ALL_NODES = 0x2,
+            "Deleting is refused (5005) unless all nodes are up.";
         CLUS_CHAR_LOCAL_QUORUM = 0x4, "Can be the quorum of a single node.";
         CLUS_CHAR_LOCAL_QUORUM_DEBUG = 0x8, "Like the former, for debugging.";
-        CLUS_CHAR_REQUIRES_STATE_CHANGE_REASON = 0x10, "Is sent the reason before Offline and Terminate.";
+        CLUS_CHAR_REQUIRES_STATE_CHANGE_REASON = 0x10,
+            "Is sent the reason before Offline and Terminate.";
         CLUS_CHAR_BROADCAST_DELETE = 0x20, "CLUSCTL_RESOURCE_DELETE goes to all nodes.";
         CLUS_CHAR_SINGLE_CLUSTER_INSTANCE = 0x40, "One instance per cluster.";
         CLUS_CHAR_SINGLE_GROUP_INSTANCE = 0x80, "One instance per group.";
-        CLUS_CHAR_COEXIST_IN_SHARED_VOLUME_GROUP = 0x100, "May share a group with a cluster shared volume.";
+        CLUS_CHAR_COEXIST_IN_SHARED_VOLUME_GROUP = 0x100,
+            "May share a group with a cluster shared volume.";
         CLUS_CHAR_PLACEMENT_DATA = 0x200, "Gives figures for placement.";
         CLUS_CHAR_MONITOR_DETACH = 0x400, "May be detached from its monitor.";
         CLUS_CHAR_MONITOR_REATTACH = 0x800, "May be attached to a new monitor.";
@@ -118,29 +125,39 @@ constants! {
 constants! {
     /// Names and numbers of flags and subclasses.
     FLAGS: u32 {
-        CLUS_FLAG_CORE = 1, "The resource belongs to the core of the cluster and cannot be deleted.";
+        CLUS_FLAG_CORE = 1,
+            "The resource belongs to the core of the cluster and cannot be deleted.";
         CLUS_RESSUBCLASS_SHARED = 0x8000_0000, "Shared by all nodes.";
         CLUS_RESSUBCLASS_STORAGE_SHARED_BUS = 0x8000_0000, "Storage on a shared bus.";
         CLUS_RESSUBCLASS_STORAGE_DISK = 0x4000_0000, "A disk.";
         CLUS_RESSUBCLASS_STORAGE_REPLICATION = 0x1000_0000, "Replicated storage.";
         CLUS_RESSUBCLASS_NETWORK_INTERNET_PROTOCOL = 0x8000_0000, "An Internet Protocol address.";
-        CLUS_RESDLL_OPEN_RECOVER_MONITOR_STATE = 1, "OpenV2: the monitor was replaced, the resource may still run.";
+        CLUS_RESDLL_OPEN_RECOVER_MONITOR_STATE = 1,
+            "OpenV2: the monitor was replaced, the resource may still run.";
         CLUS_RESDLL_OPEN_DONT_DELETE_TEMP_DISK = 2, "OpenV2: keep temporary disks.";
         CLUS_RESDLL_ONLINE_RECOVER_MONITOR_STATE = 1, "OnlineV2: the monitor was replaced.";
-        CLUS_RESDLL_ONLINE_IGNORE_RESOURCE_STATUS = 2, "OnlineV2: proceed even if the resource is locked.";
-        CLUS_RESDLL_ONLINE_RETURN_TO_SOURCE_NODE_ON_ERROR = 4, "OnlineV2: on an error the group returns.";
+        CLUS_RESDLL_ONLINE_IGNORE_RESOURCE_STATUS = 2,
+            "OnlineV2: proceed even if the resource is locked.";
+        CLUS_RESDLL_ONLINE_RETURN_TO_SOURCE_NODE_ON_ERROR = 4,
+            "OnlineV2: on an error the group returns.";
         CLUS_RESDLL_ONLINE_RESTORE_ONLINE_STATE = 8, "OnlineV2: restore the former state.";
         CLUS_RESDLL_ONLINE_IGNORE_NETWORK_CONNECTIVITY = 0x10, "OnlineV2: go on without network.";
-        CLUS_RESDLL_OFFLINE_IGNORE_RESOURCE_STATUS = 1, "OfflineV2: proceed even if the resource is locked.";
-        CLUS_RESDLL_OFFLINE_RETURN_TO_SOURCE_NODE_ON_ERROR = 2, "OfflineV2: on an error the group returns.";
+        CLUS_RESDLL_OFFLINE_IGNORE_RESOURCE_STATUS = 1,
+            "OfflineV2: proceed even if the resource is locked.";
+        CLUS_RESDLL_OFFLINE_RETURN_TO_SOURCE_NODE_ON_ERROR = 2,
+            "OfflineV2: on an error the group returns.";
         CLUS_RESDLL_OFFLINE_QUEUE_ENABLED = 4, "OfflineV2: the move may be queued.";
-        CLUS_RESDLL_OFFLINE_RETURNING_TO_SOURCE_NODE_BECAUSE_OF_ERROR = 8, "OfflineV2: the group is returning to its source node.";
-        CLUS_RESDLL_OFFLINE_DUE_TO_EMBEDDED_FAILURE = 0x10, "OfflineV2: the application inside failed.";
+        CLUS_RESDLL_OFFLINE_RETURNING_TO_SOURCE_NODE_BECAUSE_OF_ERROR = 8,
+            "OfflineV2: the group is returning to its source node.";
+        CLUS_RESDLL_OFFLINE_DUE_TO_EMBEDDED_FAILURE = 0x10,
+            "OfflineV2: the application inside failed.";
         CLUS_RESDLL_OFFLINE_IGNORE_NETWORK_CONNECTIVITY = 0x20, "OfflineV2: go on without network.";
-        CLUS_RESDLL_OFFLINE_DO_NOT_UPDATE_PERSISTENT_STATE = 0x40, "OfflineV2: the persistent state is not changed.";
+        CLUS_RESDLL_OFFLINE_DO_NOT_UPDATE_PERSISTENT_STATE = 0x40,
+            "OfflineV2: the persistent state is not changed.";
         CLUSRESDLL_STATUS_OFFLINE_BUSY = 1, "Try the move again later.";
         CLUSRESDLL_STATUS_OFFLINE_SOURCE_THROTTLED = 2, "The source node has enough moves.";
-        CLUSRESDLL_STATUS_OFFLINE_DESTINATION_THROTTLED = 4, "The destination node has reached its limit of concurrent moves.";
+        CLUSRESDLL_STATUS_OFFLINE_DESTINATION_THROTTLED = 4,
+            "The destination node has reached its limit of concurrent moves.";
         CLUSRESDLL_STATUS_OFFLINE_DESTINATION_REJECTED = 8, "Veto against this destination.";
         CLUSRESDLL_STATUS_INSUFFICIENT_MEMORY = 0x10, "Not enough memory.";
         CLUSRESDLL_STATUS_INSUFFICIENT_PROCESSOR = 0x20, "Not enough processors.";
@@ -149,8 +166,10 @@ constants! {
         CLUSRESDLL_STATUS_NETWORK_NOT_AVAILABLE = 0x100, "No network.";
         CLUSRESDLL_STATUS_DO_NOT_COLLECT_WER_REPORT = 0x4000_0000, "No error report, please.";
         CLUSRESDLL_STATUS_DUMP_NOW = 0x8000_0000, "Write a dump at once.";
-        LOCKED_MODE_FLAGS_DONT_REMOVE_FROM_MOVE_QUEUE = 1, "SetResourceLockedModeEx: keep queued moves.";
-        CLUSCTL_RESOURCE_STATE_CHANGE_REASON_VERSION_1 = 1, "Version of the state change reason structure.";
+        LOCKED_MODE_FLAGS_DONT_REMOVE_FROM_MOVE_QUEUE = 1,
+            "SetResourceLockedModeEx: keep queued moves.";
+        CLUSCTL_RESOURCE_STATE_CHANGE_REASON_VERSION_1 = 1,
+            "Version of the state change reason structure.";
     }
 }
 
@@ -202,8 +221,10 @@ constants! {
         CLUSREG_CONDITION_NOT_EXISTS = 12, "The batch fails if the value exists.";
         CLUSREG_CONDITION_IS_EQUAL = 13, "The batch fails unless the value equals the data.";
         CLUSREG_CONDITION_IS_NOT_EQUAL = 14, "The batch fails if the value equals the data.";
-        CLUSREG_CONDITION_IS_GREATER_THAN = 15, "The batch fails unless the value is greater than the data.";
-        CLUSREG_CONDITION_IS_LESS_THAN = 16, "The batch fails unless the value is less than the data.";
+        CLUSREG_CONDITION_IS_GREATER_THAN = 15,
+            "The batch fails unless the value is greater than the data.";
+        CLUSREG_CONDITION_IS_LESS_THAN = 16,
+            "The batch fails unless the value is less than the data.";
         CLUSREG_CONDITION_KEY_EXISTS = 17, "The batch fails unless the key exists.";
         CLUSREG_CONDITION_KEY_NOT_EXISTS = 18, "The batch fails if the key exists.";
     }

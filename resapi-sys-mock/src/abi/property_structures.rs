@@ -11,7 +11,7 @@ use super::base_types::{
     LPWSTR, WCHAR,
 };
 
-/// Declares structures whose fields need no more words than their names.
+/// Declares structures whose fields need no documentation beyond their names.
 macro_rules! structures {
     ($($(#[$doc:meta])* $kind:ident $name:ident { $($field:ident: $type:ty,)* })*) => {$(
         $(#[$doc])*
@@ -61,17 +61,39 @@ structures! {
     /// Start of a property list.
     struct CLUSPROP_LIST { nPropertyCount: u32, PropertyName: CLUSPROP_SZ, }
     /// Entry of the answer to GET_REQUIRED_DEPENDENCIES.
-    union CLUSPROP_REQUIRED_DEPENDENCY { Value: CLUSPROP_VALUE, ResClass: CLUSPROP_RESOURCE_CLASS, ResTypeName: CLUSPROP_SZ, }
+    union CLUSPROP_REQUIRED_DEPENDENCY {
+        Value: CLUSPROP_VALUE,
+        ResClass: CLUSPROP_RESOURCE_CLASS,
+        ResTypeName: CLUSPROP_SZ,
+    }
     /// Parts of a SCSI address.
     struct CLUS_SCSI_ADDRESS_0_0 { PortNumber: u8, PathId: u8, TargetId: u8, Lun: u8, }
     /// A partition of a disk.
-    struct CLUS_PARTITION_INFO { dwFlags: u32, szDeviceName: [WCHAR; 260], szVolumeLabel: [WCHAR; 260], dwSerialNumber: u32, rgdwMaximumComponentLength: u32, dwFileSystemFlags: u32, szFileSystem: [WCHAR; 32], }
+    struct CLUS_PARTITION_INFO {
+        dwFlags: u32,
+        szDeviceName: [WCHAR; 260],
+        szVolumeLabel: [WCHAR; 260],
+        dwSerialNumber: u32,
+        rgdwMaximumComponentLength: u32,
+        dwFileSystemFlags: u32,
+        szFileSystem: [WCHAR; 32],
+    }
     /// Input of FORCE_QUORUM.
-    struct CLUS_FORCE_QUORUM_INFO { dwSize: u32, dwNodeBitMask: u32, dwMaxNumberofNodes: u32, multiszNodeList: [WCHAR; 1], }
+    struct CLUS_FORCE_QUORUM_INFO {
+        dwSize: u32,
+        dwNodeBitMask: u32,
+        dwMaxNumberofNodes: u32,
+        multiszNodeList: [WCHAR; 1],
+    }
     /// Maintenance mode of a disk.
     struct CLUS_MAINTENANCE_MODE_INFO { InMaintenance: BOOL, }
     /// The same with its kind.
-    struct CLUS_MAINTENANCE_MODE_INFOEX { InMaintenance: BOOL, MaintainenceModeType: i32, InternalState: CLUSTER_RESOURCE_STATE, Signature: u32, }
+    struct CLUS_MAINTENANCE_MODE_INFOEX {
+        InMaintenance: BOOL,
+        MaintainenceModeType: i32,
+        InternalState: CLUSTER_RESOURCE_STATE,
+        Signature: u32,
+    }
     /// Input of NETNAME_GET_VIRTUAL_SERVER_TOKEN.
     struct CLUS_NETNAME_VS_TOKEN_INFO { ProcessID: u32, DesiredAccess: u32, InheritHandle: BOOL, }
     /// Input of GET_OPERATION_CONTEXT.
@@ -81,7 +103,10 @@ structures! {
     /// Answer to GET_FAILURE_INFO of a resource.
     struct RESOURCE_FAILURE_INFO_BUFFER { dwVersion: u32, Info: RESOURCE_FAILURE_INFO, }
     /// Whether a failure is final.
-    struct RESOURCE_TERMINAL_FAILURE_INFO_BUFFER { isTerminalFailure: BOOL, restartPeriodRemaining: u32, }
+    struct RESOURCE_TERMINAL_FAILURE_INFO_BUFFER {
+        isTerminalFailure: BOOL,
+        restartPeriodRemaining: u32,
+    }
     /// A group's remaining failovers.
     struct GROUP_FAILURE_INFO { dwFailoverAttemptsRemaining: u32, dwFailoverPeriodRemaining: u32, }
     /// Answer to GET_FAILURE_INFO of a group.

@@ -158,7 +158,7 @@ pub struct Forbidden {
 /// Checks a call at a call site; `None` means allowed. `control` is the control code, or 0 for
 /// other calls. The code's row takes precedence over the function's.
 pub fn check_call(function: &str, control: u32, site: CallSite) -> Option<Forbidden> {
-    let by_code = (control != 0).then(|| code_row(control)).flatten();
+    let by_code = if control == 0 { None } else { code_row(control) };
     let by_function = || FUNCTIONS.iter().find(|(name, _)| *name == function);
     let (row, usage) = by_code.or_else(by_function)?;
     usage.forbids(site).then_some(Forbidden { row, usage: *usage })

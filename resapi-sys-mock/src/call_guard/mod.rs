@@ -10,8 +10,8 @@
 //! 2. Every exported function begins with [`enter`], and a control function with [`enter_control`].
 //!    `Err` is what the function returns at once, as its result or as last error.
 //! 3. `ClusWorkerCreate` takes a [`WorkerToken`] on the thread of its caller, and the new thread
-//!    works inside of
-//!    [`WorkerToken::run`]: that is how the monitor identifies a worker and its owner.
+//!    works inside of [`WorkerToken::run`]: that is how the monitor identifies a worker and its
+//!    owner.
 //!
 //! ```
 //! use resapi_sys_mock::call_guard;
@@ -95,6 +95,7 @@ impl WorkerToken {
                 self.0.worker_ends();
             }
         }
+
         let _guard = MONITOR.get().map(|monitor| {
             monitor.worker_begins(self.0);
             WorkerGuard(monitor)

@@ -93,7 +93,12 @@ impl TracedValue for u32 {
 
 /// Declares return conventions.
 macro_rules! return_conventions {
-    ($($(#[$doc:meta])* $name:ident: $success:ty => $c:ty, |$value:ident| $ok:expr, |$code:ident, $last:ident| $failure:expr;)*) => {$(
+    ($(
+        $(#[$doc:meta])*
+        $name:ident: $success:ty => $c:ty,
+        |$value:ident| $ok:expr,
+        |$code:ident, $last:ident| $failure:expr;
+    )*) => {$(
         $(#[$doc])*
         #[derive(Clone, Copy, Debug)]
         pub enum $name {}
@@ -126,7 +131,10 @@ return_conventions! {
     /// A count; 0 with the code as last error.
     Count: u32 => u32, |value| value, |code, last| { last(code); 0 };
     /// A handle or pointer; NULL with the code as last error.
-    Handle: *mut c_void => *mut c_void, |value| value, |code, last| { last(code); core::ptr::null_mut() };
+    Handle: *mut c_void => *mut c_void, |value| value, |code, last| {
+        last(code);
+        core::ptr::null_mut()
+    };
     /// Text from LocalAlloc; NULL with the code as last error.
     Text: *mut u16 => *mut u16, |value| value, |code, last| { last(code); core::ptr::null_mut() };
     /// Nothing.
@@ -146,10 +154,12 @@ pub fn run<E: ReturnConvention>(
             (self.0)();
         }
     }
+
     // On Windows, reading a thread-local clears the last error, which a function that succeeds must
     // leave as it is.
     #[cfg(windows)]
     let last_error = std::io::Error::last_os_error().raw_os_error().unwrap_or(0).cast_unsigned();
+
     let call = AssertUnwindSafe(|| {
         (hooks.enter)(name)?;
         let _leave = LeaveGuard(hooks.leave);
@@ -161,6 +171,7 @@ pub fn run<E: ReturnConvention>(
     if is_traced {
         call_trace::end(result.as_ref().map(TracedValue::to_trace).map_err(|code| *code));
     }
+
     #[cfg(windows)]
     (hooks.set_last_error)(last_error);
     match result {
@@ -180,10 +191,23 @@ pub fn run<E: ReturnConvention>(
 #[allow(clippy::crate_in_macro_def)]
 #[macro_export]
 macro_rules! exports {
-    ($table:ident; $($(#[$doc:meta])* $(refuses $why:literal)? $(refuses_elsewhere $elsewhere:literal)? $(notes $note:literal)? fn $name:ident($($argument:ident: $type:ty),* $(,)?) -> $convention:ident $body:block)*) => {
+    (
+        $table:ident;
+        $(
+            $(#[$doc:meta])*
+            $(refuses $why:literal)?
+            $(refuses_elsewhere $elsewhere:literal)?
+            $(notes $note:literal)?
+            fn $name:ident($($argument:ident: $type:ty),* $(,)?) -> $convention:ident $body:block
+        )*
+    ) => {
         $(
             $(#[$doc])*
-            #[doc = concat!("The exported function `", stringify!($name), "`; `docs/reference/windows/08` says what it does.")]
+            #[doc = concat!(
+                "The exported function `",
+                stringify!($name),
+                "`; `docs/reference/windows/08` says what it does."
+            )]
             ///
             /// # Safety
             /// The caller promises what the header says: each pointer is NULL or valid for the size
@@ -191,12 +215,18 @@ macro_rules! exports {
             /// type.
             #[unsafe(no_mangle)]
             #[allow(non_snake_case, unused_unsafe, clippy::too_many_arguments)]
-            pub unsafe extern "system" fn $name($($argument: $type),*) -> <$crate::export::$convention as $crate::export::ReturnConvention>::C {
-                $crate::export::run::<$crate::export::$convention>(stringify!($name), &crate::HOOKS, || {
-                    // SAFETY: the caller of this exported function promised valid pointers, as its
-                    // documentation says; whatever needs more than that says so where it is done.
-                    unsafe { $body }
-                })
+            pub unsafe extern "system" fn $name(
+                $($argument: $type),*
+            ) -> <$crate::export::$convention as $crate::export::ReturnConvention>::C {
+                $crate::export::run::<$crate::export::$convention>(
+                    stringify!($name),
+                    &crate::HOOKS,
+                    || {
+                        // SAFETY: the caller of this exported function promised valid pointers, as
+                        // its documentation says. A body that needs more documents that itself.
+                        unsafe { $body }
+                    },
+                )
             }
         )*
 

@@ -93,11 +93,13 @@ pub unsafe fn write_string(buffer: LPWSTR, units: *mut DWORD, text: &str) -> Res
     if units.is_null() {
         return if buffer.is_null() { Ok(()) } else { Err(ERROR_INVALID_PARAMETER) };
     }
+
     let text = wide::to_units(text);
     // SAFETY: not NULL, and readable as the caller promised.
     let capacity = unsafe { units.read_unaligned() } as usize;
     // SAFETY: not NULL, and writable as the caller promised.
     unsafe { units.write_unaligned((text.len() - 1) as DWORD) };
+
     if buffer.is_null() {
         return Ok(());
     }
@@ -142,10 +144,12 @@ pub unsafe fn write_value(buffer: *mut u8, size: *mut DWORD, bytes: &[u8]) -> Re
     if size.is_null() {
         return if buffer.is_null() { Ok(()) } else { Err(ERROR_INVALID_PARAMETER) };
     }
+
     // SAFETY: not NULL, and readable as the caller promised.
     let capacity = unsafe { size.read_unaligned() };
     // SAFETY: not NULL, and writable as the caller promised.
     unsafe { size.write_unaligned(bytes.len() as DWORD) };
+
     if buffer.is_null() {
         return Ok(());
     }

@@ -49,14 +49,18 @@ impl HostClient {
         if table.is_null() {
             return Err(ERROR_INVALID_PARAMETER);
         }
+
         // SAFETY: not NULL; size and version are the first eight bytes of every table.
-        let (size, version) = unsafe { ((*table).size, (*table).version) };
+        let size = unsafe { (*table).size };
+        // SAFETY: as above.
+        let version = unsafe { (*table).version };
         if version == 0 {
             return Err(ERROR_REVISION_MISMATCH);
         }
         if (size as usize) < HOST_TABLE_V1_BYTES {
             return Err(ERROR_INVALID_PARAMETER);
         }
+
         let mut copy = HostTable::EMPTY;
         // Round down to a multiple of the pointer size.
         let bytes =
@@ -90,7 +94,9 @@ impl HostClient {
         let function = self.table.ClusterRegCreateKey.ok_or(ERROR_CALL_NOT_IMPLEMENTED)?;
         let path = wide::to_units(path);
         let mut opened: HKEY = std::ptr::null_mut();
-        let (no_security, no_disposition) = (std::ptr::null_mut(), std::ptr::null_mut());
+        let no_security = std::ptr::null_mut();
+        let no_disposition = std::ptr::null_mut();
+
         // SAFETY: as in `open_key`; the two NULLs are allowed.
         let code = unsafe {
             function(
@@ -175,6 +181,7 @@ impl HostClient {
             })?;
             Ok((String::from_utf16_lossy(&name[..(units as usize).min(capacity)]), value))
         };
+
         // Nearly all names are short, and many resources read their properties at once.
         match read(256) {
             Err(ERROR_MORE_DATA) => read(NAME_MAX_UNITS),
@@ -269,6 +276,7 @@ impl HostClient {
         let function = self.table.QueryCluster.ok_or(ERROR_CALL_NOT_IMPLEMENTED)?;
         let resource = wide::to_units(resource);
         let input_size = u32::try_from(input.len()).map_err(|_| ERROR_NOT_ENOUGH_MEMORY)?;
+
         let mut size = QUERY_BYTES;
         for _ in 0..MAX_READ_ATTEMPTS {
             let mut output = vec![0; size as usize];
@@ -357,15 +365,18 @@ fn check_status(code: u32) -> Result<(), u32> {
 
 /// Queries the size and then the data, retrying if the value grew in between.
 fn read_with_retry(mut read: impl FnMut(*mut u32, *mut u8, *mut u32) -> u32) -> Result<Value, u32> {
-    let (mut kind, mut size) = (0, 0);
+    let mut kind = 0;
+    let mut size = 0;
     match read(&mut kind, std::ptr::null_mut(), &mut size) {
         ERROR_SUCCESS | ERROR_MORE_DATA => {}
         code => return Err(code),
     }
+
     for _ in 0..MAX_READ_ATTEMPTS {
         if size > VALUE_MAX_BYTES {
             return Err(ERROR_NOT_ENOUGH_MEMORY);
         }
+
         // One byte more, so that an empty value does not look like a missing buffer.
         let mut data = vec![0; size as usize + 1];
         let mut capacity = data.len() as u32;

@@ -38,7 +38,10 @@ pub type BIND_ROUTINE = unsafe extern "system" fn(table: *const HostTable) -> u3
 
 /// Declares the table: `size`, `version`, then nullable functions.
 macro_rules! host_table {
-    ($($(#[$doc:meta])* $name:ident: fn($($argument:ident: $type:ty),*) $(-> $result:ty)?;)*) => {
+    ($(
+        $(#[$doc:meta])*
+        $name:ident: fn($($argument:ident: $type:ty),* $(,)?) $(-> $result:ty)?;
+    )*) => {
         /// Functions of the cluster registry and of events. Later versions append; `size` tells how
         /// many there are.
         #[repr(C)]
@@ -49,7 +52,10 @@ macro_rules! host_table {
             pub size: u32,
             /// [`HOST_TABLE_VERSION`].
             pub version: u32,
-            $($(#[$doc])* pub $name: Option<unsafe extern "system" fn($($argument: $type),*) $(-> $result)?>,)*
+            $(
+                $(#[$doc])*
+                pub $name: Option<unsafe extern "system" fn($($argument: $type),*) $(-> $result)?>,
+            )*
         }
 
         impl HostTable {
@@ -68,28 +74,60 @@ host_table! {
     ClusterRegOpenKey: fn(key: HKEY, sub_key: LPCWSTR, access: REGSAM, result: *mut HKEY) -> LONG;
     /// Opens a subkey, creating any missing levels.
     ClusterRegCreateKey: fn(
-        key: HKEY, sub_key: LPCWSTR, options: DWORD, access: REGSAM, security: *mut c_void, result: *mut HKEY,
-        disposition: *mut DWORD
+        key: HKEY,
+        sub_key: LPCWSTR,
+        options: DWORD,
+        access: REGSAM,
+        security: *mut c_void,
+        result: *mut HKEY,
+        disposition: *mut DWORD,
     ) -> LONG;
     /// Closes a key that one of the two functions above opened.
     ClusterRegCloseKey: fn(key: HKEY) -> LONG;
     /// Reads a value. 2 when missing, 234 with the size needed when the buffer is too small.
-    ClusterRegQueryValue: fn(key: HKEY, name: LPCWSTR, kind: *mut DWORD, data: *mut u8, size: *mut DWORD) -> LONG;
+    ClusterRegQueryValue: fn(
+        key: HKEY,
+        name: LPCWSTR,
+        kind: *mut DWORD,
+        data: *mut u8,
+        size: *mut DWORD,
+    ) -> LONG;
     /// Writes a value.
-    ClusterRegSetValue: fn(key: HKEY, name: LPCWSTR, kind: DWORD, data: *const u8, size: DWORD) -> DWORD;
+    ClusterRegSetValue: fn(
+        key: HKEY,
+        name: LPCWSTR,
+        kind: DWORD,
+        data: *const u8,
+        size: DWORD,
+    ) -> DWORD;
     /// Deletes a value. 2 when missing.
     ClusterRegDeleteValue: fn(key: HKEY, name: LPCWSTR) -> DWORD;
     /// Value by position. 259 after the last one; `name_units` counts characters, on return without
     /// the NUL.
     ClusterRegEnumValue: fn(
-        key: HKEY, index: DWORD, name: LPWSTR, name_units: *mut DWORD, kind: *mut DWORD, data: *mut u8, size: *mut DWORD
+        key: HKEY,
+        index: DWORD,
+        name: LPWSTR,
+        name_units: *mut DWORD,
+        kind: *mut DWORD,
+        data: *mut u8,
+        size: *mut DWORD,
     ) -> DWORD;
     /// Key by position. 259 after the last one.
     ClusterRegEnumKey: fn(
-        key: HKEY, index: DWORD, name: LPWSTR, name_units: *mut DWORD, last_write: *mut FILETIME
+        key: HKEY,
+        index: DWORD,
+        name: LPWSTR,
+        name_units: *mut DWORD,
+        last_write: *mut FILETIME,
     ) -> LONG;
     /// Makes an event that the host can wait for. NULL on failure.
-    CreateEvent: fn(security: *mut c_void, manual_reset: BOOL, initial_state: BOOL, name: LPCWSTR) -> HANDLE;
+    CreateEvent: fn(
+        security: *mut c_void,
+        manual_reset: BOOL,
+        initial_state: BOOL,
+        name: LPCWSTR,
+    ) -> HANDLE;
     /// Signals an event. FALSE for an invalid handle.
     SetEvent: fn(event: HANDLE) -> BOOL;
     /// Closes an event (on Windows `CloseHandle`).
@@ -127,6 +165,12 @@ host_table! {
     /// Sends a read-only control code, or [`DESCRIBE_RESOURCE`], to the resource with this id; `""`
     /// is the one that `key` belongs to. `output` and `size` as in `ClusterRegQueryValue`.
     QueryCluster: fn(
-        key: HKEY, resource: LPCWSTR, code: DWORD, input: *const u8, input_size: DWORD, output: *mut u8, size: *mut DWORD
+        key: HKEY,
+        resource: LPCWSTR,
+        code: DWORD,
+        input: *const u8,
+        input_size: DWORD,
+        output: *mut u8,
+        size: *mut DWORD,
     ) -> DWORD;
 }

@@ -1,4 +1,4 @@
-//! Where a resource stands in its cluster: the answer to [`DESCRIBE_RESOURCE`].
+//! A resource's group, state and providers: the answer to [`DESCRIBE_RESOURCE`].
 
 use crate::property_list::{Value, build, find, parse};
 

@@ -172,9 +172,11 @@ unsafe extern "system" fn create_key<H: Host>(
         if result.is_null() || options != 0 {
             return Err(ERROR_INVALID_PARAMETER);
         }
+
         // SAFETY: the library promised NUL-terminated text or NULL.
         let path = unsafe { read_string(sub_key) }?;
         let (opened, is_new) = H::instance().create_key(key as usize, &path, access)?;
+
         // SAFETY: `result` was checked, `disposition` may be NULL; both writable by the library's
         // promise.
         unsafe {
@@ -230,6 +232,7 @@ unsafe extern "system" fn set_value<H: Host>(
         if data.is_null() && size > 0 {
             return Err(ERROR_INVALID_PARAMETER);
         }
+
         // SAFETY: the library promised NUL-terminated text or NULL, which names the default value.
         let name = unsafe { wide::read(name) }.unwrap_or_default();
         let data = if size == 0 {
@@ -342,6 +345,7 @@ unsafe fn write_name(value: &str, name: LPWSTR, units: *mut DWORD) -> Result<(),
     if name.is_null() || units.is_null() {
         return Err(ERROR_INVALID_PARAMETER);
     }
+
     let text = wide::to_units(value);
     // SAFETY: not NULL; readable and writable by the caller's promise.
     let capacity = unsafe { units.read_unaligned() };
@@ -350,6 +354,7 @@ unsafe fn write_name(value: &str, name: LPWSTR, units: *mut DWORD) -> Result<(),
     if (capacity as usize) < text.len() {
         return Err(ERROR_MORE_DATA);
     }
+
     // SAFETY: `name` holds `capacity` units, and `text` is not longer.
     unsafe { std::ptr::copy_nonoverlapping(text.as_ptr(), name, text.len()) };
     Ok(())
@@ -372,10 +377,12 @@ unsafe fn write_value(
     if size.is_null() {
         return if data.is_null() { Ok(()) } else { Err(ERROR_INVALID_PARAMETER) };
     }
+
     // SAFETY: not NULL; readable and writable by the caller's promise.
     let capacity = unsafe { size.read_unaligned() };
     // SAFETY: as above.
     unsafe { write_out(size, length) };
+
     if data.is_null() {
         return Ok(());
     }
@@ -436,7 +443,10 @@ unsafe extern "system" fn query_cluster<H: Host>(
 ) -> DWORD {
     catch_status(|| {
         // SAFETY: the library promised NUL-terminated text and `input_size` bytes, or NULL.
-        let (resource, input) = unsafe { (read_string(resource)?, read_bytes(input, input_size)?) };
+        let resource = unsafe { read_string(resource) }?;
+        // SAFETY: as above.
+        let input = unsafe { read_bytes(input, input_size) }?;
+
         let data = H::instance().query_cluster(key as usize, &resource, code, input)?;
         // SAFETY: the pointers are NULL or writable, `output` for `*size` bytes, by the library's
         // promise.
@@ -459,8 +469,10 @@ unsafe extern "system" fn call_ends<H: Host>(
 ) -> DWORD {
     catch_status(|| {
         // SAFETY: the library promised NUL-terminated texts or NULL.
-        let (arguments, result) = unsafe { (wide::read(arguments), wide::read(result)) };
-        H::instance().call_ends(&arguments.unwrap_or_default(), code, &result.unwrap_or_default());
+        let arguments = unsafe { wide::read(arguments) }.unwrap_or_default();
+        // SAFETY: as above.
+        let result = unsafe { wide::read(result) }.unwrap_or_default();
+        H::instance().call_ends(&arguments, code, &result);
         Ok(())
     })
 }

@@ -1,9 +1,9 @@
-//! Everything that is known of a private property, and how that travels as a property list.
+//! The description of a private property, and its encoding as a property list.
 //!
-//! The control codes of Windows tell the format, the value and whether a property is read-only. The
-//! rest stands only in the library's property table. The ResUtil functions pass theirs to the
-//! monitor ([`HostTable::DeclareProperties`](crate::host::HostTable::DeclareProperties)); `resapi`
-//! answers [`DESCRIBE_PROPERTY_TABLE`].
+//! The control codes of Windows report the format, the value and whether a property is read-only.
+//! The rest is defined only in the library's property table. The ResUtil functions pass their table
+//! to the monitor ([`HostTable::DeclareProperties`](crate::host::HostTable::DeclareProperties));
+//! `resapi` answers [`DESCRIBE_PROPERTY_TABLE`].
 
 use std::ops::RangeInclusive;
 
@@ -11,7 +11,7 @@ use wolfden_api::names::same;
 
 use super::{Entry, Format, Property, Value, build_lists, parse};
 
-/// Stands in a list for a field that has no value.
+/// The syntax that marks a field without a value.
 const ABSENT: u32 = Format::Unknown.list_value();
 
 /// A type control code of Wolfden's own, with read access. The output is the table of the private
@@ -87,6 +87,7 @@ impl Description {
         {
             find_or_add(&mut all, description);
         }
+
         for (list, is_read_only) in [(writable, false), (read_only, true)] {
             for property in parse(list).unwrap_or_default() {
                 let Ok(value) = property.value() else { continue };
@@ -115,6 +116,7 @@ impl Description {
                 help,
                 choices,
             } = description;
+
             let (minimum, maximum) = range.map(RangeInclusive::into_inner).unzip();
             let fields = [
                 Some(Value::Word(format as u16)),
@@ -130,6 +132,7 @@ impl Description {
             let choices = choices
                 .into_iter()
                 .flat_map(|choice| [Some(Value::Sz(choice.name)), choice.number.map(Value::Dword)]);
+
             let or_absent = |field: Option<Value>| {
                 field.unwrap_or(Value::Other { syntax: ABSENT, data: Vec::new() })
             };
@@ -139,7 +142,8 @@ impl Description {
 
     /// The reverse of [`Description::encode`]. Malformed entries are skipped.
     pub fn decode(bytes: &[u8]) -> Vec<Description> {
-        let field = |entry: &Entry<'_>| entry.value().ok().filter(|_| entry.syntax != ABSENT);
+        let field =
+            |entry: &Entry<'_>| if entry.syntax == ABSENT { None } else { entry.value().ok() };
         let is_set = |entry: &Entry<'_>| field(entry) == Some(Value::Dword(1));
         let limit = |entry: &Entry<'_>| entry.data.try_into().ok().map(u64::from_le_bytes);
         let text =
@@ -149,6 +153,7 @@ impl Description {
                 if let Some(Value::Dword(number)) = field(&pair[1]) { Some(number) } else { None };
             Some(Choice { name: text(&pair[0])?, number })
         };
+
         let decode_one = |property: &Property<'_>| {
             let [
                 _,
@@ -179,6 +184,7 @@ impl Description {
                 ..from_format_entry(property)?
             })
         };
+
         parse(bytes).unwrap_or_default().iter().filter_map(decode_one).collect()
     }
 }

@@ -9,7 +9,10 @@
 //!
 //! ```
 //! use resapi_sys_mock::property_list::{self, Value};
-//! let bytes = property_list::build([("Priority", Value::Dword(3000)), ("Description", Value::Sz("ab".into()))]);
+//! let bytes = property_list::build([
+//!     ("Priority", Value::Dword(3000)),
+//!     ("Description", Value::Sz("ab".into())),
+//! ]);
 //! let list = property_list::parse(&bytes).unwrap();
 //! assert_eq!(list[0].name, "Priority");
 //! assert_eq!(list[0].value(), Ok(Value::Dword(3000)));

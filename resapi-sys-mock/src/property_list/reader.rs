@@ -103,6 +103,7 @@ pub fn parse(bytes: &[u8]) -> Result<Vec<Property<'_>>, ListError> {
 pub(super) fn parse_with_length(bytes: &[u8]) -> Result<(Vec<Property<'_>>, usize), ListError> {
     let mut cursor = Cursor { bytes, offset: 0 };
     let count = cursor.read_u32("the count is missing")?;
+
     let mut list = Vec::new();
     for _ in 0..count {
         // Each iteration consumes bytes or fails, so a bogus count stops at the end of the input.
@@ -118,6 +119,7 @@ pub(super) fn parse_with_length(bytes: &[u8]) -> Result<(Vec<Property<'_>>, usiz
         if name.is_empty() {
             return Err(ListError::malformed(cursor.offset, "a name is empty"));
         }
+
         let values = cursor.read_values()?;
         if values.is_empty() {
             return Err(ListError::malformed(cursor.offset, "a property has no value"));
@@ -166,6 +168,7 @@ impl<'a> Cursor<'a> {
         if syntax == syntax::ENDMARK {
             return Ok(None);
         }
+
         let length = self.read_u32("a length is missing")? as usize;
         let data = self.take(length, "a value is longer than the list")?;
         // The padding of the very last entry may be missing: nothing in it is needed.

@@ -180,7 +180,7 @@ impl Value {
     /// entry first.
     pub fn from_bytes(syntax: u32, data: &[u8]) -> Option<Self> {
         let is_list_value = syntax & 0xFFFF_0000 == syntax::LIST_VALUE;
-        let format = is_list_value.then(|| Format::from_number(syntax as u16)).flatten();
+        let format = if is_list_value { Format::from_number(syntax as u16) } else { None };
         Some(match format {
             Some(Format::Binary) => Self::Binary(data.to_vec()),
             Some(Format::Dword) => Self::Dword(u32::from_le_bytes(data.try_into().ok()?)),

@@ -66,6 +66,7 @@ impl Table {
         if table.is_null() {
             return Err(ERROR_BAD_ARGUMENTS);
         }
+
         let mut items = Vec::new();
         while items.len() < MAX_ITEMS {
             // SAFETY: the end was not reached, so this item is part of the array.
@@ -95,11 +96,14 @@ impl Item {
             .ok()
             .and_then(Format::from_number)
             .ok_or(ERROR_INVALID_DATA)?;
+
         // SAFETY: the caller promised texts and defaults of the kind that the format says.
-        let (name, key_name, default) = unsafe {
-            let default = Self::read_default(item, format)?;
-            (wide::read(item.Name), wide::read(item.KeyName).unwrap_or_default(), default)
-        };
+        let default = unsafe { Self::read_default(item, format) }?;
+        // SAFETY: as above.
+        let name = unsafe { wide::read(item.Name) };
+        // SAFETY: as above.
+        let key_name = unsafe { wide::read(item.KeyName) }.unwrap_or_default();
+
         Ok(Item {
             name: name.unwrap_or_default(),
             key_name,
@@ -118,9 +122,12 @@ impl Item {
         item: &RESUTIL_PROPERTY_ITEM,
         format: Format,
     ) -> Result<DefaultValue, u32> {
-        // SAFETY: all members are plain numbers or pointers of the same place; which one counts is
-        // said by the format.
-        let (number, pointer) = unsafe { (item.Anonymous.Default, item.Anonymous.lpDefault) };
+        // SAFETY: all members of the union are plain numbers or pointers. The format determines
+        // which member is meaningful.
+        let number = unsafe { item.Anonymous.Default };
+        // SAFETY: as above.
+        let pointer = unsafe { item.Anonymous.lpDefault };
+
         Ok(match format {
             Format::Dword | Format::Long | Format::Word => DefaultValue::Number(number),
             Format::Sz | Format::ExpandSz | Format::ExpandedSz => {
@@ -214,7 +221,7 @@ impl Item {
         }
     }
 
-    /// What the item says of its property.
+    /// Describes the item's property.
     pub fn description(&self) -> Description {
         let is_signed = self.format == Format::Long || self.flags & RESUTIL_PROPITEM_SIGNED != 0;
         let range = match self.default {
@@ -227,6 +234,7 @@ impl Item {
             | DefaultValue::Bytes(_)
             | DefaultValue::Signed(..) => None,
         };
+
         Description {
             is_read_only: self.is_read_only(),
             is_required: self.is_required(),
@@ -248,6 +256,7 @@ impl Item {
                 (self.minimum..=self.maximum).contains(&number)
             }
         };
+
         match (value, &self.default) {
             (Value::Dword(number), _) => !has_range || within(*number),
             (Value::Word(number), _) => !has_range || within(u32::from(*number)),

@@ -50,14 +50,11 @@ pub unsafe fn read(item: &Item, block: *const u8) -> (Value, bool) {
             Layout::Number16 => (Value::Word(field.cast::<u16>().read_unaligned()), true),
             Layout::Number32 => {
                 let number = field.cast::<u32>().read_unaligned();
-                (
-                    if item.format == Format::Long {
-                        Value::Long(number as i32)
-                    } else {
-                        Value::Dword(number)
-                    },
-                    true,
-                )
+                let value = match item.format {
+                    Format::Long => Value::Long(number as i32),
+                    _ => Value::Dword(number),
+                };
+                (value, true)
             }
             Layout::Number64 => {
                 let number = field.cast::<u64>().read_unaligned();
@@ -116,6 +113,7 @@ pub unsafe fn write(item: &Item, block: *mut u8, value: Option<&Value>) -> Resul
         buffer[..count].copy_from_slice(&bytes[..count]);
         u64::from_le_bytes(buffer)
     };
+
     // SAFETY: as above; each place is written with the size of its format.
     unsafe {
         match layout_of(item.format) {
@@ -169,6 +167,7 @@ pub unsafe fn release(table: &Table, block: *mut u8, other: *const u8) {
         if !matches!(layout_of(item.format), Layout::Text | Layout::Bytes) {
             continue;
         }
+
         // SAFETY: the caller promised blocks that reach to this offset and beyond.
         unsafe {
             let field = block.add(item.offset).cast::<*mut c_void>();

@@ -99,6 +99,7 @@ impl Table {
             };
             return Ok(ValidatedProperty { name: property.name.clone(), item: None, value });
         };
+
         let item = &self.items[index];
         if item.is_read_only() {
             return Err(ERROR_INVALID_PARAMETER);
@@ -106,6 +107,7 @@ impl Table {
         if !is_compatible_syntax(item.format, entry.syntax) {
             return Err(ERROR_INVALID_DATA);
         }
+
         if entry.data.is_empty() && is_deletable_format(item.format) {
             return Ok(ValidatedProperty {
                 name: item.name.clone(),

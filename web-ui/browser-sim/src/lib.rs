@@ -57,7 +57,7 @@ pub extern "C" fn response_address() -> *const u8 {
 
 #[cfg(target_arch = "wasm32")]
 fn constant_random(buffer: &mut [u8]) -> Result<(), getrandom::Error> {
-    // raft-rs draws random election timeouts, but the replica overrides them.
+    // raft-rs generates random election timeouts, but the replica overrides them.
     buffer.fill(7);
     Ok(())
 }

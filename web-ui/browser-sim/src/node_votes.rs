@@ -62,6 +62,7 @@ fn node_votes(world: &World, machine: &Machine) -> NodeVotes {
     let votes = state.map_or_else(Vec::new, |state| reachable_votes(world, machine.id, state));
     let needed = state.map_or(0, |state| votes_needed(&state.votes_in_force()));
     let reaches_majority = votes.iter().filter(|vote| vote.is_reachable).count() >= needed;
+
     let status = match &machine.engine {
         None => Status::Stopped,
         Some(_) if machine.frozen => Status::Frozen,
@@ -70,6 +71,7 @@ fn node_votes(world: &World, machine: &Machine) -> NodeVotes {
         Some(engine) if engine.is_in_grace(machine.clock(world.now())) => Status::InGrace,
         Some(_) => Status::NoQuorum,
     };
+
     let is_cut =
         |other: &&Machine| other.id != machine.id && !world.is_connected(machine.id, other.id);
     NodeVotes {
@@ -95,11 +97,17 @@ fn reachable_votes(world: &World, from: NodeId, state: &ClusterState) -> Vec<Vot
     let reaches = |other: &Machine| {
         other.is_responsive() && (other.id == from || world.is_connected(from, other.id))
     };
-    let nodes = (world.machines().values().filter(|machine| in_force.has_vote(machine.id)))
-        .map(|machine| Vote { node: Some(machine.name.clone()), is_reachable: reaches(machine) });
-    let is_reachable =
-        world.machines().values().any(|machine| holds_witness(machine) && reaches(machine));
-    nodes.chain(in_force.witness_has_vote().then_some(Vote { node: None, is_reachable })).collect()
+
+    let voters = world.machines().values().filter(|machine| in_force.has_vote(machine.id));
+    let mut votes: Vec<Vote> = voters
+        .map(|machine| Vote { node: Some(machine.name.clone()), is_reachable: reaches(machine) })
+        .collect();
+    if in_force.witness_has_vote() {
+        let is_reachable =
+            world.machines().values().any(|machine| holds_witness(machine) && reaches(machine));
+        votes.push(Vote { node: None, is_reachable });
+    }
+    votes
 }
 
 fn holds_witness(machine: &Machine) -> bool {

@@ -72,7 +72,7 @@ enum SimulatorRequest {
     Get { path: String },
     /// A request of the quorum pages.
     Quorum(crate::quorum::QuorumRequest),
-    /// Returns what `POST /roles?dry_run=true` would. `tables` stand in for the resource libraries.
+    /// Returns what `POST /roles?dry_run=true` would. `tables` replace the resource libraries.
     PlanRole { change: RoleChange, tables: PropertyTables },
     /// Returns how a role starts on a copy; the arguments are those of [`forecast::try_role`].
     /// Needs no session.
@@ -109,9 +109,16 @@ struct UploadedFile {
 pub fn handle_request(request: &[u8], session: &mut Option<Session>) -> Vec<u8> {
     let parsed =
         serde_json::from_slice(request).map_err(|error| invalid_parameter(error.to_string()));
-    let response = parsed.and_then(|request| dispatch(request, session)).unwrap_or_else(|refusal| {
-        json!({ "error": { "code": refusal.code, "name": win32::name(refusal.code), "message": refusal.message } })
-    });
+    let response =
+        parsed.and_then(|request| dispatch(request, session)).unwrap_or_else(|refusal| {
+            json!({
+                "error": {
+                    "code": refusal.code,
+                    "name": win32::name(refusal.code),
+                    "message": refusal.message,
+                }
+            })
+        });
     serde_json::to_vec(&response).expect("JSON can be written")
 }
 
@@ -219,6 +226,7 @@ fn import_files(files: &[UploadedFile], rename: bool) -> Result<Imported, Refusa
             .map_err(|error| invalid_parameter(format!("{}: {error}", file.name)))?;
         contents.push((file.name.as_str(), bytes));
     }
+
     if let [(_, bytes)] = contents.as_slice()
         && !rename
         && !import::is_foreign(bytes)
@@ -226,6 +234,7 @@ fn import_files(files: &[UploadedFile], rename: bool) -> Result<Imported, Refusa
     {
         return Ok(Imported { document, ..Imported::default() });
     }
+
     let sources: Vec<Source<'_>> =
         contents.iter().map(|(name, bytes)| Source { name, bytes }).collect();
     import::read(&sources, rename).map_err(|error| invalid_parameter(error.to_string()))

@@ -84,14 +84,17 @@ impl Session {
             .iter()
             .position(|step| step.kind == StepKind::Begin)
             .map_or(0, |index| index + 1);
+
         let mut runner = SimRunner::new(Replicas::Shared);
         runner.capture_notices();
         runner.record_history();
+
         let setup = Script { steps: script.steps[..begin].to_vec(), ..Script::default() };
         let failures = scenario::run_script(&setup, &mut runner);
         if !failures.is_empty() {
             return Err(failures);
         }
+
         let lines = scenario::golden::split(text).0.lines().map(str::to_owned).collect();
         Ok(Session::new(runner, script, lines, begin))
     }
@@ -108,9 +111,11 @@ impl Session {
         let mut runner = SimRunner::from_copy(copy.world(seed));
         runner.capture_notices();
         runner.record_history();
+
         let begin = Step { line: 1, text: "begin".to_owned(), kind: StepKind::Begin };
         let script = Script { steps: vec![begin], ..Script::default() };
         let mut session = Session::new(runner, script, vec!["begin".to_owned()], 1);
+
         let mut names = session.runner.names();
         for line in
             scenario_text.lines().map(str::trim).filter(|line| !line.is_empty() && *line != "begin")
@@ -119,6 +124,7 @@ impl Session {
             if line.starts_with('#') {
                 continue;
             }
+
             let number = session.lines.len();
             let kind = scenario::parse_line(line, names.clone())
                 .map_err(|failure| Failure { line: number, ..failure })?;
@@ -138,6 +144,7 @@ impl Session {
         if let Some(world) = runner.world_mut() {
             world.record_device_events();
         }
+
         Session {
             runner,
             script,
@@ -165,16 +172,22 @@ impl Session {
     /// Advances the time to `to` ms after `begin`, running the steps that fall due.
     pub fn run_to(&mut self, to: u64) {
         while let Some(step) = self.script.steps.get(self.next_step).cloned() {
-            let Some(outcome) = self.run_step(&step, to) else { return self.collect_notices() };
+            let Some(outcome) = self.run_step(&step, to) else {
+                self.collect_notices();
+                return;
+            };
+
             let failure = outcome.err();
             self.failures.extend(failure.clone());
             self.next_step += 1;
             let failure = failure.map(|failure| failure.text);
             self.record_step(step.line, failure);
             if self.now() > to {
-                return self.collect_notices();
+                self.collect_notices();
+                return;
             }
         }
+
         if self.now() < to
             && let Err(error) = self.runner.advance(Moment::At(Millis(to)))
         {
@@ -184,7 +197,8 @@ impl Session {
     }
 
     fn record_step(&mut self, line: usize, failure: Option<String>) {
-        let (from, to) = (self.last_step_ms, self.now());
+        let from = self.last_step_ms;
+        let to = self.now();
         self.steps.push(CompletedStep { line, from, to, failure });
         self.last_step_ms = to;
     }
@@ -228,21 +242,18 @@ impl Session {
             | StepKind::ExpectNot(_) => {
                 self.emit_action_notice(step);
                 let single_step = Script { steps: vec![step.clone()], ..Script::default() };
-                Some(
-                    scenario::run_script(&single_step, &mut self.runner)
-                        .into_iter()
-                        .next()
-                        .map_or(Ok(()), Err),
-                )
+                let failures = scenario::run_script(&single_step, &mut self.runner);
+                Some(failures.into_iter().next().map_or(Ok(()), Err))
             }
         }
     }
 
     /// Only advances the time. An invariant violated meanwhile is detected again by the step.
     fn advance_to(&mut self, to: u64) {
-        if self.now() < to {
-            let error = self.runner.advance(Moment::At(Millis(to))).err();
-            self.failures.extend(error.map(|error| Failure::at(1, error.to_string())));
+        if self.now() < to
+            && let Err(error) = self.runner.advance(Moment::At(Millis(to)))
+        {
+            self.failures.push(Failure::at(1, error.to_string()));
         }
     }
 
@@ -255,12 +266,15 @@ impl Session {
         let failed = |error: SimError| invalid(error.to_string());
         let kind = scenario::parse_line(line, self.runner.names())
             .map_err(|failure| invalid(failure.text))?;
+
         // Other events of this instant run first, as they do when the text is replayed.
         self.runner.advance(Moment::After(Millis(0))).map_err(failed)?;
+
         let last_line = self.script.steps[..self.next_step].last().map_or(0, |step| step.line);
         self.lines.truncate(last_line);
         self.script.steps.truncate(self.next_step);
         self.step_deadline = None;
+
         let now = self.now();
         for (text, kind) in [
             (format!("at {now}ms"), StepKind::Advance(Moment::At(Millis(now)))),
@@ -270,6 +284,7 @@ impl Session {
             self.script.steps.push(Step { line: self.lines.len(), text, kind });
         }
         self.next_step = self.script.steps.len();
+
         let step = self.script.steps[self.next_step - 1].clone();
         self.emit_action_notice(&step);
         let result = match &step.kind {
@@ -292,6 +307,7 @@ impl Session {
                 "Only faults and cluster commands can be run interactively.".to_owned(),
             )),
         };
+
         self.record_step(step.line, None);
         self.collect_notices();
         result
@@ -306,6 +322,7 @@ impl Session {
             change: processes.map(Change::Processes),
             ..Notice::new(self.world_now(), Level::Information, Component::Cs, step.text.clone())
         };
+
         let service_fault = match action {
             Action::Fault(Fault::Service { kind, nodes }) => Some((*kind, nodes.clone())),
             Action::Fault(Fault::Site { site, fault: SiteFault::Power { is_on } }) => {
@@ -314,6 +331,7 @@ impl Session {
             }
             _ => None,
         };
+
         let notices = match service_fault {
             Some((kind, nodes)) => {
                 let processes = match kind {
@@ -331,14 +349,18 @@ impl Session {
             }
             None => vec![notice(None, None)],
         };
+
         self.notices.extend(notices.iter().map(|notice| NoticeView::new(notice, SCRIPT_SOURCE)));
     }
 
     /// Collects the notices that the nodes have emitted.
     fn collect_notices(&mut self) {
         for emitted in self.runner.take_notices() {
-            if emitted.notice.position.is_none_or(|position| self.emitted_notices.insert(position))
-            {
+            let is_new = emitted
+                .notice
+                .position
+                .is_none_or(|position| self.emitted_notices.insert(position));
+            if is_new {
                 let notice = Notice { at: emitted.at, ..Notice::clone(&emitted.notice) };
                 self.notices.push(NoticeView::new(&notice, &emitted.node));
             }

@@ -30,10 +30,9 @@ impl Session {
         let world = self.runner.world_ref()?;
         let machine = &world.machines()[&world.responsive_node()?];
         let engine = machine.engine.as_ref()?;
-        let (state, status) = (
-            engine.state(),
-            LocalStatus::from_engine(engine, machine.clock(world.now()), Vec::new()),
-        );
+        let state = engine.state();
+        let status = LocalStatus::from_engine(engine, machine.clock(world.now()), Vec::new());
+
         let node_info = NodeInfo {
             node: machine.id,
             name: machine.name.clone(),
@@ -66,18 +65,28 @@ impl Session {
             (Some(_), true) => "frozen",
             (Some(_), false) => "running",
         };
-        let node = |machine: &Machine| json!({ "Name": machine.name, "Process": process(machine), "StorageCut": world.storage_cuts().contains(&machine.id) });
+        let node = |machine: &Machine| {
+            json!({
+                "Name": machine.name,
+                "Process": process(machine),
+                "StorageCut": world.storage_cuts().contains(&machine.id),
+            })
+        };
+
         let machines = || world.machines().values();
         let pairs =
             machines().flat_map(|a| machines().filter(move |b| b.id != a.id).map(move |b| (a, b)));
-        let links =
-            pairs.map(|(a, b)| json!({ "From": a.name, "To": b.name, "Cut": world.cuts().contains(&(a.id, b.id)) }));
+        let links = pairs.map(|(a, b)| {
+            json!({ "From": a.name, "To": b.name, "Cut": world.cuts().contains(&(a.id, b.id)) })
+        });
+
         let broken = world.devices().iter().filter(|(_, device)| device.is_broken);
         let name = |id| {
             machines().find_map(|machine| {
                 Some(&world.state_of(machine.id)?.resources.get(id)?.config.name)
             })
         };
+
         json!({
             "Nodes": machines().map(node).collect::<Vec<_>>(),
             "Links": links.collect::<Vec<_>>(),
@@ -113,6 +122,7 @@ impl Session {
                 format!("The simulation does not support {path}."),
             )
         };
+
         let parts: Vec<String> = path
             .split('?')
             .next()
@@ -122,17 +132,20 @@ impl Session {
             .map(|part| percent_decode_str(part).decode_utf8_lossy().into_owned())
             .collect();
         let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
+
         if parts == ["quorum", "device-events"] {
             let events =
                 self.runner.world_ref().into_iter().flat_map(wolfden_sim::World::device_events);
             return Ok(json!(events.collect::<Vec<_>>()));
         }
+
         // The history is known even if no node runs.
         match parts[..] {
             ["history"] => return Ok(json!(self.runner.history())),
             ["history", "roles", name] => return Ok(json!(self.runner.resource_lanes(name))),
             _ => {}
         }
+
         let response = self.with_view(|context| {
             let state = context.state;
             let properties_of = |object| json!(properties(context, &object));

@@ -39,6 +39,7 @@ pub(super) fn check(everything: &str, others: &[&str]) -> Result<()> {
 
 fn build(arguments: &str) -> Result<Vec<Unit>> {
     let output = stdout(cargo(arguments).arg("--message-format=json-render-diagnostics"))?;
+
     let mut units = Vec::new();
     for line in output.lines() {
         let message: Value = serde_json::from_str(line)?;
@@ -47,12 +48,14 @@ fn build(arguments: &str) -> Result<Vec<Unit>> {
         if message["reason"] != "compiler-artifact" || features.contains("external-dashboard") {
             continue;
         }
+
         let description = format!(
             "{} {} {features} {}",
             message["package_id"], message["target"]["name"], message["profile"]
         );
         units.push(Unit { description, is_fresh: message["fresh"] == true });
     }
+
     ensure!(!units.is_empty(), "`cargo {arguments}` reported no artifacts");
     Ok(units)
 }

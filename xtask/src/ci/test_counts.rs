@@ -70,7 +70,9 @@ pub(super) fn run_libtest(runner: &mut Command) -> Result<Tally> {
 fn parse_junit(xml: &str) -> Result<Tally> {
     let mut reader = quick_xml::Reader::from_str(xml);
     reader.config_mut().expand_empty_elements = true;
-    let (mut total, mut case) = (Tally::default(), Tally::PASSED);
+    let mut total = Tally::default();
+    let mut case = Tally::PASSED;
+
     loop {
         match reader.read_event()? {
             Event::Start(tag) if matches!(tag.name().as_ref(), "failure" | "error") => {

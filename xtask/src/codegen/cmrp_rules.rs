@@ -22,8 +22,9 @@ group with two resources, one of which depends on the other.
 ";
 
 pub(super) fn render_page(rows: &Rows) -> Result<String> {
-    let (mut agreeing, mut differing, mut impossible) =
-        (String::new(), String::new(), String::new());
+    let mut agreeing = String::new();
+    let mut differing = String::new();
+    let mut impossible = String::new();
     for row in rows {
         let [method, section, condition, outcome, verdict, wolfden, reason, _check] = &row[..]
         else {
@@ -37,6 +38,7 @@ pub(super) fn render_page(rows: &Rows) -> Result<String> {
             other => bail!("'{other}' in cmrp-rules.csv is not agrees, differs or cannot arise"),
         }
     }
+
     let mut text = String::from(INTRODUCTION);
     for (heading, more_columns, table) in [
         ("Where Wolfden differs", &["Wolfden", "Reason"][..], differing),

@@ -67,6 +67,7 @@ pub(super) fn render_page(root: &Path) -> Result<String> {
     }
     let (agreeing, differing): (Vec<Entry>, Vec<Entry>) =
         entries.into_iter().partition(|entry| entry.reason.is_none());
+
     let questions = read_csv(root, "open-questions.csv")?;
     let chapters = read_chapters(root)?;
     check_questions(&chapters, &questions)?;
@@ -85,6 +86,7 @@ pub(super) fn render_page(root: &Path) -> Result<String> {
             questions.len()
         ),
     );
+
     push_trials(&mut text, &read_csv(root, "trials.csv")?);
     push_differing(&mut text, &differing);
     push_differences(&mut text, &differences);
@@ -110,6 +112,7 @@ fn table_entry(root: &Path, row: &[String]) -> Result<Entry> {
         "name the test that shows it, or say why Wolfden differs"
     );
     ensure!(file.is_empty() || root.join(file).is_file(), "there is no file {file}");
+
     Ok(Entry {
         kind: kind.clone(),
         description: description.clone(),
@@ -155,9 +158,10 @@ fn push_differing(text: &mut String, entries: &[Entry]) {
             "Test",
         ],
     );
+
     for entry in entries {
-        let (reason, confidence) =
-            (entry.reason.as_deref().unwrap_or_default(), format!("{:?}", entry.confidence));
+        let reason = entry.reason.as_deref().unwrap_or_default();
+        let confidence = format!("{:?}", entry.confidence);
         push_row(
             text,
             &[&entry.description, reason, &confidence, &source_links(entry), &entry.test],
@@ -272,6 +276,7 @@ fn check_questions(chapters: &[(String, String)], questions: &Rows) -> Result<()
     let is_about = |row: &[String], chapter: &str, line: &str| {
         row[CHAPTER] == chapter && !row[QUOTE].is_empty() && line.contains(&row[QUOTE])
     };
+
     let unlisted = marked
         .iter()
         .filter(|(chapter, (_, line))| !questions.iter().any(|row| is_about(row, chapter, line)));
@@ -281,6 +286,7 @@ fn check_questions(chapters: &[(String, String)], questions: &Rows) -> Result<()
              quotes it"
         )
     });
+
     let outdated = questions.iter().filter(|row| {
         !row[CHAPTER].is_empty()
             && !marked.iter().any(|(chapter, (_, line))| is_about(row, chapter, line))
@@ -291,6 +297,7 @@ fn check_questions(chapters: &[(String, String)], questions: &Rows) -> Result<()
             row[CHAPTER], row[QUOTE]
         )
     });
+
     let problems: Vec<String> = unlisted.chain(outdated).collect();
     ensure!(
         problems.is_empty(),

@@ -106,6 +106,7 @@ pub(super) fn enumeration(name: &str, meaning: &str, members: &[[&str; 3]]) -> S
     let extension =
         if members.iter().any(|[_, value, _]| is_wide(value)) { "__extension__ " } else { "" };
     let mut text = format!("/* {meaning} */\n{extension}typedef enum {name} {{\n");
+
     let mut line = LineWrapper::default();
     for (index, [name, value, meaning]) in members.iter().enumerate() {
         let comma = if index + 1 == members.len() { "" } else { "," };
@@ -152,12 +153,16 @@ pub(super) fn render_test_list(rows: &Rows, is_text: bool) -> String {
          by `cargo xtask codegen`.\n\n\
          {macro_name}! {{\n"
     );
+
     let is_compared = |row: &&Vec<String>| row[KIND] != "enum" && (row[KIND] == "text") == is_text;
     let (in_bindings, newer): (Vec<_>, Vec<_>) =
         rows.iter().filter(is_compared).partition(|row| row[CHECKED_IN] == "windows-sys");
     let mut line = LineWrapper::default();
-    in_bindings.iter().for_each(|row| line.push(&mut text, &row[NAME]));
+    for row in in_bindings {
+        line.push(&mut text, &row[NAME]);
+    }
     line.flush(&mut text);
+
     text.push_str(
         "}\n\n/// Younger than the bindings: as the headers of the SDK have them.\n\
          #[rustfmt::skip]\n",

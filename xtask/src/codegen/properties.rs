@@ -126,6 +126,7 @@ fn parse_row(row: &[String]) -> Result<Property<'_>> {
     else {
         bail!("the row {row:?} does not have the columns of the table")
     };
+
     let is_file_time = value_type == "FILETIME";
     let Some(object) = OBJECTS.iter().find(|known| known.key == object) else {
         bail!("{name} belongs to the unknown object {object}")
@@ -135,6 +136,7 @@ fn parse_row(row: &[String]) -> Result<Property<'_>> {
         known @ ("DWORD" | "SZ" | "MULTI_SZ" | "BINARY") => known,
         other => bail!("{name} has the unknown type {other}"),
     };
+
     ensure!(
         SUPPORT.iter().any(|(known, _)| known == support),
         "{name} has the unknown support '{support}'"
@@ -142,6 +144,7 @@ fn parse_row(row: &[String]) -> Result<Property<'_>> {
     ensure!(!reason.is_empty(), "{name} has no reason for its support");
     let is_source = |word: &str| SOURCES.iter().any(|(known, _)| *known == word);
     ensure!(source.split(' ').all(is_source), "{name} has an unknown source among '{source}'");
+
     let versions: Vec<&str> = match versions.as_str() {
         "" => VERSIONS.to_vec(),
         "none" => Vec::new(),
@@ -154,6 +157,7 @@ fn parse_row(row: &[String]) -> Result<Property<'_>> {
     for version in versions.iter().chain(earlier_defaults.iter().map(|(version, _)| version)) {
         ensure!(VERSIONS.contains(version), "{name} names the unknown version {version}");
     }
+
     Ok(Property {
         object,
         name,
@@ -186,9 +190,11 @@ pub(super) fn render_table(properties: &[Property<'_>]) -> String {
          in the order of the lists.\n\
          #[rustfmt::skip]\npub const TABLE: &[Property] = &[\n",
     );
+
     for property in properties {
         let Property { object, name, value_type, numbers, is_read_only, .. } = property;
-        let (kind, numbers) = (object.variant, numbers.map(render_optional_number).join(", "));
+        let kind = object.variant;
+        let numbers = numbers.map(render_optional_number).join(", ");
         let calls = render_builder_calls(property);
         push_line(
             &mut text,
@@ -231,6 +237,7 @@ pub(super) fn render_names(properties: &[Property<'_>]) -> String {
         "//! The names of the common properties, so that a wrong one does not compile.\n//!\n\
          //! Made from docs/reference/data/common-properties.csv by `cargo xtask codegen`.\n",
     );
+
     for object in &OBJECTS {
         push_line(&mut text, format_args!("\n/// {}.\npub mod {} {{", object.heading, object.key));
         for Property { name, support, reason, .. } in of_object(properties, object) {
@@ -257,6 +264,7 @@ pub(super) fn render_page(properties: &[Property<'_>]) -> String {
     for (support, meaning) in SUPPORT {
         push_line(&mut text, format_args!("| {support} | {meaning} |"));
     }
+
     for object in &OBJECTS {
         push_line(
             &mut text,
@@ -269,6 +277,7 @@ pub(super) fn render_page(properties: &[Property<'_>]) -> String {
             push_line(&mut text, format_args!("| {name} | {support} | {reason} |"));
         }
     }
+
     push_version_differences(&mut text, properties);
     text
 }
@@ -288,6 +297,7 @@ fn push_version_differences(text: &mut String, properties: &[Property<'_>]) {
             "---|".repeat(VERSIONS.len())
         ),
     );
+
     for property in properties {
         let Property {
             object,
@@ -307,6 +317,7 @@ fn push_version_differences(text: &mut String, properties: &[Property<'_>]) {
                 None => (*default).to_owned(),
             }
         });
+
         if cells.iter().any(|cell| *cell != cells[0]) {
             push_line(
                 text,
@@ -318,6 +329,7 @@ fn push_version_differences(text: &mut String, properties: &[Property<'_>]) {
             );
         }
     }
+
     text.push_str("\n| Source | Description |\n|---|---|\n");
     for (source, meaning) in SOURCES {
         push_line(text, format_args!("| {source} | {meaning} |"));
@@ -337,10 +349,10 @@ fn constant_name(name: &str) -> String {
     let is_lowercase = |index: usize| letters.get(index).is_some_and(char::is_ascii_lowercase);
     let mut constant = String::new();
     for (index, letter) in letters.iter().enumerate() {
-        if index > 0
+        let starts_new_word = index > 0
             && letter.is_ascii_uppercase()
-            && (is_lowercase(index - 1) || is_lowercase(index + 1))
-        {
+            && (is_lowercase(index - 1) || is_lowercase(index + 1));
+        if starts_new_word {
             constant.push('_');
         }
         constant.push(letter.to_ascii_uppercase());

@@ -32,6 +32,7 @@ pub(super) fn render_table(types: &Rows, properties: &Rows) -> String {
     const HOW_EMULATED: usize = 12;
     // A column of `properties`; those above are of `types`.
     const PROPERTY_RESOURCE_TYPE: usize = 0;
+
     let mut text = String::from(
         "//! Every simulated type. Made from docs/reference/data/resource-types.csv and \
          private-properties.csv by `cargo xtask codegen`.\n\
@@ -41,12 +42,14 @@ pub(super) fn render_table(types: &Rows, properties: &Rows) -> String {
          /// Name, why it is simulated, class, required dependencies, private properties.\n\
          #[rustfmt::skip]\npub(super) const TABLE: &[SimulatedType] = &[\n",
     );
+
     for row in types.iter().filter(|row| row[IS_IMPLEMENTED] != "yes") {
         let class = match row[CLASS].as_str() {
             "STORAGE" => "Storage",
             "NETWORK" => "Network",
             _ => "Unknown",
         };
+
         let required =
             row[REQUIRED_DEPENDENCIES].split(';').map(str::trim).filter_map(|dependency| {
                 match dependency {
@@ -59,11 +62,13 @@ pub(super) fn render_table(types: &Rows, properties: &Rows) -> String {
                 }
             });
         let required: Vec<String> = required.collect();
+
         let belongs_to_type = |property: &&Vec<String>| {
             property[PROPERTY_RESOURCE_TYPE].split(" / ").any(|name| name == row[NAME])
         };
         let type_properties: Vec<String> =
             properties.iter().filter(belongs_to_type).map(|row| render_property(row)).collect();
+
         push_line(
             &mut text,
             format_args!(
@@ -86,6 +91,7 @@ fn render_property(row: &[String]) -> String {
     const MIN: usize = 4;
     const MAX: usize = 5;
     const READ_ONLY: usize = 6;
+
     let name = &row[NAME];
     let number = |cell: &str| {
         let value = match cell.strip_prefix("0x") {
@@ -94,9 +100,12 @@ fn render_property(row: &[String]) -> String {
         };
         value.unwrap_or(0)
     };
+
     let mut text = match row[TYPE].as_str() {
         "DWORD" => {
-            let (default, min, max) = (number(&row[DEFAULT]), number(&row[MIN]), number(&row[MAX]));
+            let default = number(&row[DEFAULT]);
+            let min = number(&row[MIN]);
+            let max = number(&row[MAX]);
             // A maximum of 0 in the CSV table means that the property has no limits.
             let range = if max > 0 { format!(".range({min}, {max})") } else { String::new() };
             format!("Property::number(\"{name}\", {default}){range}")

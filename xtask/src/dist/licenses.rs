@@ -36,6 +36,7 @@ pub(super) fn notices(target: &Target) -> Result<String> {
     for (text, users) in users_by_text {
         writeln!(page, "\n## {}\n\n````text\n{text}\n````", users.join(", "))?;
     }
+
     let dashboard = fs::read_to_string(root().join("web-ui/dist/.vite/license.md"));
     let dashboard =
         dashboard.context("the dashboard's licences are missing; run `cargo xtask web`")?;
@@ -67,6 +68,7 @@ fn license_texts(name: &str) -> Result<BTreeSet<String>> {
         .find(|dir| dir.is_dir());
     let folder = folder
         .with_context(|| format!("{name} is not in {}; run `cargo fetch`", cargo_home.display()))?;
+
     let is_license = |path: &PathBuf| {
         let file_name = path.file_name().unwrap_or_default().to_string_lossy().to_uppercase();
         FILE_PREFIXES.iter().any(|prefix| file_name.starts_with(prefix))

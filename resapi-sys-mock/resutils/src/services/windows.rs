@@ -105,6 +105,7 @@ impl Service {
                 return Err(code);
             }
         }
+
         let deadline = Instant::now() + STATE_CHANGE_TIMEOUT;
         loop {
             let status = self.status()?;
@@ -119,6 +120,7 @@ impl Service {
                     });
                 }
             }
+
             if Instant::now() > deadline {
                 return Err(ERROR_SERVICE_REQUEST_TIMEOUT);
             }
@@ -135,14 +137,16 @@ impl Service {
             if status.dwCurrentState == SERVICE_STOPPED || !is_process_alive(&status) {
                 return Ok(());
             }
+
             if !is_stop_sent {
-                // SAFETY: plain numbers, for which zero is a value; ours, as the handle is or the
-                // caller's.
+                // SAFETY: SERVICE_STATUS holds plain numbers, for which zero is valid. The handle
+                // is ours or the caller's.
                 let succeeded = unsafe {
                     let mut service_status: SERVICE_STATUS = std::mem::zeroed();
                     ControlService(self.handle(), SERVICE_CONTROL_STOP, &mut service_status)
                 };
-                match if succeeded == 0 { last_error() } else { 0 } {
+                let code = if succeeded == 0 { last_error() } else { 0 };
+                match code {
                     0 => is_stop_sent = true,
                     ERROR_SERVICE_NOT_ACTIVE => return Ok(()),
                     // A service that is still starting does not accept controls yet.
@@ -151,6 +155,7 @@ impl Service {
                     code => return Err(code),
                 }
             }
+
             if Instant::now() > deadline {
                 return Err(ERROR_SERVICE_REQUEST_TIMEOUT);
             }
@@ -168,7 +173,8 @@ impl Service {
     /// Sets the start type to manual and clears the failure actions, because the cluster handles
     /// both.
     pub(super) fn set_manual_start(&self) -> Result<(), u32> {
-        let (no_change, none) = (SERVICE_NO_CHANGE, ptr::null());
+        let no_change = SERVICE_NO_CHANGE;
+        let none = ptr::null();
         // SAFETY: a handle of ours; NULL leaves a setting as it is.
         let changed = unsafe {
             let no_tag = ptr::null_mut();
@@ -189,6 +195,7 @@ impl Service {
         if changed == 0 {
             return Err(last_error());
         }
+
         // SAFETY: zero is a value of each field: no actions. A pointer that is not NULL beside the
         // count 0 deletes them.
         unsafe {
@@ -238,12 +245,14 @@ impl Service {
 fn is_process_alive(status: &SERVICE_STATUS_PROCESS) -> bool {
     // SAFETY: any number is allowed; the handle is closed below.
     let process = unsafe { OpenProcess(PROCESS_SYNCHRONIZE, 0, status.dwProcessId) };
-    status.dwProcessId != 0 && !process.is_null() && {
-        // SAFETY: opened above, closed here.
-        let state = unsafe { WaitForSingleObject(process, 0) };
-        close(process);
-        state == WAIT_TIMEOUT
+    if status.dwProcessId == 0 || process.is_null() {
+        return false;
     }
+
+    // SAFETY: opened above, closed here.
+    let state = unsafe { WaitForSingleObject(process, 0) };
+    close(process);
+    state == WAIT_TIMEOUT
 }
 
 fn close(handle: HANDLE) {
@@ -251,13 +260,14 @@ fn close(handle: HANDLE) {
     unsafe { CloseHandle(handle) };
 }
 
-/// Ends the process with this number, and waits until it is gone.
+/// Kills a process and waits for it to exit.
 pub(super) fn terminate_process(pid: u32) -> Result<(), u32> {
     // SAFETY: any number is allowed; the handle is closed below.
     let process = unsafe { OpenProcess(PROCESS_SYNCHRONIZE | PROCESS_TERMINATE, 0, pid) };
     if process.is_null() {
         return Err(last_error());
     }
+
     // SAFETY: a live handle of ours.
     let result = unsafe {
         if TerminateProcess(process, TERMINATED_EXIT_CODE) == 0 {
@@ -274,10 +284,11 @@ pub(super) fn terminate_process(pid: u32) -> Result<(), u32> {
 
 /// Writes the environment of a service, which its manager reads when it is started.
 pub(super) fn set_environment(service: &str, lines: &[String]) -> Result<(), u32> {
-    let (key, name) =
-        (wide::to_units(&format!(r"{SERVICES_KEY}\{service}")), wide::to_units("Environment"));
+    let key = wide::to_units(&format!(r"{SERVICES_KEY}\{service}"));
+    let name = wide::to_units("Environment");
     let bytes = wide::encode_multi_sz(lines.iter().map(String::as_str));
     let size = u32::try_from(bytes.len()).map_err(|_| ERROR_INVALID_PARAMETER)?;
+
     // SAFETY: both texts are NUL-terminated; the buffer has the stated size.
     let code = unsafe {
         let data = bytes.as_ptr().cast();
@@ -288,8 +299,8 @@ pub(super) fn set_environment(service: &str, lines: &[String]) -> Result<(), u32
 
 /// Removes a service's environment. Succeeds if there is none.
 pub(super) fn remove_environment(service: &str) -> Result<(), u32> {
-    let (key, name) =
-        (wide::to_units(&format!(r"{SERVICES_KEY}\{service}")), wide::to_units("Environment"));
+    let key = wide::to_units(&format!(r"{SERVICES_KEY}\{service}"));
+    let name = wide::to_units("Environment");
     // SAFETY: both texts are NUL-terminated.
     match unsafe { RegDeleteKeyValueW(HKEY_LOCAL_MACHINE, key.as_ptr(), name.as_ptr()) } {
         0 | ERROR_FILE_NOT_FOUND => Ok(()),

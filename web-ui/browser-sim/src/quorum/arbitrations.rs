@@ -17,11 +17,11 @@ const AFTER_WIN_MS: u64 = 1_000;
 /// So do those that follow a failure within this time, up to [`MAX_ATTEMPTS`].
 const AFTER_FAILURE_MS: u64 = 12_000;
 const MAX_ATTEMPTS: usize = 8;
-/// A fault that is older than this, the longest time to miss a node, is not drawn as the beginning
-/// of an arbitration.
+/// The longest time that detecting a node failure can take. An older fault is not shown as the
+/// beginning of an arbitration.
 const MAX_LEAD_MS: u64 = 480_000;
-/// What follows an arbitration is drawn if it comes within this time, or within as long again as
-/// that took.
+/// Events after an arbitration are shown for this long, or for the arbitration's own duration if
+/// that is longer.
 const MIN_AFTERMATH_MS: u64 = 3_000;
 const MIN_MARGIN_MS: u64 = 20;
 /// The writes with which a challenge succeeds in a live cluster.
@@ -63,27 +63,33 @@ pub(super) fn find(notices: &[TimedNotice], mut events: Vec<Event>, now: u64) ->
     events.sort_by_key(|event| event.at_ms);
     let events = mark_unknown(mark_challenges_during_online(events));
     let episodes = episodes(&events);
+
     let arbitration = |index: usize| {
-        let (first, last) = (episodes[index][0], episodes[index][episodes[index].len() - 1]);
+        let first = episodes[index][0];
+        let last = episodes[index][episodes[index].len() - 1];
         let previous = index
             .checked_sub(1)
             .and_then(|before| episodes[before].last())
             .map_or(0, |last| last + 1);
         let next = episodes.get(index + 1).map_or(events.len(), |next| next[0]);
-        let (began, ended) = (events[first].at_ms, events[last].at_ms);
+
+        let began = events[first].at_ms;
+        let ended = events[last].at_ms;
         let from = cause_time(&events, previous, first).unwrap_or(began);
         let aftermath = events[last..next].iter().filter(|event| {
             matches!(event.kind, EventKind::Note | EventKind::Lost | EventKind::Violation)
                 && event.at_ms - ended <= (ended - from).max(MIN_AFTERMATH_MS)
         });
+
         let is_open = events[last].kind == EventKind::Arbitrate && next == events.len();
         let latest = aftermath.map(|event| event.at_ms).max().unwrap_or(ended);
         let to = if is_open { now.clamp(latest, latest + MAX_LEAD_MS) } else { latest };
         let margin = ((to - from) / 8).max(MIN_MARGIN_MS);
-        let end = (to + margin)
-            .min(now.max(to))
-            .min(events.get(next).map_or(u64::MAX, |next| next.at_ms.saturating_sub(1).max(to)));
+        let before_next =
+            events.get(next).map_or(u64::MAX, |next| next.at_ms.saturating_sub(1).max(to));
+        let end = (to + margin).min(now.max(to)).min(before_next);
         let sequence = Sequence::new(&events, from.saturating_sub(margin)..=end, false);
+
         let winner = episodes[index]
             .iter()
             .map(|index| &events[*index])
@@ -91,6 +97,7 @@ pub(super) fn find(notices: &[TimedNotice], mut events: Vec<Event>, now: u64) ->
         let (title, text) = summarize(&sequence, winner);
         Arbitration { began, title, text, sequence }
     };
+
     (episodes.len().saturating_sub(MAX_ARBITRATIONS)..episodes.len()).map(arbitration).collect()
 }
 
@@ -100,6 +107,7 @@ fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
     let mut winner: Option<&str> = None;
     let mut sorted: Vec<&TimedNotice> = notices.iter().collect();
     sorted.sort_by_key(|notice| notice.at);
+
     for notice in sorted {
         let subject = notice
             .subject
@@ -110,6 +118,7 @@ fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
             events.extend(from_change(notice, subject));
             continue;
         };
+
         let Some(node) = notice.node.as_deref().or(subject) else { continue };
         let event = |kind: EventKind, text: &str| Event::new(notice.at, node, kind, text);
         let (kind, text) = match step {
@@ -129,6 +138,7 @@ fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
                 continue;
             }
         };
+
         // The node's own notices end with its service, but the cluster remembers who hosts the
         // witness.
         if step == "Hosted" && winner.take() != Some(node) {
@@ -136,10 +146,12 @@ fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
         } else if kind == EventKind::Won {
             winner = Some(node);
         }
-        let has_more = matches!(kind, EventKind::Failed | EventKind::Released | EventKind::Lost);
-        let mut details: Vec<String> =
-            has_more.then_some(&notice.text).into_iter().chain(&notice.why).cloned().collect();
-        // A challenge repeats the reasons of the need for it.
+
+        let mut details = notice.why.clone();
+        if matches!(kind, EventKind::Failed | EventKind::Released | EventKind::Lost) {
+            details.insert(0, notice.text.clone());
+        }
+        // A `Challenge` notice repeats the reasons of the preceding `Needed` notice.
         details.retain(|detail| {
             events.last().is_none_or(|last: &Event| !last.details.contains(detail))
         });
@@ -153,6 +165,7 @@ fn from_change(notice: &TimedNotice, node: Option<&str>) -> Option<Event> {
     if let Change::InvariantBroken(_) = change {
         return Some(Event::new(notice.at, "", EventKind::Violation, &notice.text));
     }
+
     let meanings = [
         (Change::Processes(ProcessState::Ended), EventKind::Stopped, "ends"),
         (Change::Processes(ProcessState::Frozen), EventKind::Paused(None), "is frozen"),
@@ -164,7 +177,7 @@ fn from_change(notice: &TimedNotice, node: Option<&str>) -> Option<Event> {
     Some(Event { details: notice.why.clone(), ..Event::new(notice.at, node?, kind, text) })
 }
 
-/// A line of the quorum resource's log. Those of the built-in types tell of reads and writes.
+/// A line of the quorum resource's log. The built-in types log their reads and writes.
 fn from_log_line(notice: &TimedNotice, node: &str) -> Event {
     let reserved = Some(format!("reserved by {node}"));
     let accesses = [
@@ -175,6 +188,7 @@ fn from_log_line(notice: &TimedNotice, node: &str) -> Event {
         (logged::DEFENDED, EventKind::Write, "defends for the first time", None),
         (logged::RELEASED, EventKind::Write, "releases the reservation", Some(String::new())),
     ];
+
     match accesses.into_iter().find(|(words, ..)| notice.text.contains(words)) {
         Some((_, kind, text, content)) => {
             Event { content, ..Event::new(notice.at, node, kind, text) }
@@ -191,14 +205,19 @@ fn mark_challenges_during_online(events: Vec<Event>) -> Vec<Event> {
     // The node that has won during Online, until Arbitrate has confirmed that.
     let mut unconfirmed: Option<String> = None;
     for mut event in events {
-        let (node, at_ms) = (event.node.clone(), event.at_ms);
+        let node = event.node.clone();
+        let at_ms = event.at_ms;
         let is_unconfirmed = unconfirmed.as_ref() == Some(&node);
         let is_takeover = [TAKES_RESERVATION, TAKES_FREE, REPLACES_OWN, BREAKS_UNDEFENDED]
             .contains(&event.text.as_str());
+
         let mut outcome = None;
         match event.kind {
             EventKind::Arbitrate if is_unconfirmed => event.kind = EventKind::Note,
-            EventKind::Won if is_unconfirmed => (event.kind, unconfirmed) = (EventKind::Note, None),
+            EventKind::Won if is_unconfirmed => {
+                event.kind = EventKind::Note;
+                unconfirmed = None;
+            }
             EventKind::Arbitrate => _ = arbitrating.insert(node),
             EventKind::Won
             | EventKind::Failed
@@ -206,7 +225,9 @@ fn mark_challenges_during_online(events: Vec<Event>) -> Vec<Event> {
             | EventKind::Released
             | EventKind::Stopped => {
                 arbitrating.remove(&node);
-                unconfirmed.take_if(|_| is_unconfirmed);
+                if is_unconfirmed {
+                    unconfirmed = None;
+                }
             }
             EventKind::Write if is_takeover && !arbitrating.contains(&node) => {
                 let (index, began) = first_poll(&marked, &node, at_ms);
@@ -217,6 +238,7 @@ fn mark_challenges_during_online(events: Vec<Event>) -> Vec<Event> {
             }
             _others => {}
         }
+
         marked.push(event);
         marked.extend(outcome);
     }
@@ -231,6 +253,7 @@ fn first_poll(events: &[Event], node: &str, at_ms: u64) -> (usize, u64) {
             && !matches!(event.kind, EventKind::Log | EventKind::Note)
             && !event.kind.is_heartbeat()
     };
+
     let mut first = (events.len(), at_ms);
     for (index, event) in events.iter().enumerate().rev().filter(|(_, event)| is_own(event)) {
         if event.kind != EventKind::Read || first.1 - event.at_ms > AFTER_FAILURE_MS {
@@ -241,8 +264,8 @@ fn first_poll(events: &[Event], node: &str, at_ms: u64) -> (usize, u64) {
     first
 }
 
-/// An owner that is replaced, and never reports the end of its tenure, is unknown from its last
-/// sign of life.
+/// If an owner is replaced without reporting that it lost the device, marks its state as unknown
+/// after its last activity.
 fn mark_unknown(events: Vec<Event>) -> Vec<Event> {
     let is_claim = |event: &Event| matches!(event.kind, EventKind::Won | EventKind::Owns);
     let mut unknown_after: Vec<usize> = Vec::new();
@@ -255,9 +278,12 @@ fn mark_unknown(events: Vec<Event>) -> Vec<Event> {
                 EventKind::Lost | EventKind::Released | EventKind::Stopped | EventKind::Arbitrate
             ) || is_claim(event)
         });
-        if next.is_some_and(|(_, event)| event.kind != EventKind::Arbitrate && !is_claim(event)) {
+        let has_reported_end =
+            next.is_some_and(|(_, event)| event.kind != EventKind::Arbitrate && !is_claim(event));
+        if has_reported_end {
             continue;
         }
+
         let end = next.map_or(events.len(), |(end, _)| end);
         let is_replaced =
             events[index..end].iter().any(|other| is_claim(other) && other.node != claim.node);
@@ -268,11 +294,14 @@ fn mark_unknown(events: Vec<Event>) -> Vec<Event> {
             unknown_after.extend(signs.map(|(at, _)| at).max());
         }
     }
+
     let mut marked = Vec::new();
     for (index, event) in events.into_iter().enumerate() {
         let unknown = Event::new(event.at_ms, &event.node, EventKind::Unknown, "");
         marked.push(event);
-        marked.extend(unknown_after.contains(&index).then_some(unknown));
+        if unknown_after.contains(&index) {
+            marked.push(unknown);
+        }
     }
     marked
 }
@@ -284,6 +313,7 @@ fn episodes(events: &[Event]) -> Vec<Episode> {
         if !is_call && !matches!(event.kind, EventKind::Won | EventKind::Failed) {
             continue;
         }
+
         let continues = |episode: &Episode| {
             let members = || episode.iter().map(|member| &events[*member]);
             let since = |earlier: &Event| event.at_ms - earlier.at_ms;
@@ -292,9 +322,11 @@ fn episodes(events: &[Event]) -> Vec<Episode> {
                 && members()
                     .all(|member| member.kind != EventKind::Won || since(member) <= AFTER_WIN_MS)
         };
+
         match episodes.last_mut() {
             Some(episode) if !is_call || continues(episode) => episode.push(index),
-            Some(_) | None => episodes.extend(is_call.then(|| vec![index])),
+            _ if is_call => episodes.push(vec![index]),
+            _ => {}
         }
     }
     episodes
@@ -335,11 +367,13 @@ fn summarize(sequence: &Sequence, winner: Option<&Event>) -> (String, String) {
         (None, _, owner) if !owner.is_empty() => format!("{owner} kept the quorum device"),
         (None, ..) => "No challenger won the quorum device".to_owned(),
     };
+
     let seconds = |ms: u64| format!("{:.2} s", ms as f64 / 1_000.0);
     let overlap_ms: u64 =
         sequence.owners.iter().filter(|s| s.nodes.len() > 1).map(|s| s.to - s.from).sum();
     let gaps: Vec<_> = sequence.owners.iter().filter(|span| span.nodes.is_empty()).collect();
     let gap_ms: u64 = gaps.iter().map(|span| span.to - span.from).sum();
+
     let text = if overlap_ms > 0 {
         format!(
             "For {} two nodes believed that they owned the device. Only the later owner's epoch \

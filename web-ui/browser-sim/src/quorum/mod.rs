@@ -43,14 +43,14 @@ enum Job {
 
 struct StudyJob {
     study: Study,
-    /// That of a study of heartbeats.
+    /// Set for a study of heartbeats.
     design: Option<Design>,
     rows: Vec<Row>,
 }
 
 #[derive(Deserialize)]
 pub(crate) enum QuorumRequest {
-    /// The arbitrations that these notices tell of, oldest first; `events` are a simulation's
+    /// The arbitrations that these notices describe, oldest first; `events` are a simulation's
     /// accesses to the device.
     Arbitrations { notices: Vec<TimedNotice>, events: Vec<Event>, now: u64 },
     /// `{ Candidates, Warnings, Recommendation }`, as `cluster validate --details --json` prints
@@ -67,11 +67,11 @@ pub(crate) enum QuorumRequest {
     /// Makes the next step, and returns `{ Done, Total }`, with the `Points` of a study. After the
     /// last of a validation also `Report` and `Html`.
     Continue,
-    /// What the runs of the study say so far: `{ Plots, Conclusion }` of heartbeats,
+    /// The study's results so far: `{ Plots, Conclusion }` of heartbeats,
     /// `{ Plots, Table, Failure }` of a scenario, or `{ Field, Problem }`. The plots are SVG, and
-    /// `width` is in units of which their text has 12.
+    /// `width` is in SVG units, in which the font size is 12.
     Results { limits: Limits, width: f64 },
-    /// Those runs.
+    /// The study's completed runs.
     Rows,
 }
 
@@ -82,10 +82,10 @@ pub(crate) fn handle(request: QuorumRequest, session: Option<&Session>) -> Resul
             .ok_or_else(|| refuse(SweepError::NoNodeUp))
     };
     let source = || -> Result<Source, Refusal> {
-        Ok(Source::Snapshot(Box::new(
-            world()?.snapshot().ok_or_else(|| refuse(SweepError::NoNodeUp))?,
-        )))
+        let snapshot = world()?.snapshot().ok_or_else(|| refuse(SweepError::NoNodeUp))?;
+        Ok(Source::Snapshot(Box::new(snapshot)))
     };
+
     JOB.with_borrow_mut(|job| match (request, job) {
         (QuorumRequest::Arbitrations { notices, events, now }, _) => {
             Ok(json!(arbitrations::find(&notices, events, now)))
@@ -113,7 +113,8 @@ pub(crate) fn handle(request: QuorumRequest, session: Option<&Session>) -> Resul
             continue_validation(&job.0, &mut job.1)
         }
         (QuorumRequest::Continue, Some(Job::Study(job))) => {
-            let (next, total) = (job.rows.len() as u64, job.study.total());
+            let next = job.rows.len() as u64;
+            let total = job.study.total();
             if next < total {
                 job.rows.push(job.study.run(next).0);
             }
@@ -133,11 +134,13 @@ fn begin_study(
     job: &mut Option<Job>,
     begun: Result<(Study, Option<Design>), StudyError>,
 ) -> Result<Json, Refusal> {
-    begun.map_or_else(field_problem, |(study, design)| {
-        let response = json!({ "Design": design });
-        *job = Some(Job::Study(Box::new(StudyJob { study, design, rows: Vec::new() })));
-        Ok(response)
-    })
+    let (study, design) = match begun {
+        Ok(begun) => begun,
+        Err(error) => return field_problem(error),
+    };
+    let response = json!({ "Design": design });
+    *job = Some(Job::Study(Box::new(StudyJob { study, design, rows: Vec::new() })));
+    Ok(response)
 }
 
 fn scenario_study(text: &str, vary: &[String], runs: u64) -> Result<Study, StudyError> {
@@ -150,13 +153,12 @@ fn scenario_study(text: &str, vary: &[String], runs: u64) -> Result<Study, Study
         Study::of_lines(&[Template::of_scenario(text)], &[], &parameters, seeds)
     });
     let study = study.map_err(|error| invalid("Vary", error.to_string()))?;
-    match (1..=MAX_ROWS).contains(&study.total()) {
-        true => Ok(study),
-        false => Err(invalid(
-            "Runs",
-            format!("choose between 1 and {} runs", MAX_ROWS / study.point_count()),
-        )),
+
+    if !(1..=MAX_ROWS).contains(&study.total()) {
+        let message = format!("choose between 1 and {} runs", MAX_ROWS / study.point_count());
+        return Err(invalid("Runs", message));
     }
+    Ok(study)
 }
 
 impl StudyJob {
@@ -165,10 +167,11 @@ impl StudyJob {
         let Some(design) = &self.design else {
             let failure =
                 summary.points.iter().find_map(|point| point.notable_run.failure.as_deref());
-            let (plots, table) =
-                (report::study::plots(&summary, width), report::study::cells(&summary));
+            let plots = report::study::plots(&summary, width);
+            let table = report::study::cells(&summary);
             return Ok(json!({ "Plots": plots, "Table": table, "Failure": failure }));
         };
+
         let conclusion = design.conclude(&summary, limits)?;
         let plots =
             report::study::advice_plots(design, &conclusion, summary.runs == summary.total, width);
@@ -188,14 +191,19 @@ fn advice(world: &World) -> Result<Json, Refusal> {
 
 fn continue_validation(source: &Source, validation: &mut Validation) -> Result<Json, Refusal> {
     if !validation.is_finished() {
-        validation.play_next(source.world(DEFAULT_SEED).map_err(refuse)?).map_err(refuse)?;
+        validation.run_next(source.world(DEFAULT_SEED).map_err(refuse)?).map_err(refuse)?;
     }
+
     let (done, total) = validation.progress();
     let report = validation.is_finished().then(|| validation.report());
     let page = report.as_ref().map(html::validation_page);
-    Ok(
-        json!({ "Done": done, "Total": total, "Report": report, "Html": page, "Scope": validation::SCOPE }),
-    )
+    Ok(json!({
+        "Done": done,
+        "Total": total,
+        "Report": report,
+        "Html": page,
+        "Scope": validation::SCOPE,
+    }))
 }
 
 fn field_problem(error: StudyError) -> Result<Json, Refusal> {
