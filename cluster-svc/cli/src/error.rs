@@ -61,6 +61,7 @@ pub(super) fn refuse_overwriting_input(
         path.metadata().ok().filter(|file| file.is_file()).map(|file| (file.dev(), file.ino()))
     };
     let Some(input_identity) = identity(input) else { return Ok(()) };
+
     match outputs.iter().copied().flatten().find(|output| identity(output) == Some(input_identity))
     {
         Some(output) => Err(usage_error(format!(

@@ -225,6 +225,7 @@ fn with_examples(
         let path = [path, std::slice::from_ref(&name)].concat();
         command = command.mut_subcommand(name, |verb| with_examples(verb, &path, lines));
     }
+
     // A noun's page shows one example of each verb.
     let mut covered_paths: Vec<&[String]> = Vec::new();
     let mut chosen = Vec::new();
@@ -238,6 +239,7 @@ fn with_examples(
             chosen.push(line.clone());
         }
     }
+
     if chosen.is_empty() { command } else { command.after_help(format_examples(chosen)) }
 }
 

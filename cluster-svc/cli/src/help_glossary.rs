@@ -26,6 +26,7 @@ pub(super) fn with_definitions(mut command: Command) -> Command {
     for name in names {
         command = command.mut_subcommand(name, with_definitions);
     }
+
     let text = page_text(&command).to_lowercase();
     let words: Vec<&str> = text.split(|character: char| !character.is_alphabetic()).collect();
     let used = TERMS.iter().filter(|(_, forms)| forms.iter().any(|form| words.contains(form)));
@@ -34,6 +35,7 @@ pub(super) fn with_definitions(mut command: Command) -> Command {
     if lines.is_empty() {
         return command;
     }
+
     let examples = command.get_after_help().map(ToString::to_string).unwrap_or_default();
     command.after_help(format!("Terms:\n{lines}\n{examples}"))
 }
@@ -49,7 +51,7 @@ fn page_text(command: &Command) -> String {
     texts.flatten().map(|text| format!("{text}\n")).collect()
 }
 
-/// Without the link that may end it.
+/// The glossary's definition of `term`, without a trailing link.
 fn definition(term: &str) -> Option<&'static str> {
     let row = GLOSSARY
         .lines()

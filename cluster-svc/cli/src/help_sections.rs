@@ -44,7 +44,7 @@ const SECTIONS: &[(&str, &[&str])] = &[
     ("Integrate with your shell", &["pwsh", "completions", "manual"]),
 ];
 
-/// Words that people try for a verb of `cluster lab`, and what to tell them.
+/// Words that people mistake for a verb of `cluster lab`, each with a hint.
 const LAB_HINTS: &[(&[&str], &str)] = &[
     (
         &["pause", "suspend", "hang"],
@@ -69,6 +69,7 @@ pub(super) fn with_sections(grammar: Command) -> Command {
             .help_template("{subcommands}");
         format!("{heading}:\n{}\n\n", list.render_help().to_string().trim_end())
     };
+
     let sections: String = SECTIONS.iter().map(section).collect();
     grammar.help_template(format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n       cluster help [COMMAND]...\n\n\
@@ -93,6 +94,7 @@ pub(super) fn overview() -> String {
         "scenario",
         "pwsh",
     ];
+
     let grammar = crate::args::Cluster::command();
     let mut lines = vec![
         "Wolfden emulates a Windows failover cluster.\n\nUsage: cluster <COMMAND>\n\n\
@@ -104,6 +106,7 @@ pub(super) fn overview() -> String {
             grammar.find_subcommand(name).and_then(Command::get_about).expect("the command exists");
         lines.push(format!("  {name:<10} {about}"));
     }
+
     lines.push("\nTo get started, run `cluster demo --open`.".to_owned());
     lines.push(
         "Run `cluster help` to list all commands, or `cluster help COMMAND` for details.\n"
@@ -121,7 +124,7 @@ pub(super) fn expand_help_command(mut arguments: Vec<OsString>) -> Vec<OsString>
     arguments
 }
 
-/// What to say to arguments that were refused, if they ask for something under another name.
+/// A hint for rejected arguments that look like another name for an existing command.
 pub(super) fn hint(line: &[OsString]) -> Option<String> {
     let words: Vec<String> = line.iter().map(|word| word.to_string_lossy().into_owned()).collect();
     if words.first().is_some_and(|word| word == "why") {

@@ -61,6 +61,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         eprint!("{}", help_sections::overview());
         return ExitCode::from(EXIT_USAGE);
     }
+
     let translated_args = match to_current_syntax(arguments.clone()) {
         Ok(translated_args) => translated_args,
         Err(error) => {
@@ -72,12 +73,13 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
             return ExitCode::from(EXIT_USAGE);
         }
     };
+
     let argv: Vec<OsString> =
         std::iter::once(OsString::from("cluster")).chain(translated_args).collect();
     let cluster = match Cluster::try_parse_from(&argv) {
         Ok(cluster) => cluster,
         Err(error) if error.kind() == clap::error::ErrorKind::DisplayHelp => {
-            // As clap does, this ignores a reader that has gone.
+            // Like clap, ignore a closed pipe.
             let _ = help_examples::add_examples_to_help(error, &argv).print();
             let properties = commands::property_help::for_command_line(&argv).unwrap_or_default();
             let _ = std::io::stdout().write_all(properties.as_bytes());
@@ -102,6 +104,7 @@ fn to_current_syntax(arguments: Vec<OsString>) -> Result<Vec<OsString>> {
     if arguments.first().is_some_and(|word| word == "pwsh") {
         return Ok(arguments);
     }
+
     // Arguments that are not valid Unicode cannot be cluster.exe syntax.
     let texts: Option<Vec<String>> =
         arguments.iter().map(|a| a.to_str().map(str::to_owned)).collect();
@@ -127,6 +130,7 @@ fn subcommand_names(noun: &str) -> Vec<String> {
             .map(str::to_owned)
             .collect();
     }
+
     let names = |c: &clap::Command| {
         c.get_all_aliases().chain([c.get_name()]).map(str::to_owned).collect::<Vec<_>>()
     };
@@ -142,7 +146,7 @@ fn run_internal_command(name: &str, arguments: &[OsString]) -> ExitCode {
         "service" => {
             // `service run ...` and `service ...` are the same.
             let is_run = arguments.get(1).is_some_and(|w| w == "run");
-            wolfden_server::startup::main(rest.skip(usize::from(is_run)))
+            wolfden_server::startup::main(rest.skip(if is_run { 1 } else { 0 }))
         }
         "monitor" => resmon::main(rest),
         "wine" => wolfden_node::wine::launch::main(rest),
@@ -158,6 +162,7 @@ fn run(cluster: Cluster) -> ExitCode {
     if common.endpoint.as_deref().is_some_and(resolver::is_this_computer) {
         common.endpoint = discovery::configured_endpoint();
     }
+
     match command {
         Command::Completions { shell } => {
             let script = commands::completions::script(shell);
@@ -239,7 +244,8 @@ fn run(cluster: Cluster) -> ExitCode {
             common.json,
         ),
         Command::Registry(args::Registry::Export { path, output, dir: Some(dir) }) => {
-            let (mut out, mut err) = (std::io::stdout().lock(), std::io::stderr());
+            let mut out = std::io::stdout().lock();
+            let mut err = std::io::stderr();
             finish(
                 commands::registry::export_from_dir(
                     &dir,
@@ -270,7 +276,8 @@ fn run(cluster: Cluster) -> ExitCode {
             common.json,
         ),
         Command::Sim(options) => {
-            let (mut out, mut err) = (std::io::stdout().lock(), std::io::stderr());
+            let mut out = std::io::stdout().lock();
+            let mut err = std::io::stderr();
             finish_with_code(sim::run(&options, common.json, &mut out, &mut err), common.json)
         }
         Command::Import(options)
@@ -309,12 +316,13 @@ fn query_cluster<T>(common: &Common, query: impl AsyncFnOnce(&Session) -> Result
     block_on(with_session(common, query))
 }
 
-/// Runs a command that talks to a cluster. On a machine of one, starting its services needs no REST
-/// API.
+/// Runs a command that talks to a cluster. On a member machine, the start commands work without the
+/// REST API.
 async fn send_to_cluster(common: &Common, command: Command) -> Result<()> {
     if let Command::Down { .. } = &command {
         lab_lifecycle::ensure_unambiguous_lab(common)?;
     }
+
     if let Command::Start(folder) = &command
         && let Some(node) = LocalNode::find(common, folder)?
     {
@@ -325,6 +333,7 @@ async fn send_to_cluster(common: &Common, command: Command) -> Result<()> {
     {
         return node.start_node(common, start).await;
     }
+
     with_session(common, async |session| execute(session, command).await).await
 }
 
@@ -352,6 +361,7 @@ async fn execute(session: &Session, command: Command) -> Result<()> {
     {
         return session.print_text(&text);
     }
+
     match command {
         Command::Status { watch: false } => commands::status::show(session).await,
         Command::Status { watch: true } => commands::status_watch::watch(session).await,
@@ -414,6 +424,7 @@ async fn execute(session: &Session, command: Command) -> Result<()> {
             commands::completions::run(session, &args_before_cursor).await
         }
         Command::Exe(verb) => cluster_exe_syntax::output_format::run(session, &verb).await,
+        // Handled in `run`, before cluster discovery.
         Command::Demo(_)
         | Command::Up(_)
         | Command::Witness(_)
@@ -445,6 +456,7 @@ fn finish(result: Result<()>, is_json: bool) -> ExitCode {
     if matches!(error.downcast_ref(), Some(CliError::OutputClosed)) {
         return ExitCode::SUCCESS;
     }
+
     let view = match error.downcast_ref() {
         Some(rest::Error::Refused(error) | rest::Error::OutcomeUnknown { error, .. }) => {
             Some(error.clone())
@@ -452,9 +464,9 @@ fn finish(result: Result<()>, is_json: bool) -> ExitCode {
         Some(rest::Error::Interrupted { error, .. }) => Some(error.to_unknown_outcome()),
         Some(_) | None => None,
     };
-    let text = match view.filter(|_| is_json) {
-        Some(error) => serde_json::to_string(&RefusalBody { error }).unwrap_or_default(),
-        None => format!("cluster: {}", error_text(&error)),
+    let text = match view {
+        Some(error) if is_json => serde_json::to_string(&RefusalBody { error }).unwrap_or_default(),
+        _ => format!("cluster: {}", error_text(&error)),
     };
     eprintln!("{}", output::escape::escape_text(&text));
     ExitCode::from(exit_code(&error))

@@ -1,5 +1,5 @@
-//! Loads the cluster of `what-if`, `validate` and `study`: the running one, that of a file, or new
-//! ones.
+//! Loads the cluster that `what-if`, `validate` and `study` examine: a copy of the running cluster,
+//! a cluster defined in a file, or new clusters built from `--nodes`.
 
 use std::path::Path;
 
@@ -34,6 +34,7 @@ pub(crate) fn load_all(
             models.iter().map(|model| Template::of_model(*nodes, (*model).into(), profile)),
         );
     }
+
     match file {
         Some(_) if !clusters.is_empty() => {
             return Err(usage_error("specify either a file or --nodes"));
@@ -44,6 +45,7 @@ pub(crate) fn load_all(
         }
         None => {}
     }
+
     for cluster in &mut clusters {
         cluster.witness_site.clone_from(&options.witness_site);
         cluster.has_static_votes = options.no_dynamic;
@@ -103,6 +105,7 @@ fn copy_running_cluster(common: &Common, profile: Profile) -> Result<Origin> {
             "--windows and --timing apply to a file or to --nodes, not to the running cluster",
         ));
     }
+
     let response = crate::query_cluster(common, async |session| {
         Ok(session.client.simulation_state().await?)
     })?;
@@ -126,8 +129,9 @@ pub(crate) fn split_file(arguments: &[String]) -> (Option<&Path>, Vec<String>) {
         |word: &str| wolfden_sim::scenario::keywords().any(|keyword| keyword.word == word);
     // A misspelt file is recognized by its dot or slash.
     let is_file = |first: &str| {
-        Path::new(first).is_file() && !is_verb(first)
-            || first.contains(['.', '/']) && !first.contains(' ')
+        let exists = Path::new(first).is_file();
+        let looks_like_path = first.contains(['.', '/']) && !first.contains(' ');
+        (exists && !is_verb(first)) || looks_like_path
     };
     match arguments {
         [first, rest @ ..] if is_file(first) => (Some(Path::new(first)), scenario_lines(rest)),

@@ -63,10 +63,12 @@ impl Ledger {
             File::options().read(true).append(true).create(true).mode(0o600).open(path)?;
         let mut text = String::new();
         file.read_to_string(&mut text)?;
+
         let complete = text.rfind('\n').map_or(0, |end| end + 1);
         let entries: Vec<LedgerEntry> =
             text[..complete].lines().map(serde_json::from_str).collect::<Result<_, _>>()?;
         file.set_len(complete as u64)?;
+
         let latest = entries.iter().map(|entry| (entry.client, entry.sequence)).collect();
         Ok(Ledger {
             file,
@@ -85,6 +87,7 @@ impl Ledger {
         if self.entries.len() - self.written <= self.max_unwritten {
             return Ok(());
         }
+
         let mut lines = Vec::new();
         for entry in &self.entries[self.written..] {
             serde_json::to_writer(&mut lines, entry)?;

@@ -52,6 +52,7 @@ pub(super) fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
         Ok(options) => options,
         Err(error) => error.exit(),
     };
+
     let result = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()

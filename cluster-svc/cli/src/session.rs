@@ -86,6 +86,7 @@ impl Session {
             };
         let address = destination.address.clone();
         refuse_suspended_lab(&address)?;
+
         let token = match token::discover_token(&address) {
             Ok(token) => token,
             Err(error) if error.kind() == ErrorKind::PermissionDenied => {
@@ -99,6 +100,7 @@ impl Session {
             // The first request will report the problem.
             Err(_) => String::new(),
         };
+
         Ok(Session {
             destination: Some(destination),
             ..Session::with_token(&address, token, common, out)?
@@ -230,12 +232,16 @@ impl Session {
 
     /// Fails if `--wait` has run out before the object settled.
     pub(super) fn check_settled(&self, accepted: &Accepted) -> Result<()> {
-        let Some(seconds) = self.wait.filter(|_| accepted.pending) else { return Ok(()) };
-        let message = format!(
-            "the request was accepted, but the object has not settled in {seconds} seconds; the \
-             operation continues"
-        );
-        Err(state_not_reached(ERROR_IO_PENDING, message))
+        if accepted.pending
+            && let Some(seconds) = self.wait
+        {
+            let message = format!(
+                "the request was accepted, but the object has not settled in {seconds} seconds; \
+                 the operation continues"
+            );
+            return Err(state_not_reached(ERROR_IO_PENDING, message));
+        }
+        Ok(())
     }
 
     /// Requests a change and waits up to `wait` seconds for its object to settle. The wait uses
@@ -247,6 +253,7 @@ impl Session {
         wait: Option<u32>,
     ) -> Result<Accepted> {
         let deadline = Instant::now() + Duration::from_secs(u64::from(wait.unwrap_or(0)));
+
         // A failing resource restarts and fails over by itself, so the caller cannot know when it
         // will accept a change.
         let mut accepted = loop {
@@ -257,9 +264,11 @@ impl Session {
                 result => break result?,
             }
         };
+
         let mut outage = Outage::default();
-        while let Some(poll) =
-            self.client.settled(&accepted).filter(|_| accepted.pending && wait.is_some())
+        while accepted.pending
+            && wait.is_some()
+            && let Some(poll) = self.client.settled(&accepted)
         {
             let remaining = deadline.saturating_duration_since(Instant::now());
             let seconds =
@@ -286,17 +295,21 @@ impl Session {
 /// Whether a change was refused only because its group is moving or its resource is pending.
 fn is_busy(error: &rest::Error) -> bool {
     let rest::Error::Refused(refusal) = error else { return false };
-    matches!(refusal.clone().into(), RequestError::Refused(refusal) if admin_command::is_busy(&refusal))
+    matches!(
+        refusal.clone().into(),
+        RequestError::Refused(refusal) if admin_command::is_busy(&refusal)
+    )
 }
 
-/// The result of a poll, with what only the response to the change had. An object that has settled
-/// without a state is deleted.
+/// Adds the note and id of the original response to the result of a poll. An object that has
+/// settled without a state has been deleted.
 fn merge_poll(earlier: Accepted, poll: Accepted) -> Accepted {
     let merged = Accepted { note: earlier.note, id: earlier.id, ..poll };
     if !merged.pending {
         return merged;
     }
-    // A node that is stopping has no state to tell, and the next poll needs the object's id.
+
+    // A node that is stopping reports no state, but the next poll needs the object's id.
     Accepted {
         node: merged.node.or(earlier.node),
         group: merged.group.or(earlier.group),
@@ -306,14 +319,14 @@ fn merge_poll(earlier: Accepted, poll: Accepted) -> Accepted {
     }
 }
 
-/// The address of the newest lab that runs. If there are others, it says so.
+/// The address of the newest running lab. Prints a note if other labs are running too.
 fn choose_newest_lab() -> Option<String> {
     let labs = wolfden_lab::running_labs();
     let (newest, others) = labs.split_first()?;
     if !others.is_empty() {
         let describe = |lab: &wolfden_lab::LabRecord| format!("{} ({})", lab.url, lab.name);
-        let (newest, others) =
-            (&newest.url, others.iter().map(describe).collect::<Vec<_>>().join(", "));
+        let newest = &newest.url;
+        let others = others.iter().map(describe).collect::<Vec<_>>().join(", ");
         eprintln!(
             "cluster: several labs are running; using the newest, {newest}. Choose another with \
              --cluster: {others}"
@@ -384,6 +397,7 @@ fn format_accepted(accepted: &Accepted) -> String {
     if text.is_empty() {
         text = "Done.\n".to_owned();
     }
+
     if let Some(note) = &accepted.note {
         text.push_str(&format!("{note}\n"));
     }
@@ -397,9 +411,10 @@ pub(super) fn check_online(accepted: &Accepted) -> Result<()> {
         (&g.name, g.state.to_string(), cause, &g.waiting)
     });
     let resource = accepted.resource.as_ref().map(|r| {
-        let cause = r.last_error.clone().filter(|_| r.state == ResourceState::Failed);
+        let cause = if r.state == ResourceState::Failed { r.last_error.clone() } else { None };
         (&r.name, r.state.to_string(), cause, &r.waiting)
     });
+
     match group.or(resource) {
         Some((name, state, cause, waiting)) if state != "Online" => {
             let reasons: Vec<&str> = cause.iter().chain(waiting).map(String::as_str).collect();

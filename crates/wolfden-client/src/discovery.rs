@@ -29,7 +29,7 @@ pub struct LabRecord {
     pub url: String,
     /// The lab's own process.
     pub pid: u32,
-    /// When that began, as `process_info::start_time` says. It tells the lab from a later process
+    /// The process's `process_info::start_time`, which distinguishes the lab from a later process
     /// with the same id.
     pub start_time: Option<String>,
     /// The name of its cluster.
@@ -121,8 +121,9 @@ fn wine_path(text: &str) -> PathBuf {
     let plain = text.strip_prefix(r"\??\").unwrap_or(text);
     let rest =
         plain.strip_prefix(r"unix").filter(|rest| rest.starts_with('\\') || rest.starts_with('/'));
-    match rest.or_else(|| Some(plain).filter(|plain| plain.starts_with('/'))) {
+    match rest {
         Some(rest) => PathBuf::from(format!("Z:{rest}")),
+        None if plain.starts_with('/') => PathBuf::from(format!("Z:{plain}")),
         None => PathBuf::from(plain),
     }
 }

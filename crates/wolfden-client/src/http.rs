@@ -92,6 +92,7 @@ impl ResponseHead {
             stream.read_exact(&mut byte)?;
             head.push(byte[0]);
         }
+
         let text = String::from_utf8_lossy(&head).into_owned();
         let status = text.split(' ').nth(1).and_then(|status| status.parse().ok());
         let status = status.ok_or_else(|| Error::other("the response is not HTTP"))?;

@@ -99,11 +99,14 @@ impl Session {
                 _ => Err(RPC_S_CALL_FAILED),
             }
         };
-        let (node, network) = (resolve_id(Kind::Node, node)?, resolve_id(Kind::Network, network)?);
+
+        let node = resolve_id(Kind::Node, node)?;
+        let network = resolve_id(Kind::Network, network)?;
         let Response::Objects(interfaces) = self.request(&Request::List(Kind::NetInterface))?
         else {
             return Err(RPC_S_CALL_FAILED);
         };
+
         let matches_filter = |filter: &Option<String>, actual: &str| {
             filter.as_ref().is_none_or(|id| wolfden_api::names::same(id, actual))
         };
@@ -131,6 +134,7 @@ impl Session {
         } else {
             (CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES, CLUSCTL_RESOURCE_GET_RO_COMMON_PROPERTIES)
         };
+
         let list = |names: &[String], code: u32| {
             if names.is_empty() {
                 return Ok(None);
@@ -146,6 +150,7 @@ impl Session {
             else {
                 return Err(ERROR_CLUSTER_CANNOT_RETURN_PROPERTIES);
             };
+
             let properties = property_list::parse(&output).map_err(|error| error.win32())?;
             let is_wanted = |name: &str| {
                 names.iter().any(|entry| entry == "*" || wolfden_api::names::same(entry, name))
@@ -155,6 +160,7 @@ impl Session {
                 selected.filter_map(|entry| Some((entry.name.clone(), entry.value().ok()?))),
             )))
         };
+
         Ok([list(&selection.common, get_common)?, list(&selection.read_only, get_read_only)?])
     }
 }

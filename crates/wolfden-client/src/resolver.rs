@@ -48,6 +48,7 @@ pub fn resolve(name: &str, list_labs: fn() -> Vec<LabRecord>) -> Result<Destinat
     if is_address(name) {
         return Ok(Destination::at(name.to_owned()));
     }
+
     let mut clusters = list_labs();
     let mut failure = None;
     if let Some(address) = preferred_address(&clusters) {
@@ -59,6 +60,7 @@ pub fn resolve(name: &str, list_labs: fn() -> Vec<LabRecord>) -> Result<Destinat
             Err(code) => failure = Some(Error::Unreachable { address, code }),
         }
     }
+
     match (search(name, &clusters, fetch_network_names), failure) {
         // The unreachable cluster may have a node or a role of the same name.
         (None | Some(Destination { matched: Match::Node(_), .. }), Some(failure)) => Err(failure),
@@ -119,6 +121,7 @@ fn describe(address: &str, labs: &[LabRecord]) -> Result<LabRecord, u32> {
     {
         return Ok(lab.clone());
     }
+
     let session = Session::open(address, None)?;
     let nodes = session.nodes().into_iter().map(|node| node.name).collect();
     Ok(LabRecord {
@@ -140,6 +143,7 @@ fn search(
             matched: Match::Cluster(cluster.name.clone()),
         });
     }
+
     for cluster in clusters {
         // A node name may contain dots, so the longest match wins.
         if let Some(node) =
@@ -151,11 +155,13 @@ fn search(
             });
         }
     }
+
     for cluster in clusters {
         if let Some(owner) = find_owner(name, network_names(&cluster.url)) {
             return Some(Destination { address: cluster.url.clone(), matched: Match::Node(owner) });
         }
     }
+
     let host: Ipv4Addr = name.parse().ok()?;
     Some(Destination::at(format!("{host}:{DEFAULT_PORT}")))
 }

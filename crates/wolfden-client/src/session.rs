@@ -74,7 +74,8 @@ impl Session {
     /// A session whose requests go to a function, with which an interface is tested without a
     /// network.
     pub fn in_process(node: impl Fn(&Request) -> Response + Send + Sync + 'static) -> Session {
-        let (nodes, idle) = (Mutex::default(), Mutex::default());
+        let nodes = Mutex::default();
+        let idle = Mutex::default();
         Session {
             endpoint: String::new(),
             nodes,
@@ -101,6 +102,7 @@ impl Session {
             standalone: None,
             in_process: None,
         };
+
         if let Some(prefer) = prefer {
             session.lock_nodes().sort_by_key(|node| !wolfden_api::names::same(&node.name, prefer));
         }
@@ -126,6 +128,7 @@ impl Session {
         if let Some(standalone) = &self.standalone {
             return standalone.handle_request(request);
         }
+
         let mut response = match &self.in_process {
             Some(node) => node(request),
             None => self.request_any_node(request)?,
@@ -162,6 +165,7 @@ impl Session {
                 let Ok(nodes) = list_nodes(&self.endpoint) else { break };
                 *self.lock_nodes() = nodes;
             }
+
             let addresses: Vec<String> =
                 self.lock_nodes().iter().map(|node| node.address.clone()).collect();
             for address in addresses.iter().filter(|address| !address.is_empty()) {
@@ -179,6 +183,7 @@ impl Session {
                     Err(TransportError::MaybeDelivered) => return Err(RPC_S_CALL_FAILED),
                 }
             }
+
             if let Some(response) = fallback.take() {
                 return Ok(response);
             }
@@ -193,6 +198,7 @@ impl Session {
         };
         let timeout = if request.is_read_only() { READ_TIMEOUT } else { WRITE_TIMEOUT };
         connection.socket().set_read_timeout(Some(timeout)).map_err(|_| TransportError::NotSent)?;
+
         // The server ignores a partially written request.
         rpc::FRAMES.write(&mut connection, request).map_err(|_| TransportError::NotSent)?;
         let response = rpc::FRAMES
@@ -200,6 +206,7 @@ impl Session {
             .ok()
             .flatten()
             .ok_or(TransportError::MaybeDelivered)?;
+
         let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
         if idle.len() < MAX_IDLE {
             idle.push((address.to_owned(), connection));
@@ -276,6 +283,7 @@ fn connect(address: &str, endpoint: &str) -> std::io::Result<Connection> {
     let token = token::discover_token(if http::is_loopback(address) { address } else { endpoint })?;
     let (mut stream, token) = token::connect_with(address, token, HANDSHAKE_TIMEOUT)?;
     stream.socket().set_write_timeout(Some(WRITE_TIMEOUT))?;
+
     let token = format!("Bearer {token}");
     let headers =
         [("authorization", token.as_str()), ("connection", "upgrade"), ("upgrade", rpc::UPGRADE)];

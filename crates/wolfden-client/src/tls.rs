@@ -71,6 +71,7 @@ pub fn is_foreign_server(error: &(dyn std::error::Error + 'static)) -> bool {
             )
         );
     }
+
     // The `source` of an I/O error skips the error that it wraps.
     match error.downcast_ref::<io::Error>().and_then(io::Error::get_ref) {
         Some(inner) => is_foreign_server(inner),
@@ -78,7 +79,7 @@ pub fn is_foreign_server(error: &(dyn std::error::Error + 'static)) -> bool {
     }
 }
 
-/// What a user is told when [`is_foreign_server`] holds.
+/// The error message for when [`is_foreign_server`] is true.
 pub(crate) fn foreign_server_message(address: &str) -> String {
     format!(
         "The server at {address} does not match this token's cluster, so nothing was sent to it. \
@@ -90,7 +91,8 @@ pub(crate) fn foreign_server_message(address: &str) -> String {
 /// The crypto provider for all TLS connections.
 #[expect(
     deprecated,
-    reason = "the other provider, which resists quantum computers, does not build for all our targets"
+    reason = "the other provider, which resists quantum computers, does not build for all our \
+              targets"
 )]
 pub fn provider() -> Arc<CryptoProvider> {
     let mut provider = rustls::crypto::ring::default_provider();
@@ -144,6 +146,7 @@ impl ServerCertVerifier for PinnedCaVerifier {
             authority.ok_or(Error::InvalidCertificate(CertificateError::UnknownIssuer))?;
         let mut roots = RootCertStore::empty();
         roots.add(authority.clone().into_owned())?;
+
         let certificate = ParsedCertificate::try_from(certificate)?;
         let algorithms = self.provider.signature_verification_algorithms.all;
         verify_server_cert_signed_by_trust_anchor(

@@ -78,9 +78,11 @@ pub fn discover_token(address: &str) -> Result<String> {
         );
         return if is_cluster_token(&token) { Ok(token) } else { Err(denied(text)) };
     }
+
     if http::is_loopback(address) {
         return local_token(address);
     }
+
     let local_endpoint =
         discovery::local_endpoint().filter(|local_endpoint| http::is_loopback(local_endpoint));
     let local_endpoint = local_endpoint.unwrap_or_else(discovery::default_address);
@@ -150,6 +152,7 @@ fn local_token(address: &str) -> Result<String> {
         }
         _ => error,
     };
+
     let mut stream = http::dial(address, CHALLENGE_TIMEOUT).map_err(explain_timeout)?;
     let head = http::get(&mut stream, address, PATH, "1.0", &[]).map_err(explain_timeout)?;
     head.body(&mut stream).map_err(explain_timeout)?;
@@ -158,6 +161,7 @@ fn local_token(address: &str) -> Result<String> {
             "{address} does not appear to be a cluster of this Wolfden version"
         )));
     };
+
     read_token_file(file).map_err(|error| {
         denied(format!(
             "the token for the cluster at {address} is stored in {}, which cannot be used \
@@ -173,6 +177,7 @@ fn read_token_file(file: &str) -> Result<String> {
     if !file.starts_with('/') || Path::new(file).file_name().is_none_or(|name| name != FILE_NAME) {
         return Err(Error::other("the token file name is invalid"));
     }
+
     let path = to_native_path(PathBuf::from(file));
     let mut text = String::new();
     open_own_file(&path)?.take(2 * MAX_TOKEN_CHARS as u64).read_to_string(&mut text)?;
@@ -184,12 +189,13 @@ fn read_token_file(file: &str) -> Result<String> {
     }
 }
 
-/// Opens a file whose content only this user can have chosen. With a token of an impostor's own,
-/// this program would take the impostor for the user's cluster.
+/// Opens a file whose content only this user can have chosen. If an impostor could supply the
+/// token, this program would mistake the impostor for the user's cluster.
 ///
-/// The owner alone does not show that: anybody can fill some files of root in `/proc` and `/sys`,
-/// and give them any name by a link, or by a mount below `/proc/PID/root`. So the file must be
-/// private, have a size, and have its name in our own mounts.
+/// Checking the owner is not enough: any user can control the content of some root-owned files in
+/// `/proc` and `/sys`, and can give them any name with a link or with a mount below
+/// `/proc/PID/root`. So the file must also be private, have a nonzero size, and have the expected
+/// name in this process's own mounts.
 #[cfg(unix)]
 fn open_own_file(path: &Path) -> Result<File> {
     use std::os::unix::fs::MetadataExt;
@@ -201,6 +207,7 @@ fn open_own_file(path: &Path) -> Result<File> {
         OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
     let path = path.parent().unwrap_or(path).canonicalize()?.join(FILE_NAME);
     let file = File::from(rustix::fs::open(path, flags, Mode::empty())?);
+
     let metadata = file.metadata()?;
     if !metadata.is_file() || metadata.len() == 0 {
         return Err(Error::other("it is empty or not a regular file"));

@@ -43,6 +43,7 @@ pub(crate) fn load(
     if Path::new(&file).extension().is_some_and(|extension| extension.eq_ignore_ascii_case("dll")) {
         return Err(Error::NotSimulated);
     }
+
     let export =
         SimulationExport::load(&file).map_err(|error| explain(error, &folder.join(library)))?;
     let export = export.ok_or(Error::NotSimulated)?;
@@ -58,6 +59,7 @@ pub(crate) fn load_real(
     let file = wolfden_dll_test::resolve_library_path(Path::new(&locate(folder, library)));
     let file = file
         .map_err(|error| Error::Library(format!("{}: {error}", folder.join(library).display())))?;
+
     let unnamed = || {
         Error::Library(format!(
             "specify the type with --type; `cluster dll inspect {library}` lists the types"
@@ -75,16 +77,14 @@ pub(crate) fn load_witness(
     let Some(resource) = wolfden_sim::world::live_copy::custom_witness(state) else {
         return Ok(None);
     };
+
     let type_name = &resource.config.type_name;
     let library =
         state.hive.sz(&format!("ResourceTypes\\{type_name}"), "DllName").unwrap_or_default();
     let mut algorithm = load(folder, &library, Some(type_name))?;
-    for (name, value) in state
-        .hive
-        .key(&Object::Resource(resource.id).parameters_key())
-        .iter()
-        .flat_map(|key| key.values())
-    {
+
+    let parameters = state.hive.key(&Object::Resource(resource.id).parameters_key());
+    for (name, value) in parameters.iter().flat_map(|key| key.values()) {
         let text = match to_json(value) {
             Value::String(text) => text,
             Value::Array(items) => {
@@ -94,6 +94,7 @@ pub(crate) fn load_witness(
         };
         algorithm = algorithm.set(name, text);
     }
+
     algorithm.calibrate()?;
     Ok(Some(algorithm))
 }
@@ -103,6 +104,7 @@ fn explain(error: LoadError, file: &Path) -> Error {
     let LoadError::NotFound { dll_name, searched } = error else {
         return Error::Library(error.to_string());
     };
+
     let mut places = vec![std::path::absolute(file).unwrap_or_else(|_| file.to_owned())];
     places.extend(searched);
     places.dedup();

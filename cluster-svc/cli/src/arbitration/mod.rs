@@ -52,6 +52,7 @@ pub(super) fn run(arguments: &ArbitrationTest, is_json: bool, out: &mut dyn Writ
         Path::new(&arguments.library),
         &[&arguments.scenario, &arguments.html],
     )?;
+
     let runs =
         arguments.runs.unwrap_or(if arguments.real { DEFAULT_REAL_RUNS } else { DEFAULT_RUNS });
     let options = Options {
@@ -67,13 +68,13 @@ pub(super) fn run(arguments: &ArbitrationTest, is_json: bool, out: &mut dyn Writ
             "the test has only {runs} run(s), so this shard has none"
         )));
     }
+
     let load = if arguments.real { library::load_real } else { library::load };
-    let algorithm = load(Path::new(""), &arguments.library, arguments.type_name.as_deref())
+    let mut algorithm = load(Path::new(""), &arguments.library, arguments.type_name.as_deref())
         .map_err(into_usage_error)?;
-    let algorithm = arguments
-        .properties
-        .iter()
-        .fold(algorithm, |algorithm, (name, value)| algorithm.set(name, value));
+    for (name, value) in &arguments.properties {
+        algorithm = algorithm.set(name, value);
+    }
     let mut summary = examine(&algorithm, &options, arguments).map_err(into_usage_error)?;
 
     // A finding is printed even if its files cannot be written.
@@ -84,6 +85,7 @@ pub(super) fn run(arguments: &ArbitrationTest, is_json: bool, out: &mut dyn Writ
         text::lines(&summary, arguments).join("\n")
     };
     write_text(out, &(text + "\n"))?;
+
     if let Some(file) = &arguments.html {
         let title = format!("Arbitration test of {}", algorithm.type_name);
         let assets = crate::scenario::report_assets();
@@ -95,6 +97,7 @@ pub(super) fn run(arguments: &ArbitrationTest, is_json: bool, out: &mut dyn Writ
         );
         fs::write(file, page).with_path(file)?;
     }
+
     written.context("cannot write the scenario; choose another file with --scenario")?;
     Ok(match summary.report.finding {
         Some(_) => EXIT_VIOLATED,
@@ -114,6 +117,7 @@ fn examine(
         Some(finding) => finding.sequence.clone(),
         None => algorithm.seed_sequence(calibration, options, options.seeds.start)?,
     };
+
     let mut summary = Summary {
         report,
         limits: None,
@@ -122,6 +126,7 @@ fn examine(
         consequence: None,
         consequence_file: None,
     };
+
     match &summary.report.finding {
         Some(finding) if arguments.trust_arbitrate => {
             summary.consequence = algorithm.consequence(finding)?
@@ -151,8 +156,8 @@ fn thread_count(arguments: &ArbitrationTest) -> usize {
     }
 }
 
-/// The report is that of [`Algorithm::test`]: seeds are begun in order, so all before the first
-/// violation are run.
+/// Returns the same report as [`Algorithm::test`]: seeds start in order, so every seed before the
+/// first violation is run.
 fn test_in_parallel(
     algorithm: &Algorithm,
     calibration: Calibration,
@@ -165,35 +170,40 @@ fn test_in_parallel(
     let is_over = AtomicBool::new(false);
     let total = options.seeds.end - options.seeds.start;
     let progress = if arguments.progress { ProgressBar::hidden() } else { ProgressBar::new(total) };
+
     let work = &|index: usize| {
         // The threads of a simulated run take turns, and a handover is much faster on one core than
         // between two.
         if !arguments.real && arguments.threads.is_none() {
             wolfden_os::extras::pin_to_core(index);
         }
+
         let mut results = Vec::new();
         while !is_over.load(Ordering::Relaxed) {
             let seed = next_seed.fetch_add(1, Ordering::Relaxed);
             if !options.seeds.contains(&seed) {
                 break;
             }
+
             let result = algorithm.run_seed(calibration, options, seed);
             let is_last = result
                 .as_ref()
                 .map_or(true, |result| !options.keeps_going && result.broken.is_some());
             is_over.fetch_or(is_last, Ordering::Relaxed);
             results.push(result);
+
             progress.inc(1);
             let count = finished.fetch_add(1, Ordering::Relaxed) + 1;
             if arguments.progress
                 && (count.is_multiple_of(RUNS_PER_PROGRESS_LINE) || count == total)
             {
-                // Whoever reads them may have gone.
+                // The reader may have closed the pipe.
                 let _ = writeln!(std::io::stderr(), "{count} of {total} runs");
             }
         }
         results
     };
+
     let results = std::thread::scope(|scope| {
         let workers: Vec<_> = (0..threads).map(|index| scope.spawn(move || work(index))).collect();
         let joined = workers
@@ -202,6 +212,7 @@ fn test_in_parallel(
         joined.flatten().collect::<Result<Vec<_>, Error>>()
     });
     progress.finish_and_clear();
+
     algorithm.summarize(calibration, options, results?)
 }
 
@@ -209,6 +220,7 @@ impl Summary {
     /// Writes the scenarios of a finding, and notes each file that was written.
     fn write_scenarios(&mut self, algorithm: &Algorithm, chosen: Option<&Path>) -> Result<()> {
         let Some(finding) = &self.report.finding else { return Ok(()) };
+
         // A relative path lets the scenario be committed with the library's sources.
         let folder = Path::new(".").join(chosen.and_then(Path::parent).unwrap_or(Path::new("")));
         let absolute = algorithm.library.as_deref().unwrap_or_default();
@@ -225,6 +237,7 @@ impl Summary {
             Path::to_owned,
         );
         fs::write(&file, text).with_path(&file)?;
+
         if let Some(consequence) = &self.consequence {
             let text = portable(&consequence.scenario);
             let trusted =
@@ -232,6 +245,7 @@ impl Summary {
             fs::write(&trusted, text).with_path(&trusted)?;
             self.consequence_file = Some(trusted);
         }
+
         self.scenario_file = Some(file);
         Ok(())
     }

@@ -22,6 +22,7 @@ pub(super) fn lines(summary: &Summary, arguments: &ArbitrationTest) -> Vec<Strin
     if let Some(finding) = &report.finding {
         return finding_lines(summary, finding, arguments);
     }
+
     if let Some(seed) = report.unconfirmed.first() {
         return vec![
             format!(
@@ -35,6 +36,7 @@ pub(super) fn lines(summary: &Summary, arguments: &ArbitrationTest) -> Vec<Strin
             ),
         ];
     }
+
     if let Some(seed) = arguments.seed {
         let steps = summary
             .sequence
@@ -47,7 +49,8 @@ pub(super) fn lines(summary: &Summary, arguments: &ArbitrationTest) -> Vec<Strin
             .collect();
     }
 
-    let is_few = report.runs < if arguments.real { FEW_REAL_RUNS } else { FEW_RUNS };
+    let few_runs = if arguments.real { FEW_REAL_RUNS } else { FEW_RUNS };
+    let is_few = report.runs < few_runs;
     let caveat =
         if is_few && arguments.shard.is_whole() { ", which is too few to rely on" } else { "" };
     let mut lines = vec![format!("No violation found in {}{caveat}.", runs(report.runs))];
@@ -78,11 +81,13 @@ fn finding_lines(summary: &Summary, finding: &Finding, arguments: &ArbitrationTe
         format!("The counterexample, shrunk from seed {}:", finding.seed),
     ];
     lines.extend(finding.log.iter().cloned());
+
     if arguments.keep_going {
         for (name, count) in &report.broken {
             lines.push(format!("{name} was violated in {count} of {}.", runs(report.runs)));
         }
     }
+
     if let Some(file) = &summary.scenario_file {
         let option = if arguments.real { "--real " } else { "" };
         lines.push(
@@ -90,6 +95,7 @@ fn finding_lines(summary: &Summary, finding: &Finding, arguments: &ArbitrationTe
         );
         lines.push(format!("  cluster scenario run {option}{}", file.display()));
     }
+
     match &summary.consequence {
         Some(consequence) => {
             lines.extend(consequence_lines(consequence, summary.consequence_file.as_deref()))
@@ -141,6 +147,7 @@ fn coverage_lines(coverage: &Coverage, arguments: &ArbitrationTest) -> Vec<Strin
         missing.extend([drift.as_str(), "requests that take effect after their timeout"]);
     }
     missing.extend(["a device that loses data", "property changes"]);
+
     lines.push("Not covered:".to_owned());
     lines.extend(wrap(missing.into_iter().map(str::to_owned)));
     lines
@@ -150,7 +157,9 @@ fn coverage_lines(coverage: &Coverage, arguments: &ArbitrationTest) -> Vec<Strin
 fn wrap(items: impl Iterator<Item = String>) -> Vec<String> {
     let mut lines: Vec<String> = Vec::new();
     for item in items {
-        lines.last_mut().into_iter().for_each(|line| line.push(','));
+        if let Some(line) = lines.last_mut() {
+            line.push(',');
+        }
         match lines.last_mut().filter(|line| line.len() + item.len() < WIDTH) {
             Some(line) => line.extend([" ", &item]),
             None => lines.push(format!("  {item}")),

@@ -44,7 +44,12 @@ pub struct ArbitrationTest {
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u64).range(1..=MAX_RUNS))]
     pub runs: Option<u64>,
     /// Run the test once with this seed, and print the events of that run
-    #[arg(long, value_name = "NUMBER", conflicts_with_all = ["runs", "shard"], value_parser = value_parser!(u64).range(0..u64::MAX))]
+    #[arg(
+        long,
+        value_name = "NUMBER",
+        conflicts_with_all = ["runs", "shard"],
+        value_parser = value_parser!(u64).range(0..u64::MAX)
+    )]
     pub seed: Option<u64>,
     /// Split the runs into N equal shards and run only shard K
     #[arg(long, value_name = "K/N", default_value = "1/1")]
@@ -60,7 +65,12 @@ pub struct ArbitrationTest {
     #[arg(long)]
     pub progress: bool,
     /// The maximum number of competing nodes
-    #[arg(long, value_name = "COUNT", default_value_t = 3, value_parser = value_parser!(u32).range(2..=8))]
+    #[arg(
+        long,
+        value_name = "COUNT",
+        default_value_t = 3,
+        value_parser = value_parser!(u32).range(2..=8)
+    )]
     pub nodes: u32,
     /// The maximum clock drift, such as 5% or 200ppm
     #[arg(long, value_name = "DRIFT", default_value = "0.1%", value_parser = parse_drift)]
@@ -71,7 +81,12 @@ pub struct ArbitrationTest {
     pub max_pause: Option<u64>,
     /// The maximum time that the quorum device can remain without an owner
     /// (QuorumArbitrationTimeMax)
-    #[arg(long, value_name = "SECONDS", default_value_t = 90, value_parser = value_parser!(u64).range(1..=3_600))]
+    #[arg(
+        long,
+        value_name = "SECONDS",
+        default_value_t = 90,
+        value_parser = value_parser!(u64).range(1..=3_600)
+    )]
     pub time_max: u64,
     /// Show how a violation would affect a cluster that relies only on the Arbitrate entry point to
     /// protect the witness. Normally, Wolfden also uses epoch numbers to block writes from a

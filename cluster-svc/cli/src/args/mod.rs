@@ -29,6 +29,7 @@ mod node_run_and_join;
 mod objects;
 mod quorum;
 mod simulator;
+
 /// The value of a lab's `--listen`.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct ListenAddress {
@@ -105,7 +106,14 @@ pub struct Common {
     pub json: bool,
     /// Wait up to this many seconds for the operation to finish. Use `done` to wait indefinitely.
     /// If you omit the value, the limit is 60 seconds
-    #[arg(long, value_name = "SECONDS", num_args = 0..=1, default_missing_value = "60", global = true, value_parser = parse_wait_seconds)]
+    #[arg(
+        long,
+        value_name = "SECONDS",
+        num_args = 0..=1,
+        default_missing_value = "60",
+        global = true,
+        value_parser = parse_wait_seconds
+    )]
     pub wait: Option<u32>,
     /// Print the same columns as cluster.exe. This option is enabled automatically when you use
     /// cluster.exe syntax
@@ -474,7 +482,12 @@ pub struct Log {
     #[arg(long, short)]
     pub follow: bool,
     /// Save each node's log in this folder as NODE_cluster.log
-    #[arg(long, value_name = "DIR", conflicts_with_all = ["tail", "follow"], overrides_with = "destination")]
+    #[arg(
+        long,
+        value_name = "DIR",
+        conflicts_with_all = ["tail", "follow"],
+        overrides_with = "destination"
+    )]
     pub destination: Option<PathBuf>,
     /// Show only this node's log
     #[arg(long, value_name = "NODE")]
@@ -590,7 +603,7 @@ pub struct Up {
     pub as_copy: bool,
 }
 
-/// A cluster's name is that of a computer, like a node's.
+/// A cluster name follows the rules for computer names, as a node name does.
 fn parse_cluster_name(text: &str) -> anyhow::Result<String> {
     ensure!(
         wolfden_node::net::join::check_node_name(text).is_ok(),

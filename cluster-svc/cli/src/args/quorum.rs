@@ -48,7 +48,11 @@ pub enum Witness {
 pub struct Examined {
     /// Simulate a new cluster with this many nodes. The cluster has one role and uses the same
     /// timing as Windows. For `cluster study`, you can specify several node counts
-    #[arg(long, value_delimiter = ',', value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_NODES)))]
+    #[arg(
+        long,
+        value_delimiter = ',',
+        value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_NODES))
+    )]
     pub nodes: Vec<u32>,
     /// The quorum model to use with --nodes. For `cluster study`, you can specify several models.
     /// By default, a study compares all models

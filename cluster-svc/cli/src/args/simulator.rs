@@ -108,7 +108,12 @@ pub struct WhatIf {
     #[arg(value_name = "LINE", required_unless_present = "check")]
     pub lines: Vec<String>,
     /// The number of runs, each with its own seed [default: 20, or fewer for a large cluster]
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=i64::from(wolfden_analysis::forecast::MAX_RUNS)))]
+    #[arg(
+        long,
+        value_name = "COUNT",
+        value_parser = clap::value_parser!(u32)
+            .range(1..=i64::from(wolfden_analysis::forecast::MAX_RUNS))
+    )]
     pub runs: Option<u32>,
     /// Compare a saved forecast with what actually happened. To save a forecast, use --json. The
     /// exit code is 1 if the forecast was wrong
@@ -305,7 +310,7 @@ impl Shard {
         self.count == 1
     }
 
-    /// The numbers of its runs in a study of `total` runs.
+    /// The numbers of this shard's runs in a study of `total` runs.
     pub(crate) fn runs(self, total: u64) -> std::ops::Range<u64> {
         let start = |index: u64| index * (total / self.count) + index.min(total % self.count);
         start(self.index)..start(self.index + 1)

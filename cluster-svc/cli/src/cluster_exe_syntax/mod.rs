@@ -59,26 +59,30 @@ pub fn translate(
 ) -> Option<Result<Translated>> {
     let cluster =
         arguments.first().and_then(|first| leading_cluster_name(first, &arguments[1..], &verbs));
-    let rest = &arguments[usize::from(cluster.is_some())..];
+    let rest = if cluster.is_some() { &arguments[1..] } else { arguments };
+
     // "." is the local cluster, which is discovered without a name.
-    let cluster_args: Vec<String> = cluster
-        .filter(|name| *name != ".")
-        .map(|name| ["--cluster", name].map(str::to_owned))
-        .into_iter()
-        .flatten()
-        .collect();
+    let cluster_args = match cluster {
+        None | Some(".") => Vec::new(),
+        Some(name) => vec!["--cluster".to_owned(), name.to_owned()],
+    };
     let with_cluster = |args: Vec<String>, is_legacy| Translated {
         args: [cluster_args.clone(), args].concat(),
         is_legacy,
     };
     let untranslated = || cluster.is_some().then(|| Ok(with_cluster(rest.to_vec(), false)));
+
     let Some(first) = rest.first() else {
         return cluster.is_some().then(|| Err(anyhow!(NO_OBJECT)));
     };
-    let Some(noun) = (if first.starts_with('/') { Some("") } else { current_noun(first) }) else {
+    let (noun, args) = if first.starts_with('/') {
+        ("", rest)
+    } else if let Some(noun) = current_noun(first) {
+        (noun, &rest[1..])
+    } else {
         return untranslated();
     };
-    let args = if first.starts_with('/') { rest } else { &rest[1..] };
+
     let verbs = if noun.is_empty() { Vec::new() } else { verbs(noun) };
     let is_current_syntax = match args.first() {
         Some(arg) => arg.starts_with('-') || verbs.contains(arg),
@@ -102,6 +106,7 @@ fn leading_cluster_name<'a>(
     if let Some(name) = strip_option(first, "cluster") {
         return Some(name);
     }
+
     let is_command = |arg: &str| {
         arg.starts_with('/') || current_noun(arg).is_some() || verbs("").iter().any(|v| v == arg)
     };
@@ -143,6 +148,7 @@ pub fn translate_cmdlet_switches(arguments: Vec<OsString>) -> Vec<OsString> {
     if !has_noun {
         return arguments;
     }
+
     let translate_switch = |arg: OsString| {
         let found = arg
             .to_str()
@@ -238,6 +244,7 @@ impl<'a> LegacyCommand<'a> {
             self.wait = Some(value.unwrap_or(WAIT_UNTIL_DONE));
             return Ok(());
         }
+
         match find_option(self.noun, option)?.translation {
             Translation::Append(args) => {
                 self.extra_options.extend(fill_template(args, None, value))
@@ -273,6 +280,7 @@ impl<'a> LegacyCommand<'a> {
         if self.wants_help {
             return Ok(["exe", "help"].map(str::to_owned).into_iter().chain(noun_arg).collect());
         }
+
         let default: &[&str] = match (noun, &self.name) {
             ("log", _) => &[],
             (_, Some(_)) => &["show", NAME],
@@ -280,6 +288,7 @@ impl<'a> LegacyCommand<'a> {
         };
         let default = Translation::Verb(default);
         let (translation, value) = self.verb.unwrap_or((default, None));
+
         let mut wait = self.wait;
         let template = match translation {
             Translation::Verb(args)
@@ -295,9 +304,9 @@ impl<'a> LegacyCommand<'a> {
                 Some(arg) if wolfden_api::names::same(arg, "off") => off,
                 Some(arg) => bail!("Expected on or off, but found '{arg}'."),
             },
-            Translation::SetOrShow { set: sets, show } => {
+            Translation::SetOrShow { set, show } => {
                 let stands_alone = value.is_none_or(str::is_empty) && self.extra_options.is_empty();
-                if stands_alone { show } else { sets }
+                if stands_alone { show } else { set }
             }
             Translation::Assign(args) => {
                 self.add_named_properties(value)?;
@@ -306,22 +315,25 @@ impl<'a> LegacyCommand<'a> {
             }
             Translation::Append(_) | Translation::Unsupported(_) => &[],
         };
+
         // `/status` without a name lists all objects.
         let is_list = self.name.is_none() && matches!(template, ["show", ..]);
         let template: &[&str] = if is_list { &["list"] } else { template };
         if self.name.is_none() && template.contains(&NAME) {
             bail!("Specify the {noun}: cluster {noun} \"NAME\" /option.");
         }
-        let wait = wait.into_iter().flat_map(|seconds| ["--wait".to_owned(), seconds.to_owned()]);
-        let noun_arg = noun_arg.filter(|_| !matches!(translation, Translation::FullCommand(_)));
-        let args = fill_template(template, self.name.as_deref(), value);
-        Ok(noun_arg
-            .into_iter()
-            .chain(args)
-            .chain(self.extra_options)
-            .chain(wait)
-            .chain(self.assignments)
-            .collect())
+
+        let mut args = Vec::new();
+        if !matches!(translation, Translation::FullCommand(_)) {
+            args.extend(noun_arg);
+        }
+        args.extend(fill_template(template, self.name.as_deref(), value));
+        args.extend(self.extra_options);
+        if let Some(seconds) = wait {
+            args.extend(["--wait".to_owned(), seconds.to_owned()]);
+        }
+        args.extend(self.assignments);
+        Ok(args)
     }
 
     /// Adds the properties named in `/prop:Name,Name`, to be shown or reset.
@@ -332,6 +344,7 @@ impl<'a> LegacyCommand<'a> {
             .flat_map(|names| names.split(','))
             .map(str::trim)
             .filter(|name| !name.is_empty());
+
         let before = self.assignments.len();
         self.assignments.extend(names.map(|name| format!("{name}{suffix}")));
         if self.use_default && self.assignments.len() == before {
@@ -346,6 +359,7 @@ impl<'a> LegacyCommand<'a> {
         if self.name.is_some() || self.noun.is_empty() {
             return Ok(());
         }
+
         if let [node_option, node, network_option, network] = self.extra_options.as_slice()
             && (node_option.as_str(), network_option.as_str()) == ("--node", "--network")
         {
@@ -369,18 +383,19 @@ fn find_option(noun: &str, option: &str) -> Result<&'static OptionRow> {
         option_lower.starts_with(required) && full.starts_with(&option_lower)
     };
     let rows = || TABLE.iter().filter(|row| row.noun == noun);
+
     // An exact row first: /type is not an abbreviation of anything.
-    rows().find(|row| row.option == option_lower).or_else(|| rows().find(matches)).ok_or_else(
-        || {
-            let supported: Vec<&str> = rows()
-                .filter(|r| !matches!(r.translation, Translation::Unsupported(_)))
-                .map(|r| r.option)
-                .collect();
-            let command =
-                if noun.is_empty() { "cluster".to_owned() } else { format!("cluster {noun}") };
-            anyhow!("{command} has no option /{option}. Valid options: /{}.", supported.join(" /"))
-        },
-    )
+    let exact = rows().find(|row| row.option == option_lower);
+    if let Some(row) = exact.or_else(|| rows().find(matches)) {
+        return Ok(row);
+    }
+
+    let supported: Vec<&str> = rows()
+        .filter(|r| !matches!(r.translation, Translation::Unsupported(_)))
+        .map(|r| r.option)
+        .collect();
+    let command = if noun.is_empty() { "cluster".to_owned() } else { format!("cluster {noun}") };
+    bail!("{command} has no option /{option}. Valid options: /{}.", supported.join(" /"))
 }
 
 /// Substitutes name and value into an argument template. Without a value, `$` and the option before
@@ -415,6 +430,7 @@ pub fn help(noun: &str) -> String {
             nouns.join(", ")
         ));
     }
+
     for row in TABLE.iter().filter(|row| row.noun == noun) {
         text.push_str(&format!("  /{:<24} {}\n", row.option, row.translation.help_text(noun)));
     }
@@ -439,6 +455,7 @@ fn translate_assignment(arg: &str) -> Result<String> {
         ("MULTISTRING", "REG_MULTI_SZ"),
         ("BINARY", "REG_BINARY"),
     ];
+
     let (name, value) = arg.split_once('=').unwrap_or((arg, ""));
     if let Some((bare_value, kind)) = value.rsplit_once(':') {
         if wolfden_api::names::same(kind, "SECURITY") {

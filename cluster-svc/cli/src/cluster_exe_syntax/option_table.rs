@@ -29,6 +29,7 @@ pub(super) enum Translation {
     /// Not supported; with the reason or an alternative.
     Unsupported(&'static str),
 }
+
 use Translation::{
     Append, Assign, FullCommand, SetOrShow, Switch, Unsupported, Verb, VerbWithValue, VerbWithWait,
 };
@@ -48,6 +49,7 @@ impl Translation {
                 .collect::<Vec<_>>()
                 .join(" ")
         };
+
         match self {
             Verb(["exe", ..]) => "only in this syntax".to_owned(),
             Verb(template)

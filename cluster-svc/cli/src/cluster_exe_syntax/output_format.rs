@@ -50,6 +50,7 @@ pub(crate) async fn render_query(session: &Session, command: &Command) -> Result
     if let Some(text) = render_owners_or_dependencies(session, command).await? {
         return Ok(Some(text));
     }
+
     if let Some((kind, verb)) = as_common_verb(command) {
         let mut verb = verb.clone();
         if kind == Kind::NetInterface {
@@ -57,6 +58,7 @@ pub(crate) async fn render_query(session: &Session, command: &Command) -> Result
         }
         return render_common_verb(session, kind, &verb).await;
     }
+
     if let Command::Properties(options) = command
         && is_query(&options.values)
     {
@@ -83,6 +85,7 @@ pub(crate) async fn render_query(session: &Session, command: &Command) -> Result
         .await
         .map(Some);
     }
+
     if let Command::Node(Node::List) = command {
         return render_status(session, Kind::Node, None).await;
     }
@@ -113,6 +116,7 @@ pub(crate) async fn render_query(session: &Session, command: &Command) -> Result
             interfaces_table(&interfaces)
         )));
     }
+
     Ok(None)
 }
 
@@ -124,6 +128,7 @@ async fn render_owners_or_dependencies(
     let owners = |title, nodes: Vec<String>| {
         Some(table(&[(title, 21)], nodes.into_iter().map(|node| [node])))
     };
+
     if let Command::Group(Group::Change(GroupChange::Owners { name, nodes, clear: false })) =
         command
         && nodes.is_empty()
@@ -135,6 +140,7 @@ async fn render_owners_or_dependencies(
         let resource = session.client.resource(&named.name).await?;
         return Ok(owners("Possible Owner Nodes", resource.possible_owners));
     }
+
     if let Command::Resource(Resource::Change(ResourceChange::Depend { name, expression: None })) =
         command
     {
@@ -148,25 +154,15 @@ async fn render_owners_or_dependencies(
 
 /// The object kind and verb, if the command is one of the verbs common to all nouns.
 fn as_common_verb(command: &Command) -> Option<(Kind, &CommonVerb)> {
-    if let Command::Node(Node::Each(verb)) = command {
-        return Some((Kind::Node, verb));
+    match command {
+        Command::Node(Node::Each(verb)) => Some((Kind::Node, verb)),
+        Command::Group(Group::Each(verb)) => Some((Kind::Group, verb)),
+        Command::Resource(Resource::Each(verb)) => Some((Kind::Resource, verb)),
+        Command::Restype(Restype::Each(verb)) => Some((Kind::ResourceType, verb)),
+        Command::Network(Network::Each(verb)) => Some((Kind::Network, verb)),
+        Command::Interface(Interface::Each(verb)) => Some((Kind::NetInterface, verb)),
+        _ => None,
     }
-    if let Command::Group(Group::Each(verb)) = command {
-        return Some((Kind::Group, verb));
-    }
-    if let Command::Resource(Resource::Each(verb)) = command {
-        return Some((Kind::Resource, verb));
-    }
-    if let Command::Restype(Restype::Each(verb)) = command {
-        return Some((Kind::ResourceType, verb));
-    }
-    if let Command::Network(Network::Each(verb)) = command {
-        return Some((Kind::Network, verb));
-    }
-    if let Command::Interface(Interface::Each(verb)) = command {
-        return Some((Kind::NetInterface, verb));
-    }
-    None
 }
 
 async fn render_common_verb(
@@ -343,6 +339,7 @@ async fn render_properties(
             ]);
         }
     }
+
     let title = match scope {
         PropertyScope::Common => "Properties",
         PropertyScope::Private => "Private properties",
@@ -366,6 +363,7 @@ fn values_table(title: &str, kind: Kind, name: &str, rows: Vec<[String; 4]>) -> 
         Kind::NetInterface => "Network Interface",
         Kind::GroupSet | Kind::AffinityRule => "Object",
     };
+
     let columns = [("T", 2), (object, 20), ("Name", 30), ("Value", 23)];
     format!("{title} of {owner}:\n\n{}", table(&columns, rows))
 }
@@ -391,6 +389,7 @@ fn table<const N: usize>(
             .collect();
         format!("{}\n", padded.join(" ").trim_end())
     };
+
     let head =
         [columns.map(|(title, _)| title.to_owned()), columns.map(|(_, width)| "-".repeat(width))];
     head.into_iter().chain(rows).map(line).collect()

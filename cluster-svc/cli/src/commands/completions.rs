@@ -96,12 +96,14 @@ fn kind_after(args: &[String]) -> Option<Kind> {
     if let Some(kind) = args.last().and_then(|arg| find(OPTIONS, arg)) {
         return Some(kind);
     }
+
     let is_value = |index: usize| {
         index > 0 && (find(OPTIONS, &args[index - 1]).is_some() || args[index - 1] == "--cluster")
     };
     let positionals =
         args.iter().enumerate().filter(|(index, arg)| !arg.starts_with('-') && !is_value(*index));
     let positionals: Vec<&str> = positionals.map(|(_, arg)| arg.as_str()).collect();
+
     match positionals[..] {
         [_, "list" | "create" | "register" | "new"] | ["lab", "add" | "add-disk" | "remove"] => {
             None

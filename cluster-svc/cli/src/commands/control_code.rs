@@ -18,6 +18,7 @@ pub(super) fn parse(kind: Kind, text: &str) -> Result<u32> {
         return number
             .map_err(|error| usage_error(format!("'{text}' is not a control code: {error}.")));
     }
+
     let (prefix, codes) = codes_of(kind);
     let name = text.to_ascii_uppercase().replace('-', "_");
     let short = name.strip_prefix(prefix).unwrap_or(&name);
@@ -25,6 +26,7 @@ pub(super) fn parse(kind: Kind, text: &str) -> Result<u32> {
     if let Some((_, code)) = known.clone().find(|(name, _)| *name == short) {
         return Ok(code);
     }
+
     let similar: Vec<&str> = known
         .map(|(name, _)| name)
         .filter(|name| name.contains(short))

@@ -19,6 +19,7 @@ pub(crate) async fn run(session: &Session, verb: Disk) -> Result<()> {
         Disk::List { available } => {
             let mut disks = session.client.disks().await?;
             disks.retain(|disk| !available || disk.resource.is_none());
+
             let row = |disk: &DiskView| {
                 let number = disk.number.map(|number| number.to_string()).unwrap_or_default();
                 [
@@ -77,6 +78,7 @@ fn volume_table(disks: &[DiskView]) -> String {
             ]
         }));
     }
+
     if rows.is_empty() {
         String::new()
     } else {

@@ -48,6 +48,7 @@ pub(super) async fn fault(session: &Session, options: InjectFault) -> Result<()>
         None if clear => session.client.clear_faults(&name).await?,
         None => session.client.faults(&name).await?,
     };
+
     if !view.silent.is_empty() {
         eprintln!(
             "cluster: no response from {}; injected faults are cleared when a node restarts",
@@ -63,7 +64,8 @@ pub(super) async fn fault(session: &Session, options: InjectFault) -> Result<()>
 }
 
 fn fault_row(fault: &EntryPointFault) -> [String; 4] {
-    let (code, delay_ms) = (fault.code.unwrap_or_default(), fault.delay_ms.unwrap_or_default());
+    let code = fault.code.unwrap_or_default();
+    let delay_ms = fault.delay_ms.unwrap_or_default();
     let effect = match fault.fault {
         FaultKind::Fail => format!("fail {code} ({})", code_name(code)),
         FaultKind::Hang => "hang".to_owned(),

@@ -12,15 +12,18 @@ pub(crate) async fn run(session: &Session, options: &Events) -> Result<()> {
     if options.why {
         return super::incidents::run(session, options).await;
     }
+
     let notices = session
         .client
         .events(options.limit, Some(&options.level), options.subject.as_deref())
         .await?;
-    if let Some(subject) =
-        options.subject.as_deref().filter(|_| notices.is_empty() && options.limit > 0)
+    if let Some(subject) = &options.subject
+        && notices.is_empty()
+        && options.limit > 0
     {
-        explain_silence(session, options, subject).await?;
+        explain_no_events(session, options, subject).await?;
     }
+
     if session.json && !options.follow {
         return session.print(&notices, String::new);
     }
@@ -30,14 +33,16 @@ pub(crate) async fn run(session: &Session, options: &Events) -> Result<()> {
     if options.follow { follow(session, options, last_event_id(&notices)).await } else { Ok(()) }
 }
 
-/// Says why no event is about `subject`. One that is followed may be created later.
-async fn explain_silence(session: &Session, options: &Events, subject: &str) -> Result<()> {
+/// Explains why there are no events about `subject`. With `--follow`, an unknown subject is not an
+/// error, because it may be created later.
+async fn explain_no_events(session: &Session, options: &Events, subject: &str) -> Result<()> {
     for kind in [Kind::Node, Kind::Group, Kind::Resource, Kind::ResourceType] {
         if session.client.object::<serde_json::Value>(kind, subject).await.is_ok() {
             eprintln!("cluster: no events of level {} or above for '{subject}'", options.level);
             return Ok(());
         }
     }
+
     if !options.follow {
         return Err(unknown_subject(subject));
     }
@@ -99,10 +104,14 @@ fn print_notice(session: &Session, options: &Events, notice: &NoticeView) -> Res
     if session.json {
         return session.print_text(&serde_json::to_string(notice).unwrap_or_default());
     }
+
     let event = notice.event_id.map(|id| format!(" (event {id})")).unwrap_or_default();
     let node = notice.node.as_ref().map(|n| format!(" on {n}")).unwrap_or_default();
     let NoticeView { time, level, component, text, .. } = notice;
-    let reasons = notice.why.iter().filter(|_| options.reasons);
-    let reasons: String = reasons.map(|reason| format!("    because {reason}\n")).collect();
+    let reasons = if options.reasons {
+        notice.why.iter().map(|reason| format!("    because {reason}\n")).collect()
+    } else {
+        String::new()
+    };
     session.print_text(&format!("{time} {level:<11} [{component}]{node} {text}{event}\n{reasons}"))
 }

@@ -70,8 +70,8 @@ async fn with_failures(session: &Session, mut settled: Accepted) -> Accepted {
     if let Some(group) = settled.group.as_mut().filter(|group| group.state == GroupState::Failed) {
         let resources = session.client.resources().await.unwrap_or_default();
         for resource in resources.iter().filter(|resource| resource.owner_group == group.name) {
-            if let Some(error) =
-                resource.last_error.as_ref().filter(|_| resource.state == ResourceState::Failed)
+            if resource.state == ResourceState::Failed
+                && let Some(error) = &resource.last_error
             {
                 group.waiting.push(format!("'{}' failed: {error}", resource.name));
             }
@@ -81,7 +81,7 @@ async fn with_failures(session: &Session, mut settled: Accepted) -> Accepted {
 }
 
 async fn move_group(session: &Session, name: &str, target: &Target) -> Result<()> {
-    // What is wrong with the name or the connection is reported by the move itself.
+    // The move itself reports an unknown name or a failed connection.
     let before = if session.wait.is_some() { session.client.group(name).await.ok() } else { None };
     let Some(settled) = session.change_and_settle(session.client.move_group(name, target)).await?
     else {
@@ -101,8 +101,8 @@ async fn target_name(session: &Session, target: &Target) -> Result<Option<String
     }
 }
 
-/// Fails unless the group has settled on `node`, or without one on another node than before, and
-/// runs there if it ran.
+/// Fails unless the group has settled on `node`, or has changed owners if no node is given. A group
+/// that was running before the move must be running afterwards.
 fn check_move(before: Option<&GroupView>, settled: &Accepted, node: Option<&str>) -> Result<()> {
     let Some(after) = &settled.group else { return Ok(()) };
     match node {
@@ -121,9 +121,12 @@ fn check_move(before: Option<&GroupView>, settled: &Accepted, node: Option<&str>
 }
 
 fn check_owner(settled: &Accepted, node: &str) -> Result<()> {
-    let elsewhere =
-        settled.group.as_ref().filter(|group| !wolfden_api::names::same(&group.owner_node, node));
-    elsewhere.map_or(Ok(()), |group| Err(not_arrived(group, &format!("'{node}'"))))
+    if let Some(group) = &settled.group
+        && !wolfden_api::names::same(&group.owner_node, node)
+    {
+        return Err(not_arrived(group, &format!("'{node}'")));
+    }
+    Ok(())
 }
 
 fn not_arrived(group: &GroupView, destination: &str) -> anyhow::Error {
@@ -158,14 +161,18 @@ async fn show_placement(session: &Session, name: &str) -> Result<()> {
             ),
             None => "No other node can host the group.\n".to_owned(),
         };
+
         for (occasion, node) in [
             ("Losing the owner node", &placement.chosen_on_node_loss),
             ("A manual move", &placement.chosen_on_move),
         ] {
-            if let Some(node) = node.as_ref().filter(|_| *node != placement.chosen) {
+            if *node != placement.chosen
+                && let Some(node) = node
+            {
                 chosen.push_str(&format!("{occasion} would put the group on {node}.\n"));
             }
         }
+
         let rows = placement.candidates.iter().map(|c| [c.node.clone(), c.verdict.clone()]);
         chosen + "\n" + &output::table(&["Node", "Verdict"], rows)
     })

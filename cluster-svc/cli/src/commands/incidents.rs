@@ -1,4 +1,4 @@
-//! `cluster events --why`: the incidents of the cluster's history, in its own sentences.
+//! `cluster events --why`: prints the incidents in the cluster's history.
 
 use std::collections::BTreeSet;
 
@@ -18,6 +18,7 @@ pub(super) async fn run(session: &Session, options: &Events) -> Result<()> {
         Some(name) => Some(resolve_subject(session, &history, name).await?),
         None => None,
     };
+
     let mut printer = Printer {
         session,
         subject: subject.as_deref(),
@@ -30,6 +31,7 @@ pub(super) async fn run(session: &Session, options: &Events) -> Result<()> {
     if session.json && !options.follow {
         return session.print(&latest, String::new);
     }
+
     printer.printed.extend(older.iter().flat_map(|incident| step_keys(incident)));
     printer.print_new_steps(latest)?;
     if !session.json {
@@ -43,6 +45,7 @@ pub(super) async fn run(session: &Session, options: &Events) -> Result<()> {
         session.print_text(&format!("{before}Now: {}", format_headline(&history)))?;
         printer.last_incident = None;
     }
+
     if !options.follow {
         return Ok(());
     }
@@ -70,7 +73,7 @@ async fn resolve_subject(session: &Session, history: &History, name: &str) -> Re
 struct Printer<'a> {
     session: &'a Session,
     subject: Option<&'a str>,
-    /// As of [`step_keys`].
+    /// The [`step_keys`] of the steps that were already printed or skipped.
     printed: BTreeSet<(u64, String)>,
     /// The number of the incident whose heading was printed last.
     last_incident: Option<u64>,
@@ -102,20 +105,21 @@ impl Printer<'_> {
                 text += &(serde_json::to_string(incident)? + "\n");
                 continue;
             }
+
             let previous = self.last_incident.replace(incident.number);
             if previous != Some(incident.number) {
-                text += if previous.is_some() { "\n" } else { "" };
+                if previous.is_some() {
+                    text += "\n";
+                }
                 text += &format_heading(incident);
             }
+
             for index in new {
                 text += &format_step(incident, index);
                 let step = &incident.steps[index];
-                text.extend(
-                    step.reasons
-                        .iter()
-                        .chain(&step.why)
-                        .map(|reason| format!("{:17}- {reason}\n", "")),
-                );
+                for reason in step.reasons.iter().chain(&step.why) {
+                    text += &format!("{:17}- {reason}\n", "");
+                }
             }
         }
         self.session.print_text(&text)
@@ -135,12 +139,12 @@ impl Printer<'_> {
     }
 }
 
-/// What tells the steps of all incidents apart: their times and labels.
+/// The time and label of each step, which identify the step across all incidents.
 fn step_keys(incident: &Incident) -> Vec<(u64, String)> {
     incident.steps.iter().map(|step| (step.at, step.label.clone())).collect()
 }
 
-/// What is the case now, as a line; empty if nothing is recorded.
+/// The latest headline as a line; empty if nothing is recorded.
 pub(super) fn format_headline(history: &History) -> String {
     let Some(headline) = history.headlines.last() else { return String::new() };
     let missing = match history.not_answering.as_slice() {
@@ -159,7 +163,8 @@ pub(super) fn format_incident(incident: &Incident) -> String {
 
 fn format_heading(incident: &Incident) -> String {
     let separator = if incident.summary.is_empty() { "" } else { ": " };
-    let (number, time) = (incident.number, rfc3339(Time(incident.from)));
+    let number = incident.number;
+    let time = rfc3339(Time(incident.from));
     format!("Incident {number}, {time}: {}{separator}{}\n", incident.title, incident.summary)
 }
 

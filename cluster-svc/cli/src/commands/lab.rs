@@ -34,8 +34,10 @@ pub(crate) async fn stop_cluster(session: &Session) -> Result<()> {
          next start.\n"
             .into()
     })?;
+
     let Some(seconds) = session.wait else { return Ok(()) };
-    // The cluster has stopped when no node responds; in a lab, when they can be started again.
+    // The cluster has stopped when no node responds. In a lab, the processes must also have exited,
+    // so that the nodes can be started again.
     let is_busy = |lab: LabView| {
         lab.nodes.iter().any(|node| node.is_running() && !lab.is_evicted(&node.name))
     };
@@ -120,6 +122,7 @@ async fn change(session: &Session, verb: LabChange) -> Result<()> {
 async fn heal(session: &Session) -> Result<()> {
     let client = &session.client;
     let lab = client.lab_heal().wait_if(wait_seconds(session)).await?;
+
     // Without quorum, the nodes' states of resources are out of date.
     let quorum = tokio::time::timeout(QUORUM_TIMEOUT, async {
         while !client.cluster().await.is_ok_and(|cluster| cluster.quorate) {
@@ -149,14 +152,16 @@ async fn heal(session: &Session) -> Result<()> {
 async fn inject(session: &Session, change: LabChange) -> Result<()> {
     let mut lab = session.client.lab().await?;
     let fault = faults::parse(&lab, AdminCommand::Lab(change)).map_err(invalid_usage)?;
+
     let known_limitations = lab.limitations.clone();
-    for response in faults::inject(&session.client, &lab, &fault, wait_seconds(session))
+    let responses = faults::inject(&session.client, &lab, &fault, wait_seconds(session))
         .await
-        .map_err(invalid_usage)?
-    {
+        .map_err(invalid_usage)?;
+    for response in responses {
         let response = response?;
         lab = LabView { timed_out: lab.timed_out || response.timed_out, ..response };
     }
+
     let mut message = match &fault {
         Fault::Service { kind: ServiceFault::Start, nodes } => nodes
             .iter()
@@ -179,12 +184,13 @@ async fn inject(session: &Session, change: LabChange) -> Result<()> {
     print_response(session, &lab, &message)
 }
 
-/// Nodes at several sites are missed by the CrossSite times, which are those of Windows also in a
-/// lab.
+/// Assigns nodes to a site, and warns if failure detection becomes slower: the CrossSite settings
+/// have the Windows defaults even in a lab.
 async fn place(session: &Session, site: &str, nodes: Vec<String>, witness: bool) -> Result<()> {
     let before = session.client.cluster().await.ok();
     let call = session.client.lab_change_site(site, &SiteAction::Place { nodes, witness });
     send_action(session, call, &format!("Updated site {site}.")).await?;
+
     if let (Some(before), Ok(after)) = (before, session.client.cluster().await)
         && after.detection_ms > before.detection_ms
         && !session.json
@@ -208,6 +214,7 @@ fn format_client(client: Option<&ClientView>) -> String {
             its client.\n"
             .to_owned();
     };
+
     let mut text = format!(
         "Entries in {group} ({url}): {acknowledged} acknowledged, {lost} lost, {duplicated} \
          duplicated, {unverified} not yet verified.\n"
@@ -263,15 +270,20 @@ fn wait_seconds(session: &Session) -> Option<u32> {
 
 fn print_response(session: &Session, response: &LabView, message: &str) -> Result<()> {
     session.print(response, || format!("{message}\n"))?;
-    let Some(seconds) = wait_seconds(session).filter(|_| response.timed_out) else { return Ok(()) };
-    let message = format!(
-        "the request was accepted, but is not complete after {seconds} seconds; the operation \
-         continues"
-    );
-    Err(state_not_reached(win32::ERROR_IO_PENDING, message))
+
+    if response.timed_out
+        && let Some(seconds) = wait_seconds(session)
+    {
+        let message = format!(
+            "the request was accepted, but is not complete after {seconds} seconds; the operation \
+             continues"
+        );
+        return Err(state_not_reached(win32::ERROR_IO_PENDING, message));
+    }
+    Ok(())
 }
 
-/// What to say when a node was started.
+/// The message for a started node: `text`, followed by advice if the node was evicted.
 pub(super) fn started_text(lab: &LabView, name: &str, text: String) -> String {
     match lab.is_evicted(name) {
         true => {
@@ -301,6 +313,7 @@ fn format_lab(lab: &LabView) -> String {
         &["Name", "Process", "ProcessId", "ApiAddress", "Restarts"],
         lab.nodes.iter().map(row),
     );
+
     let describe_cuts = |link: &LinkView| {
         let direction = format!("{} -> {}", link.from, link.to);
         let per_network =
@@ -318,6 +331,7 @@ fn format_lab(lab: &LabView) -> String {
     } else {
         format!("Cut: {}.", cut.join(", "))
     };
+
     let storage_cut: Vec<&str> =
         lab.nodes.iter().filter(|node| node.storage_cut).map(|node| node.name.as_str()).collect();
     let mut storage = if storage_cut.is_empty() {
@@ -328,6 +342,7 @@ fn format_lab(lab: &LabView) -> String {
     storage.extend(
         lab.cut_devices.iter().map(|device| format!("{device} is cut off from all nodes.\n")),
     );
+
     let start_error = |LabNodeView { name, trouble, needs_rebuild, .. }: &LabNodeView| {
         let advice = needs_rebuild.then(|| {
             format!(" Rebuild it from the other nodes: cluster lab start {name} --rebuild")
@@ -342,6 +357,7 @@ fn format_lab(lab: &LabView) -> String {
         .filter_map(start_error)
         .chain(lab.evicted_nodes.iter().map(evicted))
         .collect();
+
     format!(
         "{nodes}\n{}{links}\n{storage}{errors}The lab's files are in {}\n",
         format_sites(lab),

@@ -35,10 +35,10 @@ pub(crate) fn up(Up { dir, setup, rebuild, as_copy }: Up, is_json: bool) -> Resu
         Some(None) => Rebuild::Damaged,
         Some(Some(node)) => Rebuild::Node(node),
     };
-    let dir = dir.map_or_else(
-        || prepare_folder_for_name(setup.name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME)),
-        Ok,
-    )?;
+    let dir = match dir {
+        Some(dir) => dir,
+        None => prepare_folder_for_name(setup.name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME))?,
+    };
     run(setup, LabOptions { dir: Some(dir), rebuild, as_copy, ..LabOptions::default() }, is_json)
 }
 
@@ -47,7 +47,7 @@ fn folder_for_name(name: &str) -> Option<PathBuf> {
     Some(state_folder()?.join("clusters").join(name.to_lowercase()))
 }
 
-/// The same, with its parent created.
+/// Like [`folder_for_name`], but also creates the parent folder.
 fn prepare_folder_for_name(name: &str) -> Result<PathBuf> {
     let folder =
         folder_for_name(name).context("there is no home directory; specify a folder with --dir")?;
@@ -62,6 +62,7 @@ fn run(setup: LabSetup, options: LabOptions, is_json: bool) -> Result<ExitCode> 
     if setup.detach && !setup.is_background_process {
         return detach(is_json);
     }
+
     Ok(wolfden_lab::run(LabOptions {
         cluster_name: setup.name,
         nodes: setup.nodes,
@@ -83,13 +84,14 @@ fn run(setup: LabSetup, options: LabOptions, is_json: bool) -> Result<ExitCode> 
     }))
 }
 
-/// Runs this command line again in the background. With `is_json`, what is meant for people goes to
+/// Runs this command line again in the background. With `is_json`, human-readable output goes to
 /// standard error.
 fn detach(is_json: bool) -> Result<ExitCode> {
     let mut command =
         Command::new(std::env::current_exe().context("cannot locate the current executable")?);
     command.args(std::env::args_os().skip(1)).arg("--background-process");
-    // A reader that has gone is no reason to end the lab.
+
+    // A closed pipe is no reason to stop the lab.
     let print = |line: &str| {
         let _ = if is_json {
             writeln!(std::io::stderr(), "{line}")
@@ -97,6 +99,7 @@ fn detach(is_json: bool) -> Result<ExitCode> {
             writeln!(std::io::stdout(), "{line}")
         };
     };
+
     let Some(lab) = wolfden_lab::start_detached(command, print)? else {
         return Ok(ExitCode::FAILURE);
     };
@@ -109,10 +112,19 @@ fn detach(is_json: bool) -> Result<ExitCode> {
 /// `cluster lab list`
 pub(crate) fn list(is_json: bool, out: &mut dyn Write) -> Result<()> {
     let labs = wolfden_lab::running_labs();
-    let to_json = |lab: &LabRecord| json!({ "Name": lab.name, "Nodes": lab.nodes, "Url": lab.url, "ProcessId": lab.pid, "Directory": lab.dir });
+    let to_json = |lab: &LabRecord| {
+        json!({
+            "Name": lab.name,
+            "Nodes": lab.nodes,
+            "Url": lab.url,
+            "ProcessId": lab.pid,
+            "Directory": lab.dir
+        })
+    };
     let row = |lab: &LabRecord| {
         [lab.name.clone(), lab.nodes.join(", "), lab.url.clone(), lab.dir.clone()]
     };
+
     let text = match (is_json, labs.is_empty()) {
         (true, _) => format!("{:#}\n", labs.iter().map(to_json).collect::<Value>()),
         (false, true) => {
@@ -135,6 +147,7 @@ pub(crate) fn ensure_unambiguous_lab(common: &Common) -> Result<()> {
     if let Some(name) = name {
         labs.retain(|lab| lab.has_name(name));
     }
+
     let choices: Vec<String> =
         labs.iter().map(|lab| format!("{} at {}", lab.name, lab.url)).collect();
     match (choices.len(), name) {
@@ -161,6 +174,7 @@ pub(crate) async fn down(session: &Session, delete: bool) -> Result<()> {
     let pid = i32::try_from(session.client.lab().await?.process_id)?;
     let start_time = process_info::start_time(pid);
     let lab = session.client.lab_end(EndRequest { delete }).await?;
+
     let seconds = session.wait.unwrap_or(WAIT_FOREVER);
     let exited = async {
         while start_time.is_some() && process_info::start_time(pid) == start_time {
@@ -174,9 +188,11 @@ pub(crate) async fn down(session: &Session, delete: bool) -> Result<()> {
         );
         return Err(state_not_reached(win32::ERROR_TIMEOUT, message));
     }
+
     let directory = &lab.directory;
     let is_kept = std::fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some());
-    session.print(&json!({ "Directory": directory, "Deleted": !is_kept }), || match (is_kept, delete) {
+    let result = json!({ "Directory": directory, "Deleted": !is_kept });
+    session.print(&result, || match (is_kept, delete) {
         (false, _) => "The lab has stopped and its files were deleted.\n".to_owned(),
         (true, true) => {
             format!(

@@ -26,35 +26,33 @@ const LOG_POLL_LINES: u32 = 2_000;
 const NODE_TIMEOUT: Duration = Duration::from_secs(15);
 
 pub(crate) async fn run(session: &Session, options: &Log) -> Result<()> {
-    // A lab has the logs of its nodes while none of them runs, and those of evicted ones.
+    // A lab serves logs even when no node is running, and also has the logs of evicted nodes.
     let lab = session.client.lab().await.ok();
     let mut nodes: Vec<String> = match (session.client.nodes().await, &lab) {
         (Ok(nodes), _) => nodes.into_iter().map(|node| node.name).collect(),
         (Err(_), Some(lab)) => lab.nodes.iter().map(|node| node.name.clone()).collect(),
         (Err(error), None) => return Err(error.into()),
     };
+
     if let Some(wanted) = &options.node {
-        nodes.extend(
-            lab.into_iter().flat_map(|lab| {
-                lab.nodes.into_iter().map(|node| node.name).chain(lab.evicted_nodes)
-            }),
-        );
-        nodes = nodes
-            .into_iter()
-            .find(|node| wolfden_api::names::same(node, wanted))
-            .into_iter()
-            .collect();
-        if nodes.is_empty() {
+        if let Some(lab) = lab {
+            nodes.extend(lab.nodes.into_iter().map(|node| node.name).chain(lab.evicted_nodes));
+        }
+        let Some(node) = nodes.into_iter().find(|node| wolfden_api::names::same(node, wanted))
+        else {
             return Err(usage_error(format!(
                 "There is no node '{wanted}'; see `cluster node list`."
             )));
-        }
+        };
+        nodes = vec![node];
     }
+
     // To follow, the last line of each log must be known even if none is to be printed.
     let mut logs = fetch_logs(session, &nodes, options.tail.map(|lines| lines.max(1))).await;
     if logs.iter().all(Result::is_err) {
         return logs.pop().transpose().map(drop);
     }
+
     let since = options.span.map(timestamp_minutes_ago).unwrap_or_default();
     match &options.destination {
         Some(folder) => write_files(session, &nodes, logs, &since, folder),
@@ -85,7 +83,9 @@ async fn print_logs(
         nodes.iter().map(|node| node.chars().count()).max()
     };
     let mut last_lines = vec![String::new(); nodes.len()];
-    let (mut tail, mut missing) = (options.tail, BTreeSet::new());
+    let mut tail = options.tail;
+    let mut missing = BTreeSet::new();
+
     loop {
         let mut lines: Vec<(&str, String)> = Vec::new();
         for ((node, log), last) in nodes.iter().zip(&logs).zip(&mut last_lines) {
@@ -112,6 +112,7 @@ async fn print_logs(
                 Err(_) => {}
             }
         }
+
         // Stable: the lines of one millisecond stay in order. A single log is not reordered at all.
         if nodes.len() > 1 {
             lines.sort_by_key(|(time, _)| *time);
@@ -120,6 +121,7 @@ async fn print_logs(
         session.print_text(
             &lines.into_iter().skip(skipped).map(|(_, line)| line).collect::<String>(),
         )?;
+
         if !options.follow {
             return Ok(());
         }
@@ -128,8 +130,8 @@ async fn print_logs(
     }
 }
 
-/// The lines after `last`; all if it is not among them. Lines have timestamps in milliseconds, so
-/// it is found again.
+/// The lines after `last`, or all lines if `last` is not found. Millisecond timestamps make a line
+/// distinct enough to be found by its text.
 fn lines_after<'a>(log: &'a str, last: &str) -> Vec<&'a str> {
     let mut lines: Vec<&str> = log.lines().collect();
     let first_new = lines.iter().rposition(|line| *line == last).map_or(0, |index| index + 1);
@@ -157,6 +159,7 @@ fn write_files(
             Err(error) => files.push([node.clone(), String::new(), fetch_error(&error)]),
         }
     }
+
     let rows: Vec<Value> = files
         .iter()
         .map(|[node, path, error]| json!({ "Node": node, "File": path, "Trouble": error }))

@@ -49,6 +49,7 @@ pub(crate) fn run(options: &RunNode) -> Result<()> {
         .collect();
     recovery_args
         .extend(peer.iter().flat_map(|address| ["--peer".into(), address.to_string().into()]));
+
     let dir = node_dir(&machine.folder)?;
     let Some(identity) = load_identity(&dir)? else {
         if machine.listen.is_empty() || !recovery_args.is_empty() {
@@ -59,6 +60,7 @@ pub(crate) fn run(options: &RunNode) -> Result<()> {
                 dir.display()
             )));
         }
+
         let mut args = service_args(machine, dir, node_name(machine), None)?;
         args.extend(["--form".into(), "--cluster-name".into(), cluster_name.into()]);
         if let Some(version) = windows {
@@ -69,6 +71,7 @@ pub(crate) fn run(options: &RunNode) -> Result<()> {
         }
         return exec_service(&args, None);
     };
+
     let mut args = service_args(machine, dir, identity.name, Some(identity.address))?;
     args.extend(recovery_args);
     exec_service(&args, None)
@@ -84,7 +87,10 @@ pub(crate) fn join(options: &JoinNode) -> Result<()> {
     } else {
         load_identity(&dir)?
     };
-    if let Some(identity) = identity.as_ref().filter(|_| !rebuild && !replace) {
+    if let Some(identity) = &identity
+        && !rebuild
+        && !replace
+    {
         return Err(usage_error(format!(
             "{} already belongs to node '{}'. Start it with `cluster node run`. If the cluster \
              rejects the node, add --rebuild to rejoin with an empty store.",
@@ -92,6 +98,7 @@ pub(crate) fn join(options: &JoinNode) -> Result<()> {
             identity.name
         )));
     }
+
     let token = JoinToken::parse(&join_token_text(token)?).ok_or_else(|| {
         usage_error(
             "the join token is invalid or incomplete; run `cluster node token` on a member to get \
@@ -105,15 +112,21 @@ pub(crate) fn join(options: &JoinNode) -> Result<()> {
             `ip addr`).";
         return Err(usage_error(text));
     }
+
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime =
         runtime.map_err(|error| usage_error(format!("cannot create an event loop: {error}")))?;
     let secret =
         runtime.block_on(token.redeem()).map_err(|reason| usage_error(format!("{reason}.")))?;
+
     let name = machine.name.clone().or(stored_name).unwrap_or_else(|| node_name(machine));
     let mut args = service_args(machine, dir, name, stored_address)?;
-    args.extend(rebuild.then(|| "--rebuild".into()));
-    args.extend(replace.then(|| "--replace".into()));
+    if *rebuild {
+        args.push("--rebuild".into());
+    }
+    if *replace {
+        args.push("--replace".into());
+    }
     args.push("--join".into());
     args.extend(token.members.iter().map(|member| member.to_string().into()));
     exec_service(&args, Some(secret.as_str()))
@@ -124,6 +137,7 @@ fn join_token_text(argument: &str) -> Result<String> {
     if argument != "-" {
         return Ok(argument.to_owned());
     }
+
     if std::io::IsTerminal::is_terminal(&std::io::stdin()) {
         eprint!("Join token: ");
     }
@@ -147,6 +161,7 @@ pub(crate) fn token(options: &NodeToken, is_json: bool, out: &mut dyn Write) -> 
         let text = "this cluster runs on one machine and cannot be reached from other machines.";
         return Err(usage_error(text));
     }
+
     let validity = Duration::from_secs(u64::from(options.hours) * 60 * 60);
     let token = join_token(&identity, Clock::start(), validity).encode();
     let text = if is_json { json!({ "Token": token }).to_string() } else { token };
@@ -185,6 +200,7 @@ pub(crate) fn restore(options: &RestoreNode) -> Result<()> {
             dir.display()
         )));
     }
+
     let accepts = |address: &String| {
         address
             .parse()
@@ -199,6 +215,7 @@ pub(crate) fn restore(options: &RestoreNode) -> Result<()> {
              machine."
         )));
     }
+
     let mut args = service_args(machine, dir, source.name, Some(source.address))?;
     args.extend(["--restore".into(), backup.into()]);
     exec_service(&args, None)
@@ -217,11 +234,16 @@ fn service_args(
     let stored_port =
         || Some(Identity::load(&dir).ok()??.api_address.parse::<SocketAddr>().ok()?.port());
     let api = format!("127.0.0.1:{}", machine.port.or_else(stored_port).unwrap_or(DEFAULT_PORT));
+
     let mut args: Vec<OsString> =
         vec!["--in-words".into(), "--node".into(), name.into(), "--dir".into(), dir.into()];
     args.extend(["--listen".into(), listen.into(), "--api".into(), api.into()]);
-    args.extend(machine.setup.then(|| "--setup".into()));
-    args.extend(machine.no_cmrp.then(|| "--no-cmrp".into()));
+    if machine.setup {
+        args.push("--setup".into());
+    }
+    if machine.no_cmrp {
+        args.push("--no-cmrp".into());
+    }
     args.extend(machine.foreign.to_args());
     for interface in interfaces(&machine.listen)? {
         args.extend(["--interface".into(), interface.into()]);
@@ -247,17 +269,19 @@ fn interfaces(listen: &[SocketAddr]) -> Result<Vec<String>> {
         let Some(prefix_length) = clusres::subnet_length(host) else {
             return invalid("this machine has no such address (see `ip addr`)");
         };
+
         let network = u32::from(ipv4).checked_shr(32 - prefix_length).unwrap_or(0);
-        if let Some((_, other, _)) = subnets
-            .iter()
-            .find(|(other_network, _, other)| (*other_network, *other) == (network, prefix_length))
-        {
+        let same_subnet = subnets.iter().find(|(other_network, _, other_length)| {
+            *other_network == network && *other_length == prefix_length
+        });
+        if let Some((_, other, _)) = same_subnet {
             return invalid(&format!(
                 "{other} is in the same network; specify one address per network"
             ));
         }
         subnets.push((network, ipv4, prefix_length));
     }
+
     Ok(subnets
         .into_iter()
         .map(|(_, ipv4, prefix_length)| format!("{ipv4}/{prefix_length}"))

@@ -63,6 +63,7 @@ async fn pause(session: &Session, name: &str, request: &Pause) -> Result<()> {
     else {
         return Ok(());
     };
+
     let groups = session.client.groups().await.map_err(|error| result_unreadable(&error))?;
     let remaining: Vec<&str> =
         groups.iter().filter(|g| g.owner_node == node.name).map(|g| g.name.as_str()).collect();
@@ -87,6 +88,7 @@ async fn evict(session: &Session, name: &str) -> Result<()> {
         .iter()
         .filter_map(|node| node.api_address.as_ref())
         .any(|url| url.starts_with(tls::SCHEME));
+
     let accepted =
         session.send_and_wait(session.client.delete(Kind::Node, name), session.wait).await?;
     if !accepted.pending && accepted.node.is_some() {
@@ -95,6 +97,7 @@ async fn evict(session: &Session, name: &str) -> Result<()> {
         );
         return Err(state_not_reached(ERROR_CANT_EVICT_ACTIVE_NODE, message));
     }
+
     session.print(&accepted, || match accepted.pending {
         true => format!(
             "{name} is being evicted. Its groups will move and its service will stop first.\n"
@@ -102,6 +105,7 @@ async fn evict(session: &Session, name: &str) -> Result<()> {
         false => format!("{name} was evicted.\n"),
     })?;
     session.check_settled(&accepted)?;
+
     if session.json || session.is_legacy || !is_on_network {
         return Ok(());
     }
@@ -119,13 +123,12 @@ async fn start_node(session: &Session, start: StartNode) -> Result<()> {
         let response = session.client.clear_quarantine(&name).await?;
         messages.push(format!("{name} is not in quarantine."));
         // A service that is still running retries the join by itself.
-        if lab_node(session, &name).await.is_none_or(|node| !node.is_stopped())
-            && !force_quorum
-            && !prevent_quorum
-        {
+        let may_be_running = lab_node(session, &name).await.is_none_or(|node| !node.is_stopped());
+        if may_be_running && !force_quorum && !prevent_quorum {
             return session.print(&response, || format!("{}\n", messages.join("\n")));
         }
     }
+
     let response = session
         .client
         .lab_start_node(&name, StartSwitches { force_quorum, prevent_quorum, rebuild: false })
@@ -167,6 +170,7 @@ async fn wait_for_state(session: &Session, name: &str, wanted: &str) -> Result<(
             Err(error) if outage.should_retry(&error, Instant::now()) => error.to_string(),
             Err(error) => return Err(result_unreadable(&error)),
         };
+
         if state == wanted
             && (wanted == UP || lab_node(session, name).await.is_none_or(|node| node.is_stopped()))
         {

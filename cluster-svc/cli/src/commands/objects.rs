@@ -57,13 +57,8 @@ pub(crate) async fn run_common_verb(session: &Session, kind: Kind, verb: CommonV
     match verb {
         CommonVerb::Show(named) => session.show(kind, &named.name).await,
         CommonVerb::Change(ObjectChange::Rename { name, new_name }) => {
-            session
-                .change(session.client.patch_object(
-                    kind,
-                    &name,
-                    &ObjectPatch { name: Some(new_name), properties: None },
-                ))
-                .await
+            let patch = ObjectPatch { name: Some(new_name), properties: None };
+            session.change(session.client.patch_object(kind, &name, &patch)).await
         }
         CommonVerb::Change(ObjectChange::Properties(options)) => {
             properties(session, kind, &options.name, &options.values).await
@@ -97,12 +92,12 @@ pub(crate) async fn fetch_properties(
     scope: PropertyScope,
     wanted: &[String],
 ) -> Result<PropertiesByObject> {
-    let own_name = |name: &String| {
-        let property = wolfden_engine::state::properties::find(kind, name)
-            .filter(|_| scope == PropertyScope::Common);
-        property.map_or(name.as_str(), |property| property.name).to_owned()
+    let canonical_name = |name: &String| match wolfden_engine::state::properties::find(kind, name) {
+        Some(property) if scope == PropertyScope::Common => property.name.to_owned(),
+        _ => name.clone(),
     };
-    let wanted: Vec<String> = wanted.iter().map(own_name).collect();
+    let wanted: Vec<String> = wanted.iter().map(canonical_name).collect();
+
     let mut results = match kind {
         Kind::Resource => fetch_of_resources(session, name, scope).await?,
         _ => fetch_one_by_one(session, kind, name, scope).await?,
@@ -111,11 +106,12 @@ pub(crate) async fn fetch_properties(
         PropertyScope::Common => "properties",
         PropertyScope::Private => "parameters",
     };
+
     for (_, members) in &mut results {
         let is_same_name = |member: &str, wanted: &String| wolfden_api::names::same(member, wanted);
-        if let Some(missing) = wanted
-            .iter()
-            .find(|w| name != ALL_OBJECTS && !members.keys().any(|member| is_same_name(member, w)))
+        if name != ALL_OBJECTS
+            && let Some(missing) =
+                wanted.iter().find(|w| !members.keys().any(|member| is_same_name(member, w)))
         {
             let available: Vec<&str> = members.keys().map(String::as_str).collect();
             let available =
@@ -124,6 +120,7 @@ pub(crate) async fn fetch_properties(
                 "'{missing}' is not one of the object's {noun}. Available: {available}."
             )));
         }
+
         members.retain(|member, _| {
             wanted.is_empty() || wanted.iter().any(|wanted| is_same_name(member, wanted))
         });
@@ -145,6 +142,7 @@ async fn fetch_of_resources(
         ALL_OBJECTS => session.client.resources_with(details).await?,
         name => vec![session.client.resource_with(name, details).await?],
     };
+
     let mut results = Vec::new();
     for resource in resources {
         if let Some(note) = resource.parameters_note {
@@ -170,6 +168,7 @@ async fn fetch_one_by_one(
     } else {
         vec![name.to_owned()]
     };
+
     let mut results = Vec::new();
     for object in names {
         let members = match scope {
@@ -204,6 +203,7 @@ pub(crate) async fn properties(
         let call = session.client.patch_object(kind, name, &body);
         return set_and_show(session, call, kind, name, PropertyScope::Common, values).await;
     }
+
     let results = fetch_properties(session, kind, name, PropertyScope::Common, values).await?;
     session.print(&values_as_json(name, &results), || format_properties(kind, name, &results))
 }
@@ -218,11 +218,13 @@ fn format_properties(kind: Kind, name: &str, results: &PropertiesByObject) -> St
                 (false, true) => "default",
                 (false, false) => "",
             };
-            let meaning = meaning_of_max(kind, property).filter(|_| p.value == u32::MAX);
-            let value = meaning
-                .map_or_else(|| output::format_value(&p.value), |meaning| format!("({meaning})"));
+            let value = match meaning_of_max(kind, property) {
+                Some(meaning) if p.value == u32::MAX => format!("({meaning})"),
+                _ => output::format_value(&p.value),
+            };
             rows.push([property.clone(), value, p.kind.clone(), note.to_owned()]);
         }
+
         if name == ALL_OBJECTS {
             text.push_str(&format!("{object}:\n"));
         }
@@ -306,8 +308,8 @@ fn format_parameters(results: &PropertiesByObject) -> String {
     output::table(&["Object", "Name", "Value", "Type", "Default", ""], rows)
 }
 
-/// Sets private properties, and names those that this has created: a type that declares none also
-/// accepts a misspelt one.
+/// Sets private properties and reports any that were newly created, because a type that declares no
+/// properties also accepts a misspelt name.
 async fn set_parameters(
     session: &Session,
     kind: Kind,
@@ -320,6 +322,7 @@ async fn set_parameters(
     let before = session.client.parameters(kind, name).await;
     let call = session.client.set_parameters(kind, name, &values);
     set_and_show(session, call, kind, name, PropertyScope::Private, assignments).await?;
+
     let Ok(before) = before else { return Ok(()) };
     let after = session.client.parameters(kind, name).await.unwrap_or_default();
     for (created, view) in after.iter().filter(|(property, _)| !before.contains_key(*property)) {
@@ -343,6 +346,7 @@ pub(crate) async fn control(
         .map_err(|e| usage_error(format!("--input: {e}.")))?;
     let body = Control { code: number, input: Some(BASE64.encode(input.as_bytes())) };
     let response = session.client.control(kind, name, &body).await?;
+
     session.print(&response, || {
         let output = BASE64.decode(&response.output).unwrap_or_default();
         let reason = response
@@ -408,6 +412,7 @@ pub(crate) async fn interface(session: &Session, verb: Interface) -> Result<()> 
             return run_common_verb(session, Kind::NetInterface, verb).await;
         }
     };
+
     let mut interfaces = session.client.interfaces().await?;
     let matches_filter = |wanted: &Option<String>, actual: &str| {
         wanted.as_ref().is_none_or(|w| wolfden_api::names::same(w, actual))
@@ -415,6 +420,7 @@ pub(crate) async fn interface(session: &Session, verb: Interface) -> Result<()> 
     interfaces.retain(|interface| {
         matches_filter(&node, &interface.node) && matches_filter(&network, &interface.network)
     });
+
     let rows = interfaces
         .iter()
         .map(|i| [i.name.clone(), i.node.clone(), i.network.clone(), i.state.clone()]);

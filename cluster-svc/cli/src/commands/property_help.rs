@@ -36,47 +36,45 @@ pub(crate) fn for_command_line(line: &[OsString]) -> Option<String> {
         _ => return None,
     };
     let name = options.get_one::<String>(argument)?;
+
     let endpoint = [options, &matches]
         .into_iter()
         .find_map(|matches| matches.get_one::<String>("endpoint"))
         .cloned();
     let common = Common { endpoint, consistent: false, json: false, wait: None, is_legacy: false };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().ok()?;
-    Some(
-        match runtime
-            .block_on(async { tokio::time::timeout(TIMEOUT, fetch(&common, kind, name)).await? })
-        {
-            Ok(table) if table.is_empty() => {
-                format!("\nThe library of '{name}' declares no private properties.\n")
-            }
-            Ok(table) => {
-                format!(
-                    "\nPrivate properties of '{name}':\n{}",
-                    table.iter().map(format_entry).collect::<String>()
-                )
-            }
-            Err(error) => format!(
-                "\nThe private properties of '{name}' cannot be shown: {}\n",
-                error_text(&error)
-            ),
-        },
-    )
+    let fetched = runtime
+        .block_on(async { tokio::time::timeout(TIMEOUT, fetch(&common, kind, name)).await? });
+
+    Some(match fetched {
+        Ok(table) if table.is_empty() => {
+            format!("\nThe library of '{name}' declares no private properties.\n")
+        }
+        Ok(table) => {
+            format!(
+                "\nPrivate properties of '{name}':\n{}",
+                table.iter().map(format_entry).collect::<String>()
+            )
+        }
+        Err(error) => format!(
+            "\nThe private properties of '{name}' cannot be shown: {}\n",
+            error_text(&error)
+        ),
+    })
 }
 
 async fn fetch(common: &Common, kind: Kind, name: &str) -> Result<Vec<Description>> {
     let session = Session::new(common, Box::new(std::io::sink()))?;
     let ask = async |code| session.client.control(kind, name, &Control { code, input: None }).await;
-    let reply = ask(if kind == Kind::Resource {
-        DESCRIBE_PRIVATE_PROPERTIES
-    } else {
-        DESCRIBE_PROPERTY_TABLE
-    })
-    .await?;
+    let describe =
+        if kind == Kind::Resource { DESCRIBE_PRIVATE_PROPERTIES } else { DESCRIBE_PROPERTY_TABLE };
+    let reply = ask(describe).await?;
     if reply.code == ERROR_SUCCESS {
         return Ok(Description::decode(&BASE64.decode(reply.output)?));
     }
     ensure!(kind == Kind::ResourceType, "the Resource Monitor returned {}", reply.name);
-    // A library that was not made with `resapi` tells only names and formats.
+
+    // A library that was not built with `resapi` reports only names and formats.
     let formats = BASE64
         .decode(ask(CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS).await?.output)?;
     Ok(Description::combine(Vec::new(), &[formats, Vec::new(), Vec::new()]))
@@ -89,13 +87,14 @@ fn format_entry(property: &Description) -> String {
         Some(number) => format!("{} ({number})", choice.name),
         None => choice.name.clone(),
     });
-    match &property.range {
-        _ if !property.choices.is_empty() => rules.push(choices.collect::<Vec<_>>().join(" | ")),
-        Some(range) if *range != (0..=u32::MAX.into()) => {
-            rules.push(format!("{} to {}", range.start(), range.end()))
-        }
-        Some(_) | None => {}
+    if !property.choices.is_empty() {
+        rules.push(choices.collect::<Vec<_>>().join(" | "));
+    } else if let Some(range) = &property.range
+        && *range != (0..=u32::MAX.into())
+    {
+        rules.push(format!("{} to {}", range.start(), range.end()));
     }
+
     rules.extend(property.unit.as_ref().map(|unit| format!("in {unit}")));
     rules.extend(match &property.default {
         Some(Value::Sz(text) | Value::ExpandSz(text)) if !text.is_empty() => {
@@ -104,9 +103,14 @@ fn format_entry(property: &Description) -> String {
         Some(Value::Dword(number)) => Some(format!("default: {number}")),
         _ => None,
     });
-    rules.extend(property.is_required.then(|| "required".to_owned()));
-    rules.extend(property.is_read_only.then(|| "read-only".to_owned()));
+    if property.is_required {
+        rules.push("required".to_owned());
+    }
+    if property.is_read_only {
+        rules.push("read-only".to_owned());
+    }
     let rules = if rules.is_empty() { String::new() } else { format!("  [{}]", rules.join("; ")) };
+
     // A library's texts must not control the terminal.
     let line =
         |indent: &str, text: String| format!("{indent}{}\n", output::format_value(&text.into()));

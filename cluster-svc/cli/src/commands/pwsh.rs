@@ -1,8 +1,8 @@
 //! `cluster pwsh`: PowerShell with the modules of `cluster-svc/powershell` loaded before its first
 //! command.
 //!
-//! Only the environment is prepared here. What the session loads stands in the module's
-//! `Session.pssc`.
+//! Only the environment is prepared here. The module's `Session.pssc` defines what the session
+//! loads.
 
 use std::env;
 use std::ffi::OsString;
@@ -27,6 +27,7 @@ pub(crate) fn run(Pwsh { node, arguments }: &Pwsh, endpoint: Option<&str>) -> Re
         "the FailoverClusters PowerShell module is not installed with this program; set \
          PSModulePath to cluster-svc/powershell in the source tree",
     )?;
+
     let error = Command::new("pwsh")
         .arg("-ConfigurationFile")
         .arg(modules.join(CONFIGURATION))
@@ -47,8 +48,8 @@ pub(crate) fn run(Pwsh { node, arguments }: &Pwsh, endpoint: Option<&str>) -> Re
     Err(error).context("pwsh cannot be started")
 }
 
-/// The folder of the modules: that of an installation, one of `PSModulePath`, or that of the source
-/// tree in whose `target` this program is.
+/// Finds the folder of the modules: next to this program, in `PSModulePath`, or in the source tree
+/// whose `target` folder contains this program.
 fn find_modules(program_dir: &Path) -> Option<PathBuf> {
     let source_tree =
         program_dir.parent().filter(|target| target.ends_with("target")).and_then(Path::parent);

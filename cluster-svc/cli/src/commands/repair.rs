@@ -24,6 +24,7 @@ pub(crate) fn run(options: &Repair, is_json: bool, out: &mut dyn Write) -> Resul
             options.dir.display()
         );
     }
+
     let folders = node_folders(&options.dir).with_path(&options.dir)?;
     let mut journals: Vec<NodeJournal> =
         folders.into_iter().map(|f| (f.clone(), Salvage::read(&f, options.until))).collect();
@@ -32,17 +33,25 @@ pub(crate) fn run(options: &Repair, is_json: bool, out: &mut dyn Write) -> Resul
     {
         return Err(usage_error(running.to_string()));
     }
+
     let nodes: Vec<Value> = journals.iter().map(journal_summary).collect();
     let source = take_source(&mut journals, options.node.as_deref()).with_path(&options.dir)?;
-    let (node, (_, last)) = (source.node().to_owned(), source.range());
+    let node = source.node().to_owned();
+    let (_, last) = source.range();
     let last_entries = &source.entries[source.entries.len().saturating_sub(options.entries)..];
     let mut text = match is_json {
         true => format!(
             "{}\n",
-            json!({ "Nodes": nodes, "Source": node, "Entries": last_entries, "Written": options.write })
+            json!({
+                "Nodes": nodes,
+                "Source": node,
+                "Entries": last_entries,
+                "Written": options.write
+            })
         ),
         false => format_report(&nodes, &node, last_entries),
     };
+
     let others: Vec<PathBuf> = journals.into_iter().map(|(folder, _)| folder).collect();
     let advice = if options.write {
         source.rebuild_cluster(&others).with_path(&options.dir)?;
@@ -64,6 +73,7 @@ pub(crate) fn run(options: &Repair, is_json: bool, out: &mut dyn Write) -> Resul
              after entry {last}."
         )
     };
+
     if !is_json {
         let _ = writeln!(text, "\n{advice}");
     }
@@ -76,6 +86,7 @@ fn node_folders(dir: &Path) -> Result<Vec<PathBuf>> {
     if dir.join(FILE_NAME).exists() {
         return Ok(vec![dir.to_owned()]);
     }
+
     // This reports a folder that is missing or unreadable.
     std::fs::read_dir(dir)?;
     let mut folders = wolfden_lab::node_folders(dir);
@@ -98,6 +109,7 @@ fn take_source(journals: &mut Vec<NodeJournal>, node: Option<&str>) -> Result<Sa
     if let Some((position, _)) = matching.max_by_key(|(_, salvage)| salvage.recency()) {
         return Ok(journals.remove(position).1?);
     }
+
     let state = |(folder, loaded): &NodeJournal| match loaded {
         Ok(salvage) => format!("\n  {} is usable", salvage.node()),
         Err(error) => format!("\n  {}: {error}", folder.display()),
@@ -116,10 +128,18 @@ fn journal_summary((folder, loaded): &NodeJournal) -> Value {
     match loaded {
         Ok(salvage) => {
             let (snapshot, last) = salvage.range();
-            json!({ "Node": salvage.node(), "Snapshot": snapshot, "LastUsable": last, "Damage": salvage.damage })
+            json!({
+                "Node": salvage.node(),
+                "Snapshot": snapshot,
+                "LastUsable": last,
+                "Damage": salvage.damage
+            })
         }
         Err(error) => {
-            json!({ "Node": folder.file_name().unwrap_or_default().to_string_lossy(), "Damage": error.to_string() })
+            json!({
+                "Node": folder.file_name().unwrap_or_default().to_string_lossy(),
+                "Damage": error.to_string()
+            })
         }
     }
 }

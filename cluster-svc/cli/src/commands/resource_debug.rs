@@ -19,6 +19,7 @@ pub(super) async fn debug(session: &Session, name: &str) -> Result<()> {
             format!("'{}' is not loaded in any process. Bring it online first", resource.name);
         return Err(state_not_reached(ERROR_RESOURCE_NOT_AVAILABLE, message));
     };
+
     let resource_type = session.client.resource_type(&resource.resource_type).await?;
     let maps = wolfden_os::extras::memory_maps(pid.cast_signed());
     let is_restricted = wolfden_os::extras::is_debugging_restricted();
@@ -28,8 +29,13 @@ pub(super) async fn debug(session: &Session, name: &str) -> Result<()> {
         add_symbol_file_command(&maps, &resource_type.dll_name).as_deref(),
         is_restricted && !is_root,
     );
-    let json_output = json!({ "Name": resource.name, "OwnerNode": resource.owner_node, "MonitorProcessId": pid,
-        "Command": command });
+
+    let json_output = json!({
+        "Name": resource.name,
+        "OwnerNode": resource.owner_node,
+        "MonitorProcessId": pid,
+        "Command": command
+    });
     session.print(&json_output, || {
         format!(
             "{} is running in process {pid} on node {}:\n    {command}\n\
@@ -50,16 +56,20 @@ fn gdb_command(pid: u32, symbols: Option<&str>, needs_root: bool) -> String {
 /// The gdb command that loads the symbols of a Windows DLL, offset by the distance between its load
 /// address and its image base. `None` for a native library, which gdb finds by itself.
 fn add_symbol_file_command(maps: &str, dll_name: &str) -> Option<String> {
-    let name = dll_name
-        .rsplit(['/', '\\'])
-        .next()
-        .filter(|_| wolfden_node::wine::host_selection::is_windows_dll(dll_name))?;
+    if !wolfden_node::wine::host_selection::is_windows_dll(dll_name) {
+        return None;
+    }
+
+    let name = dll_name.rsplit(['/', '\\']).next()?;
     let (base, path) = maps.lines().find_map(|line| {
         let path = line.get(line.find('/')?..)?;
-        let is_match = wolfden_api::names::same(Path::new(path).file_name()?.to_str()?, name);
-        let base = line.split_once('-').filter(|_| is_match)?.0;
+        if !wolfden_api::names::same(Path::new(path).file_name()?.to_str()?, name) {
+            return None;
+        }
+        let (base, _) = line.split_once('-')?;
         Some((u64::from_str_radix(base, 16).ok()?, path))
     })?;
+
     let bytes = fs::read(path).ok()?;
     let image_base = object::File::parse(&*bytes).ok()?.relative_address_base();
     // gdb's addition of the offset wraps as well.

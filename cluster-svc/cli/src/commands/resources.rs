@@ -67,14 +67,20 @@ async fn change(session: &Session, verb: ResourceChange) -> Result<()> {
             properties,
             separate_monitor,
         } => {
-            let parameters = (!parameters.is_empty())
-                .then(|| assignments::parse_private(&parameters).map_err(invalid_usage))
-                .transpose()?;
-            let properties = (!properties.is_empty())
-                .then(|| {
-                    assignments::parse_common(Kind::Resource, &properties).map_err(invalid_usage)
-                })
-                .transpose()?;
+            let parameters = if parameters.is_empty() {
+                None
+            } else {
+                Some(assignments::parse_private(&parameters).map_err(invalid_usage)?)
+            };
+            let properties = if properties.is_empty() {
+                None
+            } else {
+                Some(
+                    assignments::parse_common(Kind::Resource, &properties)
+                        .map_err(invalid_usage)?,
+                )
+            };
+
             let resource = NewResource {
                 name,
                 group,
@@ -92,11 +98,8 @@ async fn change(session: &Session, verb: ResourceChange) -> Result<()> {
             session.bring_online(client.online_resource(&name, &Locks { ignore_locked })).await
         }
         ResourceChange::Offline { name, force, temporary, ignore_locked } => {
-            session
-                .change(
-                    client.offline_resource(&name, &Offline { force, temporary, ignore_locked }),
-                )
-                .await
+            let offline = Offline { force, temporary, ignore_locked };
+            session.change(client.offline_resource(&name, &offline)).await
         }
         ResourceChange::Fail(resource) => fail(session, &resource.name).await,
         ResourceChange::Restart(resource) => restart(session, &resource.name).await,
@@ -108,13 +111,8 @@ async fn change(session: &Session, verb: ResourceChange) -> Result<()> {
             show_dependencies(session, &name).await
         }
         ResourceChange::Depend { name, expression: Some(expression) } => {
-            session
-                .change(client.set_dependencies(
-                    Kind::Resource,
-                    &name,
-                    &Dependencies { expression },
-                ))
-                .await
+            let dependencies = Dependencies { expression };
+            session.change(client.set_dependencies(Kind::Resource, &name, &dependencies)).await
         }
         ResourceChange::AddDependency { name, provider } => {
             session.change(client.add_dependency(Kind::Resource, &name, &provider)).await
@@ -145,10 +143,11 @@ async fn list(session: &Session, group: Option<&str>) -> Result<()> {
 /// over.
 async fn fail(session: &Session, name: &str) -> Result<()> {
     let settled = session.change_and_settle(session.client.fail_resource(name)).await?;
-    match settled
-        .and_then(|settled| settled.resource)
-        .filter(|_| !session.json && !session.is_legacy)
-    {
+    if session.json || session.is_legacy {
+        return Ok(());
+    }
+
+    match settled.and_then(|settled| settled.resource) {
         Some(ResourceView { owner_group, owner_node, .. }) => {
             session.print_text(&format!("Its group '{owner_group}' is on {owner_node}."))
         }
@@ -168,6 +167,7 @@ async fn restart(session: &Session, name: &str) -> Result<()> {
             format!("'{name}' did not go offline in time (state {state}), so it was not restarted");
         return Err(state_not_reached(ERROR_IO_PENDING, message));
     }
+
     session.bring_online(session.client.online_resource(name, &Locks::default())).await
 }
 
@@ -181,6 +181,7 @@ async fn maintenance(session: &Session, name: &str, switch: Option<SwitchArg>) -
         }
         None => Control { code: CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE, input: None },
     };
+
     let result = session.client.control(Kind::Resource, name, &control).await?;
     if result.code != ERROR_SUCCESS {
         let text = match (result.code, result.reason) {
@@ -194,12 +195,10 @@ async fn maintenance(session: &Session, name: &str, switch: Option<SwitchArg>) -
                 format!("The library for '{name}' rejected the request without logging a reason.")
             }
         };
-        return Err(rest::Error::Refused(RefusalView::from_refusal(&Refusal::new(
-            result.code,
-            text,
-        )))
-        .into());
+        let refusal = RefusalView::from_refusal(&Refusal::new(result.code, text));
+        return Err(rest::Error::Refused(refusal).into());
     }
+
     let reported = || {
         BASE64
             .decode(&result.output)
@@ -217,7 +216,10 @@ async fn maintenance(session: &Session, name: &str, switch: Option<SwitchArg>) -
 /// Prints the dependency expression with the columns of Get-ClusterResourceDependency.
 async fn show_dependencies(session: &Session, name: &str) -> Result<()> {
     let resource = session.client.resource(name).await?;
-    let json_output = json!({ "Resource": resource.name, "DependencyExpression": resource.dependency_expression });
+    let json_output = json!({
+        "Resource": resource.name,
+        "DependencyExpression": resource.dependency_expression
+    });
     session.print(&json_output, || {
         let row = [resource.name.clone(), resource.dependency_expression.clone()];
         output::table(&["Resource", "DependencyExpression"], [row])

@@ -24,8 +24,7 @@ use crate::session::{RETRY_INTERVAL, Session};
 
 /// The systemd unit of the package.
 const UNIT: &str = "wolfden";
-/// How long a node that does not answer is tried: its port is closed for a moment while its service
-/// ends.
+/// How long to retry a node that does not answer: its port closes briefly while its service exits.
 const UNREACHABLE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long a node that is stopping is waited for.
 const STOPPING_TIMEOUT: Duration = Duration::from_secs(300);
@@ -36,17 +35,17 @@ pub(crate) struct LocalNode {
     identity: Identity,
 }
 
-/// What became of one member.
+/// The result of sending a start request to one member.
 struct Member {
-    /// Where it was asked.
+    /// Where the request was sent.
     address: String,
-    /// Its name and what it did.
+    /// The member's name and the outcome of the request.
     answer: io::Result<(String, StartOutcome)>,
 }
 
 impl LocalNode {
-    /// The node in the named folder; else that in the default one, unless the command is meant for
-    /// another cluster or a lab.
+    /// The node in the named folder. Without `--dir`, the node in the default folder, unless the
+    /// command is meant for another cluster or a lab.
     pub(crate) fn find(common: &Common, folder: &Folder) -> Result<Option<LocalNode>> {
         if let Some(dir) = &folder.dir {
             let missing = || {
@@ -57,15 +56,18 @@ impl LocalNode {
                 identity: load_identity(dir)?.ok_or_else(missing)?,
             }));
         }
+
         let is_for_other_cluster =
             common.endpoint.is_some() || !wolfden_lab::running_labs().is_empty();
-        let Some(dir) = node_dir(folder).ok().filter(|_| !is_for_other_cluster) else {
+        if is_for_other_cluster {
             return Ok(None);
-        };
+        }
+
+        let Ok(dir) = node_dir(folder) else { return Ok(None) };
         Ok(load_identity(&dir)?.map(|identity| LocalNode { dir, identity }))
     }
 
-    /// What to tell somebody whose command nothing has answered.
+    /// The error message for a command that got no response.
     pub(crate) fn not_running_text(&self) -> String {
         let name = &self.identity.name;
         format!(
@@ -81,6 +83,7 @@ impl LocalNode {
         let members = self.ask_members(&StartRequest { node: None, mode: StartMode::Normal }).await;
         let answers: Vec<_> =
             members.iter().filter_map(|member| member.answer.as_ref().ok()).collect();
+
         let nodes: Vec<_> = answers
             .iter()
             .map(|(name, outcome)| json!({ "Name": name, "Outcome": outcome }))
@@ -91,6 +94,7 @@ impl LocalNode {
                 .map(|(name, outcome)| describe(name, *outcome, StartMode::Normal))
                 .collect()
         })?;
+
         // A node with a new address is also tried at its old one.
         if answers.len() <= self.identity.peers.len() {
             let message = format!(
@@ -99,6 +103,7 @@ impl LocalNode {
             );
             return Err(state_not_reached(ERROR_CLUSTER_NODE_DOWN, message));
         }
+
         self.wait_until_up(
             common,
             &answers.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(),
@@ -117,6 +122,7 @@ impl LocalNode {
         if *clear_quarantine {
             self.session(common)?.client.clear_quarantine(name).await?;
         }
+
         let members = self.ask_members(&StartRequest { node: Some(name.clone()), mode }).await;
         let mut answers = members.iter().filter_map(|member| member.answer.as_ref().ok());
         let Some((name, outcome)) =
@@ -133,12 +139,14 @@ impl LocalNode {
             );
             return Err(state_not_reached(ERROR_CLUSTER_NODE_DOWN, message));
         };
+
         if *outcome == StartOutcome::Running && mode != StartMode::Normal {
             let message = format!(
                 "cannot force or prevent quorum: '{name}' is already running and has quorum"
             );
             return Err(state_not_reached(ERROR_CLUSTER_NODE_UP, message));
         }
+
         let cleared = if *clear_quarantine {
             format!("{name} is not in quarantine.\n")
         } else {
@@ -149,14 +157,13 @@ impl LocalNode {
         self.wait_until_up(common, &[name.as_str()]).await
     }
 
-    /// Sends the request to all members at once; to this node alone, if it is the one that is
-    /// named.
+    /// Sends the request to all members at once, or only to this node if the request names it.
     async fn ask_members(&self, request: &StartRequest) -> Vec<Member> {
         let Identity { name, node, address, .. } = &self.identity;
-        let is_meant = request.is_for(name, *node);
+        let includes_this_node = request.is_for(name, *node);
         let own = async {
             let answer = match self.ask(address, request).await {
-                Err(_) if is_meant => match self.start_unit(request.mode) {
+                Err(_) if includes_this_node => match self.start_unit(request.mode) {
                     Ok(()) => Ok((name.clone(), StartOutcome::Started)),
                     Err(error) => Err(io::Error::other(error.to_string())),
                 },
@@ -165,7 +172,8 @@ impl LocalNode {
             };
             Member { address: address.clone(), answer }
         };
-        let others = if is_meant && request.node.is_some() {
+
+        let others = if includes_this_node && request.node.is_some() {
             Vec::new()
         } else {
             self.identity.peer_addresses()
@@ -174,11 +182,12 @@ impl LocalNode {
             let answer = self.ask(&address, request).await;
             Member { address, answer }
         });
+
         let (own, others) = tokio::join!(own, join_all(others));
         std::iter::once(own).chain(others).collect()
     }
 
-    /// Asks one member, again and again while it stops.
+    /// Sends the request to one member, and retries while the member is stopping.
     async fn ask(
         &self,
         address: &str,
@@ -210,6 +219,7 @@ impl LocalNode {
         if self.dir != Path::new(SYSTEM_FOLDER) {
             bail!("its process has exited; {by_hand}");
         }
+
         let systemctl = |verb: &str| match run(Command::new("systemctl").args([verb, UNIT])) {
             Ok(()) => Ok(()),
             Err(error) => {
@@ -237,6 +247,7 @@ impl LocalNode {
                 .iter()
                 .all(|name| nodes.iter().any(|node| node.name == *name && is_member(&node.state))))
         };
+
         while !are_up().await.unwrap_or(false) {
             if Instant::now() >= deadline {
                 let message = format!(
@@ -257,7 +268,7 @@ impl LocalNode {
     }
 }
 
-/// Runs a program to its end. The error has what it printed.
+/// Runs a program until it exits. On failure, the error contains the program's standard error.
 fn run(command: &mut Command) -> Result<()> {
     let output = command.output()?;
     if !output.status.success() {

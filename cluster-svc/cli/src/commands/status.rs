@@ -9,17 +9,20 @@ use crate::session::Session;
 
 /// The last column of a table is shortened so that a line has at most this many characters.
 const MAX_LINE_CHARS: usize = 120;
-/// It keeps this many, however wide the other columns are.
+/// The last column keeps this many characters, however wide the other columns are.
 const MIN_LAST_COLUMN_CHARS: usize = 30;
 
 pub(crate) async fn show(session: &Session) -> Result<()> {
     let client = &session.client;
-    let (cluster, nodes) = (client.cluster().await?, client.nodes().await?);
-    let (groups, resources) = (client.groups().await?, client.resources().await?);
+    let cluster = client.cluster().await?;
+    let nodes = client.nodes().await?;
+    let groups = client.groups().await?;
+    let resources = client.resources().await?;
     let status =
         json!({ "Cluster": cluster, "Nodes": nodes, "Groups": groups, "Resources": resources });
-    // The tables are out of date then. The history knows more, and the status is of use without it
-    // too.
+
+    // When the tables are out of date, the history's headline adds what they lack. The status is
+    // still printed if the history cannot be fetched.
     let history =
         if is_current(&cluster) || session.json { None } else { client.history().await.ok() };
     let headline =
@@ -30,8 +33,8 @@ pub(crate) async fn show(session: &Session) -> Result<()> {
     })
 }
 
-/// Without quorum a node hears of no change, and has stopped its own resources without being able
-/// to say so.
+/// Whether the node's view is up to date. Without quorum, a node receives no changes, and cannot
+/// record that it has stopped its own resources.
 pub(crate) fn is_current(cluster: &ClusterView) -> bool {
     cluster.quorate && cluster.expulsion.is_none()
 }
@@ -80,6 +83,7 @@ fn nodes_table(nodes: &[NodeView], state: impl Fn(&str) -> String) -> String {
         if n.drain_status != "NotInitiated" {
             notes.push(format!("drain {}", n.drain_status));
         }
+
         let notes =
             if notes.is_empty() { String::new() } else { format!("({})", notes.join(", ")) };
         [n.name.clone(), n.id.clone(), state(&n.state.to_string()), format_groups(&n.groups), notes]
@@ -91,6 +95,7 @@ fn nodes_table(nodes: &[NodeView], state: impl Fn(&str) -> String) -> String {
 fn format_groups(groups: &[String]) -> String {
     let mut names: Vec<&str> = groups.iter().map(String::as_str).collect();
     names.sort_by_cached_key(|name| sort_key(name));
+
     let mut width = 0;
     let fits = |name: &&&str| {
         width += name.chars().count() + ", ".len();
@@ -127,6 +132,7 @@ fn groups_table(
             String::new(),
             note,
         ]);
+
         for resource in resources.iter().filter(|r| r.owner_group == group.name) {
             let note = resource.waiting.first().cloned().unwrap_or_default();
             let name = format!("  {}", resource.name);
@@ -139,6 +145,7 @@ fn groups_table(
             ]);
         }
     }
+
     let titles = ["Group, Resource", "State", "OwnerNode", "Type", ""];
     let width = |column: usize| {
         rows.iter().map(|row| row[column].chars().count()).fold(titles[column].len(), usize::max)
@@ -148,5 +155,6 @@ fn groups_table(
     for [.., note] in rows.iter_mut().filter(|[.., note]| note.chars().count() > note_chars) {
         *note = note.chars().take(note_chars - "...".len()).chain("...".chars()).collect();
     }
+
     output::table(&titles, rows)
 }

@@ -42,7 +42,7 @@ struct Screen {
 /// Runs until `q`, Ctrl-C or SIGTERM.
 pub(crate) async fn watch(session: &Session) -> Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
-    let keyboard = session.is_interactive().then(Keyboard::open).flatten();
+    let keyboard = if session.is_interactive() { Keyboard::open() } else { None };
     let screen = RefCell::new(Screen { has_keys: keyboard.is_some(), ..Screen::default() });
     tokio::select! {
         result = follow(session, &screen) => result,
@@ -61,6 +61,7 @@ async fn follow(session: &Session, screen: &RefCell<Screen>) -> Result<()> {
             }
             Ok(()) | Err(_) => {}
         }
+
         screen.borrow_mut().is_offline = true;
         if !session.json {
             screen.borrow_mut().draw(session)?;
@@ -81,11 +82,13 @@ async fn follow_once(session: &Session, screen: &RefCell<Screen>) -> Result<()> 
         let mut screen = screen.borrow_mut();
         match event.kind.as_str() {
             "snapshot" => {
-                (screen.snapshot, screen.is_offline) = (Some(stream.decode(&event)?), false)
+                screen.snapshot = Some(stream.decode(&event)?);
+                screen.is_offline = false;
             }
             "history" => screen.history = stream.decode(&event)?,
             _ => continue,
         }
+
         if !session.json {
             screen.draw(session)?;
             continue;
@@ -116,7 +119,10 @@ async fn handle_keys(
     while let Some(key) = keyboard.next_key().await.filter(|key| *key != b'q') {
         let mut screen = screen.borrow_mut();
         match key {
-            b'r' => (screen.hides_resources, screen.scrolled) = (!screen.hides_resources, 0),
+            b'r' => {
+                screen.hides_resources = !screen.hides_resources;
+                screen.scrolled = 0;
+            }
             b'j' => {
                 screen.scrolled = (screen.scrolled + SCROLL_LINES)
                     .min(screen.text().lines().count().saturating_sub(1))
@@ -130,7 +136,7 @@ async fn handle_keys(
 }
 
 impl Screen {
-    /// Empty before the first snapshot. The incident stands above the tables, which may be longer
+    /// Empty before the first snapshot. The incident is shown above the tables, which may be longer
     /// than the terminal.
     fn text(&self) -> String {
         let Some(Snapshot { cluster, nodes, groups, resources, .. }) = &self.snapshot else {
@@ -157,6 +163,7 @@ impl Screen {
                 if self.has_keys { KEYS } else { "" }
             );
         }
+
         if text != self.drawn {
             session.redraw(&text, self.drawn.is_empty())?;
             self.drawn = text;

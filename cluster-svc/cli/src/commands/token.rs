@@ -91,6 +91,7 @@ pub(crate) async fn rotate_secret(session: &Session, leave_out: bool) -> Result<
             sessions and the file server password. Remove the old authority.pem from any browser \
             that imported it.\n"
             .to_owned();
+
         for name in &rotation.left_out {
             text += &format!(
                 "{name} was down and did not receive the new secret. To rejoin, run `cluster node \
@@ -103,6 +104,7 @@ pub(crate) async fn rotate_secret(session: &Session, leave_out: bool) -> Result<
                 "{name} keeps using the old secret until it reconnects to the other nodes.\n"
             );
         }
+
         text + &format!(
             "Programs on the nodes find the new token automatically. Give this token to other \
              clients:\n\n{}\n",
@@ -119,7 +121,8 @@ async fn create(session: &Session, name: &str) -> Result<()> {
         );
         return Err(usage_error(text));
     }
-    // It names the cluster's certificate authority, like the owner's.
+
+    // The new token names the cluster's certificate authority, as the owner's token does.
     let authority = tls::token_fingerprint(session.client.token()).unwrap_or_default();
     let token = tls::format_token(authority, &wolfden_os::random::token());
     let value = RegistryValue::new(name, &wolfden_api::registry::Value::sz(&token_digest(&token)));

@@ -30,6 +30,7 @@ pub(super) async fn run(session: &Session, options: &Trace) -> Result<()> {
     if options.follow {
         return follow(session, &options.name).await;
     }
+
     let view = session.client.trace(&options.name).await?;
     warn_of_silent_nodes(&view.silent);
     if let Some(path) = &options.save {
@@ -43,18 +44,21 @@ pub(super) async fn run(session: &Session, options: &Trace) -> Result<()> {
         };
         return session.print(&json!({ "File": path, "Records": count }), text);
     }
+
     session.print(&view, || format!("{HEADER}\n{}", Formatter::default().format(&view.records)))
 }
 
-/// Prints records as they come, and goes on at another node when the one that answers is lost.
+/// Prints records as they arrive, and reconnects to another node if the connection is lost.
 async fn follow(session: &Session, name: &str) -> Result<()> {
     // By id, so that the resource can be renamed meanwhile.
     let id = session.client.resource(name).await?.id;
-    let (mut formatter, mut cursor, mut silent) =
-        (Formatter::default(), None::<String>, Vec::new());
+    let mut formatter = Formatter::default();
+    let mut cursor = None::<String>;
+    let mut silent = Vec::new();
     if !session.json {
         session.print_text(HEADER)?;
     }
+
     loop {
         match timeout(SILENCE_TIMEOUT, session.client.open_trace_stream(&id, cursor.as_deref()))
             .await
@@ -66,13 +70,15 @@ async fn follow(session: &Session, name: &str) -> Result<()> {
                     if view.silent != silent {
                         warn_of_silent_nodes(&view.silent);
                     }
+
                     let as_json = |record| format!("{}\n", json!(record));
                     let text = match session.json {
                         true => view.records.iter().map(as_json).collect(),
                         false => formatter.format(&view.records),
                     };
                     session.print_text(&text)?;
-                    (cursor, silent) = (Some(view.cursor), view.silent);
+                    cursor = Some(view.cursor);
+                    silent = view.silent;
                 }
             }
             Ok(Err(rest::Error::Refused(refusal))) if refusal.code == ERROR_RESOURCE_NOT_FOUND => {
@@ -92,10 +98,10 @@ fn warn_of_silent_nodes(nodes: &[String]) {
     }
 }
 
-/// Makes lines of records. It remembers calls, because what happens inside of one may come later.
+/// Formats records as lines. Calls are remembered because their nested records may arrive later.
 #[derive(Default)]
 struct Formatter {
-    /// By id: the indentation, and when it began.
+    /// The nesting depth and start time of each call, by id.
     calls: BTreeMap<String, (usize, u64)>,
 }
 
@@ -105,7 +111,7 @@ impl Formatter {
         let mut rest = records;
         while let Some(record) = rest.first() {
             let count = rest.iter().take_while(|other| is_repetition(record, other)).count().max(1);
-            // The last of a series gets a line of its own: it may have something inside.
+            // The last call of a series gets its own line, because it may have nested records.
             let count = if count > 2 { count - 1 } else { 1 };
             text.push_str(&self.line(record, count));
             rest = &rest[count..];
@@ -114,19 +120,22 @@ impl Formatter {
     }
 
     fn line(&mut self, record: &TraceRecordView, count: usize) -> String {
-        let depth = record
-            .parent
-            .as_ref()
-            .map_or(0, |parent| self.calls.get(parent).map_or(0, |call| call.0) + 1);
+        let depth = match &record.parent {
+            Some(parent) => self.calls.get(parent).map_or(1, |(depth, _)| depth + 1),
+            None => 0,
+        };
         // A call that was printed while it was in progress is printed again, at the time of its
         // end.
         let is_end = self.remember(record, depth);
-        let at_us = record.start_us + record.duration_us.filter(|_| is_end).unwrap_or(0);
+        let elapsed_us = if is_end { record.duration_us.unwrap_or(0) } else { 0 };
+        let at_us = record.start_us + elapsed_us;
+
         let timestamp = rfc3339(Time(at_us / 1_000));
         let time = timestamp.split_once('T').map_or("", |(_, time)| time.trim_end_matches('Z'));
         let node = record.node.as_deref().unwrap_or_default();
         let thread = record.thread_id.map(|id| id.to_string()).unwrap_or_default();
         let took = record.duration_us.map(format_duration).unwrap_or_default();
+
         let result = match record.result.as_deref() {
             None if record.is_in_progress() => " ...".to_owned(),
             None | Some("") => String::new(),
@@ -134,7 +143,8 @@ impl Formatter {
         };
         let resumed = if is_end { "... " } else { "" };
         let times = if count > 1 { format!(" ({count} times)") } else { String::new() };
-        let (indent, title) = ("  ".repeat(depth), record.title());
+        let indent = "  ".repeat(depth);
+        let title = record.title();
         format!("{time} {node:<6} {thread:<7} {took:>9}  {indent}{resumed}{title}{result}{times}\n")
     }
 

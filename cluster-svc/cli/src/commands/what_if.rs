@@ -16,10 +16,12 @@ pub(crate) fn run(common: &Common, options: &WhatIf, out: &mut dyn Write) -> Res
     if let Some(path) = &options.check {
         return crate::query_cluster(common, async |session| check(session, path).await);
     }
+
     let (file, lines) = loader::split_file(&options.lines);
     let source = loader::source(&loader::load(common, file, &options.examined)?, file)?;
     let question = Question { setup: Vec::new(), lines, runs: options.runs };
     let answer = forecast::forecast_source(&source, &question).map_err(into_usage_error)?;
+
     let text = if common.json {
         format!("{:#}\n", serde_json::to_value(&answer)?)
     } else {
@@ -34,6 +36,7 @@ fn forecast_text(answer: &Forecast) -> String {
     };
     let actions: Vec<String> = answer.lines.iter().map(describe).collect();
     let mut text = format!("If you {}: {}.\n", actions.join(", "), answer.summary);
+
     let groups = answer.groups.iter().map(|group| group.text.clone());
     let unaffected = (!answer.unaffected.is_empty())
         .then(|| format!("Not interrupted: {}.", answer.unaffected.join(", ")));
@@ -51,8 +54,9 @@ async fn check(session: &Session, path: &Path) -> Result<()> {
             path.display()
         ))
     })?;
-    let (history, now) =
-        (session.client.history().await?, session.client.simulation_state().await?.conditions);
+
+    let history = session.client.history().await?;
+    let now = session.client.simulation_state().await?.conditions;
     let Some(verdict) = forecast::verdict(&answer, &history, None, &now) else {
         let question = answer.lines.join(", ");
         return Err(anyhow!(match answer.cause {
@@ -64,6 +68,7 @@ async fn check(session: &Session, path: &Path) -> Result<()> {
             ),
         }));
     };
+
     session.print(&verdict, || {
         let said: Vec<String> = answer.groups.iter().map(|group| group.text.clone()).collect();
         let sections =
@@ -74,6 +79,7 @@ async fn check(session: &Session, path: &Path) -> Result<()> {
             sections.map(|(heading, lines)| section(heading, lines)).concat()
         )
     })?;
+
     match verdict.kind {
         VerdictKind::Held => Ok(()),
         VerdictKind::TimingDiffered => Err(anyhow!("the downtime was outside the forecast range")),

@@ -60,6 +60,7 @@ pub(crate) fn run(options: &BuildDll, is_json: bool, out: &mut dyn Write) -> Res
             folder.display()
         )));
     }
+
     let metadata = cargo(&folder, &["metadata", "--no-deps", "--format-version", "1"])?;
     let metadata: Metadata =
         serde_json::from_str(&metadata.context("cargo cannot read the project")?)?;
@@ -78,6 +79,7 @@ pub(crate) fn run(options: &BuildDll, is_json: bool, out: &mut dyn Write) -> Res
             manifest.display()
         );
     };
+
     let script = version_script(package, &format!("{}.dll", library.name.replace('-', "_")))?;
     let object = compile_resource(&script, &metadata.target_directory.join(TARGET))?;
 
@@ -89,6 +91,7 @@ pub(crate) fn run(options: &BuildDll, is_json: bool, out: &mut dyn Write) -> Res
     )?;
     let messages =
         messages.with_context(|| format!("cargo could not build the DLL; {PREREQUISITES}"))?;
+
     let artifacts = messages.lines().filter_map(|line| serde_json::from_str::<Artifact>(line).ok());
     let mut files = artifacts
         .filter(|artifact| artifact.manifest_path == manifest)
@@ -96,6 +99,7 @@ pub(crate) fn run(options: &BuildDll, is_json: bool, out: &mut dyn Write) -> Res
     let file = files
         .find(|file| file.extension().is_some_and(|extension| extension == "dll"))
         .context("cargo did not produce a DLL")?;
+
     let output = match is_json {
         true => json!({ "File": file, "Version": package.version }).to_string(),
         false => file.display().to_string(),
@@ -117,10 +121,12 @@ fn compile_resource(script: &str, folder: &Path) -> Result<PathBuf> {
     let mut hasher = DefaultHasher::new();
     script.hash(&mut hasher);
     let name = format!("version-{:016x}", hasher.finish());
-    let (source, object) = (format!("{name}.rc"), format!("{name}.o"));
+    let source = format!("{name}.rc");
+    let object = format!("{name}.o");
     std::fs::create_dir_all(folder)
         .and_then(|()| std::fs::write(folder.join(&source), script))
         .with_path(folder)?;
+
     // Relative names, because windres passes them through a shell.
     let status = Command::new(WINDRES)
         .args(["--codepage=65001", &source, &object])
@@ -144,6 +150,7 @@ fn version_script(package: &Package, file_name: &str) -> Result<String> {
         "the version {numbers} is not valid for a DLL; each component must be at most 65535"
     );
     let numbers = numbers.replace('.', ",");
+
     // VS_FF_PRERELEASE.
     let flags = if suffix.starts_with('-') { 2 } else { 0 };
     let company =
@@ -157,6 +164,7 @@ fn version_script(package: &Package, file_name: &str) -> Result<String> {
         ("ProductName", &package.name),
         ("ProductVersion", &package.version),
     ];
+
     let quote =
         |text: &str| text.replace('\\', "\\\\").replace('"', "\"\"").replace(char::is_control, " ");
     let values = values.iter().filter(|(_, text)| !text.is_empty());

@@ -29,8 +29,9 @@ fn table(findings: &[FindingView]) -> String {
         let location =
             finding.entry_point.clone().unwrap_or_else(|| format!("({})", finding.thread));
         let resource = finding.resource.clone().unwrap_or_else(|| finding.resource_type.clone());
-        let (kind, node, dll) =
-            (finding.kind.clone(), finding.node.clone(), finding.dll_name.clone());
+        let kind = finding.kind.clone();
+        let node = finding.node.clone();
+        let dll = finding.dll_name.clone();
         [
             finding.count.to_string(),
             kind,
@@ -59,6 +60,7 @@ pub(crate) async fn guard(session: &Session, options: &GuardArgs) -> Result<()> 
             format!("CallGuard of '{name}' is {}.\n", mode.as_str())
         });
     };
+
     let value = RegistryValue::new(
         CALL_GUARD_VALUE,
         &wolfden_api::registry::Value::sz(mode.to_mode().as_str()),
@@ -74,6 +76,7 @@ pub(crate) async fn verifier(session: &Session, options: &VerifierArgs) -> Resul
             "'{name}' is part of Wolfden; the verifier checks only types that have a library"
         )));
     }
+
     let path = normalize_key_path(&format!("ResourceTypes\\{name}"));
     let Some(state) = &options.state else {
         let key = session.client.registry_key(&path).await?;
@@ -84,6 +87,7 @@ pub(crate) async fn verifier(session: &Session, options: &VerifierArgs) -> Resul
             format!("The verifier is {} for '{name}'.\n", if is_on { "on" } else { "off" })
         });
     };
+
     let value = RegistryValue::new(
         VERIFIER_VALUE,
         &wolfden_api::registry::Value::dword((state == "on").into()),

@@ -38,6 +38,7 @@ pub(crate) fn run(options: &Inspect, is_json: bool, out: &mut dyn Write) -> Resu
         out.write_all(report.as_bytes()).map_err(output_closed)?;
         return Ok(if is_usable { EXIT_USABLE } else { EXIT_UNUSABLE });
     }
+
     let bytes = std::fs::read(&path).with_path(&options.file)?;
     let library = super::library_info::parse_library(&path, &bytes).with_path(&options.file)?;
     let dll_name = path.to_str().context("its path is not valid UTF-8").with_path(&options.file)?;
@@ -50,6 +51,7 @@ pub(crate) fn run(options: &Inspect, is_json: bool, out: &mut dyn Write) -> Resu
         (false, false) => None,
     };
     let problems = problems(&library, inspection.as_ref());
+
     let text = if is_json {
         let report = to_json(dll_name, &library, inspection.as_ref(), &problems);
         format!("{}\n", serde_json::to_string_pretty(&report).unwrap_or_default())
@@ -72,11 +74,14 @@ fn inspect_in_monitor(
             .into_iter()
             .filter(|text| !options.types.contains(text)),
     );
+
     let dir = ScratchDir::for_programs("wolfden-dll-inspect-").context("cannot create a folder")?;
-    let wine = is_windows_dll(dll_name).then(|| StandaloneSession::start(dll_name)).transpose()?;
+    let wine =
+        if is_windows_dll(dll_name) { Some(StandaloneSession::start(dll_name)?) } else { None };
     let preload = wolfden_dll_test::sanitizer_runtime(Path::new(dll_name))?;
     // Must outlive the monitor: dropping it ends the Wine session.
     let hosting = Hosting { wine: wine.map(Arc::new), preload };
+
     let mut harness = Harness::start(dir.path(), &hosting)?;
     let inspection = harness.inspect(dll_name, &names);
     harness.kill();
@@ -111,16 +116,14 @@ fn problems(library: &LibraryInfo, inspection: Option<&Result<LibraryInspection>
             "it exports neither Startup nor StartupEx, so it is not a resource library".into(),
         );
     }
-    problems.extend(
-        library
-            .missing_libraries
-            .iter()
-            .map(|name| format!("it needs {name}, which was not found")),
-    );
+    for name in &library.missing_libraries {
+        problems.push(format!("it needs {name}, which was not found"));
+    }
     let missing = &library.missing_imports;
     if !missing.is_empty() {
         problems.push(format!("unresolved imports: {}", missing.join(", ")));
     }
+
     match inspection {
         None => {}
         Some(Err(error)) => problems.push(error_text(error)),
@@ -133,12 +136,9 @@ fn problems(library: &LibraryInfo, inspection: Option<&Result<LibraryInspection>
                 );
             }
             for resource_type in &inspected.types {
-                problems.extend(
-                    resource_type
-                        .table_fault
-                        .iter()
-                        .map(|fault| format!("type '{}': {fault}", resource_type.name)),
-                );
+                if let Some(fault) = &resource_type.table_fault {
+                    problems.push(format!("type '{}': {fault}", resource_type.name));
+                }
             }
         }
     }
@@ -151,13 +151,24 @@ fn to_json(
     inspection: Option<&Result<LibraryInspection>>,
     problems: &[String],
 ) -> Value {
-    let negotiated = |n: &VersionNegotiation| json!({ "Min": n.min, "Max": n.max, "Code": n.code, "Version": n.version, "TableSize": n.table_bytes });
+    let negotiated = |n: &VersionNegotiation| {
+        json!({
+            "Min": n.min,
+            "Max": n.max,
+            "Code": n.code,
+            "Version": n.version,
+            "TableSize": n.table_bytes
+        })
+    };
     let type_json = |t: &InspectedType| {
         json!({
-            "Name": t.name, "QuorumCapable": t.is_quorum_capable, "TableFault": t.table_fault,
+            "Name": t.name,
+            "QuorumCapable": t.is_quorum_capable,
+            "TableFault": t.table_fault,
             "Versions": t.negotiated.iter().map(negotiated).collect::<Vec<_>>(),
         })
     };
+
     let inspected = inspection.and_then(|inspection| inspection.as_ref().ok());
     json!({
         "File": dll_name,
@@ -171,7 +182,8 @@ fn to_json(
         "ClusterFunctions": library.cluster_functions,
         "Loaded": inspected.is_some(),
         "AcceptsAnyName": inspected.is_some_and(|entry| entry.accepts_any_name),
-        "Types": inspected.map_or_else(Vec::new, |entry| entry.types.iter().map(type_json).collect::<Vec<_>>()),
+        "Types": inspected
+            .map_or_else(Vec::new, |entry| entry.types.iter().map(type_json).collect::<Vec<_>>()),
         "Problems": problems,
     })
 }
@@ -193,6 +205,7 @@ fn to_text(
         text.push_str(&format!("When used : {}\n", list(&names)));
     }
     text.push_str(&format!("Cluster   : {}\n", list(&library.cluster_functions)));
+
     match inspection {
         None => text.push_str("Loaded    : no, the library was built for another platform\n"),
         Some(Err(_)) => text.push_str("Loaded    : no\n"),
@@ -222,14 +235,17 @@ fn to_text(
             }
         }
     }
-    warnings(inspection)
-        .iter()
-        .for_each(|warning| text.push_str(&format!("Warning   : {warning}\n")));
+
+    for warning in warnings(inspection) {
+        text.push_str(&format!("Warning   : {warning}\n"));
+    }
     match problems {
         [] => text.push_str("The library can be used.\n"),
         _ => {
             text.push_str("The library cannot be used:\n");
-            problems.iter().for_each(|problem| text.push_str(&format!("- {problem}\n")));
+            for problem in problems {
+                text.push_str(&format!("- {problem}\n"));
+            }
         }
     }
     text

@@ -1,5 +1,5 @@
-//! `cluster dll inspect` of a Generic Script for Windows: what it uses, and which of that a new
-//! node lacks.
+//! `cluster dll inspect` of a Generic Script for Windows: the features that the script uses, and
+//! which of them a new node lacks.
 
 use std::path::Path;
 
@@ -8,8 +8,8 @@ use clusres::{Availability, ScriptInspection, ScriptUse};
 use serde_json::{Value, json};
 use wolfden_node::wine::standalone_session::StandaloneSession;
 
-/// Inspects a script in a Wine session of its own. Returns the report, and whether nothing speaks
-/// against the script.
+/// Inspects a script in a separate Wine session. Returns the report, and whether the script is
+/// usable.
 ///
 /// # Errors
 /// When Wine or the script host cannot be run.
@@ -28,6 +28,7 @@ pub(super) fn report(script: &Path, is_json: bool) -> Result<(String, bool)> {
                 String::from_utf8_lossy(&output.stderr).trim()
             )
         })?;
+
     let lacking = inspection.uses.iter().filter(|used| is_lacking(used));
     let problems: Vec<String> =
         inspection.faults.iter().cloned().chain(lacking.map(describe)).collect();
@@ -64,7 +65,12 @@ fn describe(used: &ScriptUse) -> String {
 }
 
 fn to_json(used: &ScriptUse) -> Value {
-    json!({ "Line": used.line, "Kind": used.kind, "Name": used.name, "Availability": format!("{:?}", used.availability) })
+    json!({
+        "Line": used.line,
+        "Kind": used.kind,
+        "Name": used.name,
+        "Availability": format!("{:?}", used.availability)
+    })
 }
 
 fn to_text(script: &Path, inspection: &ScriptInspection, problems: &[String]) -> String {
@@ -80,6 +86,7 @@ fn to_text(script: &Path, inspection: &ScriptInspection, problems: &[String]) ->
             .map(|used| format!("  {}", describe(used))),
     );
     lines.extend(problems.iter().map(|problem| format!("problem: {problem}")));
+
     if problems.is_empty() {
         lines.push(
             "Wolfden supports everything that the script refers to. Dynamically built names are \

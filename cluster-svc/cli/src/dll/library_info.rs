@@ -73,6 +73,7 @@ fn parse_mach_o(bytes: &[u8]) -> Result<LibraryInfo> {
     let exports = file.exports().context("a damaged library")?;
     let imports = file.imports().context("a damaged library")?;
     let libraries: BTreeSet<String> = imports.iter().map(|import| text(import.library())).collect();
+
     Ok(LibraryInfo {
         format: format!("Mach-O, 64 bits, {:?}", file.architecture()),
         is_native: is_native(Format::MachO, file.architecture()),
@@ -107,9 +108,12 @@ fn parse_elf(path: &Path, bytes: &[u8]) -> Result<LibraryInfo> {
         libraries: libraries.clone(),
         ..LibraryInfo::default()
     };
+
     // Collect the exports of all transitive dependencies.
     let folder = path.parent().unwrap_or(Path::new("/"));
-    let (mut queue, mut visited, mut available) = (libraries, BTreeSet::new(), exports);
+    let mut queue = libraries;
+    let mut visited = BTreeSet::new();
+    let mut available = exports;
     // A monitor loads the cluster API for every library, linked with it or not.
     let preloaded = ["libclusapi.so", "libresutils.so"].map(str::to_owned);
     queue.extend(
@@ -117,10 +121,13 @@ fn parse_elf(path: &Path, bytes: &[u8]) -> Result<LibraryInfo> {
             .into_iter()
             .filter(|name| search_paths(folder, name).iter().any(|path| path.is_file())),
     );
-    while let Some(name) = queue.pop().filter(|_| visited.len() < MAX_LIBRARIES) {
+    while visited.len() < MAX_LIBRARIES
+        && let Some(name) = queue.pop()
+    {
         if !visited.insert(name.clone()) {
             continue;
         }
+
         let Some(bytes) = search_paths(folder, &name)
             .into_iter()
             .find_map(|candidate| std::fs::read(candidate).ok())
@@ -133,6 +140,7 @@ fn parse_elf(path: &Path, bytes: &[u8]) -> Result<LibraryInfo> {
             queue.extend(needed_libraries(&file));
         }
     }
+
     let imports = file.dynamic_symbols().filter(|s| s.is_undefined() && !s.is_weak());
     let imports: BTreeSet<String> = imports
         .filter_map(|s| s.name().ok())
@@ -160,15 +168,18 @@ fn elf_exports(file: &ElfFile64<'_, Endianness>) -> BTreeSet<String> {
 
 /// The `DT_NEEDED` entries of the dynamic section.
 fn needed_libraries(file: &ElfFile64<'_, Endianness>) -> Vec<String> {
-    let (endian, data, header) = (file.endian(), file.data(), file.elf_header());
+    let endian = file.endian();
+    let data = file.data();
+    let header = file.elf_header();
     let mut names = Vec::new();
     let Ok(sections) = header.sections(endian, data) else { return names };
     let Ok(Some((dynamic, link))) = sections.dynamic(endian, data) else { return names };
     let Ok(strings) = sections.strings(endian, data, link) else { return names };
+
     for entry in dynamic {
         use object::read::elf::Dyn;
         let is_library = entry.tag32(endian) == Some(object::elf::DT_NEEDED);
-        if let Some(Ok(name)) = is_library.then(|| entry.string(endian, strings)) {
+        if is_library && let Ok(name) = entry.string(endian, strings) {
             names.push(String::from_utf8_lossy(name).into_owned());
         }
     }
@@ -187,6 +198,7 @@ fn search_paths(folder: &Path, name: &str) -> Vec<PathBuf> {
     if let Some(paths) = std::env::var_os("LD_LIBRARY_PATH") {
         folders.extend(std::env::split_paths(&paths));
     }
+
     let triple = format!("{}-linux-gnu", std::env::consts::ARCH);
     for root in ["/lib", "/usr/lib", "/usr/local/lib", "/lib64", "/usr/lib64"] {
         folders.push(Path::new(root).join(&triple));
@@ -211,10 +223,13 @@ fn parse_pe(bytes: &[u8]) -> Result<LibraryInfo> {
             .collect(),
         ..LibraryInfo::default()
     };
-    let (mut libraries, mut functions, mut missing) =
-        (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
+
+    let mut libraries = BTreeSet::new();
+    let mut functions = BTreeSet::new();
+    let mut missing = BTreeSet::new();
     for import in file.imports().map_err(damaged)? {
-        let (dll, name) = (text(import.library()).to_lowercase(), text(import.name()));
+        let dll = text(import.library()).to_lowercase();
+        let name = text(import.name());
         if matches!(dll.as_str(), "clusapi.dll" | "resutils.dll") {
             if is_cluster_function(&name) {
                 functions.insert(name);
@@ -224,6 +239,7 @@ fn parse_pe(bytes: &[u8]) -> Result<LibraryInfo> {
         }
         libraries.insert(dll);
     }
+
     library.libraries = libraries.into_iter().collect();
     library.cluster_functions = functions.into_iter().collect();
     library.missing_imports = missing.into_iter().collect();
@@ -242,6 +258,7 @@ pub(super) fn find_strings(bytes: &[u8]) -> Vec<String> {
     let narrow = bytes.split(|byte| *byte == 0).filter(|text| NAME_CHARS.contains(&text.len()));
     let narrow: BTreeSet<&[u8]> =
         narrow.filter(|text| text.iter().all(|byte| (0x20..0x7F).contains(byte))).collect();
+
     // Skip compiler symbols and section names.
     let narrow =
         narrow.into_iter().filter(|text| !text.starts_with(b"_") && !text.starts_with(b"."));

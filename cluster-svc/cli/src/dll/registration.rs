@@ -1,7 +1,7 @@
-//! What `cluster restype register` can tell about a library without loading it.
+//! The checks that `cluster restype register` makes without loading the library.
 //!
-//! The cluster itself refuses only a file that is no library: another may be installed later, and
-//! only on some nodes.
+//! The cluster itself refuses only a file that is not a library. A missing library may be installed
+//! later, and only on some nodes.
 
 use std::path::Path;
 
@@ -19,7 +19,7 @@ pub(crate) fn resolve(dll_name: String) -> String {
     file.and_then(|full| full.into_os_string().into_string().ok()).unwrap_or(dll_name)
 }
 
-/// Checks the file if `dll_name` is a path on this computer. Returns a warning if there is none.
+/// Checks the file if `dll_name` is an absolute path. Returns a warning if the file does not exist.
 ///
 /// # Errors
 /// If the file is there, and is a library without resource types.
@@ -34,8 +34,9 @@ pub(crate) fn check(dll_name: &str) -> Result<Option<String>> {
              lacks it"
         )));
     }
+
     // What cannot be read here is left to the cluster and to the loaders of its nodes.
-    let bytes = path.is_file().then(|| std::fs::read(path).ok()).flatten();
+    let bytes = if path.is_file() { std::fs::read(path).ok() } else { None };
     let library = bytes.and_then(|bytes| parse_library(path, &bytes).ok());
     if library
         .is_some_and(|library| !library.exports.iter().any(|name| name.starts_with("Startup")))

@@ -31,6 +31,7 @@ pub(crate) fn colour_states(text: &str) -> String {
         } else if line.trim().is_empty() {
             column = None;
         }
+
         let start = if is_header || is_separator(line) {
             None
         } else {

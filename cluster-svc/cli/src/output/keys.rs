@@ -20,12 +20,17 @@ impl Keyboard {
     /// `None` unless standard input is a terminal that has this process in its foreground.
     pub(crate) fn open() -> Option<Keyboard> {
         let is_in_foreground = tcgetpgrp(stdin()).ok()? == rustix::process::getpgrp();
-        let saved = tcgetattr(stdin()).ok().filter(|_| is_in_foreground)?;
+        if !is_in_foreground {
+            return None;
+        }
+
+        let saved = tcgetattr(stdin()).ok()?;
         let mut modes = saved.clone();
         modes.local_modes.remove(LocalModes::ICANON | LocalModes::ECHO);
         modes.special_codes[SpecialCodeIndex::VMIN] = 1;
         modes.special_codes[SpecialCodeIndex::VTIME] = 0;
         tcsetattr(stdin(), OptionalActions::Now, &modes).ok()?;
+
         let (sender, keys) = mpsc::channel(MAX_PENDING_KEYS);
         // The read cannot be cancelled, so the thread ends with the process.
         std::thread::spawn(move || {

@@ -49,6 +49,7 @@ fn run_files(options: &Run, is_json: bool, out: &mut dyn Write) -> Result<u8> {
     for file in &options.files {
         refuse_overwriting_input(file, &[&options.junit, &options.html])?;
     }
+
     let mut results = Vec::new();
     let mut is_interrupted = false;
     for file in &options.files {
@@ -63,10 +64,9 @@ fn run_files(options: &Run, is_json: bool, out: &mut dyn Write) -> Result<u8> {
                 (result, kept_dir)
             }
         };
-        write_text(
-            out,
-            &if is_json { scenarios::json(&result) } else { scenarios::text(&result) },
-        )?;
+
+        let text = if is_json { scenarios::json(&result) } else { scenarios::text(&result) };
+        write_text(out, &text)?;
         if options.log && !is_json {
             write_text(
                 out,
@@ -78,6 +78,7 @@ fn run_files(options: &Run, is_json: bool, out: &mut dyn Write) -> Result<u8> {
         }
         results.push(result);
     }
+
     let verdicts: Vec<Verdict> = results.iter().map(|p| p.report.verdict).collect();
     if !is_json && results.len() > 1 {
         write_text(out, &scenarios::summary(&verdicts))?;
@@ -107,6 +108,7 @@ fn run_file_real(file: &Path, keep: bool) -> Result<(ScenarioRun, Option<PathBuf
         updated: false,
         runner: RunnerKind::Real,
     };
+
     let text = match read_scenario(file) {
         Ok(text) => text,
         Err(failure) => {
@@ -117,15 +119,17 @@ fn run_file_real(file: &Path, keep: bool) -> Result<(ScenarioRun, Option<PathBuf
             ));
         }
     };
+
     let parsed = scenario::parse_file(&text);
     if parsed.as_ref().is_ok_and(scenario::script::Script::is_by_hand) {
-        // It needs monitors, but no lab.
+        // A script that arbitrates by hand needs monitors, but no lab.
         let report = scenario::run_with_loader(
             golden::split(&text).0,
             library::loader(file, library::load_real),
         );
         return Ok((make_result(text, report), None, false));
     }
+
     let script = parsed.and_then(|script| match unsupported_steps::find(&script) {
         refusals if refusals.is_empty() => Ok(script),
         refusals => Err(refusals),
@@ -134,6 +138,7 @@ fn run_file_real(file: &Path, keep: bool) -> Result<(ScenarioRun, Option<PathBuf
         Ok(script) => script,
         Err(failures) => return Ok((make_result(text, Report::unreadable(failures)), None, false)),
     };
+
     if let Some(path) = script.custom_witness_mut().and_then(|witness| witness.library.as_mut()) {
         *path = library::locate(file.parent().unwrap_or(file), path);
     }
@@ -143,6 +148,7 @@ fn run_file_real(file: &Path, keep: bool) -> Result<(ScenarioRun, Option<PathBuf
              `cargo build -p stand-in`"
         ))
     })?;
+
     let options = RealOptions { folder: std::env::temp_dir(), library, keep };
     match run_real(&script, &options) {
         Ok(outcome) => {
@@ -171,6 +177,7 @@ fn run_file(file: &Path, options: &Run) -> Result<ScenarioRun> {
             });
         }
     };
+
     let run = |text: &str| match options.html {
         Some(_) => scenario::run_with_history(text, Some(library::loader(file, library::load))),
         None => scenario::run_with_loader(text, library::loader(file, library::load)),
@@ -194,6 +201,7 @@ fn run_file(file: &Path, options: &Run) -> Result<ScenarioRun> {
             });
         }
     }
+
     let report = run(&text);
     Ok(ScenarioRun { file: name, text, report, updated: false, runner: RunnerKind::Simulated })
 }
@@ -209,13 +217,19 @@ fn check(files: &[PathBuf], is_json: bool, out: &mut dyn Write) -> Result<u8> {
             Err(failures) => ("UNREADABLE", failures, 0),
         };
         verdicts.push(if failures.is_empty() { Verdict::Passed } else { Verdict::Unreadable });
+
         if is_json {
             let failures: Vec<_> = failures
                 .iter()
                 .map(|f| serde_json::json!({ "Line": f.line, "Column": f.column, "Text": f.text }))
                 .collect();
             let verdict = label.to_lowercase();
-            let object = serde_json::json!({ "File": name, "Verdict": verdict, "Steps": step_count, "Failures": failures });
+            let object = serde_json::json!({
+                "File": name,
+                "Verdict": verdict,
+                "Steps": step_count,
+                "Failures": failures
+            });
             write_text(out, &format!("{object}\n"))?;
         } else {
             write_text(out, &format!("{label:<10} {name}\n{}", scenarios::failures(&failures)))?;
@@ -243,6 +257,7 @@ pub(crate) fn read_scenario(file: &Path) -> Result<String, Failure> {
             example.display()
         )));
     }
+
     let limit = u64::try_from(MAX_SCENARIO_BYTES).unwrap_or(u64::MAX).saturating_add(1);
     let mut bytes = Vec::new();
     File::open(file)
@@ -253,6 +268,7 @@ pub(crate) fn read_scenario(file: &Path) -> Result<String, Failure> {
             "a scenario file can have at most {MAX_SCENARIO_BYTES} bytes; this one has more"
         )));
     }
+
     String::from_utf8(bytes).map_err(|error| {
         let line = 1 + error
             .as_bytes()
@@ -271,6 +287,7 @@ fn replace_file(file: &Path, text: &str) -> Result<()> {
     let mut name = file.file_name().unwrap_or_default().to_owned();
     name.push(format!(".{}.new", std::process::id()));
     let temp_file = file.with_file_name(name);
+
     let written = fs::write(&temp_file, text)
         .and_then(|()| fs::set_permissions(&temp_file, fs::metadata(file)?.permissions()))
         .and_then(|()| fs::rename(&temp_file, file));

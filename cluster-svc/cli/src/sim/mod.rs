@@ -39,6 +39,7 @@ pub(super) fn run(
     if options.speed {
         return speed::run(options, is_json, out);
     }
+
     let first = options.seed.unwrap_or_else(random_seed);
     let Some(last) = first.checked_add(options.runs - 1) else {
         let available = u64::MAX - first + 1;
@@ -46,14 +47,18 @@ pub(super) fn run(
             "after seed {first} there are only {available} seeds; use a smaller --seed"
         )));
     };
+
     let mut bar = Progress::new(options.runs, "storms");
-    let (mut failed, mut node_ms, mut cpu_spent) = (0_u64, 0_u64, Duration::ZERO);
+    let mut failed = 0_u64;
+    let mut node_ms = 0_u64;
+    let mut cpu_spent = Duration::ZERO;
     for seed in first..=last {
         let settings = Settings::new(seed, options.kind);
-        // Of many storms, only one that fails is described.
+        // With several storms, the settings are printed only for those that fail.
         if !is_json && options.runs == 1 {
             bar.suspend(|| write_text(out, &storms::settings_text(&settings)))?;
         }
+
         let before = cpu_time();
         let (outcome, trace) = if options.check_history {
             let (run, _) = history_check::run_storm(settings, options.trace);
@@ -64,8 +69,10 @@ pub(super) fn run(
         if outcome.violation.is_none() {
             cpu_spent += cpu_time().saturating_sub(before);
             node_ms = node_ms.saturating_add(storms::node_ms(&outcome));
+        } else {
+            failed += 1;
         }
-        failed += u64::from(outcome.violation.is_some());
+
         let output = match is_json {
             true => storms::json(&outcome, trace.as_deref()),
             false if options.runs > 1 && outcome.violation.is_some() => {
@@ -79,6 +86,7 @@ pub(super) fn run(
         bar.increment();
     }
     bar.finish();
+
     if !is_json {
         let count = options.runs;
         write_text(

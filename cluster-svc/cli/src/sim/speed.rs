@@ -23,6 +23,7 @@ pub(super) fn run(options: &Sim, is_json: bool, out: &mut dyn Write) -> Result<u
     let node_seconds =
         std::time::Duration::from_secs(benchmark::NODES * BUSY_SECONDS).as_secs_f64();
     let rate = node_seconds / cpu_seconds;
+
     let text = match is_json {
         true => format!(
             "{}\n",

@@ -1,7 +1,7 @@
 //! `cluster study`: the threads and files of a study.
 //!
 //! Rows are written in the order of their runs as soon as they exist, so files and output do not
-//! depend on the threads, and a study that is ended keeps what it has finished.
+//! depend on the threads, and an interrupted study keeps its finished runs.
 
 mod row_files;
 mod workers;
@@ -29,7 +29,7 @@ use crate::loader;
 use crate::output::write_text;
 use crate::sim::{EXIT_FAILED, Progress, cpu_time};
 
-/// Exit code after SIGINT or SIGTERM; a shell's for the former.
+/// Exit code after SIGINT or SIGTERM. Shells use the same code for SIGINT.
 const EXIT_INTERRUPTED: u8 = 130;
 /// The most runs of one process, which keeps their rows in memory.
 const MAX_ROWS: u64 = 2_000_000;
@@ -91,16 +91,21 @@ fn heartbeats(common: &Common, arguments: &Heartbeats, out: &mut dyn Write) -> R
     let options = &arguments.options;
     let file = arguments.file.as_deref();
     check_input(file, options)?;
+
     let values = options
         .vary
         .iter()
         .flat_map(|parameter| &parameter.values)
         .map(|value| value.parse::<u32>());
-    let (Ok(values), 0 | 1) = (values.collect::<Result<Vec<_>, _>>(), options.vary.len()) else {
-        return Err(usage_error(
-            "vary either the threshold or the delay, as in --vary SameSubnetThreshold=10,20,40",
-        ));
+    let values = match values.collect::<Result<Vec<_>, _>>() {
+        Ok(values) if options.vary.len() <= 1 => values,
+        _ => {
+            return Err(usage_error(
+                "vary either the threshold or the delay, as in --vary SameSubnetThreshold=10,20,40",
+            ));
+        }
     };
+
     let seconds = |span: Millis| span.0 as f64 / 1_000.0;
     let plan = heartbeats::Plan {
         property: options.vary.first().map(|parameter| parameter.name.clone()),
@@ -113,6 +118,7 @@ fn heartbeats(common: &Common, arguments: &Heartbeats, out: &mut dyn Write) -> R
         runs: Some(options.runs),
         first_seed: Some(options.seed),
     };
+
     let cluster = loader::load(common, file, &options.examined)?;
     let (study, design) =
         Study::of_heartbeats(&plan, loader::source(&cluster, file)?).map_err(name_option)?;
@@ -131,6 +137,7 @@ fn heartbeats(common: &Common, arguments: &Heartbeats, out: &mut dyn Write) -> R
     command.extend(["--subject".to_owned(), design.subject.clone()]);
     command.extend(["--dropouts-per-day".to_owned(), design.dropouts_per_day.to_string()]);
     command.extend(["--dropout-length".to_owned(), format!("{:.3}s", design.mean_dropout_s)]);
+
     let describe = |summary: &Summary, is_json: bool| {
         if summary.runs < summary.total {
             return summary_text(summary, is_json);
@@ -191,18 +198,23 @@ fn merge(options: &Merge, is_json: bool, out: &mut dyn Write) -> Result<u8> {
             by_run.insert(row.run, row);
         }
     }
+
     let rows: Vec<Row> = by_run.into_values().collect();
     if rows.is_empty() {
         return Err(usage_error(
             "these files have no rows; specify files written with --csv or --jsonl",
         ));
     }
+
     let groups = rows.iter().flat_map(|row| &row.groups).map(|group| group.name.clone()).collect();
     let mut files = ResultFiles::create(&options.outputs, groups)?;
-    rows.iter().try_for_each(|row| files.write_row(row))?;
+    for row in &rows {
+        files.write_row(row)?;
+    }
     let summary = Summary::new(&rows);
     files.write_reports(&summary)?;
     write_text(out, &summary_text(&summary, is_json)?)?;
+
     let is_complete = rows.len() as u64 == rows[0].total;
     Ok(if is_complete { exit_code(&rows) } else { EXIT_FAILED })
 }
@@ -228,6 +240,7 @@ fn replay_command(command: &[String], examined: &Examined, row: &Row) -> Result<
             _ => add("vary", format!("{name}={value}")),
         }
     }
+
     if let Some(site) = &examined.witness_site {
         add("witness-site", site.clone());
     }
@@ -240,11 +253,12 @@ fn replay_command(command: &[String], examined: &Examined, row: &Row) -> Result<
     if examined.no_dynamic {
         words.push("--no-dynamic".to_owned());
     }
+
     let words = shlex::try_join(words.iter().map(String::as_str))?;
     Ok(format!("cluster study {words} --seed {} --runs 1 --log", row.seed))
 }
 
-/// Makes the runs, writes the files, and prints what `describe` makes of their summary.
+/// Runs the shard, writes the result files, and prints the summary as formatted by `describe`.
 fn run_shard(
     study: Study,
     command: &[String],
@@ -258,8 +272,12 @@ fn run_shard(
     let cores = || std::thread::available_parallelism().map_or(1, NonZero::get) as u64;
     let threads = options.threads.unwrap_or_else(cores).min(count);
     check_size(&study, count, threads, options.max_hours)?;
+
     let mut files = ResultFiles::create(&options.outputs, study.groups())?;
-    study.caveats().iter().for_each(|caveat| eprintln!("note: {caveat}"));
+    for caveat in study.caveats().iter() {
+        eprintln!("note: {caveat}");
+    }
+
     let mut workers = Workers::start(Arc::new(study), options.shard, threads)?;
     let mut bar = Progress::new(count, "runs");
     let mut rows = Vec::new();
@@ -273,6 +291,7 @@ fn run_shard(
         bar.increment();
     }
     bar.finish();
+
     if rows.is_empty() && workers.is_interrupted() {
         return Ok(EXIT_INTERRUPTED);
     }
@@ -282,6 +301,7 @@ fn run_shard(
     if workers.is_interrupted() {
         return Ok(EXIT_INTERRUPTED);
     }
+
     if (rows.len() as u64) < count {
         bail!(
             "the simulator panicked in a run, which is a bug in Wolfden; completed rows were kept"
@@ -302,6 +322,7 @@ fn check_size(study: &Study, count: u64, threads: u64, max_hours: u64) -> Result
             study.total()
         )));
     }
+
     let before = cpu_time();
     let factor = study.trial();
     let run_s = cpu_time().saturating_sub(before).as_secs_f64() * factor;
@@ -319,6 +340,7 @@ fn check_size(study: &Study, count: u64, threads: u64, max_hours: u64) -> Result
             (hours * 2.0).ceil()
         )));
     }
+
     if count > MAX_ROWS {
         return Err(usage_error(format!(
             "{count} runs exceed the limit of {MAX_ROWS} per process; use --shard"

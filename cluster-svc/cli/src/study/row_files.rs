@@ -53,7 +53,8 @@ impl ResultFiles {
     pub(super) fn write_row(&mut self, row: &Row) -> Result<()> {
         if let Some((path, writer)) = &mut self.csv {
             let columns = to_columns(row, &self.groups);
-            if !std::mem::replace(&mut self.has_header, true) {
+            if !self.has_header {
+                self.has_header = true;
                 writer.write_record(columns.iter().map(|(name, _)| name)).with_path(path)?;
             }
             writer.write_record(columns.iter().map(|(_, value)| value)).with_path(path)?;
@@ -106,6 +107,7 @@ fn to_columns(row: &Row, groups: &VecSet<String>) -> Vec<(String, String)> {
     fn column(name: &str, value: Option<impl ToString>) -> (String, String) {
         (name.to_owned(), value.map(|value| value.to_string()).unwrap_or_default())
     }
+
     let mut columns = vec![
         column("study", Some(&row.study)),
         column("run", Some(row.run)),
@@ -141,6 +143,7 @@ fn from_columns(columns: &[(&str, &str)]) -> Result<Row> {
         .filter(|index| *index >= LEADING_COLUMNS);
     let (front, results) = columns.split_at(seed.context("there is no column 'seed'")?);
     let (leading, parameters) = front.split_at(LEADING_COLUMNS);
+
     let mut groups = Vec::new();
     for name in results.iter().filter_map(|(name, _)| name.strip_prefix(OUTAGE_PREFIX)) {
         if let Some(outage_ms) = optional(results, &format!("{OUTAGE_PREFIX}{name}"))? {
@@ -148,6 +151,7 @@ fn from_columns(columns: &[(&str, &str)]) -> Result<Row> {
             groups.push(GroupResult { name: name.to_owned(), outage_ms, down_at_end });
         }
     }
+
     let setting = |(name, value): &(&str, &str)| Setting {
         name: (*name).to_owned(),
         value: (*value).to_owned(),

@@ -12,14 +12,14 @@ use wolfden_analysis::study::{Row, Study};
 
 use crate::args::Shard;
 
-/// How many results may wait for the caller before the threads do.
+/// How many results can be queued for the caller before the threads block.
 const QUEUE_LENGTH: usize = 256;
 
 /// A run's row and log.
 type RunResult = (Row, Vec<String>);
 
 /// Threads that work through a shard. They are not joined, so that a signal need not wait for a
-/// long run; each ends when it finds no more work or nobody to take its result.
+/// long run; each exits when no work is left or the result channel is closed.
 pub(super) struct Workers {
     runtime: Runtime,
     signals: [Signal; 2],
@@ -40,11 +40,14 @@ impl Workers {
             let install = |kind| signal(kind).context("cannot install signal handlers");
             [install(SignalKind::interrupt())?, install(SignalKind::terminate())?]
         };
+
         let (sender, results) = mpsc::channel(QUEUE_LENGTH);
         let std::ops::Range { start, end } = shard.runs(study.total());
         let next = Arc::new(AtomicU64::new(0));
         for _ in 0..threads {
-            let (study, next, sender) = (Arc::clone(&study), Arc::clone(&next), sender.clone());
+            let study = Arc::clone(&study);
+            let next = Arc::clone(&next);
+            let sender = sender.clone();
             let work = move || {
                 loop {
                     let position = next.fetch_add(1, Ordering::Relaxed);
@@ -59,6 +62,7 @@ impl Workers {
                 .spawn(work)
                 .context("cannot start a thread; use fewer --threads")?;
         }
+
         Ok(Workers {
             runtime,
             signals,

@@ -528,7 +528,7 @@ impl Client {
         self.call(Method::POST, &["lab", "disks"])
     }
 
-    /// Responds at once; the lab has ended when its process has.
+    /// Responds at once. The lab has stopped only when its process has exited.
     pub fn lab_end(&self, body: EndRequest) -> Call<LabView> {
         self.call(Method::POST, &["lab", "end"]).json(&body)
     }

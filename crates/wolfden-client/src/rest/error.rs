@@ -44,7 +44,10 @@ pub enum Error {
     NameNotUsableInUrl(String),
     #[error(
         "'{address}' is not a cluster address: {}. Use a URL such as http://127.0.0.1:7820.",
-        .cause.map_or("it must be an http or https address with a host".to_owned(), |cause| cause.to_string())
+        .cause.map_or(
+            "it must be an http or https address with a host".to_owned(),
+            |cause| cause.to_string()
+        )
     )]
     InvalidAddress {
         address: String,
@@ -105,6 +108,7 @@ impl NoResponse {
         if error.is_timeout() {
             return "the request timed out".to_owned();
         }
+
         let mut cause: &dyn std::error::Error = error;
         while let Some(inner) = cause.source() {
             cause = inner;

@@ -63,9 +63,10 @@ impl Client {
     pub fn new(address: &str, token: String) -> Result<Client, Error> {
         let base = parse_address(address)?;
         let is_loopback = crate::http::is_loopback(base.as_str());
+
         let http = reqwest::Client::builder().pool_idle_timeout(POOL_IDLE_TIMEOUT).no_proxy();
-        // On loopback only the TLS handshake takes time, and a busy node is waited for as it is for
-        // a response.
+        // On loopback only the TLS handshake can be slow, so a busy node gets the whole request
+        // timeout to complete it.
         let http = if is_loopback { http } else { http.connect_timeout(CONNECT_TIMEOUT) };
         let http = match tls::token_fingerprint(&token) {
             Some(authority) => http.use_preconfigured_tls(tls::client_config(authority)),
@@ -73,6 +74,7 @@ impl Client {
             None => http,
         };
         let http = http.build().map_err(Error::Setup)?;
+
         Ok(Client {
             base,
             token,
@@ -150,6 +152,7 @@ impl Client {
         if let Some(body) = body {
             request = request.body(body);
         }
+
         let response = request.send().await.map_err(|error| self.no_response(error))?;
         let status = response.status();
         Ok(RawResponse {
@@ -284,6 +287,7 @@ impl<T> Call<T> {
         {
             return Err(Error::NameNotUsableInUrl(name.clone()));
         }
+
         let mut url = self.client.base.clone();
         if tls::token_fingerprint(&self.client.token).is_some() {
             url.set_scheme("https").expect("it is http or https");
@@ -296,6 +300,7 @@ impl<T> Call<T> {
         if self.client.consistent_reads && self.method.is_safe() && !self.is_node_local() {
             url.query_pairs_mut().append_pair("consistent", "true");
         }
+
         let request =
             self.client.http.request(self.method.clone(), url).bearer_auth(&self.client.token);
         Ok(match &self.body {
@@ -313,6 +318,7 @@ impl<T> Call<T> {
         if status.is_success() {
             return Ok(response);
         }
+
         let text = response.text().await.map_err(|error| self.transport_error(error))?;
         Err(match serde_json::from_str(&text) {
             Ok(RefusalBody { error }) if error.outcome == Outcome::Unknown => {
@@ -368,6 +374,7 @@ impl<T: 'static> IntoFuture for Call<T> {
             {
                 callback();
             }
+
             let text = response.text().await.map_err(|error| self.transport_error(error))?;
             (self.decode)(text).map_err(|error| self.client.unexpected_response(error.into()))
         })

@@ -85,6 +85,7 @@ impl EventStream {
             if self.parser.buffer.len() > MAX_EVENT_BYTES {
                 return Err(self.client.unexpected_response(ResponseProblem::EventTooLong));
             }
+
             let Some(chunk) =
                 self.response.chunk().await.map_err(|error| self.client.no_response(error))?
             else {
@@ -125,6 +126,7 @@ impl Parser {
                 return event;
             }
         }
+
         // The last byte may be the first half of a terminator.
         self.searched = self.buffer.len().saturating_sub(1);
         None

@@ -75,6 +75,7 @@ impl StandaloneRegistry {
                 self.monitor.close_key(key).map_err(with_index)?;
                 continue;
             }
+
             if command.command == RegCommand::DELETE_ONE_KEY {
                 let full_path = format!("{base}\\{}", command.name);
                 let relative =
@@ -82,6 +83,7 @@ impl StandaloneRegistry {
                 self.monitor.delete_key(self.key, &relative).map_err(with_index)?;
                 continue;
             }
+
             let result = self.with_key(&path, |key| match command.command {
                 CLUSREG_SET_VALUE => {
                     let value =
@@ -110,10 +112,7 @@ impl StandaloneRegistry {
 
     /// The path relative to the monitor's key; `ERROR_FILE_NOT_FOUND` if it lies outside.
     fn relative_path(&self, path: &str) -> Result<String, u32> {
-        let rest = path
-            .get(self.path.len()..)
-            .filter(|_| path.starts_with(&self.path))
-            .ok_or(ERROR_FILE_NOT_FOUND)?;
+        let rest = path.strip_prefix(self.path.as_str()).ok_or(ERROR_FILE_NOT_FOUND)?;
         Ok(rest.trim_start_matches('\\').to_owned())
     }
 }

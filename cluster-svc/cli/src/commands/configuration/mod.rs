@@ -42,6 +42,7 @@ pub(crate) async fn export(session: &Session, options: &Export) -> Result<()> {
         Format::Json => "json",
     };
     let text = session.client.export_configuration(format).await?;
+
     match &options.file {
         Some(file) => {
             write_private_file(file, &text)?;
@@ -69,6 +70,7 @@ async fn apply_document(
         || session.client.apply_configuration(&text, ImportOptions { dry_run: is_dry_run, exact });
     let mut view = apply().await?;
     session.print(&view, || format_differences(&view))?;
+
     if is_dry_run && !view.problems.is_empty() {
         return Err(usage_error(
             "part of the configuration cannot be applied; nothing would be changed",
@@ -77,6 +79,7 @@ async fn apply_document(
     if is_dry_run || !has_deferred_steps(&view) {
         return Ok(());
     }
+
     let deadline =
         Instant::now() + Duration::from_secs(session.wait.unwrap_or(DEFAULT_WAIT_S).into());
     while has_deferred_steps(&view) {
@@ -91,6 +94,7 @@ async fn apply_document(
             );
             return Err(state_not_reached(win32::ERROR_IO_PENDING, message));
         }
+
         if let Some(quorum) = &view.quorum {
             try_set_quorum(session, quorum).await?;
         }
@@ -140,6 +144,7 @@ async fn try_set_quorum(session: &Session, quorum: &WantedQuorum) -> Result<()> 
             _ => return Ok(()),
         }
     }
+
     let body = SetQuorum {
         quorum_type: Some(quorum.quorum_type.clone()),
         quorum_resource: quorum.quorum_resource.clone(),
@@ -158,14 +163,18 @@ fn format_differences(view: &ConfigurationView) -> String {
             all => text.push_str(&format!("{sign} {object}\n    {}\n", all.join("\n    "))),
         }
     }
+
     let listed = [
         ("Later", &view.later),
         ("Left out", &view.left_out),
         ("Cannot be applied", &view.problems),
     ];
     for (label, rows) in listed {
-        rows.iter().for_each(|row| text.push_str(&format!("{label}: {row}\n")));
+        for row in rows {
+            text.push_str(&format!("{label}: {row}\n"));
+        }
     }
+
     let is_up_to_date =
         view.differences.is_empty() && view.problems.is_empty() && !has_deferred_steps(view);
     let summary = match (is_up_to_date, view.accepted) {
@@ -194,8 +203,10 @@ pub(crate) fn import_to_file(options: &Import, is_json: bool, out: &mut dyn Writ
     for file in &options.files {
         refuse_overwriting_input(file, &[&options.output, &options.history, &options.html])?;
     }
+
     let imported = read_sources(options)?;
     let mut text = format_findings(&imported.findings);
+
     if let Some(path) = &options.history {
         let line = |event: &import::Event| serde_json::to_string(event).unwrap_or_default() + "\n";
         write_private_file(path, &imported.history.iter().map(line).collect::<String>())?;
@@ -205,11 +216,13 @@ pub(crate) fn import_to_file(options: &Import, is_json: bool, out: &mut dyn Writ
             path.display()
         ));
     }
+
     if let Some(path) = &options.html {
         let no_events_error =
             || usage_error("none of the files contains events; add the cluster log");
         let history =
             serde_json::to_value(import::log_history(&imported).ok_or_else(no_events_error)?)?;
+
         let name = imported.document.cluster.name.as_deref().unwrap_or("this cluster");
         let title = format!("What happened on {name}");
         write_private_file(
@@ -223,19 +236,21 @@ pub(crate) fn import_to_file(options: &Import, is_json: bool, out: &mut dyn Writ
         )?;
         text.push_str(&format!("The timeline was written to {}.\n", path.display()));
     }
+
     if let Some(output) = &options.output {
         write_private_file(
             output,
             &imported.document.to_text(Format::from_file_name(&output.to_string_lossy())),
         )?;
-        let (groups, resources) =
-            (imported.document.groups.len(), imported.document.resources().count());
+        let groups = imported.document.groups.len();
+        let resources = imported.document.resources().count();
         text.push_str(&format!(
             "{} nodes, {groups} groups and {resources} resources were written to {}.\n",
             imported.document.nodes.len(),
             output.display()
         ));
     }
+
     if is_json {
         text = serde_json::to_string_pretty(&imported.findings).unwrap_or_default() + "\n";
     }
@@ -294,12 +309,13 @@ pub(crate) fn load_cluster_state(
     } else {
         let is_document =
             path.extension().is_some_and(|extension| extension == "toml" || extension == "json");
-        match is_document {
-            true => read_document(path)?,
-            false => return Ok(None),
+        if !is_document {
+            return Ok(None);
         }
+        read_document(path)?
     };
     document.cluster.windows = windows.or(document.cluster.windows);
+
     let problems_error = |all: Vec<wolfden_config::Problem>| {
         anyhow!(all.iter().map(ToString::to_string).collect::<Vec<_>>().join("; "))
     };

@@ -23,6 +23,7 @@ pub(super) async fn bring_online(session: &Session, account: StorageAccount) -> 
     let access_key = access_key_file.as_deref().map(read_key).transpose()?.or(access_key);
     let body = CloudWitness { account_name, access_key, endpoint, ..CloudWitness::default() };
     let accepted = session.client.put_cloud_witness(&body).wait(ONLINE_WAIT_S).await?;
+
     let resource =
         accepted.resource.context("the cloud witness was deleted during the operation")?;
     if resource.state != ResourceState::Online {
@@ -46,18 +47,21 @@ fn read_key(file: &Path) -> Result<String> {
     Ok(text.context("cannot read the file specified by --access-key-file")?.trim().to_owned())
 }
 
-/// Returns only with an error. Every change is durable when it is answered, so the server may be
-/// ended in any way.
+/// Returns only with an error. Every change is durable before it is acknowledged, so the server can
+/// be killed at any time.
 pub(crate) fn serve(dir: &Path, listen: SocketAddr, is_json: bool) -> Result<()> {
     wolfden_server::startup::init_tracing();
     wolfden_server::http::open_file_limit::raise_limit();
+
     let server =
         WitnessServer::open(dir).with_context(|| format!("{} cannot be used", dir.display()))?;
     let listener = TcpListener::bind(listen).with_context(|| {
         format!("cannot listen on {listen}; set --listen to a local address and a free port")
     })?;
-    let (url, key_file) = (format!("http://{}", listener.local_addr()?), dir.join(KEY_FILE));
+    let url = format!("http://{}", listener.local_addr()?);
+    let key_file = dir.join(KEY_FILE);
     let serving = server.spawn(listener)?;
+
     // The key itself is not printed, since the output of a service goes to a log.
     let text = match is_json {
         true => json!({ "Endpoint": url, "KeyFile": key_file.to_string_lossy() }).to_string(),
@@ -68,7 +72,7 @@ pub(crate) fn serve(dir: &Path, listen: SocketAddr, is_json: bool) -> Result<()>
             key_file.display()
         ),
     };
-    // It serves on if nobody reads.
+    // Keep serving even if standard output is closed.
     let _ = writeln!(std::io::stdout(), "{text}");
     Ok(serving
         .join()

@@ -22,6 +22,7 @@ pub(crate) async fn show(session: &Session) -> Result<()> {
     if session.json {
         return session.print(&quorum, String::new);
     }
+
     let cluster = session.client.cluster().await?;
     let witness = quorum.quorum_resource.clone().unwrap_or_default();
     let header = output::table(
@@ -50,6 +51,7 @@ fn voters_table(quorum: &QuorumView) -> String {
             v.why.clone().unwrap_or_default(),
         ]);
     }
+
     if let Some(w) = &quorum.witness {
         let dynamic = w.dynamic_weight.to_string();
         let location = match (&w.host_node, w.epoch) {
@@ -68,6 +70,7 @@ fn voters_table(quorum: &QuorumView) -> String {
             format!("{location}{reason}"),
         ]);
     }
+
     output::table(&["Voter", "NodeWeight", "DynamicWeight", "Vote", "State", ""], rows)
 }
 
@@ -77,6 +80,7 @@ pub(crate) async fn set(session: &Session, mut options: SetQuorum) -> Result<()>
     if options.cloud_witness {
         options.resource = Some(cloud_witness::bring_online(session, account).await?);
     }
+
     if let Some(share) =
         options.node_and_file_share_majority.as_deref().filter(|name| name.starts_with(['/', '\\']))
         && session.client.resource(share).await.is_err()
@@ -96,6 +100,7 @@ pub(crate) async fn set(session: &Session, mut options: SetQuorum) -> Result<()>
         session.client.patch_quorum(&body)
     };
     let accepted = call.wait(session.wait.unwrap_or(WITNESS_WAIT_S)).await?;
+
     if session.json {
         return session.print(&accepted, String::new);
     }
@@ -118,7 +123,9 @@ pub(crate) async fn explain(session: &Session) -> Result<()> {
             .find(|voter| voter.id == id.0)
             .map_or(id.to_string(), |voter| voter.node.clone())
     };
-    // Without quorum the node can only say what it knew last, which its own explanation does.
+
+    // Without quorum, only the last known state is available, and the node's own explanation
+    // describes it.
     let sentences = if quorum.quorate {
         explain_present(&votes, &up, is_witness_healthy, &name)
     } else {

@@ -34,6 +34,7 @@ pub(crate) async fn run(session: &Session, verb: Registry) -> Result<()> {
                 .map_err(|e| usage_error(format!("--type: {e}.")))?;
             let value = wolfden_view::values::parse_value(kind, &value)
                 .map_err(|e| usage_error(format!("'{name}': {e}.")))?;
+
             let values = vec![RegistryValue::new(&name, &value)];
             let path = normalize_key_path(&path);
             session.change(session.client.set_registry_values(&path, values)).await?;
@@ -47,13 +48,8 @@ pub(crate) async fn run(session: &Session, verb: Registry) -> Result<()> {
             Ok(())
         }
         Registry::Delete { path, name, tree } => {
-            session
-                .change(session.client.delete_from_registry(
-                    &normalize_key_path(&path),
-                    name.as_deref(),
-                    tree,
-                ))
-                .await
+            let path = normalize_key_path(&path);
+            session.change(session.client.delete_from_registry(&path, name.as_deref(), tree)).await
         }
         // An export with `--dir` is handled before cluster discovery.
         Registry::Export { path, output, dir: _ } => {
@@ -76,7 +72,10 @@ fn invalid_property_value(path: &str, name: &str, value: &Value) -> Option<Refus
         ["networks", _] => Kind::Network,
         _ => return None,
     };
-    properties::find(kind, name).filter(|property| !property.read_only)?;
+
+    if properties::find(kind, name)?.read_only {
+        return None;
+    }
     properties::check(kind, name, Some(value)).err()
 }
 
@@ -105,6 +104,7 @@ fn format_key(key: &KeyView) -> String {
     let rows = key.values.iter().map(|v| [name(v), v.kind.clone(), output::format_value(&v.value)]);
     let path = if key.path.is_empty() { "(root)" } else { &key.path };
     let mut text = format!("{path}, changed {}\n\n", key.last_write);
+
     if !key.values.is_empty() {
         text.push_str(&output::table(&["Name", "Type", "Value"], rows));
         text.push('\n');
@@ -134,6 +134,7 @@ pub(crate) fn export_from_dir(
         let message = format!("there is no key '{path}' in the cluster registry");
         return Err(state_not_reached(ERROR_FILE_NOT_FOUND, message));
     }
+
     let output = deliver_export(reg_text::export(&copy.hive, &path), file)?;
     let _ = writeln!(
         err,
@@ -175,6 +176,7 @@ pub(super) fn format_import(import: Option<&ImportView>, is_dry_run: bool) -> St
     let Some(ImportView { created, changed, left_out, rows }) = import else {
         return "Done.\n".to_owned();
     };
+
     let table = output::table(
         &["Outcome", "Object", "Detail"],
         rows.iter().map(|row| [row.outcome.clone(), row.object.clone(), row.detail.clone()]),
@@ -184,6 +186,7 @@ pub(super) fn format_import(import: Option<&ImportView>, is_dry_run: bool) -> St
         more => format!("... and {more} more.\n"),
     };
     let table = if rows.is_empty() { String::new() } else { format!("{table}{more}\n") };
+
     let counts = format!("{created} created, {changed} changed, {left_out} left out.");
     if is_dry_run {
         format!("{table}Nothing was changed. Planned changes: {counts}\n")

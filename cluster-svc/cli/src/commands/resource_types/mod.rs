@@ -29,6 +29,7 @@ pub(crate) async fn run(session: &Session, verb: Restype) -> Result<()> {
             if let Some(warning) = crate::dll::registration::check(&dll)? {
                 eprintln!("cluster: warning: {warning}");
             }
+
             let body = NewType {
                 dll_name: dll,
                 display_name: display,

@@ -35,6 +35,7 @@ pub(crate) fn link(
         };
         return writeln!(out, "{output}").map_err(output_closed);
     }
+
     let sdk_dir = link_to_sdk(project, &sdk_parent(|name| std::env::var_os(name))?)?;
     let link = project.join(sdk::LINK_NAME);
     let output = match is_json {
@@ -53,6 +54,7 @@ fn create(options: &NewType, sdk_parent: &Path, is_json: bool, out: &mut dyn Wri
             folder.display()
         );
     }
+
     let (language, test) = match options.language {
         LanguageArg::Rust => (Language::Rust, "cargo test"),
         LanguageArg::C => (Language::C, "make test"),
@@ -65,6 +67,7 @@ fn create(options: &NewType, sdk_parent: &Path, is_json: bool, out: &mut dyn Wri
         // safe to remove.
         let _ = fs::remove_dir_all(&folder);
     })?;
+
     let output = match is_json {
         true => json!({ "Folder": folder, "Name": names.display, "Test": test }).to_string(),
         false => format!(
@@ -81,9 +84,12 @@ fn create(options: &NewType, sdk_parent: &Path, is_json: bool, out: &mut dyn Wri
 fn sdk_parent(variable: impl Fn(&str) -> Option<OsString>) -> Result<PathBuf> {
     let path = |name| variable(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let data_dir = || path("XDG_DATA_HOME").or_else(|| Some(path("HOME")?.join(".local/share")));
-    let parent = path(SDK_DIR_VARIABLE).or_else(|| Some(data_dir()?.join("wolfden/sdk"))).ok_or_else(|| {
-        usage_error(format!("there is no home directory; set {SDK_DIR_VARIABLE} to a folder for Wolfden's crates"))
-    })?;
+    let Some(parent) = path(SDK_DIR_VARIABLE).or_else(|| Some(data_dir()?.join("wolfden/sdk")))
+    else {
+        return Err(usage_error(format!(
+            "there is no home directory; set {SDK_DIR_VARIABLE} to a folder for Wolfden's crates"
+        )));
+    };
     // A link with a relative target would be resolved from the project.
     std::path::absolute(&parent).with_path(&parent)
 }
@@ -101,6 +107,7 @@ fn link_to_sdk(project: &Path, sdk_parent: &Path) -> Result<PathBuf> {
             link.display()
         );
     }
+
     let sdk_dir = unpack_sdk(sdk_parent)?;
     std::os::unix::fs::symlink(&sdk_dir, &link).with_path(&link)?;
     Ok(sdk_dir)
@@ -117,11 +124,12 @@ fn copy_sdk(project: &Path) -> Result<PathBuf> {
     if copy.exists() && !copy.is_symlink() && !is_sdk {
         bail!("{} is not a copy of Wolfden's SDK; move or rename it first", copy.display());
     }
+
     let scratch = ScratchDir::new_in(project, ".wolfden-sdk-").with_path(project)?;
     let staging = scratch.path().join("sdk");
     write_files(&staging, &sdk::files())?;
     if copy.is_symlink() || copy.exists() {
-        // Of a link, this removes only the link.
+        // For a link, this removes only the link and not its target.
         fs::remove_dir_all(&copy).with_path(&copy)?;
     }
     fs::rename(&staging, &copy).with_path(&copy)?;
@@ -139,10 +147,12 @@ fn refuse_foreign_link(link: &Path) -> Result<()> {
 /// Returns the folder of this build's SDK. A new one appears complete or not at all; in an existing
 /// one, files that were changed or deleted are restored.
 fn unpack_sdk(parent: &Path) -> Result<PathBuf> {
-    let (sdk_dir, files) = (parent.join(sdk::VERSION), sdk::files());
+    let sdk_dir = parent.join(sdk::VERSION);
+    let files = sdk::files();
     if sdk_dir.is_dir() {
         return write_files(&sdk_dir, &files).map(|()| sdk_dir);
     }
+
     fs::create_dir_all(parent).with_path(parent)?;
     let scratch = ScratchDir::new_in(parent, ".wolfden-sdk-").with_path(parent)?;
     let staging = scratch.path().join("sdk");
@@ -154,18 +164,17 @@ fn unpack_sdk(parent: &Path) -> Result<PathBuf> {
     }
 }
 
-/// Leaves a file alone that has the right text, so that cargo rebuilds nothing.
+/// Skips files that already have the right text, so that cargo rebuilds nothing.
 fn write_files(folder: &Path, files: &[File]) -> Result<()> {
     for file in files {
         let path = folder.join(&file.path);
         if fs::read(&path).is_ok_and(|found| found == file.text.as_bytes()) {
             continue;
         }
-        let written = path
-            .parent()
-            .map_or(Ok(()), fs::create_dir_all)
-            .and_then(|()| fs::write(&path, &file.text));
-        written.with_path(&path)?;
+        if let Some(parent) = path.parent() {
+            fs::create_dir_all(parent).with_path(&path)?;
+        }
+        fs::write(&path, &file.text).with_path(&path)?;
     }
     Ok(())
 }

@@ -36,6 +36,7 @@ pub(super) async fn reload(session: &Session, name: &str) -> Result<()> {
         );
         return Err(state_not_reached(ERROR_RESOURCE_FAILED, message));
     }
+
     let nodes = session.client.nodes().await?;
     let up: Vec<String> = nodes
         .into_iter()
@@ -50,12 +51,14 @@ pub(super) async fn reload(session: &Session, name: &str) -> Result<()> {
         );
         return Err(state_not_reached(ERROR_IO_PENDING, message));
     }
+
     for node in &up {
         let summary = upgrade_node(session, &resource_type.name, node).await?;
         if !session.json {
             session.print_text(&format!("{node}: {summary}"))?;
         }
     }
+
     let after = session.client.reload_library(&resource_type.name).await?;
     let outdated_nodes =
         join_node_names(after.libraries.iter().filter(|library| library.newest == Some(false)));
@@ -66,6 +69,7 @@ pub(super) async fn reload(session: &Session, name: &str) -> Result<()> {
         );
         return Err(state_not_reached(ERROR_RESOURCE_FAILED, message));
     }
+
     session.print(&after, || match after.libraries.iter().map(|library| &library.written).max() {
         Some(modified) => format!("Every node has the version dated {modified}.\n"),
         None => {
@@ -95,12 +99,14 @@ async fn upgrade_node(session: &Session, type_name: &str, node: &str) -> Result<
     };
     let outdated: BTreeSet<&String> =
         versions.libraries.iter().filter(is_old).map(|entry| &entry.resource).collect();
+
     let resources = session.client.resources().await?;
     let groups: BTreeSet<&String> = resources
         .iter()
         .filter(|entry| outdated.contains(&entry.name))
         .map(|entry| &entry.owner_group)
         .collect();
+
     let mut summaries = Vec::new();
     for group in groups {
         let request = session.client.move_group(group, &Target::default());
@@ -122,6 +128,7 @@ async fn upgrade_node(session: &Session, type_name: &str, node: &str) -> Result<
         check_still_online(session, group, &resources).await?;
         summaries.push(summary);
     }
+
     Ok(if summaries.is_empty() {
         "nothing was running an old version".to_owned()
     } else {
@@ -162,6 +169,7 @@ async fn check_still_online(session: &Session, group: &str, before: &[ResourceVi
         .filter(was_online)
         .find(|resource| resource.state != ResourceState::Online);
     let Some(lost) = lost else { return Ok(()) };
+
     let reason = lost.last_error.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
     let message = format!(
         "'{}' is {} on {} with the new version of its library{reason}. The other groups were not \
@@ -181,6 +189,7 @@ pub(super) async fn fetch_version_warnings(session: &Session, type_name: Option<
 fn version_warnings(libraries: &[LibraryView], type_name: Option<&str>) -> String {
     let used = || libraries.iter().filter(|library| library.in_use);
     let type_names: BTreeSet<&str> = used().map(|library| library.resource_type.as_str()).collect();
+
     let mut text = String::new();
     for name in type_names
         .into_iter()
@@ -190,13 +199,14 @@ fn version_warnings(libraries: &[LibraryView], type_name: Option<&str>) -> Strin
         let versions: BTreeSet<(&str, &str)> =
             of_type().map(|library| (library.written.as_str(), library.digest.as_str())).collect();
         let digests: BTreeSet<&str> = versions.iter().map(|(_, digest)| *digest).collect();
-        let problem = match () {
-            () if digests.len() > 1 => "nodes run different versions of its library",
-            () if of_type().any(|library| library.newest == Some(false)) => {
-                "its library was rebuilt, but the old version is still running"
-            }
-            () => continue,
+        let problem = if digests.len() > 1 {
+            "nodes run different versions of its library"
+        } else if of_type().any(|library| library.newest == Some(false)) {
+            "its library was rebuilt, but the old version is still running"
+        } else {
+            continue;
         };
+
         let locations = versions.iter().map(|(written, digest)| {
             let with_version = of_type().filter(|library| {
                 (library.written.as_str(), library.digest.as_str()) == (written, digest)

@@ -23,7 +23,7 @@ use crate::output::write_text;
 use crate::session::Session;
 use crate::sim::Progress;
 
-/// Prints the report, and then fails if a test has.
+/// Prints the report, and then returns an error if any test failed.
 pub(crate) fn run(common: &Common, options: &Validate, out: &mut dyn Write) -> Result<()> {
     let file = options.file.as_deref();
     if let Some(file) = file {
@@ -59,9 +59,11 @@ pub(crate) fn run(common: &Common, options: &Validate, out: &mut dyn Write) -> R
             known.join(", ")
         )));
     }
+
     if let Some(page) = &options.html {
         std::fs::write(page, html::validation_page(&report)).with_path(page)?;
     }
+
     let mut json = serde_json::to_value(&report)?;
     let mut text = report.to_text();
     if has_details {
@@ -79,13 +81,14 @@ pub(crate) fn run(common: &Common, options: &Validate, out: &mut dyn Write) -> R
         text += &format!("\n{}", votes::to_text(layout, &table));
     }
     write_text(out, &if common.json { format!("{json:#}\n") } else { text })?;
+
     let failed: Vec<&str> =
         report.tests.iter().filter(|t| t.outcome == Outcome::Failed).map(|t| t.name).collect();
     if failed.is_empty() { Ok(()) } else { Err(anyhow!("failed: {}", failed.join(", "))) }
 }
 
-/// Reads the states of a running cluster. No further fault means anything to one without quorum, so
-/// its copy is replaced by its configuration, with all nodes up.
+/// Reads the states of a running cluster. Injecting faults into a cluster without quorum shows
+/// nothing, so in that case `copy` is rebuilt from the configuration, with all nodes up.
 async fn read_status(session: &Session, copy: &mut ClusterCopy) -> Result<Status> {
     let client = &session.client;
     if copy.conditions.lacks_quorum {
@@ -97,6 +100,7 @@ async fn read_status(session: &Session, copy: &mut ClusterCopy) -> Result<Status
             .context("the cluster cannot be copied")?;
         copy.conditions.source = ConditionSource::Configuration;
     }
+
     Ok(Status {
         has_quorum: !copy.conditions.lacks_quorum,
         nodes: client.nodes().await?.into_iter().map(|node| (node.name, node.state)).collect(),

@@ -46,6 +46,7 @@ fn row(rank: usize, candidate: &Candidate) -> [String; 9] {
         }
         None => String::new(),
     };
+
     let no_vote: Vec<&str> = layout
         .nodes
         .iter()
@@ -58,6 +59,7 @@ fn row(rank: usize, candidate: &Candidate) -> [String; 9] {
             cases => format!("{survived} of {cases}"),
         });
     let rank = if candidate.is_current { format!("{rank} (now)") } else { rank.to_string() };
+
     [
         rank,
         witness,

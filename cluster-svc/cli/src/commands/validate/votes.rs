@@ -22,6 +22,7 @@ pub(super) fn to_text(layout: &Layout, table: &SurvivalTable) -> String {
     for sentence in explain_votes(layout, table) {
         text.push_str(&format!("  {sentence}\n"));
     }
+
     if !table.one_by_one.is_empty() {
         text.push_str(&format!(
             "\nSequential failures\n{}",
@@ -38,6 +39,7 @@ pub(super) fn to_text(layout: &Layout, table: &SurvivalTable) -> String {
     if !table.sites.is_empty() {
         text.push_str(&format!("\nSite failures\n{}", sites_table(layout, &table.sites)));
     }
+
     text.push_str(&format!("\n{}", legend(table)));
     text
 }
@@ -111,6 +113,7 @@ fn partitions_table(table: &SurvivalTable) -> String {
             Some(Side::Right) => WitnessSide::Right,
             None => WitnessSide::Neither,
         };
+
         let counts =
             rows.entry((split.left.len().min(split.right.len()), witness_side)).or_default();
         let winner = match split.survivor.map(normalize) {
@@ -120,6 +123,7 @@ fn partitions_table(table: &SurvivalTable) -> String {
         };
         counts[winner] += 1;
     }
+
     let has_witness = table.start.witness.is_some();
     let nodes = table.start.nodes.len();
     let rows = rows.into_iter().map(|((small, witness_side), [left, right, neither])| {
@@ -158,6 +162,7 @@ fn legend(table: &SurvivalTable) -> String {
         text.push_str("  A single-node cluster has no other node to fail over to.\n");
         return text;
     }
+
     text.push_str(if votes.dynamic_quorum {
         "  Sequential failures are tested in every order, without recovery. Votes are adjusted \
          after each failure.\n"
@@ -176,6 +181,7 @@ fn legend(table: &SurvivalTable) -> String {
             "  In both cases, the surviving nodes acquire the witness unless it has also failed.\n",
         );
     }
+
     let most_lost = table.at_once.iter().map(|row| row.nodes_lost).max().unwrap_or(0);
     if most_lost as usize + 1 < votes.nodes.len() {
         text.push_str(&format!(
@@ -183,6 +189,7 @@ fn legend(table: &SurvivalTable) -> String {
              tested.\n"
         ));
     }
+
     if table.splits.is_empty() {
         return text;
     }
@@ -221,8 +228,15 @@ pub(super) fn to_json(layout: &Layout, table: &SurvivalTable) -> Value {
         })).collect::<Vec<_>>(),
         "Splits": table.splits.iter().map(split_json).collect::<Vec<_>>(),
     });
+
     if !table.sites.is_empty() {
-        let site = |site: &SiteFailure| json!({ "Site": site.site, "Failure": site.kind, "Survivors": site.survivors });
+        let site = |site: &SiteFailure| {
+            json!({
+                "Site": site.site,
+                "Failure": site.kind,
+                "Survivors": site.survivors
+            })
+        };
         json["Sites"] = table.sites.iter().map(site).collect();
     }
     json

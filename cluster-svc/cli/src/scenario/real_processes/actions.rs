@@ -86,6 +86,7 @@ impl ScenarioCluster {
             Ok(client) => client,
             Err(error) => return Ok(Err(error)),
         };
+
         // Printing a table could take further requests.
         let mut common = args::Common { json: true, wait: line.wait, ..args::Common::default() };
         if let AdminCommand::SetQuorum(_) = line.command {
@@ -128,6 +129,7 @@ impl ScenarioCluster {
         self.writes += 1;
         let name = format!("Write {}", self.writes);
         let value = RegistryValue::new(&name, &wolfden_api::registry::Value::dword(self.writes));
+
         let outcome = match self
             .request_at(Some(node), |client| client.set_registry_values(REGISTRY_KEY, vec![value]))
             .await?
@@ -140,6 +142,7 @@ impl ScenarioCluster {
             self.acknowledged.push(name);
         }
         self.last_write = Some(outcome);
+
         let now = self.clock.now();
         self.listener
             .with_transcript(|transcript| transcript.record_response(now, &outcome.to_string()));
@@ -176,6 +179,7 @@ impl ScenarioCluster {
     async fn inject_into_lab(&mut self, mut fault: Fault) -> Result<()> {
         let client = self.client.lab()?.clone();
         let lab = client.lab().await?;
+
         let mut may_be_no_op = false;
         if let Fault::Service { kind, nodes } = &mut fault {
             may_be_no_op = !matches!(kind, ServiceFault::ForceQuorum | ServiceFault::PreventQuorum);
@@ -192,10 +196,12 @@ impl ScenarioCluster {
                 _ => {}
             }
         }
+
         let responses = faults::inject(&client, &lab, &fault, None).await?;
         for error in responses.into_iter().filter_map(Result::err).map(to_request_error) {
             let is_no_op = matches!(&error, RequestError::Refused(refusal)
-                if refusal.code == win32::ERROR_INVALID_STATE && !wolfden_lab::is_start_failure(refusal));
+                if refusal.code == win32::ERROR_INVALID_STATE
+                    && !wolfden_lab::is_start_failure(refusal));
             if !(may_be_no_op && is_no_op) {
                 bail!("{error}");
             }
@@ -225,6 +231,7 @@ impl ScenarioCluster {
         self.update_host_check(|hosts, _| {
             hosts.frozen.retain(|name| lab.node(name).is_some_and(is_frozen))
         });
+
         let is_unplugged =
             |name: &str| lab.node(name).is_some_and(|node| !node.unplugged.is_empty());
         let cut = lab

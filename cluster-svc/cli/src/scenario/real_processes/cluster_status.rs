@@ -49,8 +49,10 @@ impl ClusterObjects {
     /// Fetches the cluster's objects from one node, whether it has quorum or not. `None` if it does
     /// not respond.
     pub(super) async fn fetch(node: &Client) -> Option<ClusterObjects> {
-        let (nodes, groups) = (node.nodes().into_future(), node.groups().into_future());
-        let (resources, quorum) = (node.resources().into_future(), node.quorum().into_future());
+        let nodes = node.nodes().into_future();
+        let groups = node.groups().into_future();
+        let resources = node.resources().into_future();
+        let quorum = node.quorum().into_future();
         let (nodes, groups, resources, quorum) =
             tokio::try_join!(nodes, groups, resources, quorum).ok()?;
         Some(ClusterObjects { nodes, groups, resources, quorum })
@@ -89,6 +91,7 @@ impl ScenarioCluster {
                 bail!("{resource} is still running on {}, which has no quorum", process.name);
             }
         }
+
         match status.quorate_node() {
             Some(node) => {
                 let objects = ClusterObjects::fetch(node)
@@ -100,11 +103,12 @@ impl ScenarioCluster {
             }
             None => self.check_quorum_unreachable(&status).await?,
         }
+
         let detection = status.responses.first().map(|response| response.cluster.detection_ms);
-        let quiet = self
-            .clock
-            .now()
-            .since(self.listener.with_transcript(|transcript| transcript.last_activity_at()));
+        let now = self.clock.now();
+        let last_activity =
+            self.listener.with_transcript(|transcript| transcript.last_activity_at());
+        let quiet = now.since(last_activity);
         if quiet.0 < detection.unwrap_or(DEFAULT_DETECTION_MS) * QUIET_DETECTIONS {
             bail!("the last activity was {} ms ago", quiet.0);
         }
@@ -116,6 +120,7 @@ impl ScenarioCluster {
         if !self.cut_nodes.is_empty() {
             return Ok(());
         }
+
         let running: Vec<&LabNodeView> =
             status.processes.iter().filter(|p| p.is_running()).collect();
         for process in &running {
@@ -123,6 +128,7 @@ impl ScenarioCluster {
                 bail!("{} is not responding yet", process.name)
             };
             let Ok(view) = node.quorum().await else { continue };
+
             let (votes, _, _) = view.to_votes();
             let reachable = view.voters.iter().filter(|v| running.iter().any(|p| p.name == v.node));
             let reachable = reachable.map(|v| wolfden_api::NodeId(v.id)).collect();
@@ -147,6 +153,8 @@ impl ScenarioCluster {
             let quorate = status.is_quorate(name);
             let is_running = status.processes.iter().any(|p| p.name == name && p.is_running());
             let is_cut = self.cut_nodes.contains(&node.name);
+            let can_join = is_running && !is_cut && node.status_information != "Quarantined";
+
             let problem = match node.state {
                 NodeState::Up | NodeState::Paused if !quorate => {
                     "is not responding but has not been declared down yet"
@@ -154,12 +162,7 @@ impl ScenarioCluster {
                 NodeState::Up | NodeState::Paused if node.drain_status == "InProgress" => {
                     "is being drained"
                 }
-                NodeState::Joining | NodeState::Down
-                    if quorate
-                        || (is_running && !is_cut && node.status_information != "Quarantined") =>
-                {
-                    "has not joined yet"
-                }
+                NodeState::Joining | NodeState::Down if quorate || can_join => "has not joined yet",
                 _ => continue,
             };
             bail!("{name} {problem}");
@@ -177,7 +180,8 @@ fn check_groups_settled(objects: &ClusterObjects) -> Result<()> {
 
 fn check_resources_settled(objects: &ClusterObjects) -> Result<()> {
     let is_settled = |resource: &&ResourceView| {
-        let (state, owner) = (resource.internal_state.as_str(), objects.node(&resource.owner_node));
+        let state = resource.internal_state.as_str();
+        let owner = objects.node(&resource.owner_node);
         SETTLED_STATES.contains(&state)
             || (state == WAITING && owner.is_none_or(|node| node.state != NodeState::Up))
     };

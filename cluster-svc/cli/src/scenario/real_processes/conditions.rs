@@ -57,6 +57,7 @@ impl ScenarioCluster {
         if is_event {
             tokio::time::sleep(EVENT_DELAY).await;
         }
+
         let started = self.lab_time();
         while self.check_condition(condition).await.is_ok() {
             if is_event || self.lab_time() - started >= tolerance {
@@ -82,6 +83,7 @@ impl ScenarioCluster {
         if !operational_log::is_derived(id) {
             return Ok(self.listener.with_transcript(|transcript| transcript.count_events(id, at)));
         }
+
         let resources =
             self.fetch_objects().await?.resources.into_iter().map(|view| CurrentResource {
                 is_online: view.state == ResourceState::Online,
@@ -202,6 +204,7 @@ impl ScenarioCluster {
                 .map(|view| view.state)
                 .with_context(|| format!("there is no network '{network}'"));
         };
+
         let found = client
             .interfaces()
             .await?
@@ -225,11 +228,11 @@ impl ScenarioCluster {
     /// after forced quorum.
     pub(super) async fn check_acknowledged_writes(&self) -> Result<()> {
         let status = self.fetch_status().await?;
-        let Some(node) =
-            status.quorate_node().filter(|_| !self.is_forced && !self.acknowledged.is_empty())
-        else {
+        if self.is_forced || self.acknowledged.is_empty() {
             return Ok(());
-        };
+        }
+        let Some(node) = status.quorate_node() else { return Ok(()) };
+
         let values = node
             .registry_key(super::actions::REGISTRY_KEY)
             .await
@@ -258,6 +261,7 @@ fn check_state(view: &ClusterObjects, name: &str, expected: &str, on: Option<&st
         .iter()
         .find(|r| r.name == name)
         .map(|r| (r.state.to_string(), &r.owner_node));
+
     let (state, owner) =
         group.or(resource).with_context(|| format!("'{name}' no longer exists"))?;
     ensure!(state == expected && on.is_none_or(|on| on == owner), "{name} is {state} on {owner}");

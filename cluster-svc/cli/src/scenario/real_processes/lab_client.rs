@@ -38,7 +38,10 @@ impl LabClient {
     /// A client of one node, with the short timeout of a status query; `None` unless the node is
     /// running.
     pub(super) fn node(&self, process: &LabNodeView) -> Option<Client> {
-        let address = process.api_address.as_ref().filter(|_| process.is_running())?;
+        if !process.is_running() {
+            return None;
+        }
+        let address = process.api_address.as_ref()?;
         Some(self.0.as_ref()?.with_address(address).ok()?.with_timeout(QUERY_TIMEOUT))
     }
 

@@ -88,7 +88,7 @@ pub(crate) struct RealReport {
     pub(crate) is_interrupted: bool,
 }
 
-/// Runs a script with real processes. All of them have ended when this returns.
+/// Runs a script with real processes. All of them have exited when this returns.
 ///
 /// # Errors
 /// The run cannot be set up.
@@ -152,13 +152,14 @@ impl RealRunner {
     fn new(options: &RealOptions) -> Result<RealRunner> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.context("cannot create an event loop")?;
+
         let (interrupt_sender, interrupt) = watch::channel(false);
         let install_handler = |kind| {
             let _guard = runtime.enter();
             signal(kind).context("cannot install signal handlers")
         };
-        let (mut sigint, mut sigterm) =
-            (install_handler(SignalKind::interrupt())?, install_handler(SignalKind::terminate())?);
+        let mut sigint = install_handler(SignalKind::interrupt())?;
+        let mut sigterm = install_handler(SignalKind::terminate())?;
         runtime.spawn(async move {
             tokio::select! {
                 _ = sigint.recv() => {}
@@ -166,6 +167,7 @@ impl RealRunner {
             }
             interrupt_sender.send_replace(true);
         });
+
         let (directory, scratch) = if options.keep {
             (
                 private_files::temp_dir_in(&options.folder, DIRECTORY_PREFIX)
@@ -178,6 +180,7 @@ impl RealRunner {
                 ScratchDir::new_in(&options.folder, DIRECTORY_PREFIX).with_path(&options.folder)?;
             (scratch.path().to_owned(), Some(scratch))
         };
+
         let clock = Clock::start();
         let cluster = ScenarioCluster {
             client: LabClient::default(),
@@ -195,6 +198,7 @@ impl RealRunner {
             last_write: None,
             is_forced: false,
         };
+
         Ok(RealRunner {
             runtime,
             interrupt,
@@ -223,10 +227,13 @@ impl RealRunner {
         let result = self.runtime.block_on(async {
             tokio::select! {
                 biased;
-                _ = interrupt.wait_for(|is_set| *is_set) => Err(anyhow!("the run was aborted by a signal")),
+                _ = interrupt.wait_for(|is_set| *is_set) => {
+                    Err(anyhow!("the run was aborted by a signal"))
+                }
                 result = step(cluster) => result,
             }
         })?;
+
         match self.cluster.host_check.lock().ok().and_then(|check| check.violation.clone()) {
             Some(violation) => Err(anyhow!("the invariant one_host was violated: {violation}")),
             None => Ok(result),
@@ -238,7 +245,9 @@ impl RealRunner {
         self.entries = self.cluster.listener.entries();
         if let Some(lab) = self.lab.take() {
             let began = self.cluster.listener.with_transcript(|transcript| transcript.started_at());
-            if let (Some(began), Ok(client)) = (began, self.cluster.client.lab()) {
+            if let Some(began) = began
+                && let Ok(client) = self.cluster.client.lab()
+            {
                 let history = self.runtime.block_on(async { client.history().await });
                 self.history = history.ok().map(|history| RunHistory { began: began.0, history });
             }
@@ -257,6 +266,7 @@ impl RealRunner {
             numbers.map(|number| format!("n{number}")).collect()
         };
         let subnets: Vec<Vec<String>> = layout.subnet_networks().map(members).collect();
+
         self.timing = profile.effective_timing();
         let options = wolfden_lab::LabOptions {
             nodes: Some(count),
@@ -269,21 +279,27 @@ impl RealRunner {
             announce: false,
             ..wolfden_lab::LabOptions::default()
         };
+
         let lab = self.runtime.block_on(RunningLab::new(options))?;
         // Stored before it starts, so that it is stopped whatever happens next.
         let lab = self.lab.insert(lab);
         self.cluster.lab_clock =
             Some(LabClock::open(lab.clock_path()).with_path(lab.clock_path())?);
+
         let mut interrupt = self.interrupt.clone();
         self.runtime.block_on(async {
             tokio::select! {
-                _ = interrupt.wait_for(|is_set| *is_set) => Err(anyhow!("the run was aborted by a signal")),
+                _ = interrupt.wait_for(|is_set| *is_set) => {
+                    Err(anyhow!("the run was aborted by a signal"))
+                }
                 started = lab.start() => started.map(drop).map_err(Into::into),
             }
         })?;
+
         self.cluster.nodes = (1..=count).map(|number| format!("n{number}")).collect();
         self.cluster.client = LabClient::new(lab)?;
-        let (library, directory) = (self.library.clone(), self.directory.clone());
+        let library = self.library.clone();
+        let directory = self.directory.clone();
         self.run_step(async |cluster| {
             cluster.start_observers();
             cluster.register_stand_in(&library, &directory).await
@@ -351,6 +367,7 @@ impl Runner for RealRunner {
             Moment::After(span) => now + Duration::from_millis(span.0),
             Moment::Clock(_) => bail!("real processes use this computer's clock"),
         };
+
         // Real actions take time, so a target time that has just passed is not an error in the
         // script.
         self.run_step(async |cluster| {
@@ -392,8 +409,8 @@ impl Runner for RealRunner {
     }
 
     fn check(&mut self, condition: &Condition) -> Result<()> {
-        if let (Condition::Broken { invariant }, Some(expected)) =
-            (condition, &mut self.expected_violations)
+        if let Condition::Broken { invariant } = condition
+            && let Some(expected) = &mut self.expected_violations
         {
             expected.push(invariant.clone());
         }

@@ -73,6 +73,7 @@ impl NoticeListener {
         else {
             return;
         };
+
         // The stream has only new events; the history has the earlier ones.
         for notice in client.events(HISTORY_LIMIT, None, None).await.unwrap_or_default() {
             self.record(notice, node);
@@ -88,8 +89,11 @@ impl NoticeListener {
 
     /// Records a notice unless it is below the logged levels or a duplicate.
     fn record(&self, notice: NoticeView, node: &str) {
-        let is_logged = LOGGED_LEVELS.contains(&notice.level.as_str());
-        let Some(timestamp) = parse_time(&notice.time).filter(|_| is_logged) else { return };
+        if !LOGGED_LEVELS.contains(&notice.level.as_str()) {
+            return;
+        }
+        let Some(timestamp) = parse_time(&notice.time) else { return };
+
         let position = notice.id.and_then(|id| id.parse().ok()).map(|Cursor(position)| position);
         let record = NoticeEntry {
             component: notice.component,
@@ -104,6 +108,7 @@ impl NoticeListener {
             change: notice.change.and_then(|view| view.to_change()),
             text: notice.text,
         };
+
         let mut state = self.lock();
         if position.is_none()
             && !state.seen_local.insert((node.to_owned(), timestamp.0, record.text.clone()))

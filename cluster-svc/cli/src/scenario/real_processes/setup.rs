@@ -41,6 +41,7 @@ impl ScenarioCluster {
             directory.clone_into(&mut check.directory);
         });
         std::fs::create_dir_all(directory.join("stage")).with_path(directory)?;
+
         let body = NewType {
             dll_name: library.display().to_string(),
             looks_alive_poll_interval: Some(LOOKS_ALIVE_MS),
@@ -80,6 +81,7 @@ impl ScenarioCluster {
         let folder = resource_folder(directory, self.resources.len() + 1);
         std::fs::create_dir_all(&folder).with_path(&folder)?;
         behaviour::update(&folder, |_| ()).with_path(&folder)?;
+
         let parameters = [("Folder", folder.display().to_string().into())];
         let body = new_resource(name, group, STAND_IN, parameters);
         self.request_or_fail(None, |client| client.create_resource(&body)).await?;
@@ -88,6 +90,7 @@ impl ScenarioCluster {
             check.resources.clone_from(&cluster.resources);
             check.groups.insert(name.to_owned(), group.to_owned());
         });
+
         if !depends.is_empty() {
             let body = Dependencies { expression: depends.to_owned() };
             self.request_or_fail(None, |client| {
@@ -136,9 +139,11 @@ impl ScenarioCluster {
                 )
             }
         };
+
         let body = new_resource(name, DEVICE_GROUP, type_name, parameters);
         self.request_or_fail(None, |client| client.create_resource(&body)).await?;
         self.devices.insert(name.to_owned(), kind);
+
         self.request_or_fail(None, |client| client.online_resource(name, &Locks::default()))
             .await?;
         let condition =
@@ -185,12 +190,14 @@ impl ScenarioCluster {
 
     /// Creates a Cloud Witness on the lab's own server, and waits until it is online.
     pub(super) async fn create_cloud_witness(&mut self, name: &str, delay: Millis) -> Result<()> {
-        let (name, arbitration_delay_ms) = (name.to_owned(), Some(delay.to_u32()));
+        let name = name.to_owned();
+        let arbitration_delay_ms = Some(delay.to_u32());
         let body = wolfden_view::request::CloudWitness {
             name: Some(name.clone()),
             arbitration_delay_ms,
             ..Default::default()
         };
+
         // Not through a node: the lab adds its endpoint and key.
         self.client
             .lab()?

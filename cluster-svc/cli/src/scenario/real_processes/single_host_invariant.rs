@@ -63,9 +63,10 @@ fn check_once(check: &mut SingleHostCheck) -> SplitGroups {
         if hosts.len() < 2 {
             continue;
         }
-        if check.is_forced
-            && hosts.iter().map(lineage_of).collect::<BTreeSet<_>>().len() == hosts.len()
-        {
+
+        let is_one_per_lineage = check.is_forced
+            && hosts.iter().map(lineage_of).collect::<BTreeSet<_>>().len() == hosts.len();
+        if is_one_per_lineage {
             split.insert(check.groups.get(name).unwrap_or(name).clone(), hosts);
         } else if check.violation.is_none() {
             check.violation = Some(format!("'{name}' runs on {}", hosts.join(" and ")));

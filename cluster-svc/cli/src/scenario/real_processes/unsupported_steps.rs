@@ -46,6 +46,7 @@ fn unsupported_reason(kind: &StepKind) -> Option<String> {
         );
         (span > MAX_WAIT).then_some(text)
     };
+
     match kind {
         StepKind::Setup(Setup::Nodes { clock: Some(_), .. })
         | StepKind::Advance(Moment::Clock(_))
