@@ -107,6 +107,7 @@ impl Source {
                 world
             }
         };
+
         if has_quorum(&world) { Ok(world) } else { Err(SweepError::NoQuorum) }
     }
 
@@ -127,7 +128,7 @@ impl Source {
         }
     }
 
-    /// Bytes that tell it from other sources.
+    /// Bytes that distinguish this source from others.
     pub(crate) fn definition(&self) -> Vec<u8> {
         match self {
             Source::State(state) => state.to_bytes(),
@@ -187,6 +188,7 @@ pub fn single_faults(world: &World) -> Vec<Fault> {
     {
         faults.push(Fault::FailPermanently(resource.config.name.clone()));
     }
+
     if nodes.len() <= MAX_NODES_FOR_LINKS {
         faults.extend(pairs(&nodes).map(|(a, b)| Fault::of_link(a, b, true)));
     }
@@ -357,6 +359,7 @@ pub(crate) fn cluster_status(world: &World) -> ClusterStatus {
         world.machines().values().filter(|m| m.is_quorate(world.now())).collect();
     let quorate_state =
         members.iter().filter_map(|m| world.state_of(m.id)).max_by_key(|s| s.applied);
+
     let mut groups = Vec::new();
     if let Some(newest) = quorate_state.or_else(|| world.newest_state()) {
         for group in newest.groups.values() {
@@ -365,6 +368,7 @@ pub(crate) fn cluster_status(world: &World) -> ClusterStatus {
             if resources.peek().is_none() {
                 continue;
             }
+
             let ids: Vec<Guid> = resources.map(|r| r.id).collect();
             let runs = |m: &&wolfden_sim::machine::Machine| {
                 ids.iter().any(|id| m.instances.get(id).is_some_and(|i| i.is_running))
@@ -376,6 +380,7 @@ pub(crate) fn cluster_status(world: &World) -> ClusterStatus {
         }
     }
     groups.sort_by(|a, b| a.name.cmp(&b.name));
+
     ClusterStatus {
         quorum: !members.is_empty(),
         members: members.iter().map(|m| m.name.clone()).collect(),
@@ -402,7 +407,8 @@ impl Case {
             }
             question.lines.push(fault.clone());
         }
-        let result = forecast::run::play(world, &Conditions::default(), &question, false)?;
+
+        let result = forecast::run::run_question(world, &Conditions::default(), &question, false)?;
         Ok(Case {
             faults,
             is_sequence,
@@ -435,6 +441,7 @@ impl Sweep {
         let mut faults = single_faults(world);
         faults.retain(|fault| options.resources || !matches!(fault, Fault::FailPermanently(_)));
         let faults: Vec<String> = faults.iter().map(Fault::to_string).collect();
+
         let mut remaining: VecDeque<_> =
             faults.iter().map(|fault| (vec![fault.clone()], false)).collect();
         if options.pairs {
@@ -448,6 +455,7 @@ impl Sweep {
                 remaining.extend(others.map(|second| (vec![first.clone(), second.clone()], true)));
             }
         }
+
         Sweep { before: cluster_status(world), cases: Vec::new(), remaining }
     }
 
@@ -508,6 +516,7 @@ fn table_row(case: Option<&Case>, before: &ClusterStatus) -> Vec<String> {
         count if missing.is_empty() => format!("all {count}"),
         _ => format!("all but {}", missing.join(" ")),
     };
+
     let [label, took, outage] = match case {
         None => ["(none)", "-", "-"].map(str::to_owned),
         Some(case) => [
@@ -520,6 +529,7 @@ fn table_row(case: Option<&Case>, before: &ClusterStatus) -> Vec<String> {
             },
         ],
     };
+
     let mut cells = vec![label, quorum, took, outage, members];
     for GroupStatus { name, .. } in &before.groups {
         let place = match status.groups.iter().find(|g| g.name == *name) {

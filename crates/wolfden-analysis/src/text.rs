@@ -9,6 +9,7 @@ pub(crate) fn align_columns(rows: &[Vec<String>]) -> String {
         rows.iter().filter_map(|r| r.get(column)).map(|c| c.chars().count()).max().unwrap_or(0)
     };
     let widths: Vec<usize> = (0..columns).map(width).collect();
+
     let mut text = String::new();
     for row in rows {
         let mut line = String::new();

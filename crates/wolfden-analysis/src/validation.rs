@@ -2,7 +2,7 @@
 //! hardware.
 //!
 //! The configuration is read, the quorum is judged by [`advise`], and each single fault of a
-//! [sweep](crate::sweep) is played on a copy. A test fails if something is broken now, or if the
+//! [sweep](crate::sweep) is run on a copy. A test fails if something is broken now, or if the
 //! loss of one node takes a group down for good. Everything else that deserves attention is a
 //! warning.
 
@@ -26,7 +26,7 @@ use crate::study::statistics;
 use crate::sweep::{Case, Options, Source, Sweep, SweepError, layout_of, single_faults};
 use crate::text::{align_columns, two_digits};
 
-/// The shortest time to miss a node with the defaults of any Windows: 1 s x 5, in 2012 R2
+/// The shortest time to declare a node down with the defaults of any Windows: 1 s x 5, in 2012 R2
 /// (reference 07.2).
 const MIN_DETECTION_MS: u64 = 5_000;
 /// Losses that remove a healthy node more often than this, per day, get a warning: once a year.
@@ -132,10 +132,11 @@ pub fn validate(
     let is_large = single_faults(&world).len() > MAX_FAULTS_FOR_NEW_WORLDS;
     let snapshot = if is_large { world.snapshot() } else { None };
     let copies = snapshot.map(|snapshot| Source::Snapshot(Box::new(snapshot)));
+
     let mut validation = Validation::new(world, status, options)?;
     while !validation.is_finished() {
         let world = copies.as_ref().map_or_else(new_world, |copies| copies.world(DEFAULT_SEED))?;
-        validation.play_next(world)?;
+        validation.run_next(world)?;
         let (done, total) = validation.progress();
         progress(done, total);
     }
@@ -171,9 +172,10 @@ impl Validation {
     ) -> Result<Validation, ValidationError> {
         let world = &copy;
         let state = world.newest_state().ok_or(SweepError::NoNodeUp)?;
-        let (layout, status) =
-            (layout_of(world, state), status.unwrap_or_else(|| status_of(state)));
+        let layout = layout_of(world, state);
+        let status = status.unwrap_or_else(|| status_of(state));
         let advice = advise(&layout)?;
+
         let configuration = "Cluster Configuration";
         let tests = vec![
             test("Inventory", "List Cluster Nodes", inventory(&layout)),
@@ -193,12 +195,14 @@ impl Validation {
             ),
             test("Network", HEARTBEATS, heartbeats(world, state)),
         ];
+
         let faults = if state.nodes.len() > 1 { single_faults(world) } else { Vec::new() };
         let faults =
             faults.iter().filter_map(|fault| Some((failover_test(fault)?, fault.to_string())));
         let cluster = state.config.name.clone();
         let sweep = Sweep::new(world, options);
         let is_loss_pending = world.sites().links().any(|(_, _, quality)| quality.loss_ppm > 0);
+
         let best = &advice.candidates[0];
         let advised = if best.is_current {
             None
@@ -208,6 +212,7 @@ impl Validation {
                     .map(|world| Sweep::new(&world, Options::default())),
             )
         };
+
         Ok(Validation {
             cluster,
             tests,
@@ -220,7 +225,7 @@ impl Validation {
         })
     }
 
-    /// The number of faults that have been played, and of all.
+    /// The number of faults that have been run, and the total number.
     #[must_use]
     pub fn progress(&self) -> (usize, usize) {
         let done = self.sweeps().map(|sweep| sweep.cases.len()).sum();
@@ -236,16 +241,17 @@ impl Validation {
         std::iter::once(&self.sweep).chain(self.advised.iter().flatten())
     }
 
-    /// Plays the next fault, if there is one, on a new settled copy.
+    /// Runs the next fault, if there is one, on a new settled copy.
     ///
     /// # Errors
     /// If the fault does not apply to that copy.
-    pub fn play_next(&mut self, world: World) -> Result<(), SweepError> {
+    pub fn run_next(&mut self, world: World) -> Result<(), SweepError> {
         // This comes first, so the validation cannot finish without it.
         if std::mem::take(&mut self.is_loss_pending) {
             add_finding(&mut self.tests, HEARTBEATS, measure_packet_loss(world));
             return Ok(());
         }
+
         if self.sweep.remaining() > 0 {
             return self.sweep.run_next(world);
         }
@@ -267,6 +273,7 @@ impl Validation {
             QUORUM,
             advice::conclude(&self.advice, &self.sweep, self.advised.as_ref()),
         );
+
         for name in [NODE_FAILURE, NETWORK_FAILURE, STORAGE_FAILURE, SITE_FAILURE] {
             let severity = |case: &Case| {
                 // Windows only warns of a missing witness, which cannot be added before the cluster
@@ -286,6 +293,7 @@ impl Validation {
             });
             tests.push(test("Failover", name, findings.collect()));
         }
+
         let outcome = tests.iter().map(|test| test.outcome).max().unwrap_or(Outcome::Success);
         Report {
             cluster: self.cluster.clone(),
@@ -297,11 +305,12 @@ impl Validation {
     }
 }
 
-/// A sentence for a witness whose site has no nodes, as a misspelt one has too; `None` for any
-/// other.
+/// A sentence that points out a witness site without nodes, which may be a misspelling. `None` for
+/// any other site.
 #[must_use]
 pub fn describe_separate_witness_site(layout: &Layout) -> Option<String> {
-    let (site, sites) = (layout.witness_site.as_deref()?, layout.sites());
+    let site = layout.witness_site.as_deref()?;
+    let sites = layout.sites();
     let is_separate =
         !sites.is_empty() && !sites.iter().any(|other| wolfden_api::names::same(other, site));
     is_separate.then(|| {
@@ -349,6 +358,7 @@ fn judge_case(case: &Case, severity: Outcome) -> Finding {
         .iter()
         .filter(|outage| outage.total_ms > 0)
         .max_by_key(|outage| outage.total_ms);
+
     let (outcome, text) = if !case.after.quorum {
         (severity, "the cluster loses quorum".to_owned())
     } else if let Some(pending) = &case.pending {
@@ -445,7 +455,7 @@ fn quorum(layout: &Layout, status: &Status, advice: &Advice) -> Vec<Finding> {
     findings
 }
 
-/// What to tell the user of a cluster with sites, and with a witness that is at none.
+/// The warning for a cluster that has sites, but no site for its witness.
 pub const UNKNOWN_WITNESS_SITE: &str = "The witness is assumed to be at a separate site from all \
     nodes. If it is not, specify its site on the command line: `cluster validate --witness-site \
     SITE`.";
@@ -457,7 +467,8 @@ fn failover_settings(state: &ClusterState) -> Vec<Finding> {
         .values()
         .filter(|r| state.nodes.len() > 1 && !state.is_quorum_resource(r.id))
     {
-        let (config, name) = (&resource.config, &resource.config.name);
+        let config = &resource.config;
+        let name = &resource.config.name;
         if config.possible_owners.as_ref().is_some_and(|owners| owners.len() < 2) {
             findings.push(warning(format!(
                 "'{name}' has fewer than two possible owners, so it cannot fail over."
@@ -470,6 +481,7 @@ fn failover_settings(state: &ClusterState) -> Vec<Finding> {
             )));
         }
     }
+
     for config in state.groups.values().map(|group| &group.config) {
         let name = &config.name;
         if config.auto_failback
@@ -479,6 +491,7 @@ fn failover_settings(state: &ClusterState) -> Vec<Finding> {
             findings.push(warning(format!("'{name}' allows failback but has no preferred owner.")));
         }
     }
+
     or_success(findings, "Every resource can fail over.")
 }
 
@@ -519,9 +532,11 @@ fn network_redundancy(state: &ClusterState) -> Vec<Finding> {
         .flat_map(|a| state.nodes.keys().filter(move |b| a < *b).map(move |b| (*a, *b)));
     let mut pairs = pairs
         .filter(|(a, b)| state.routes(*a, *b).filter(|route| route.local.role != 0).count() < 2);
+
     match pairs.next() {
         Some((a, b)) => {
-            let (a, b) = (state.node_name(a), state.node_name(b));
+            let a = state.node_name(a);
+            let b = state.node_name(b);
             let others = match pairs.count() {
                 0 => String::new(),
                 count => format!(" The same applies to {count} other pair(s) of nodes."),
@@ -550,6 +565,7 @@ fn heartbeats(world: &World, state: &ClusterState) -> Vec<Finding> {
             format!("A node is removed after at least {detection_ms} ms of silence."),
         ),
     }];
+
     for (a, b, quality) in world.sites().links() {
         if let Some((near, far)) =
             world.sites().nodes_at(a).first().zip(world.sites().nodes_at(b).last())
@@ -567,10 +583,12 @@ fn heartbeats(world: &World, state: &ClusterState) -> Vec<Finding> {
 fn judge_link(sites: &str, quality: LinkQuality, heartbeats: HeartbeatSettings) -> Finding {
     let HeartbeatSettings { span, delay, threshold } = heartbeats;
     let round_trip_ms = 2 * (quality.latency_ms + quality.jitter_ms);
+
     // A series of losses begins after a heartbeat that arrives.
     let loss = f64::from(quality.loss_ppm) / 1e6;
     let series_per_day = DAY_MS / delay.0.max(1) as f64 * (1.0 - loss);
     let needed_threshold = (MAX_FALSE_REMOVALS_PER_DAY / series_per_day).log(loss).ceil();
+
     if round_trip_ms >= delay.0 {
         warning(format!(
             "Between {sites} a round trip takes up to {round_trip_ms} ms; raise {span}Delay above \
@@ -596,6 +614,7 @@ fn measure_packet_loss(mut world: World) -> Finding {
         world.run_for(60_000);
         world.take_observations();
     }
+
     let Outages { duration_ms, false_removals, .. } = world.outages();
     let rate = statistics::rate(&[(false_removals as f64, duration_ms as f64 / DAY_MS)]);
     let (outcome, per_day) = match rate.interval {
@@ -604,6 +623,7 @@ fn measure_packet_loss(mut world: World) -> Finding {
         }
         _ => (Outcome::Warning, format!("about {}", two_digits(rate.value))),
     };
+
     let minutes = duration_ms / 60_000;
     finding(
         outcome,
@@ -661,9 +681,11 @@ impl Report {
         };
         let is_among =
             |test: &Test, names: &[String]| names.iter().any(|name| is_named(test, name));
+
         let all = include.iter().chain(ignore);
         let unknown =
             all.filter(|name| !self.tests.iter().any(|test| is_named(test, name))).collect();
+
         self.tests.retain(|test| {
             (include.is_empty() || is_among(test, include)) && !is_among(test, ignore)
         });
@@ -686,6 +708,7 @@ impl Report {
             self.outcome.as_str(),
             align_columns(&rows)
         );
+
         for test in self.tests.iter().filter(|test| !test.findings.is_empty()) {
             text += &format!("\n{}\n", test.name);
             for Finding { outcome, text: lines, .. } in &test.findings {

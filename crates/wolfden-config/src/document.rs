@@ -224,8 +224,8 @@ impl Document {
             .flat_map(|group| group.resources.iter().map(move |resource| (group, resource)))
     }
 
-    /// Writes down those defaults of its version of Windows that other versions do not share, so
-    /// that its resources behave the same in a cluster of any version.
+    /// Makes the version-specific resource defaults explicit, so that the resources behave the same
+    /// in a cluster of any Windows version.
     pub(crate) fn spell_out_resource_defaults(&mut self) {
         let Some(version) = self.cluster.windows else { return };
         for resource in self.groups.iter_mut().flat_map(|group| &mut group.resources) {
@@ -236,14 +236,17 @@ impl Document {
                 let given = |name: &str| {
                     settings.iter().find(|(given, _)| wolfden_api::names::same(given, name))
                 };
-                let Some(default) =
-                    property.default_in(version).filter(|_| given(property.name).is_none())
-                else {
+                if given(property.name).is_some() {
                     continue;
-                };
-                // A RetryPeriodOnFailure that is written down must not be less than RestartPeriod.
+                }
+                let Some(default) = property.default_in(version) else { continue };
+
+                // An explicit RetryPeriodOnFailure must not be less than RestartPeriod.
                 let would_be_refused = property.name == common::resource::RETRY_PERIOD_ON_FAILURE
-                    && matches!(given(common::resource::RESTART_PERIOD), Some((_, Setting::Number(period))) if *period > default);
+                    && matches!(
+                        given(common::resource::RESTART_PERIOD),
+                        Some((_, Setting::Number(period))) if *period > default
+                    );
                 if !would_be_refused {
                     settings.insert(property.name.to_owned(), Setting::Number(default));
                 }
@@ -258,12 +261,14 @@ impl Document {
                 (wolfden_api::names::fold(name(item)), name(item).to_owned())
             });
         }
+
         by_name(&mut self.nodes, |item| &item.name);
         by_name(&mut self.networks, |item| &item.name);
         by_name(&mut self.resource_types, |item| &item.name);
         by_name(&mut self.group_sets, |item| &item.name);
         by_name(&mut self.affinity_rules, |item| &item.name);
         by_name(&mut self.groups, |item| &item.name);
+
         for network in &mut self.networks {
             by_name(network.nodes.as_deref_mut().unwrap_or_default(), |name| name);
         }

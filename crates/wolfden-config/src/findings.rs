@@ -85,8 +85,8 @@ impl Findings {
 
     /// Records that a resource type is simulated.
     pub(crate) fn add_simulated(&mut self, type_name: &str, reason: String) {
-        let (subject, simulated_type) =
-            (format!("resource type '{type_name}'"), Some(type_name.to_owned()));
+        let subject = format!("resource type '{type_name}'");
+        let simulated_type = Some(type_name.to_owned());
         self.push(Finding { treatment: Treatment::Simulated, subject, reason, simulated_type });
     }
 

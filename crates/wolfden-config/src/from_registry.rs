@@ -78,6 +78,7 @@ pub(crate) fn hive_to_document(hive: &Hive, is_foreign: bool, findings: &mut Fin
         findings,
         unknown: BTreeMap::new(),
     };
+
     let mut document = Document {
         cluster: reader.read_cluster(),
         quorum: None,
@@ -89,6 +90,7 @@ pub(crate) fn hive_to_document(hive: &Hive, is_foreign: bool, findings: &mut Fin
         groups: reader.read_groups(),
     };
     document.quorum = Some(reader.read_quorum(&document));
+
     reader.report_unknown_values();
     document.sort();
     document
@@ -96,7 +98,7 @@ pub(crate) fn hive_to_document(hive: &Hive, is_foreign: bool, findings: &mut Fin
 
 struct HiveReader<'a> {
     hive: &'a Hive,
-    /// Whose defaults are left out.
+    /// The version whose defaults are left out.
     windows: WindowsVersion,
     names: NameIndex,
     is_foreign: bool,
@@ -145,6 +147,7 @@ impl HiveReader<'_> {
             subkeys(self.hive, folder(Kind::Node)).filter_map(node).collect();
         // Nothing is known of a node without any interface, so it is taken to be on every network.
         let is_known = |node: NodeId| known.iter().any(|network| network.has_node(node));
+
         let mut networks = Vec::new();
         for SimpleObject { name, properties, parameters } in
             self.read_simple_objects(Kind::Network, "Name")
@@ -162,8 +165,11 @@ impl HiveReader<'_> {
             let nodes = members.filter(|members| members.len() < nodes.len());
             networks.push(Network { name, subnet, nodes, properties, parameters });
         }
+
         if networks.iter().all(|network| network.nodes.is_none()) {
-            networks.iter_mut().for_each(|network| network.subnet = None);
+            for network in &mut networks {
+                network.subnet = None;
+            }
         }
         networks
     }
@@ -216,6 +222,7 @@ impl HiveReader<'_> {
                 );
                 continue;
             };
+
             let is_disabled = key.value("Enabled").and_then(Value::as_dword) == Some(0);
             let enabled = is_disabled.then_some(false);
             rules.push(AffinityRule {
@@ -234,6 +241,7 @@ impl HiveReader<'_> {
             .collect();
         let separate_dependencies =
             dependencies::read_dependencies_key(self.hive, &self.names, self.findings);
+
         let mut groups = Vec::new();
         for key in subkeys(self.hive, "Groups") {
             let Some(name) = string_value(&key, "Name") else {
@@ -244,6 +252,7 @@ impl HiveReader<'_> {
                 );
                 continue;
             };
+
             let contents = key.value("Contains").and_then(Value::as_multi_sz).unwrap_or_default();
             let members = contents
                 .iter()
@@ -268,6 +277,7 @@ impl HiveReader<'_> {
                 name,
             });
         }
+
         for key in ungrouped.values() {
             let name = string_value(key, "Name").unwrap_or_else(|| key.name().to_owned());
             self.findings.add(
@@ -284,7 +294,8 @@ impl HiveReader<'_> {
         key: &Key<'_>,
         separate_dependencies: &BTreeMap<Guid, Expression>,
     ) -> Option<Resource> {
-        let (name, type_name) = (string_value(key, "Name"), string_value(key, "Type"));
+        let name = string_value(key, "Name");
+        let type_name = string_value(key, "Type");
         let (Some(name), Some(type_name)) = (name, type_name) else {
             self.findings.add(
                 Treatment::LeftOut,
@@ -293,11 +304,13 @@ impl HiveReader<'_> {
             );
             return None;
         };
+
         let checkpoints = subkeys(self.hive, &format!("Checkpoints\\{}", key.name()));
         let checkpoint = |key: Key<'_>| {
             let content = string_value(&key, CONTENT_VALUE).unwrap_or_default();
             Some(Checkpoint { key: string_value(&key, KEY_VALUE)?, content })
         };
+
         let mut keys = BTreeMap::new();
         if let Some(parameters) = key.key("Parameters") {
             self.read_subkeys(&parameters, "", &mut keys);
@@ -306,6 +319,7 @@ impl HiveReader<'_> {
         if crate::is_address_type(&type_name) {
             parameters.remove(crate::MAPPED_ADDRESS);
         }
+
         Some(Resource {
             depends_on: dependencies::resource_expression(
                 key,
@@ -343,6 +357,7 @@ impl HiveReader<'_> {
                 }
                 continue;
             };
+
             let is_excluded = NON_PROPERTY_VALUES.iter().any(|other| same(other, name));
             if definition.read_only || is_excluded || is_default(self.windows, definition, value) {
                 continue;
@@ -355,6 +370,7 @@ impl HiveReader<'_> {
                 );
                 continue;
             }
+
             let node = value
                 .as_dword()
                 .filter(|_| NODE_ID_PROPERTIES.contains(&definition.name))
@@ -398,6 +414,7 @@ impl HiveReader<'_> {
                 );
                 continue;
             }
+
             self.read_subkeys(&subkey, &path, keys);
             let values = self.read_values(&subkey);
             // An empty key with subkeys is implied by their paths.
@@ -442,6 +459,7 @@ impl HiveReader<'_> {
         let Some(resource) = resource else {
             return Quorum { model: Model::NodeMajority.name().to_owned(), witness: None };
         };
+
         let is_share = SHARE_WITNESSES.iter().any(|type_name| same(type_name, &resource.type_name));
         let (kind, model) = match is_share {
             true => (Witness::FileShare, Model::NodeAndFileShareMajority),

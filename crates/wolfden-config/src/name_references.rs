@@ -39,6 +39,7 @@ impl NameIndex {
                 }
             }
         }
+
         for key in subkeys(hive, folder(Kind::Node)) {
             let name = key.value("NodeName").and_then(Value::as_sz);
             if let (Ok(id), Some(name)) = (key.name().parse().map(NodeId), name) {
@@ -65,6 +66,7 @@ impl NameIndex {
         if text.len() < ID_CHARS {
             return text.to_owned();
         }
+
         let is_id_char = |ch: char| ch.is_ascii_hexdigit() || ch == '-';
         let mut result = String::with_capacity(text.len());
         let mut rest = text;
@@ -80,6 +82,7 @@ impl NameIndex {
                 }
                 None => result.push_str(token),
             }
+
             let next = after.find(is_id_char).unwrap_or(after.len());
             result.push_str(&after[..next]);
             rest = &after[next..];
@@ -101,6 +104,7 @@ pub(crate) fn resolve(text: &str, find: &dyn Fn(Kind, &str) -> Option<String>) -
             Some((id, end)) => (id, start + 2 + end + 2),
             None => ("[[".to_owned(), start + 2),
         };
+
         result.push_str(&rest[..start]);
         result.push_str(&id);
         rest = &rest[end..];

@@ -37,12 +37,14 @@ pub fn build_cluster(document: &Document) -> Result<ClusterState, Vec<Problem>> 
             "a cluster needs at least one node; add a [[nodes]] entry with a name".to_owned();
         return Err(vec![Problem { subject: "nodes".to_owned(), reason }]);
     };
+
     let mut scratch = ScratchCluster::new(form_cluster(document, &first.name));
     for node in &document.nodes {
         let to_problems = |refusal| vec![problem(&format!("node '{}'", node.name), &refusal)];
         join_node(&mut scratch, &node.name).map_err(to_problems)?;
     }
     create_networks(&mut scratch.state, document).map_err(|problem| vec![problem])?;
+
     let mut scratch = ScratchCluster::new(scratch.finish());
     let plan = plan(&scratch.state, document, false);
     if !plan.problems.is_empty() {
@@ -55,9 +57,11 @@ pub fn build_cluster(document: &Document) -> Result<ClusterState, Vec<Problem>> 
             .map_err(|refusal| vec![problem("the configuration as a whole", &refusal)])?;
     }
     scratch.settle();
+
     if let Some(quorum) = &plan.quorum {
         set_quorum(&mut scratch, quorum).map_err(|refusal| vec![problem("quorum", &refusal)])?;
     }
+
     let mut state = scratch.finish();
     let voters = initial_voters(&state);
     let _ = state.on_voters_changed(state.applied + 1, &voters);
@@ -91,7 +95,8 @@ fn join_node(scratch: &mut ScratchCluster, name: &str) -> Result<(), Refusal> {
         scratch.apply(NodeCommand::AddNode { name: name.to_owned(), address: name.to_owned() })?;
     }
     let Some(node) = scratch.state.find_node(name).map(|node| node.id) else { return Ok(()) };
-    let (address, version) = (name.to_owned(), String::new());
+    let address = name.to_owned();
+    let version = String::new();
     scratch
         .apply(NodeCommand::NodeStarted { node, incarnation: INCARNATION, address, version })
         .map(drop)
@@ -117,6 +122,7 @@ fn network_spec(state: &ClusterState, network: &Network) -> Result<NetworkSpec, 
             reason: format!("there is no node '{name}'; use a node defined in the document"),
         })
     };
+
     let nodes = match &network.nodes {
         Some(names) => names.iter().map(find).collect::<Result<_, _>>()?,
         None => state.nodes.keys().copied().collect(),
@@ -128,7 +134,8 @@ fn network_spec(state: &ClusterState, network: &Network) -> Result<NetworkSpec, 
 fn set_quorum(scratch: &mut ScratchCluster, quorum: &crate::Quorum) -> Result<(), Refusal> {
     let name = quorum.witness.as_deref().unwrap_or_default();
     let Some(resource) = scratch.state.find_resource(name) else { return Ok(()) };
-    let (id, state) = (resource.id, resource.state);
+    let id = resource.id;
+    let state = resource.state;
     if state != ResourceState::Online {
         scratch.apply(Operation::OnlineResource {
             resource: id.into(),
@@ -136,6 +143,7 @@ fn set_quorum(scratch: &mut ScratchCluster, quorum: &crate::Quorum) -> Result<()
         })?;
         scratch.settle();
     }
+
     let model = quorum.model.parse().unwrap_or(Model::NodeMajority);
     let kind = model.witness().unwrap_or(Witness::Disk);
     let command = Operation::SetQuorum {
@@ -157,7 +165,8 @@ fn initial_voters(state: &ClusterState) -> Voters {
         state.nodes.values().filter(has_vote).map(|node| node.voter.0).collect();
     let learners: Vec<u64> =
         state.nodes.values().filter(|node| !has_vote(node)).map(|node| node.voter.0).collect();
-    if let Some(witness) = state.quorum.witness.as_ref().filter(|_| voters.len().is_multiple_of(2))
+    if voters.len().is_multiple_of(2)
+        && let Some(witness) = &state.quorum.witness
     {
         voters.push(witness.voter.0);
     }

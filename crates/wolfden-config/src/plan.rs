@@ -172,11 +172,13 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
     if !problems.is_empty() {
         return Plan { problems, ..Plan::default() };
     }
+
     let other_version = document.cluster.windows.filter(|version| *version != state.config.windows);
     let mut document = Cow::Borrowed(document);
     if other_version.is_some() {
         document.to_mut().spell_out_resource_defaults();
     }
+
     let scratch = ScratchCluster::new(state.clone());
     let mut planner = Planner {
         original: state,
@@ -193,6 +195,7 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
         );
         planner.skip(&Subject::object(Kind::Cluster, ""), reason);
     }
+
     planner.find_replaced();
     planner.remove_sets();
     planner.create_sets();
@@ -201,9 +204,11 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
         // The later steps would only complain about the objects that could not be created.
         return planner.plan;
     }
+
     planner.move_resources();
     planner.change_dependencies();
     planner.plan_quorum();
+
     // Delete before the following changes start anything: a resource that is coming online cannot
     // be deleted.
     planner.remove();
@@ -212,11 +217,13 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
     planner.change_sets();
     planner.change_possible_owners();
     planner.change_resources();
+
     let Planner { scratch, mut plan, .. } = planner;
     plan.operations = scratch.operations;
     plan.differences.sort_by_cached_key(|difference| {
         (difference.subject.rank(), fold(&difference.subject.to_string()))
     });
+
     // The batch may be refused although each command was accepted alone.
     if !plan.operations.is_empty() && plan.problems.is_empty() {
         let batch = Command::batch(plan.operations.clone());
@@ -261,7 +268,9 @@ impl Planner<'_> {
     fn record_difference(&mut self, action: DiffAction, subject: &Subject, details: Vec<String>) {
         let existing =
             self.plan.differences.iter_mut().find(|existing| existing.subject == *subject);
-        if let Some(existing) = existing.filter(|_| action == DiffAction::Change) {
+        if action == DiffAction::Change
+            && let Some(existing) = existing
+        {
             existing.details.extend(details);
             return;
         }
@@ -273,7 +282,11 @@ impl Planner<'_> {
     }
 
     fn find_replaced(&mut self) {
-        for (_, resource) in self.document.resources().filter(|_| self.exact) {
+        if !self.exact {
+            return;
+        }
+
+        for (_, resource) in self.document.resources() {
             let existing = self.scratch.state.find_resource(&resource.name);
             // A witness can be replaced after a change of quorum, but the cluster's name never can.
             let state = &self.scratch.state;
@@ -305,6 +318,7 @@ impl Planner<'_> {
         if is_same && same(state.quorum.model.name(), &wanted.model) {
             return;
         }
+
         let describe = |model: &str, witness: &Option<String>| match witness {
             Some(witness) => format!("{model} with '{witness}'"),
             None => model.to_owned(),
@@ -314,6 +328,7 @@ impl Planner<'_> {
             describe(state.quorum.model.name(), &current),
             describe(&wanted.model, &wanted.witness)
         );
+
         let Some(name) = &wanted.witness else {
             let node_majority =
                 Operation::SetQuorum { resource: None, kind: None, size: 0, path: String::new() };
@@ -322,6 +337,7 @@ impl Planner<'_> {
             }
             return;
         };
+
         let Some(is_online) =
             state.find_resource(name).map(|resource| resource.state == ResourceState::Online)
         else {
@@ -340,7 +356,6 @@ impl Planner<'_> {
 /// Finds an object by kind and name.
 fn find_object(state: &ClusterState, kind: Kind, name: &str) -> Option<Object> {
     // Not `ClusterState::find_object`, whose refusal lists all other names.
-    let all = || state.objects(kind);
     match kind {
         Kind::Group => state.find_group(name).map(|group| Object::Group(group.id)),
         Kind::Resource => state.find_resource(name).map(|resource| Object::Resource(resource.id)),
@@ -351,7 +366,7 @@ fn find_object(state: &ClusterState, kind: Kind, name: &str) -> Option<Object> {
         | Kind::NetInterface
         | Kind::GroupSet
         | Kind::AffinityRule => {
-            let all = all();
+            let all = state.objects(kind);
             wolfden_api::names::find(all.iter(), name, |(_, object_name)| object_name)
                 .map(|(object, _)| object.clone())
         }

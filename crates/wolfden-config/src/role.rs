@@ -73,21 +73,26 @@ impl RoleStep {
             .or(fact("Reason"))
             .or(fact("Properties").map(|_| ""))
             .unwrap_or(&refusal.message);
+
         let fields = private.iter().map(|entry| (RolePart::Parameters, entry));
         let fields: Vec<_> =
             fields.chain(common.iter().map(|entry| (RolePart::Properties, entry))).collect();
         let words = || text.split(|c: char| !c.is_alphanumeric() && c != '_');
         let named = words().find_map(|word| fields.iter().find(|(_, (name, _))| name == word));
+
         let is_from_library = fact("Properties").is_some();
-        let blamed = named.or(fields.first().filter(|_| is_from_library && private.len() == 1));
+        let is_only_candidate = is_from_library && private.len() == 1;
+        let blamed = if is_only_candidate { named.or(fields.first()) } else { named };
         let part = if is_from_library { RolePart::Parameters } else { self.part };
         RoleFinding {
             resource: self.resource.clone(),
             part: blamed.map_or(part, |(part, _)| *part),
             property: blamed.map(|(_, (name, _))| name.clone()),
-            message: match fact("Reason").filter(|_| is_from_library && blamed.is_some()) {
-                Some(reason) => format!("The resource library rejected the settings: {reason}."),
-                None => refusal.message.clone(),
+            message: match fact("Reason") {
+                Some(reason) if is_from_library && blamed.is_some() => {
+                    format!("The resource library rejected the settings: {reason}.")
+                }
+                _ => refusal.message.clone(),
             },
             suggestion: None,
         }
@@ -126,6 +131,7 @@ pub fn plan_role(
     tables: &PropertyTables,
 ) -> Result<RolePlan, Refusal> {
     check_ids(change)?;
+
     let mut planner = Planner {
         scratch: ScratchCluster::new(state.clone()),
         change,
@@ -133,18 +139,23 @@ pub fn plan_role(
         group: to_guid(&change.draft.id),
         plan: RolePlan::default(),
     };
+
     planner.change_group();
     if planner.scratch.state.groups.contains_key(&planner.group) {
         planner.drop_dependencies();
         planner.delete_resources();
-        change.draft.resources.iter().for_each(|resource| planner.change_resource(resource));
+        for resource in &change.draft.resources {
+            planner.change_resource(resource);
+        }
         planner.change_owners();
         planner.set_dependencies();
         planner.start();
         planner.add_warnings();
     }
+
     if planner.plan.problems.is_empty() {
-        let (name, mut groups) = (planner.group_name(), export(&planner.scratch.state).groups);
+        let name = planner.group_name();
+        let mut groups = export(&planner.scratch.state).groups;
         groups.retain(|group| group.name == name);
         planner.plan.document = Document { groups, ..Document::default() }.to_text(Format::Toml);
     }
@@ -159,6 +170,7 @@ fn check_ids(RoleChange { draft, base, .. }: &RoleChange) -> Result<(), Refusal>
                 "A draft has at most {MAX_DRAFT_RESOURCES} resources. Use `cluster apply` for more."
             ));
         }
+
         let mut seen = BTreeSet::new();
         for id in role.resources.iter().map(|resource| &resource.id).chain([&role.id]) {
             if to_guid(id) == Guid::NIL || to_guid(id).to_string() != *id || !seen.insert(id) {
@@ -167,6 +179,7 @@ fn check_ids(RoleChange { draft, base, .. }: &RoleChange) -> Result<(), Refusal>
                 ));
             }
         }
+
         let mut providers =
             role.resources.iter().flat_map(|resource| resource.depends_on.iter().flatten());
         if let Some(id) = providers.find(|id| !seen.contains(id)) {
@@ -200,8 +213,9 @@ type Subject<'a> = Option<&'a str>;
 impl<'a> Planner<'a> {
     fn change_group(&mut self) {
         let RoleChange { draft, base, .. } = self.change;
-        let base = base.as_ref().filter(|_| self.scratch.state.groups.contains_key(&self.group));
-        if !self.scratch.state.groups.contains_key(&self.group) {
+        let exists = self.scratch.state.groups.contains_key(&self.group);
+        let base = if exists { base.as_ref() } else { None };
+        if !exists {
             let name = self.usable_name(None, &draft.name);
             if !self.run(
                 None,
@@ -217,6 +231,7 @@ impl<'a> Planner<'a> {
             );
             self.run(None, RolePart::Name, rename);
         }
+
         let state = &self.scratch.state;
         let Some(current) = state.groups.get(&self.group).map(|group| RoleDraft::new(state, group))
         else {
@@ -238,6 +253,7 @@ impl<'a> Planner<'a> {
                 }),
             );
         }
+
         let values = edited_values(
             base.map(|base| &base.properties),
             &draft.properties,
@@ -267,13 +283,15 @@ impl<'a> Planner<'a> {
             self.plan.problems.push(finding(subject, RolePart::Whole, text));
             return;
         }
-        let (base, nothing) =
-            (current.as_ref().and(self.base(&draft.id)), ResourceDraft::default());
+
+        let base = current.as_ref().and(self.base(&draft.id));
+        let nothing = ResourceDraft::default();
         let stored = current.as_ref().unwrap_or(&nothing);
         let table = self.tables.get(&draft.resource_type);
         let (common, private) = table
             .map(|table| (table.properties.as_slice(), table.parameters.as_slice()))
             .unwrap_or_default();
+
         let properties =
             edited_values(base.map(|base| &base.properties), &draft.properties, &stored.properties);
         let properties = self.valid_values(subject, RolePart::Properties, common, properties);
@@ -281,8 +299,10 @@ impl<'a> Planner<'a> {
             edited_values(base.map(|base| &base.parameters), &draft.parameters, &stored.parameters);
         self.check_parameters(draft, private, &parameters, current.is_none());
         let parameters = self.valid_values(subject, RolePart::Parameters, private, parameters);
+
         let Some(current) = current else {
-            let (name, group) = (self.usable_name(subject, &draft.name), self.group_name());
+            let name = self.usable_name(subject, &draft.name);
+            let group = self.group_name();
             let create = |parameters: Assignments, properties: Assignments| {
                 AdminCommand::Resource(ResourceChange::Create {
                     name: name.clone(),
@@ -293,12 +313,14 @@ impl<'a> Planner<'a> {
                     separate_monitor: false,
                 })
             };
-            // Without its properties it may still exist, and the rest of the draft can be checked.
+            // If this is refused, try without the properties, so that the rest of the draft can
+            // still be checked.
             if !self.run(subject, RolePart::Whole, create(parameters, properties)) {
                 let _ = self.try_run(subject, RolePart::Whole, create(Vec::new(), Vec::new()));
             }
             return;
         };
+
         if !same(&current.resource_type, &draft.resource_type) {
             let text = format!(
                 "'{}' is of type '{}'. Remove it, and add one of the other type.",
@@ -313,6 +335,7 @@ impl<'a> Planner<'a> {
             );
             self.run(subject, RolePart::Name, rename);
         }
+
         let name = self.resource_name(&draft.id);
         if !properties.is_empty() {
             let set = AdminCommand::set_properties(Kind::Resource, name.clone(), &properties);
@@ -327,8 +350,8 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// The name for a new object. One that cannot be had is a problem, and planning goes on with a
-    /// placeholder.
+    /// The name for a new object. An invalid or taken name is recorded as a problem, and planning
+    /// continues with a placeholder.
     fn usable_name(&mut self, subject: Subject<'_>, wanted: &str) -> String {
         let (kind, noun) =
             if subject.is_some() { (Kind::Resource, "resource") } else { (Kind::Group, "role") };
@@ -337,6 +360,7 @@ impl<'a> Planner<'a> {
             true => state.find_group(name).is_some(),
             false => state.find_resource(name).is_some(),
         };
+
         let text = match check_name(noun, wanted) {
             _ if wanted.is_empty() => format!("Give the {noun} a name."),
             Err(refusal) => refusal.message,
@@ -345,6 +369,7 @@ impl<'a> Planner<'a> {
             }
             Ok(()) => return wanted.to_owned(),
         };
+
         let mut candidates = std::iter::once("NAME".to_owned())
             .chain((2..usize::MAX).map(|number| format!("NAME{number}")));
         let placeholder = candidates.find(|name| !is_taken(name)).unwrap_or_default();

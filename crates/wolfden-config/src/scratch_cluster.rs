@@ -51,6 +51,7 @@ impl ScratchCluster {
             incarnation: INCARNATION,
             sequence: self.request_count,
         };
+
         let proposals =
             vec![Proposal { id, done_below: self.request_count, command: command.into() }];
         let batch = LogBatch { at: self.state.at, proposals };
@@ -65,15 +66,18 @@ impl ScratchCluster {
                 self.state.resources.values().filter(|r| r.state.has_call()).collect();
             let reports: Vec<NodeCommand> = waiting.iter().map(|r| success_report(r)).collect();
             if reports.is_empty() {
+                if !self.is_waiting() {
+                    return;
+                }
+
                 // Advance time, because a group may be waiting for another group or for a delay to
                 // expire.
-                let Some(at) = self.state.next_deadline().filter(|_| self.is_waiting()) else {
-                    return;
-                };
+                let Some(at) = self.state.next_deadline() else { return };
                 self.state.at = self.state.at.max(at) + Millis(1);
                 let _ = self.apply(NodeCommand::Tick { at });
                 continue;
             }
+
             for report in reports {
                 let _ = self.apply(report);
             }

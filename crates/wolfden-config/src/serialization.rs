@@ -73,6 +73,7 @@ impl Document {
         if text.len() > MAX_DOCUMENT_BYTES {
             return Err(ParseError::TooLarge { bytes: text.len() });
         }
+
         let text = text.trim_start_matches('\u{FEFF}');
         let mut document: Document = match Format::detect(text) {
             Format::Toml => toml::from_str(text).map_err(ParseError::Toml),

@@ -103,6 +103,7 @@ impl Setting {
             }
             Some(_) | None => Ok(value),
         };
+
         match self {
             Setting::Number(number) => match expected {
                 Some(ValueType::QWORD) => Ok(Value::qword(*number)),
@@ -152,6 +153,7 @@ impl Serialize for Setting {
             Setting::Typed { kind, text } => (*kind, VALUE, text.clone()),
             Setting::Bytes { kind, text } => (*kind, BYTES, text.clone()),
         };
+
         let mut map = serializer.serialize_map(Some(2))?;
         map.serialize_entry(TYPE, &kind.to_string())?;
         map.serialize_entry(name, &text)?;
@@ -199,7 +201,9 @@ impl<'de> Deserialize<'de> for Setting {
             }
 
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Setting, A::Error> {
-                let (mut kind, mut value, mut bytes) = (None, None, None);
+                let mut kind = None;
+                let mut value = None;
+                let mut bytes = None;
                 while let Some((name, text)) = map.next_entry::<String, String>()? {
                     match name.as_str() {
                         TYPE => {
@@ -214,6 +218,7 @@ impl<'de> Deserialize<'de> for Setting {
                         }
                     }
                 }
+
                 let kind = kind.ok_or_else(|| de::Error::missing_field(TYPE))?;
                 match (value, bytes) {
                     (Some(text), None) => Ok(Setting::Typed { kind, text }),
@@ -224,6 +229,7 @@ impl<'de> Deserialize<'de> for Setting {
                 }
             }
         }
+
         deserializer.deserialize_any(SettingVisitor)
     }
 }

@@ -73,6 +73,7 @@ impl Document {
             Kind::Resource,
             self.resources().map(|(_, item)| (item.name.as_str(), &item.properties)),
         );
+
         for network in &self.networks {
             if let Some(Err(error)) = network.subnet.as_deref().map(str::parse::<Subnet>) {
                 validator.add(
@@ -92,6 +93,7 @@ impl Document {
                 );
             }
         }
+
         if let Some(quorum) = &self.quorum {
             let reason = match quorum.model.parse::<Model>() {
                 Err(error) => Some(error.to_string()),
@@ -103,10 +105,11 @@ impl Document {
                 }
                 Ok(_) => None,
             };
-            validator
-                .problems
-                .extend(reason.map(|reason| Problem { subject: "quorum".to_owned(), reason }));
+            if let Some(reason) = reason {
+                validator.problems.push(Problem { subject: "quorum".to_owned(), reason });
+            }
         }
+
         for group in &self.groups {
             validator.check_dependencies(group);
             for resource in &group.resources {
@@ -125,17 +128,16 @@ impl Document {
 /// The built-in types refuse more, but an export of Windows may have `0.0.0.0`, or a name that they
 /// cannot use.
 pub(crate) fn malformed_addresses(resource: &Resource) -> Vec<(String, String)> {
+    if !same(&resource.type_name, "IP Address") {
+        return Vec::new();
+    }
+
     let malformed = |(name, setting): (&String, &Setting)| {
         let Setting::Text(text) = setting else { return None };
         let reason = wolfden_api::built_in_values::check(&resource.type_name, name, text).err()?;
         text.parse::<std::net::Ipv4Addr>().is_err().then(|| (name.clone(), reason))
     };
-    resource
-        .parameters
-        .iter()
-        .filter(|_| same(&resource.type_name, "IP Address"))
-        .filter_map(malformed)
-        .collect()
+    resource.parameters.iter().filter_map(malformed).collect()
 }
 
 impl Validator {
@@ -178,6 +180,7 @@ impl Validator {
             if !seen.insert(fold(name)) {
                 report(format!("'{name}' is listed twice"));
             }
+
             let definition = match properties::check(kind, name, None) {
                 Ok(definition) => definition,
                 Err(refusal) => {
@@ -188,6 +191,7 @@ impl Validator {
             if NODE_ID_PROPERTIES.contains(&definition.name) {
                 continue;
             }
+
             match setting
                 .to_value(Some(definition.kind))
                 .map(|value| properties::check(kind, name, Some(&value)))

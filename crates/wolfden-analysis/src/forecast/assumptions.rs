@@ -10,7 +10,7 @@ use super::run::RunResult;
 use super::text::{duration, list, range, sentence};
 use super::{ClusterCopy, GroupForecast};
 
-/// A call that takes less is not named.
+/// Faster calls are not mentioned.
 const NOTABLE_MS: u64 = 100;
 /// The most calls whose times are named, the slowest first.
 const MAX_NAMED_CALLS: usize = 4;
@@ -28,16 +28,18 @@ pub(super) fn assumed(copy: &ClusterCopy, groups: &[GroupForecast]) -> Vec<Strin
 
 /// What decides the outcome of a cut between nodes.
 pub(super) fn of_cut_links(result: &RunResult) -> Vec<String> {
-    let Some(state) = result.state_before.as_ref().filter(|_| result.has_cut_links) else {
+    let Some(state) = &result.state_before else { return Vec::new() };
+    if !result.has_cut_links {
         return Vec::new();
-    };
+    }
+
     let mut sentences = vec![
         "Clients still reach the nodes on both sides of a cut; 'unplug' cuts them off too."
             .to_owned(),
     ];
-    if let Some(owner) = state
-        .quorum_owner()
-        .filter(|_| state.votes().witness_has_vote() && !result.dropped_out.is_empty())
+    if let Some(owner) = state.quorum_owner()
+        && state.votes().witness_has_vote()
+        && !result.dropped_out.is_empty()
     {
         let name = state.node_name(owner);
         sentences.push(format!(
@@ -55,6 +57,7 @@ pub(super) fn left_out(
 ) -> Vec<String> {
     let ClusterCopy { state, conditions, .. } = copy;
     let mut sentences = Vec::new();
+
     let other_side = copy.other_side();
     if !other_side.is_empty() {
         let names = list(&other_side, "and");
@@ -63,14 +66,16 @@ pub(super) fn left_out(
              simulated."
         ));
     }
-    if let Some(witness) =
-        wolfden_sim::world::live_copy::custom_witness(state).filter(|_| copy.witness.is_none())
+
+    if let Some(witness) = wolfden_sim::world::live_copy::custom_witness(state)
+        && copy.witness.is_none()
     {
         sentences.push(format!(
             "The code of {}, which is simulated as a built-in witness.",
             witness.config.name
         ));
     }
+
     let starting = || groups.iter().filter(|group| group.to.iter().any(|to| to.node.is_some()));
     let times = || starting().flat_map(|group| &group.start_times);
     let unmeasured: Vec<String> =
@@ -81,6 +86,7 @@ pub(super) fn left_out(
             list(&unmeasured, "and")
         ));
     }
+
     let failed = state
         .resources
         .values()
@@ -92,6 +98,7 @@ pub(super) fn left_out(
             list(&failed, "and")
         ));
     }
+
     sentences.extend(injected_faults(copy, false));
     sentences.extend(detection_of_false_starts(copy));
     if !conditions.silent.is_empty() {
@@ -100,6 +107,7 @@ pub(super) fn left_out(
             list(&conditions.silent, "and")
         ));
     }
+
     if conditions.source != ConditionSource::Configuration && !conditions.lacks_quorum {
         sentences.extend(differences(copy, &results[0]));
     }
@@ -118,6 +126,7 @@ pub(super) fn left_out(
         sentences
             .push("Faults that no node has noticed, and the latency between the nodes.".to_owned());
     }
+
     sentences.push(
         "Other load on the machines, and any warm-up time that a program needs after it is \
          reported online."
@@ -136,11 +145,13 @@ fn node_conditions(copy: &ClusterCopy) -> impl Iterator<Item = String> {
             .map(|node| node.config.name.clone())
             .collect()
     };
+
     let runs = |node: &Node| conditions.running.contains(&node.config.name);
     let dead = names(&|node| !runs(node) && !conditions.frozen.contains(&node.config.name));
     let outside = names(&|node| runs(node) && node.state != NodeState::Up);
     let witness =
         state.quorum_resource().filter(|witness| is_out_of_order(state, witness, conditions));
+
     let sentences = [
         sentence(&dead, "stays down", "stay down"),
         sentence(&conditions.frozen, "is frozen", "are frozen"),
@@ -162,6 +173,7 @@ fn path_conditions(copy: &ClusterCopy) -> Vec<String> {
             false => Some(format!("from {from} to {to}{place}")),
         }
     };
+
     let mut links: Vec<String> = conditions.cut_links.iter().filter_map(describe).collect();
     let mut cables: Vec<String> =
         conditions.unplugged.iter().map(|(node, _)| node.clone()).collect();
@@ -173,6 +185,7 @@ fn path_conditions(copy: &ClusterCopy) -> Vec<String> {
         cables.extend(state.disconnected.iter().map(|(node, _)| state.node_name(*node)));
     }
     cables.dedup();
+
     let dark: Vec<String> =
         conditions.sites.iter().filter(|site| site.down).map(|site| site.name.clone()).collect();
     let faults = [
@@ -191,6 +204,7 @@ fn path_conditions(copy: &ClusterCopy) -> Vec<String> {
     if sentences.is_empty() {
         sentences.push("No link or storage path is cut.".to_owned());
     }
+
     let distances = conditions.site_links.iter();
     sentences.extend(distances.map(|link| {
         format!("The link between {} and {} has {}.", link.from, link.to, link.quality)
@@ -220,12 +234,14 @@ fn injected_faults(copy: &ClusterCopy, is_simulated: bool) -> Vec<String> {
                 fault.entry_point,
                 if fault.once { " once" } else { "" }
             );
+
             match faults.iter_mut().find(|(known, _)| *known == text) {
                 Some((_, nodes)) => nodes.extend(fault.nodes.iter().cloned()),
                 None => faults.push((text, fault.nodes.clone())),
             }
         }
     }
+
     faults
         .into_iter()
         .map(|(text, nodes)| format!("{text} on {}, as injected.", list(&nodes, "and")))
@@ -242,8 +258,12 @@ fn detection_of_false_starts(copy: &ClusterCopy) -> Option<String> {
         .iter()
         .filter(|(_, known)| known.faults.iter().any(is_false_start));
     let names: Vec<String> = resources.map(|(name, _)| name.clone()).collect();
-    let (names, assumed) =
-        ((!names.is_empty()).then(|| list(&names, "or"))?, duration(FALSE_ONLINE_DETECTION_MS));
+    if names.is_empty() {
+        return None;
+    }
+
+    let names = list(&names, "or");
+    let assumed = duration(FALSE_ONLINE_DETECTION_MS);
     Some(format!(
         "How soon a health check detects that {names} is not running. The forecast assumes \
          {assumed}, but detection can take until the next IsAlive check."
@@ -260,13 +280,12 @@ fn call_times(copy: &ClusterCopy, groups: &[GroupForecast]) -> Option<String> {
             source = "as estimated for the draft";
         }
         for (verb, samples) in [("starts", &resource.online_ms), ("stops", &resource.offline_ms)] {
-            let extremes = samples.iter().min().zip(samples.iter().max());
-            calls.extend(
-                extremes
-                    .map(|(min, max)| (*max, format!("{name} {verb} in {}", range(*min, *max)))),
-            );
+            if let Some((min, max)) = samples.iter().min().zip(samples.iter().max()) {
+                calls.push((*max, format!("{name} {verb} in {}", range(*min, *max))));
+            }
         }
     }
+
     calls.sort_by_key(|(ms, _)| std::cmp::Reverse(*ms));
     let slowest_ms = calls.first()?.0;
     let notable = calls.into_iter().filter(|(ms, _)| *ms >= NOTABLE_MS).take(MAX_NAMED_CALLS);
@@ -277,7 +296,7 @@ fn call_times(copy: &ClusterCopy, groups: &[GroupForecast]) -> Option<String> {
     })
 }
 
-/// Where the copy had moved on from the cluster before the question was put to it.
+/// Describes how the copy came to differ from the cluster before the question was run.
 fn differences(copy: &ClusterCopy, result: &RunResult) -> Option<String> {
     let state = &copy.state;
     let mut changed: Vec<String> = Vec::new();
@@ -294,6 +313,7 @@ fn differences(copy: &ClusterCopy, result: &RunResult) -> Option<String> {
             changed.push(format!("{name} is {place}"));
         }
     }
+
     let simulated = result.state_before.as_ref()?;
     if simulated.up_nodes() != state.up_nodes() {
         let members: Vec<String> =
@@ -302,6 +322,7 @@ fn differences(copy: &ClusterCopy, result: &RunResult) -> Option<String> {
     } else if simulated.votes().voters() != state.votes().voters() {
         changed.push("the votes have changed".to_owned());
     }
+
     (!changed.is_empty()).then(|| {
         format!("Changes in progress. The forecast begins once {}.", list(&changed, "and"))
     })

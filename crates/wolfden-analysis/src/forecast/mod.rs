@@ -1,9 +1,9 @@
 //! Forecasts: what a fault or an operation would do to a cluster as it is now.
 //!
 //! A [`ClusterCopy`] has the cluster's state, the faults that are in force and the measured times
-//! of its resources. A [`Question`] is played on it with several seeds. The [`Forecast`] says what
-//! became of quorum and of each group, what it assumed and what it left out. Once the same has
-//! really happened, a [`Verdict`] says whether it held.
+//! of its resources. A [`Question`] is run on the copy with several seeds. The [`Forecast`] reports
+//! what happened to quorum and to each group, what it assumed and what it left out. After the event
+//! has really happened, a [`Verdict`] says whether the forecast was right.
 
 mod assumptions;
 mod role_trial;
@@ -49,8 +49,8 @@ pub struct ClusterCopy {
 pub struct Question {
     /// Lines that change the copy first, such as a draft of a configuration. It settles after them.
     pub setup: Vec<String>,
-    /// The faults and operations. They come at once, unless `wait SPAN` or `until settled` stands
-    /// between them.
+    /// The faults and operations. They happen at the same time, unless `wait SPAN` or
+    /// `until settled` separates them.
     pub lines: Vec<String>,
     /// `None`: [`DEFAULT_RUNS`], or fewer for a large cluster. At least 1 and at most [`MAX_RUNS`]
     /// are made.
@@ -160,7 +160,7 @@ pub struct OutageSample {
 pub enum ForecastError {
     #[error("specify what to simulate, for example: kill n1")]
     NoQuestion,
-    /// A line cannot be parsed or played.
+    /// A line cannot be parsed or run.
     #[error("{line}: {problem}")]
     Line { line: String, problem: String },
 }
@@ -180,8 +180,8 @@ impl ClusterCopy {
         World::from_conditions(seed, &self.state, &self.conditions, self.witness.as_ref())
     }
 
-    /// While quorum is forced: the nodes that run and are no members. They may have a quorum of
-    /// their own.
+    /// While quorum is forced: the running nodes that are not members. They may have a separate
+    /// quorum.
     fn other_side(&self) -> Vec<String> {
         let ClusterCopy { state, conditions, .. } = self;
         let left_out = state.nodes.values().filter(|node| state.needs_prevent_quorum(node));
@@ -199,7 +199,7 @@ impl ClusterCopy {
     }
 }
 
-/// Plays a question on copies of a cluster, with the seeds from 1.
+/// Runs a question on copies of a cluster, with seeds starting from 1.
 ///
 /// # Errors
 /// If the question is empty, or one of its lines is wrong. An operation that the cluster refuses is
@@ -226,6 +226,7 @@ pub fn forecast_source(source: &Source, question: &Question) -> Result<Forecast,
             &run_all(&|seed| source.world(seed), copy, question)?,
         ));
     }
+
     let state = source.world(1)?.newest_state().ok_or(SweepError::NoNodeUp)?.clone();
     let witness = match source {
         Source::Script(script) => {
@@ -238,6 +239,7 @@ pub fn forecast_source(source: &Source, question: &Question) -> Result<Forecast,
         witness,
         conditions: Conditions { source: ConditionSource::Configuration, ..Conditions::default() },
     };
+
     let results = run_all(&|seed| source.world(seed), &copy, question)?;
     let mut answer = summarize(&copy, question, &results);
     if let Source::Script(_) = source {
@@ -250,6 +252,7 @@ pub fn forecast_source(source: &Source, question: &Question) -> Result<Forecast,
         answer.assumed.extend(source.caveats().into_iter().map(str::to_owned));
         answer.left_out = assumptions::left_out(&copy, &[], &results);
     }
+
     let has_vote = |node: &Node| copy.state.quorum.voters.voters.contains(&node.voter);
     if answer.quorum != QuorumForecast::Kept || !copy.state.nodes.values().all(has_vote) {
         let voters: Vec<String> =
@@ -270,39 +273,48 @@ fn run_all<E: From<ForecastError>>(
     if question.lines.iter().all(|line| line.trim().is_empty()) {
         return Err(ForecastError::NoQuestion.into());
     }
+
     let runs = question
         .runs
         .unwrap_or_else(|| copy.affordable_runs().min(DEFAULT_RUNS))
         .clamp(1, MAX_RUNS);
     let mut results: Vec<RunResult> = Vec::new();
     for seed in 1..=runs {
-        results.push(run::play(new_world(seed.into())?, &copy.conditions, question, seed == 1)?);
+        results.push(run::run_question(
+            new_world(seed.into())?,
+            &copy.conditions,
+            question,
+            seed == 1,
+        )?);
     }
     Ok(results)
 }
 
 /// `results` is not empty.
 fn summarize(copy: &ClusterCopy, question: &Question, results: &[RunResult]) -> Forecast {
-    let (mut groups, mut unaffected) = (Vec::new(), Vec::new());
-    // Then all roles are expected back, so those that stay down are worth a sentence.
+    let mut groups = Vec::new();
+    let mut unaffected = Vec::new();
+    // When quorum returns, all roles are expected back, so those that stay down are reported too.
     let is_quorum_back = results.iter().any(|result| !result.had_quorum && result.has_quorum);
     for (name, first) in &results[0].groups {
         let of_runs: Vec<&GroupResult> =
             results.iter().filter_map(|result| result.groups.get(name)).collect();
-        if of_runs.iter().any(|group| group.from != group.to || group.outage.is_some())
-            || is_quorum_back && first.is_wanted
-        {
+        let is_affected =
+            of_runs.iter().any(|group| group.from != group.to || group.outage.is_some());
+        if is_affected || (is_quorum_back && first.is_wanted) {
             groups.push(GroupForecast::new(name, &of_runs, &copy.conditions));
         } else if first.from.is_some() {
             unaffected.push(name.clone());
         }
     }
+
     let quorum = match results.iter().filter(|result| result.has_quorum).count() {
         0 => QuorumForecast::Lost,
         kept if kept < results.len() => QuorumForecast::Uncertain,
         _ if results.iter().any(|result| result.was_interrupted) => QuorumForecast::Interrupted,
         _ => QuorumForecast::Kept,
     };
+
     Forecast {
         lines: question.lines.clone(),
         time: copy.conditions.time,
@@ -331,6 +343,7 @@ impl GroupForecast {
             }
         }
         to.sort_by_key(|destination| std::cmp::Reverse(destination.runs));
+
         let returns = results.iter().filter(|result| result.from.is_some() && result.to.is_some());
         let lengths: Vec<u64> = returns
             .map(|result| result.outage.as_ref().and_then(|outage| outage.length_ms).unwrap_or(0))
@@ -338,6 +351,7 @@ impl GroupForecast {
         let outage = lengths.iter().min().zip(lengths.iter().max()).map(|(&min_ms, &max_ms)| {
             OutageRange { min_ms, max_ms, text: text::range(min_ms, max_ms) }
         });
+
         let longest =
             |name: &String| conditions.resources.get(name)?.online_ms.iter().max().copied();
         let mut group = GroupForecast {

@@ -18,11 +18,11 @@ use super::text::list;
 use super::{ClusterCopy, ForecastError, assumptions};
 
 /// The start time of a resource when neither it nor another of its type has been measured, and the
-/// user has not said.
+/// user has given no estimate.
 pub const GUESSED_ONLINE_MS: u64 = 500;
 /// The longest start time that a user can give.
 const MAX_ONLINE_MS: u64 = 3_600_000;
-/// How long the copy may take to settle. One that takes longer is looked at as it is.
+/// How long the copy may take to settle. After that, the trial continues with the unsettled copy.
 const SETTLE_TIMEOUT: Millis = Millis(600_000);
 /// The most resources whose failure is suggested.
 const MAX_FAILED_RESOURCES: usize = 8;
@@ -104,20 +104,25 @@ pub fn try_role(
     };
     let state = stopped_role(copy, setup, role)?.cluster_state().ok_or_else(missing)?;
     let group = state.find_group(role).ok_or_else(missing)?.id;
+
     let mut conditions = copy.conditions.clone();
     let mut times: BTreeMap<Guid, (u64, TimeSource)> = BTreeMap::new();
     for resource in state.resources_of(group) {
         let (samples, source) = start_times(copy, resource, guesses);
         times.insert(resource.id, (samples[0], source));
         let known = conditions.resources.entry(resource.config.name.clone()).or_default();
-        (known.online_ms, known.is_estimate) = (samples, source != TimeSource::Measured);
+        known.online_ms = samples;
+        known.is_estimate = source != TimeSource::Measured;
     }
-    // A resource keeps the times that it gets first, so these need a copy of their own.
+
+    // A simulated resource keeps the first times that it is given, so the new times need a new
+    // copy.
     let mut runner =
         stopped_role(&ClusterCopy { conditions: conditions.clone(), ..copy.clone() }, setup, role)?;
     runner.capture_notices();
     execute(&mut runner, &format!("online {}", quote_name(role)))?;
     settle(&mut runner);
+
     let changes: Vec<(Guid, ResourceState, Time)> = (runner.take_notices().iter())
         .filter_map(|captured| {
             let Some(Change::Resource { resource, to, .. }) = captured.notice.change else {
@@ -127,19 +132,21 @@ pub fn try_role(
         })
         .collect();
     let state = runner.cluster_state().ok_or_else(missing)?;
+
     let began = changes
         .iter()
-        .filter(|change| change.1 == ResourceState::OnlineCallIssued)
-        .map(|change| change.2)
+        .filter(|(_, entered, _)| *entered == ResourceState::OnlineCallIssued)
+        .map(|(_, _, at)| *at)
         .min();
     let first = |id: Guid, to: ResourceState| {
         let at = changes
             .iter()
-            .filter(|change| (change.0, change.1) == (id, to))
-            .map(|change| change.2)
+            .filter(|(resource, entered, _)| *resource == id && *entered == to)
+            .map(|(_, _, at)| *at)
             .min()?;
         Some(at.since(began?).0)
     };
+
     let start = |resource: &Resource| {
         let (takes_ms, source) =
             times.get(&resource.id).copied().unwrap_or((0, TimeSource::Guessed));
@@ -156,6 +163,7 @@ pub fn try_role(
     };
     let mut resources: Vec<ResourceStart> = state.resources_of(group).map(start).collect();
     resources.sort_by_key(|each| (each.called_ms.unwrap_or(u64::MAX), each.online_ms));
+
     let unused = state.unused_alternatives(group);
     let is_online = state
         .resources_of(group)
@@ -182,12 +190,12 @@ fn stopped_role(
     for line in setup {
         execute(&mut runner, line)?;
         if let (Some(state), Some(world)) = (runner.cluster_state(), runner.world_mut()) {
-            state
-                .resources
-                .values()
-                .for_each(|resource| world.set_call_times(resource, &copy.conditions));
+            for resource in state.resources.values() {
+                world.set_call_times(resource, &copy.conditions);
+            }
         }
     }
+
     settle(&mut runner);
     execute(&mut runner, &format!("offline {}", quote_name(role)))?;
     settle(&mut runner);
@@ -200,6 +208,7 @@ fn execute(runner: &mut SimRunner, line: &str) -> Result<(), ForecastError> {
     let StepKind::Action(Action::Operation(operation)) = kind else {
         return Err(error("a draft can contain only commands".to_owned()));
     };
+
     let response =
         runner.execute(&operation, line).map_err(|problem| error(problem.to_string()))?;
     response.map_err(|refusal| error(refusal.to_string()))
@@ -222,6 +231,7 @@ fn start_times(
     if let Some(samples) = copy.state.resources.get(&resource.id).and_then(measured) {
         return (samples, TimeSource::Measured);
     }
+
     // The time of the witness is that of an arbitration.
     let is_alike = |other: &&Resource| {
         same(&other.config.type_name, &resource.config.type_name)
@@ -235,6 +245,7 @@ fn start_times(
     let mut latest: Vec<u64> =
         copy.state.resources.values().filter(is_alike).filter_map(measured).map(typical).collect();
     latest.sort_unstable();
+
     match (guesses.get(&resource.config.name), latest.get(latest.len() / 2)) {
         (Some(guess), _) => (vec![MAX_ONLINE_MS.min(*guess)], TimeSource::Guessed),
         (None, Some(median)) => (vec![*median], TimeSource::SameType),
@@ -249,6 +260,7 @@ fn describe_wait(state: &ClusterState, resource: &Resource) -> String {
             .or_else(|| state.waiting_reasons(resource).into_iter().next())
             .unwrap_or_else(|| "stays offline".to_owned());
     }
+
     let describe_set = |set: &Vec<Guid>| {
         let names: Vec<String> = set.iter().map(|id| state.resource_name(*id)).collect();
         let is_bracketed = names.len() > 1 && resource.config.dependencies.sets().len() > 1;
@@ -270,6 +282,7 @@ fn suggest_faults(
     let fault = |title: String, lines: Vec<String>| SuggestedFault { title, lines };
     let kill = format!("kill {}", quote_name(owner));
     let mut faults = vec![fault(format!("{owner} dies"), vec![kill.clone()])];
+
     let others = state
         .nodes
         .values()
@@ -280,6 +293,7 @@ fn suggest_faults(
             others.iter().map(|other| format!("cut {} {}", quote_name(owner), quote_name(other)));
         faults.push(fault(format!("{owner} is cut off"), cuts.collect()));
     }
+
     if let [one, other] = others.as_slice() {
         for next in [one, other] {
             let lines = vec![
@@ -290,11 +304,13 @@ fn suggest_faults(
             faults.push(fault(format!("{owner} dies, then {next}"), lines));
         }
     }
+
     let running: Vec<&String> =
         resources.iter().filter(|each| each.online_ms.is_some()).map(|each| &each.name).collect();
     for name in running.iter().take(MAX_FAILED_RESOURCES) {
         faults.push(fault(format!("{name} fails"), vec![format!("fail {}", quote_name(name))]));
     }
+
     // The scenario language gives devices no behaviour.
     if let Some(last) =
         running.iter().rfind(|name| state.find_resource(name).and_then(device_kind).is_none())

@@ -80,56 +80,61 @@ struct ForecastRunner<'a> {
     waited: BTreeSet<Guid>,
 }
 
-/// `conditions` has the times of resources that the question creates. `finds_cause`: a history is
-/// recorded, to learn what it calls the incident.
-pub(crate) fn play(
+/// `conditions` has the times of resources that the question creates. With `finds_cause`, a history
+/// is recorded to identify the incident's cause.
+pub(crate) fn run_question(
     world: World,
     conditions: &Conditions,
     question: &Question,
     finds_cause: bool,
 ) -> Result<RunResult, ForecastError> {
-    let runner = SimRunner::from_copy(world);
-    let mut player = ForecastRunner {
-        runner,
+    let mut runner = ForecastRunner {
+        runner: SimRunner::from_copy(world),
         conditions,
         was_interrupted: false,
         last_change: Time(0),
         waited: BTreeSet::new(),
     };
+
     for line in &question.setup {
-        if let Some(problem) = player.play_line(line)? {
+        if let Some(problem) = runner.run_line(line)? {
             return Err(ForecastError::Line { line: line.clone(), problem });
         }
     }
     if !question.setup.is_empty() {
-        player.settle();
+        runner.settle();
     }
-    player.was_interrupted = false;
-    let world = player.world();
+    runner.was_interrupted = false;
+
+    let world = runner.world();
     if finds_cause {
         world.record_history();
     }
-    // What is there before the question must not seem to follow from it.
+    // Existing conditions must not look like consequences of the question.
     world.run_for(LEAD_MS);
     world.measure_outages();
+
     let asked_at = world.now();
     let had_quorum = sweep::has_quorum(world);
     let before = world.outages_with_core_groups().groups;
     let state_before = world.newest_state().cloned();
     let had_lease = responsive_nodes(world, true);
+
     let mut refusal = None;
     for line in question.lines.iter().filter(|line| !line.trim().is_empty()) {
-        refusal = player.play_line(line)?;
+        refusal = runner.run_line(line)?;
         if refusal.is_some() {
             break;
         }
     }
-    let pending = player.settle();
-    let waited = std::mem::take(&mut player.waited);
-    let (was_interrupted, duration_ms) =
-        (had_quorum && player.was_interrupted, player.last_change.since(asked_at).0);
-    let world = player.world();
-    let (has_quorum, mut groups) = (sweep::has_quorum(world), BTreeMap::new());
+    let pending = runner.settle();
+
+    let waited = std::mem::take(&mut runner.waited);
+    let was_interrupted = had_quorum && runner.was_interrupted;
+    let duration_ms = runner.last_change.since(asked_at).0;
+    let world = runner.world();
+    let has_quorum = sweep::has_quorum(world);
+    let mut groups = BTreeMap::new();
     for (before, after) in before.into_iter().zip(world.outages_with_core_groups().groups) {
         let name = after.name;
         let outage =
@@ -138,6 +143,7 @@ pub(crate) fn play(
                 length_ms: after.node.is_some().then_some(after.total_ms),
                 node: after.node.clone(),
             });
+
         let state = match world.newest_state() {
             Some(state) => state.find_group(&name).map(|group| state.group_state(group.id)),
             None => Some(GroupState::Offline),
@@ -145,16 +151,21 @@ pub(crate) fn play(
         let resources =
             state_before.as_ref().map(|state| resource_names(state, &name)).unwrap_or_default();
         let had_failed = state_before.as_ref().is_some_and(|state| has_failed(state, &name));
+
         let group =
             world.newest_state().and_then(|state| Some((state, state.find_group(&name)?.id)));
         let is_wanted = group
             .is_some_and(|(state, id)| state.resources_of(id).any(|each| state.is_wanted(each)));
-        let reasons = group
-            .filter(|_| has_quorum && is_wanted)
-            .map(|(state, id)| state.group_offline_reasons(id));
-        let obstacle = reasons.into_iter().flatten().next();
+        let obstacle = match group {
+            Some((state, id)) if has_quorum && is_wanted => {
+                state.group_offline_reasons(id).into_iter().next()
+            }
+            _ => None,
+        };
         let has_waited = group.is_some_and(|(_, id)| waited.contains(&id));
-        let (from, to) = (before.node, after.node);
+
+        let from = before.node;
+        let to = after.node;
         groups.insert(
             name,
             GroupResult {
@@ -171,12 +182,14 @@ pub(crate) fn play(
             },
         );
     }
+
     let failed_before = failed_drains(state_before.as_ref());
     let mut undrained = failed_drains(world.newest_state());
     undrained.retain(|node| !failed_before.contains(node));
     let mut dropped_out = responsive_nodes(world, false);
     dropped_out.retain(|node| had_lease.contains(node));
     let cause = world.history().and_then(|history| only_cause(&history.incidents, asked_at));
+
     Ok(RunResult {
         had_quorum,
         has_quorum,
@@ -201,20 +214,19 @@ impl ForecastRunner<'_> {
     }
 
     /// Returns the cluster's refusal, if there is one.
-    fn play_line(&mut self, line: &str) -> Result<Option<String>, ForecastError> {
-        let steps = scenario::parse_steps(line, self.runner.names());
-        for step in steps.map_err(|failure| ForecastError::Line {
-            line: line.to_owned(),
-            problem: failure.text,
-        })? {
-            if let Some(refusal) = self.play_step(line, step.kind)? {
+    fn run_line(&mut self, line: &str) -> Result<Option<String>, ForecastError> {
+        let steps = scenario::parse_steps(line, self.runner.names()).map_err(|failure| {
+            ForecastError::Line { line: line.to_owned(), problem: failure.text }
+        })?;
+        for step in steps {
+            if let Some(refusal) = self.run_step(line, step.kind)? {
                 return Ok(Some(refusal));
             }
         }
         Ok(None)
     }
 
-    fn play_step(&mut self, line: &str, kind: StepKind) -> Result<Option<String>, ForecastError> {
+    fn run_step(&mut self, line: &str, kind: StepKind) -> Result<Option<String>, ForecastError> {
         let error = |problem: String| ForecastError::Line { line: line.to_owned(), problem };
         if let StepKind::Action(Action::Operation(operation)) = &kind {
             match self
@@ -227,11 +239,14 @@ impl ForecastRunner<'_> {
                 Err(RequestError::Unknown(reason)) => return Ok(Some(reason)),
             }
         } else if let StepKind::Advance(moment) = kind {
-            let span = if let Moment::After(span) = moment { Some(span) } else { None };
-            let span = span.filter(|span| *span <= MAX_WAIT);
-            self.wait(span.ok_or_else(|| {
-                error("use 'wait SPAN' to advance time by up to one hour".to_owned())
-            })?);
+            match moment {
+                Moment::After(span) if span <= MAX_WAIT => self.wait(span),
+                _ => {
+                    return Err(error(
+                        "use 'wait SPAN' to advance time by up to one hour".to_owned(),
+                    ));
+                }
+            }
         } else if matches!(kind, StepKind::Until { condition: Condition::Settled, .. }) {
             self.settle();
         } else {
@@ -247,13 +262,13 @@ impl ForecastRunner<'_> {
                 return Err(error(problem.to_owned()));
             }
         }
+
         let conditions = self.conditions;
         let world = self.world();
         if let Some(state) = world.newest_state().cloned() {
-            state
-                .resources
-                .values()
-                .for_each(|resource| world.set_call_times(resource, conditions));
+            for resource in state.resources.values() {
+                world.set_call_times(resource, conditions);
+            }
         }
         Ok(None)
     }
@@ -280,6 +295,7 @@ impl ForecastRunner<'_> {
             wait_until = state.cold_start.wait_until;
             waiting = state.cold_start.waiting.iter().copied().collect();
         });
+
         self.last_change = *result.as_ref().unwrap_or(&world.now());
         result.err()
     }

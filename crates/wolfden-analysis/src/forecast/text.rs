@@ -23,6 +23,7 @@ pub(super) fn summary(
     if results.iter().all(|result| result.refusal.is_some()) {
         return "the cluster refuses the request".to_owned();
     }
+
     let had_quorum = results.iter().any(|result| result.had_quorum);
     let quorum = match quorum {
         QuorumForecast::Lost if had_quorum => {
@@ -37,24 +38,30 @@ pub(super) fn summary(
         QuorumForecast::Kept => "quorum is kept",
         QuorumForecast::Interrupted => "quorum is lost and then regained",
     };
-    let (mut stopping, mut moving, mut restarting, mut starting) =
-        (Vec::new(), Vec::new(), Vec::new(), Vec::new());
-    let (mut at_risk, mut staying_down) = (Vec::new(), Vec::new());
+
+    let mut stopping = Vec::new();
+    let mut moving = Vec::new();
+    let mut restarting = Vec::new();
+    let mut starting = Vec::new();
+    let mut at_risk = Vec::new();
+    let mut staying_down = Vec::new();
     for group in groups {
-        let list = match () {
-            () if group.from.is_none() && group.to.iter().all(|to| to.node.is_none()) => {
-                &mut staying_down
-            }
-            () if group.from.is_none() => &mut starting,
-            () if group.may_end_on(None) && group.to.len() > 1 => &mut at_risk,
-            () if group.may_end_on(None) => &mut stopping,
-            () if group.to.iter().all(|destination| destination.node == group.from) => {
-                &mut restarting
-            }
-            () => &mut moving,
+        let list = if group.from.is_none() && group.to.iter().all(|to| to.node.is_none()) {
+            &mut staying_down
+        } else if group.from.is_none() {
+            &mut starting
+        } else if group.may_end_on(None) && group.to.len() > 1 {
+            &mut at_risk
+        } else if group.may_end_on(None) {
+            &mut stopping
+        } else if group.to.iter().all(|destination| destination.node == group.from) {
+            &mut restarting
+        } else {
+            &mut moving
         };
         list.push(group.name.clone());
     }
+
     let verbs =
         [(stopping, "stop"), (moving, "move"), (restarting, "restart"), (starting, "start")];
     let mut clauses: Vec<String> = (verbs.iter().filter(|(names, _)| !names.is_empty()))
@@ -73,6 +80,7 @@ pub(super) fn summary(
     if clauses.is_empty() {
         clauses.push("no role is interrupted".to_owned());
     }
+
     if let Some(result) = results.iter().find(|result| !result.undrained.is_empty()) {
         let verb = if results.iter().all(|result| !result.undrained.is_empty()) {
             "fails"
@@ -81,7 +89,9 @@ pub(super) fn summary(
         };
         clauses.insert(0, format!("the drain of {} {verb}", list(&result.undrained, "and")));
     }
-    clauses.splice(0..0, drop_out_clause(results));
+    if let Some(clause) = drop_out_clause(results) {
+        clauses.insert(0, clause);
+    }
     clauses.push(quorum.to_owned());
     list(&clauses, "and")
 }
@@ -99,9 +109,10 @@ fn drop_out_clause(results: &[RunResult]) -> Option<String> {
     Some(format!("{} {verb} out", list(&nodes, "and")))
 }
 
-/// Where a group goes, and for how long it is away.
+/// Where a group goes, and for how long it is unavailable.
 pub(super) fn group_sentence(group: &GroupForecast, results: &[&GroupResult]) -> String {
-    let (name, total) = (&group.name, results.len());
+    let name = &group.name;
+    let total = results.len();
     let mut nodes = Vec::new();
     for destination in &group.to {
         let share = if group.to.len() > 1 {
@@ -111,6 +122,7 @@ pub(super) fn group_sentence(group: &GroupForecast, results: &[&GroupResult]) ->
         };
         nodes.extend(destination.node.as_ref().map(|node| format!("{node}{share}")));
     }
+
     if nodes.is_empty() {
         let end = match results[0].state {
             None => "is deleted",
@@ -132,6 +144,7 @@ pub(super) fn group_sentence(group: &GroupForecast, results: &[&GroupResult]) ->
             results[0].obstacle.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
         return format!("{name} {end}{obstacle}.");
     }
+
     let nodes = list(&nodes, "or");
     let stays = group
         .to
@@ -149,6 +162,7 @@ pub(super) fn group_sentence(group: &GroupForecast, results: &[&GroupResult]) ->
         }
         Some(outage) => format!("{name} {verb} {nodes} and is unavailable for {}.", outage.text),
     };
+
     if results.iter().any(|result| result.has_waited) {
         sentence += " It first waits for its preferred node until ClusterGroupWaitDelay expires.";
     }
@@ -162,6 +176,7 @@ pub(super) fn group_sentence(group: &GroupForecast, results: &[&GroupResult]) ->
             sentence += &format!(" In {count} of {total} runs one of its resources does not start.")
         }
     }
+
     match group.to.iter().find(|destination| destination.node.is_none()) {
         Some(nowhere) => format!("{sentence} In {} of {total} runs it stays down.", nowhere.runs),
         None => sentence,
@@ -170,7 +185,8 @@ pub(super) fn group_sentence(group: &GroupForecast, results: &[&GroupResult]) ->
 
 /// `1.5 to 1.7 s`.
 pub(super) fn range(min_ms: u64, max_ms: u64) -> String {
-    let (min, max) = (duration(min_ms), duration(max_ms));
+    let min = duration(min_ms);
+    let max = duration(max_ms);
     match min.split_once(' ') {
         _ if min == max => max,
         Some((number, unit)) if max.ends_with(&format!(" {unit}")) => format!("{number} to {max}"),

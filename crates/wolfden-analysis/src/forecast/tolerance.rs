@@ -33,6 +33,7 @@ pub fn tolerance(copy: &ClusterCopy) -> Option<Tolerance> {
         .filter(|node| node.state == NodeState::Up)
         .map(|node| &node.config.name);
     let members: Vec<&String> = members.collect();
+
     let is_live = conditions.source != ConditionSource::Configuration;
     let is_changing = is_live && members.iter().any(|name| !conditions.running.contains(name));
     let is_too_large = members.len() as u64 * u64::from(RUNS) > u64::from(copy.affordable_runs());
@@ -44,6 +45,7 @@ pub fn tolerance(copy: &ClusterCopy) -> Option<Tolerance> {
     {
         return None;
     }
+
     let mut by_effect: Vec<(String, Vec<String>)> = Vec::new();
     for name in members {
         let lines = vec![format!("kill {}", quote_name(name))];
@@ -55,6 +57,7 @@ pub fn tolerance(copy: &ClusterCopy) -> Option<Tolerance> {
             None => by_effect.push((effect, vec![name.clone()])),
         }
     }
+
     let sentences = by_effect
         .iter()
         .map(|(effect, nodes)| format!("If {} fails, {effect}.", list(nodes, "or")));

@@ -1,8 +1,8 @@
-//! Whether a forecast held, once what it was about has really happened.
+//! Checks whether a forecast was right, after the forecast event has really happened.
 //!
-//! A forecast is compared with one incident only: the first after it was made, if that has the
-//! cause which the simulation had, and nothing has changed in between. The cause may also have
-//! joined an incident that had begun shortly before.
+//! A forecast is compared only with the first incident after it was made. That incident must have
+//! the same cause as in the simulation, and nothing may have changed in between. The cause may also
+//! have joined an incident that had begun shortly before.
 
 use serde::{Deserialize, Serialize};
 use wolfden_view::history::{
@@ -16,15 +16,14 @@ use super::{Forecast, GroupForecast, QuorumForecast};
 
 /// An outage is near its range if it misses it by at most this much, or by a tenth.
 const TOLERANCE_MS: u64 = 300;
-/// What changes this shortly before an incident belongs to it.
+/// Changes within this time before an incident count as part of the incident.
 const LEAD_MS: u64 = 100;
 /// Causes this close together count as one, since a lab injects them one after the other.
 const JOIN_MS: u64 = 1_000;
-/// The same where quorum is forced, for which a lab has to end a node's processes and start them
-/// again.
+/// Replaces `JOIN_MS` when quorum is forced, because a lab must then restart a node's processes.
 const FORCED_JOIN_MS: u64 = 10_000;
-/// A forecast says where a group comes online that is not, but not when. That may take this much
-/// longer than in the simulator, whose services start at once.
+/// For a group that is offline, a forecast says where it comes online, but not when. The start may
+/// take this much longer than in the simulator, whose services start at once.
 const START_ALLOWANCE_MS: u64 = 5_000;
 
 /// What an incident began with, as a [`History`] tells it.
@@ -73,9 +72,10 @@ pub enum VerdictKind {
 
 /// What really became of a group, up to some time.
 struct ActualOutcome {
-    away_ms: u64,
-    /// It was away already when what was forecast began; `away_ms` counts from then.
-    was_away: bool,
+    downtime_ms: u64,
+    /// The group was already unavailable when the forecast event began; `downtime_ms` counts from
+    /// then.
+    was_unavailable: bool,
     /// Where it serves at that time.
     node: Option<String>,
     has_failed: bool,
@@ -103,12 +103,12 @@ impl Cause {
     }
 }
 
-/// Judges a forecast. `None` as long as what it is about has not happened, and for ever once
-/// something else has.
+/// Judges a forecast. Returns `None` until the forecast event happens, and permanently if something
+/// else happens first.
 ///
 /// `changed_at` is when the cluster was first seen to differ from the copy, in ms since 1970: a
 /// history does not show changes of configuration. `now` has the times of resources as measured
-/// since, which tell why an outage was longer or shorter.
+/// since, which explain why an outage was longer or shorter.
 #[must_use]
 pub fn verdict(
     forecast: &Forecast,
@@ -128,6 +128,7 @@ pub fn verdict(
     if !is_same_state || !forecast.cause.as_ref()?.matches(incident, from, join_ms) {
         return None;
     }
+
     let next_cause = next_cause(history, incident, from, join_ms);
     let until = next_cause.map_or(history.to, |at| at.saturating_sub(1));
     let allowance_ms = if forecast.groups.iter().any(|group| group.from.is_none()) {
@@ -137,13 +138,16 @@ pub fn verdict(
     };
     let due = from + forecast.duration_ms + tolerance_ms(forecast.duration_ms) + allowance_ms;
     let is_overdue = until > due;
+
     let quorum = history
         .quorum
         .iter()
         .rfind(|span| span.from <= until)
         .map_or(QuorumStatus::Unknown, |span| span.state);
     let has_quorum = matches!(quorum, QuorumStatus::Kept | QuorumStatus::Forced);
-    let (mut happened, mut reasons) = (Vec::new(), Vec::new());
+
+    let mut happened = Vec::new();
+    let mut reasons = Vec::new();
     let mut is_over = has_quorum && incident.to.is_some() && !forecast.groups.is_empty();
     let mut is_wrong = match forecast.quorum {
         QuorumForecast::Kept | QuorumForecast::Interrupted => {
@@ -152,6 +156,7 @@ pub fn verdict(
         QuorumForecast::Lost => is_overdue && has_quorum,
         QuorumForecast::Uncertain => false,
     };
+
     let mut timing_errors = Vec::new();
     for group in &forecast.groups {
         let Some(actual) =
@@ -159,7 +164,9 @@ pub fn verdict(
         else {
             continue;
         };
-        let is_back = actual.node.is_some() && (actual.away_ms > 0 || actual.node != group.from);
+
+        let is_back =
+            actual.node.is_some() && (actual.downtime_ms > 0 || actual.node != group.from);
         is_over &= is_back;
         if is_back || is_overdue {
             happened.push(actual.describe(&group.name, Some(group)));
@@ -173,18 +180,23 @@ pub fn verdict(
             }
         }
     }
+
     for name in &forecast.unaffected {
         let actual = history.role(name).map(|lane| ActualOutcome::new(lane, from, until));
-        if let Some(actual) = actual.filter(|actual| actual.away_ms > 0 && !actual.was_away) {
+        if let Some(actual) =
+            actual.filter(|actual| actual.downtime_ms > 0 && !actual.was_unavailable)
+        {
             is_wrong = true;
             happened.push(actual.describe(name, None));
         }
     }
+
     for lane in unforeseen_returns(forecast, history, from, until.min(due)) {
         is_wrong = true;
         happened.push(ActualOutcome::new(lane, from, until).describe(&lane.name, None));
         reasons.push(format!("The forecast assumed that {} would stay down.", lane.name));
     }
+
     if is_over || is_overdue {
         happened.extend(describe_quorum(history, quorum, from, until).map(str::to_owned));
     }
@@ -194,15 +206,15 @@ pub fn verdict(
                 .to_owned(),
         );
     }
-    let (kind, title) = match () {
-        () if is_wrong => (VerdictKind::Wrong, "The forecast was wrong"),
-        () if is_over || (is_overdue && quorum != QuorumStatus::Unknown) => {
-            (VerdictKind::Held, "The forecast was correct")
-        }
-        () if next_cause.is_some() => {
-            (VerdictKind::Superseded, "Another event interrupted the forecast")
-        }
-        () => (VerdictKind::Pending, "Waiting for the outcome"),
+
+    let (kind, title) = if is_wrong {
+        (VerdictKind::Wrong, "The forecast was wrong")
+    } else if is_over || (is_overdue && quorum != QuorumStatus::Unknown) {
+        (VerdictKind::Held, "The forecast was correct")
+    } else if next_cause.is_some() {
+        (VerdictKind::Superseded, "Another event interrupted the forecast")
+    } else {
+        (VerdictKind::Pending, "Waiting for the outcome")
     };
     let mut verdict = Verdict {
         kind,
@@ -212,6 +224,7 @@ pub fn verdict(
         happened,
         reasons,
     };
+
     if kind == VerdictKind::Held
         && let Some((error_ms, group)) = timing_errors.into_iter().max_by_key(|(ms, _)| ms.abs())
     {
@@ -224,8 +237,8 @@ pub fn verdict(
     Some(verdict)
 }
 
-/// The incident in which something was first done, or began, at `since` or later; and the time of
-/// that.
+/// Finds the earliest action or start of an incident at or after `since`. Returns its incident and
+/// time.
 fn first_event(history: &History, since: u64) -> Option<(&Incident, u64)> {
     let events = history.incidents.iter().filter_map(|incident| {
         let joined = incident
@@ -254,6 +267,7 @@ fn unforeseen_returns<'a>(
             && outage.to_node.is_some()
             && outage.to.is_some_and(|to| from < to && to <= until)
     };
+
     history
         .roles
         .iter()
@@ -277,11 +291,13 @@ fn next_cause(history: &History, incident: &Incident, from: u64, join_ms: u64) -
         let is_opposite = (step.phase == IncidentPhase::Repair) != is_repair;
         step.at > from + if is_opposite { 0 } else { join_ms }
     };
+
     // A repair may belong to an earlier incident that still lasts.
     let so_far = history.incidents.iter().filter(|other| other.number <= incident.number);
     let steps = so_far
         .flat_map(|other| other.steps.iter().filter(move |step| is_deliberate(other, step)))
         .filter(is_later);
+
     // Once it is over, nothing that comes later is a consequence.
     let is_unrelated = |later: &&Incident| {
         !is_consequence(later) || incident.to.is_some_and(|to| later.from > to + JOIN_MS)
@@ -291,6 +307,7 @@ fn next_cause(history: &History, incident: &Incident, from: u64, join_ms: u64) -
         .iter()
         .filter(|later| later.number > incident.number)
         .filter(is_unrelated);
+
     steps.map(|step| step.at).chain(later.map(|later| later.from)).min()
 }
 
@@ -328,7 +345,7 @@ fn tolerance_ms(ms: u64) -> u64 {
     TOLERANCE_MS.max(ms / 10)
 }
 
-/// What became of quorum between two times; `status` is that at the second.
+/// What happened to quorum between two times. `status` is the status at `until`.
 fn describe_quorum(
     history: &History,
     status: QuorumStatus,
@@ -340,6 +357,7 @@ fn describe_quorum(
     };
     let lost_at = history.quorum.iter().find(is_loss).map(|span| span.from);
     let was_lost_before = lost_at.is_some_and(|at| at < from);
+
     match status {
         QuorumStatus::Kept | QuorumStatus::Forced if was_lost_before => {
             Some("Quorum was regained.")
@@ -364,6 +382,7 @@ fn largest_start_time_error(group: &GroupForecast, now: &Conditions) -> Option<S
     if ms.abs_diff(assumed_ms) <= TOLERANCE_MS / 2 {
         return None;
     }
+
     Some(format!(
         "{name} took {} to start; the forecast assumed {}.",
         duration(ms),
@@ -377,14 +396,15 @@ impl ActualOutcome {
             .outages
             .iter()
             .filter(|outage| outage.to.is_none_or(|to| to > from) && outage.from <= until);
-        // Of an outage that had begun before, the rest counts.
+        // If an outage had already begun, only the remainder counts.
         let start =
             |outage: &Outage| if outage.from + LEAD_MS >= from { outage.from } else { from };
         let last = lane.spans.iter().rfind(|span| span.from <= until);
         let mut spans = lane.spans.iter().filter(|span| (from..=until).contains(&span.from));
+
         ActualOutcome {
-            was_away: outages.clone().any(|outage| outage.from + LEAD_MS < from),
-            away_ms: outages
+            was_unavailable: outages.clone().any(|outage| outage.from + LEAD_MS < from),
+            downtime_ms: outages
                 .map(|outage| outage.to.unwrap_or(until).min(until).saturating_sub(start(outage)))
                 .sum(),
             node: last.filter(|span| span.state.is_serving()).and_then(|span| span.node.clone()),
@@ -397,8 +417,8 @@ impl ActualOutcome {
     /// the tolerance.
     fn timing_error_ms(&self, group: &GroupForecast) -> Option<i64> {
         let range = group.outage.as_ref().filter(|_| self.node.is_some())?;
-        let nearest_ms = self.away_ms.clamp(range.min_ms, range.max_ms);
-        let error_ms = self.away_ms.cast_signed() - nearest_ms.cast_signed();
+        let nearest_ms = self.downtime_ms.clamp(range.min_ms, range.max_ms);
+        let error_ms = self.downtime_ms.cast_signed() - nearest_ms.cast_signed();
         (error_ms.unsigned_abs() > tolerance_ms(nearest_ms)).then_some(error_ms)
     }
 
@@ -409,19 +429,20 @@ impl ActualOutcome {
                 if self.is_offline { "went offline" } else { "did not come back by itself" }
             );
         };
-        if self.away_ms == 0 {
+        if self.downtime_ms == 0 {
             return format!("{name} ran on {node} and was not interrupted.");
         }
+
         let miss = match forecast.and_then(|group| group.outage.as_ref()) {
-            Some(range) if self.away_ms > range.max_ms => {
-                format!(" ({} longer than in any run)", duration(self.away_ms - range.max_ms))
+            Some(range) if self.downtime_ms > range.max_ms => {
+                format!(" ({} longer than in any run)", duration(self.downtime_ms - range.max_ms))
             }
-            Some(range) if self.away_ms < range.min_ms => {
-                format!(" ({} less than in any run)", duration(range.min_ms - self.away_ms))
+            Some(range) if self.downtime_ms < range.min_ms => {
+                format!(" ({} less than in any run)", duration(range.min_ms - self.downtime_ms))
             }
             Some(_) | None => String::new(),
         };
-        let another = if self.was_away { "another " } else { "" };
-        format!("{name} was back on {node} after {another}{}{miss}.", duration(self.away_ms))
+        let another = if self.was_unavailable { "another " } else { "" };
+        format!("{name} was back on {node} after {another}{}{miss}.", duration(self.downtime_ms))
     }
 }

@@ -23,6 +23,7 @@ pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict 
             })
         })?;
     }
+
     let check = |is_true: &dyn Fn(&Moment) -> bool| {
         truth.check_at(at, |moment| {
             require(is_true(moment), || {
@@ -37,13 +38,13 @@ pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict 
     check(&|moment| is_complete(headline, &text, moment))
 }
 
-/// Whether it is as severe as things are, and mentions the nodes that are lost.
+/// Whether the headline has the right severity, and mentions the nodes that are lost.
 fn is_complete(headline: &Headline, text: &str, moment: &Moment) -> bool {
     let has = |service| moment.members().any(|node| node.service == service);
     let mentions = |word| headline.title.contains(word) || text.contains(word);
     let has_trouble = has(Service::Down) || has(Service::Frozen);
     let is_severity_true = match headline.severity {
-        HeadlineSeverity::Well => is_all_well(moment),
+        HeadlineSeverity::Well => is_healthy(moment),
         HeadlineSeverity::Warning => moment.has_quorum() && !has_trouble,
         HeadlineSeverity::Alarm => moment.nodes.iter().any(|node| node.has_lease_or_grace),
         HeadlineSeverity::QuorumLost => !moment.has_quorum(),
@@ -63,10 +64,10 @@ fn does_everything_run(moment: &Moment) -> bool {
         .all(|role| (role.serves() || !role.is_wanted()) && role.serves_on.iter().all(has_service))
 }
 
-fn is_all_well(moment: &Moment) -> bool {
-    let are_nodes_well =
+fn is_healthy(moment: &Moment) -> bool {
+    let are_nodes_healthy =
         moment.members().all(|node| node.is_up() && !node.is_paused() && !node.is_leaving);
-    are_nodes_well && moment.cuts.is_empty() && does_everything_run(moment)
+    are_nodes_healthy && moment.cuts.is_empty() && does_everything_run(moment)
 }
 
 fn about_cluster(sentence: &str, moment: &Moment) -> Option<bool> {
@@ -74,7 +75,7 @@ fn about_cluster(sentence: &str, moment: &Moment) -> Option<bool> {
         .iter()
         .any(|words| sentence.contains(words));
     Some(match sentence {
-        "Healthy" => is_all_well(moment),
+        "Healthy" => is_healthy(moment),
         "No roles are down" => does_everything_run(moment) && moment.roles.iter().any(Role::serves),
         "Not all roles are online" => {
             moment.roles.iter().any(|role| !role.resources.is_empty() && !role.serves())
@@ -110,6 +111,7 @@ fn about_outages(sentence: &str, history: &History, at: u64) -> Option<bool> {
     let prefixes = ["Last outage: ", "It was unavailable for ", "The longest outage was "];
     let said = prefixes.iter().find_map(|prefix| sentence.strip_prefix(prefix))?;
     let length = said.rsplit(", ").next()?.trim_start_matches("at most ");
+
     let ended = || {
         history
             .roles
@@ -141,6 +143,7 @@ fn about_votes(sentence: &str, moment: &Moment) -> Option<bool> {
     } else if sentence.starts_with("Enough votes are present") {
         return Some(!moment.has_quorum());
     }
+
     let numbers: Vec<usize> =
         sentence.split([' ', ',', ';']).filter_map(|word| word.parse().ok()).collect();
     let [.., present, total, said_needed] = numbers[..] else { return None };
@@ -161,6 +164,7 @@ fn about_nodes(sentence: &str, moment: &Moment) -> Option<bool> {
     };
     let is_outside = |node: &Node| node.service == Service::Running && !node.is_up();
     let in_grace = || Subject::around(sentence, &["keeps its", "keep their"]);
+
     all(&["is down", "are down"], Service::Down)
         .or_else(|| all(&["is frozen", "are frozen"], Service::Frozen))
         .or_else(|| some(&["is paused", "are paused", "could not be drained"], &Node::is_paused))
@@ -195,6 +199,7 @@ fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
         let (subject, place) = Subject::around(sentence, predicates)?;
         Some(subject.is_among(named(&|role| is_meant(role, place))))
     };
+
     if let Some(rest) =
         sentence.strip_prefix("A resource of ").or(sentence.strip_prefix("Resources of "))
     {
@@ -205,12 +210,14 @@ fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
     if let Some(names) = sentence.strip_prefix("No node can host ") {
         return Some(Subject(names).is_among(named(&|role| !role.serves())));
     }
+
     let is_orphan = |role: &Role| {
         moment.nodes.iter().any(|node| node.service != Service::Running && role.runs_on(&node.name))
     };
     if let Some(rest) = sentence.strip_prefix("The state of ") {
         return Some(Subject::before(rest, &["is unknown"])?.is_among(named(&is_orphan)));
     }
+
     let is_up_on = |role: &Role, place: &str| Subject(place).is(&role.up_on);
     some(&["is unavailable", "are unavailable", "are starting"], &|role| !role.serves())
         .or_else(|| {
@@ -257,12 +264,15 @@ fn about_counts(sentence: &str, moment: &Moment) -> Option<bool> {
             roles().any(|role| role.serves_on.iter().any(|on| !role.is_fully_online_on(on)));
         return Some(about_counts(rest, moment)? && is_any_partial);
     }
-    let (total, online) = (roles().count(), roles().filter(|role| role.serves()).count());
+
+    let total = roles().count();
+    let online = roles().filter(|role| role.serves()).count();
     let unwanted = roles().filter(|role| !role.serves() && !role.is_wanted()).count();
     // A role that runs unseen is not counted as online.
     let is_down =
         |name: &String| moment.node(name).is_some_and(|node| node.service == Service::Down);
     let unseen = roles().filter(|role| role.serves_on.iter().any(is_down)).count();
+
     let numbers: Vec<usize> = sentence.split(' ').filter_map(|word| word.parse().ok()).collect();
     let is_share_true = |said, of| (online - unseen..=online).contains(&said) && of == total;
     Some(match (sentence, &numbers[..]) {

@@ -1,4 +1,4 @@
-//! Checks that incidents tell nothing that did not happen, and leave out no fault and no outage.
+//! Checks that incidents report only what happened, and omit no fault or outage.
 
 use wolfden_view::history::{
     History, Incident, IncidentKind, IncidentStep, QuorumStatus, format_duration,
@@ -8,14 +8,14 @@ use super::headlines::has_been_offline;
 use super::subjects::{Subject, sentences};
 use super::truth::{GroundTruth, Moment, Node, Role, Service, Verdict, require};
 
-/// Faults of one kind are told in one step if they lie this close together.
+/// Faults of one kind within this time are reported in one step.
 const SAME_STEP_MS: u64 = 200;
-/// Consequences of one kind are if they lie this close together.
+/// Consequences of one kind within this time are reported in one step.
 const SAME_CONSEQUENCE_MS: u64 = 3_000;
 /// An incident with this many steps has lost some from its middle.
 const MAX_STEPS: usize = 40;
 
-/// Checks all that is told from `since` on.
+/// Checks everything that is reported from `since` on.
 pub(super) fn check(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
     for incident in &history.incidents {
         let end = incident.to.unwrap_or(history.to);
@@ -32,6 +32,7 @@ pub(super) fn check(history: &History, truth: &GroundTruth, since: u64) -> Verdi
             check_heading(incident, truth, end)?;
         }
     }
+
     check_outages(history, truth, since)?;
     check_faults(history, truth, since)
 }
@@ -43,6 +44,7 @@ fn check_heading(incident: &Incident, truth: &GroundTruth, end: u64) -> Verdict 
     require(has_lost_quorum || !says_so, || {
         format!("incident: quorum was not lost in {incident:?}")
     })?;
+
     let is_true = match Subject::before(&incident.title, &["was killed", "were killed"]) {
         Some(killed)
             if !killed.0.contains(" was ")
@@ -67,15 +69,17 @@ fn check_outages(history: &History, truth: &GroundTruth, since: u64) -> Verdict 
     for (lane, outage) in
         history.roles.iter().flat_map(|lane| lane.outages.iter().map(move |outage| (lane, outage)))
     {
-        let Some(first) = history.incidents.first().filter(|_| outage.from >= since) else {
+        if outage.from < since {
             continue;
-        };
+        }
+        let Some(first) = history.incidents.first() else { continue };
         let Some(incident) =
             history.incidents.iter().find(|incident| incident.number == outage.incident)
         else {
             require(outage.incident < first.number, || format!("incident: none has {outage:?}"))?;
             continue;
         };
+
         let has_lost_node = truth.during(outage.from, outage.from).windows(2).any(|pair| {
             pair[0].node(&outage.from_node).zip(pair[1].node(&outage.from_node)).is_some_and(
                 |(a, b)| {
@@ -88,11 +92,11 @@ fn check_outages(history: &History, truth: &GroundTruth, since: u64) -> Verdict 
         });
         let names_node =
             incident.causes.iter().any(|cause| cause.nodes.contains(&outage.from_node));
-        let is_told = incident.from <= outage.from
+        let is_reported = incident.from <= outage.from
             && incident.roles.contains(&lane.name)
             && incident.longest_outage_ms >= Some(outage.length(history.to))
             && (names_node || !has_lost_node || incident.steps.len() == MAX_STEPS);
-        require(is_told, || {
+        require(is_reported, || {
             format!("incident: {outage:?} of {} is not told by {incident:?}", lane.name)
         })?;
     }
@@ -105,10 +109,8 @@ fn check_faults(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
         history.incidents.iter().filter(move |i| i.from <= at && i.to.is_none_or(|to| at <= to))
     };
     for pair in truth.during(since, history.to).windows(2) {
-        let (at, nodes) = (
-            pair[1].at,
-            pair[0].members().filter_map(|node| Some((node, pair[1].node(&node.name)?))),
-        );
+        let at = pair[1].at;
+        let nodes = pair[0].members().filter_map(|node| Some((node, pair[1].node(&node.name)?)));
         for (_, node) in
             nodes.filter(|(a, b)| a.service != b.service && b.member.is_some() && !b.is_leaving)
         {
@@ -117,18 +119,20 @@ fn check_faults(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
                 Service::Frozen => &[IncidentKind::Frozen][..],
                 Service::Down => &[IncidentKind::Killed, IncidentKind::Crashed],
             };
+
             let mut causes = around(at).flat_map(|incident| &incident.causes);
-            let is_told = causes.any(|cause| {
+            let is_reported = causes.any(|cause| {
                 kinds.contains(&cause.kind)
                     && cause.nodes.contains(&node.name)
                     && (cause.at..=cause.at + SAME_STEP_MS).contains(&at)
             });
             let is_left_out = around(at).any(|incident| incident.steps.len() == MAX_STEPS);
-            require(is_told || is_left_out, || {
+            require(is_reported || is_left_out, || {
                 format!("incident: none tells that at {at} it became {node:?}")
             })?;
         }
     }
+
     let is_loss = |pair: &&[wolfden_view::history::QuorumSpan]| {
         pair[0].state != QuorumStatus::Lost && pair[1].state == QuorumStatus::Lost
     };
@@ -177,12 +181,17 @@ fn roles_where(
 
 /// Checks `Web moved to n1 and Hello to n2`; `None` if the clause is not about moves.
 fn are_moves_true(clause: &str, truth: &GroundTruth, from: u64, to: u64) -> Option<bool> {
-    let clause = clause.contains(" moved to ").then(|| clause.replace(" moved", ""))?;
+    if !clause.contains(" moved to ") {
+        return None;
+    }
+
+    let clause = clause.replace(" moved", "");
     let owned_by = |nodes: &str| {
         roles_where(truth, from, to, |role| {
             nodes.ends_with(" nodes") || nodes.split([' ', ',']).any(|n| n == role.owner)
         })
     };
+
     let parts: Vec<&str> = clause.split(" to ").collect();
     let mut roles = parts[0];
     for part in &parts[1..parts.len() - 1] {
@@ -195,7 +204,7 @@ fn are_moves_true(clause: &str, truth: &GroundTruth, from: u64, to: u64) -> Opti
     Some(Subject(roles).is_among(owned_by(parts.last()?)))
 }
 
-/// A step. It may also tell what followed it, up to the `end` of its incident.
+/// Checks one step. A step may also describe what followed it, up to the `end` of its incident.
 struct StepCheck<'a> {
     history: &'a History,
     truth: &'a GroundTruth,
@@ -217,10 +226,12 @@ impl StepCheck<'_> {
     }
 
     fn about_cluster(&self, sentence: &str) -> Option<bool> {
-        let (truth, at) = (self.truth, self.step.at);
+        let truth = self.truth;
+        let at = self.step.at;
         let has = |words: &[&str]| words.iter().any(|word| sentence.contains(word));
         let has_more_cuts = |a: &Moment, b: &Moment| b.cuts.difference(&a.cuts).next().is_some();
         let now = || truth.known_during(at, at).iter();
+
         Some(match sentence {
             "Quorum was lost" => {
                 truth.during(at, self.end).iter().any(|moment| !moment.has_quorum())
@@ -254,7 +265,8 @@ impl StepCheck<'_> {
     }
 
     fn about_nodes(&self, sentence: &str) -> Option<bool> {
-        let (truth, at) = (self.truth, self.step.at);
+        let truth = self.truth;
+        let at = self.step.at;
         let done = |predicates: &[&str], is_meant: &dyn Fn(&Node, &Node) -> bool| {
             Some(Subject::before(sentence, predicates)?.is_among(changed_nodes(
                 truth,
@@ -272,6 +284,7 @@ impl StepCheck<'_> {
         };
         let is_removed = |node: &Node| node.member.is_some_and(|member| !member.is_up);
         let removed = || that_were(&is_removed);
+
         if let Some(rest) = sentence.strip_prefix("The Cluster service on ") {
             if let Some((subject, _)) = Subject::around(rest, &["shut itself down:"]) {
                 let stops = |a: &Node, b: &Node| b.is_leaving && !a.is_leaving || has_ended(a, b);
@@ -315,6 +328,7 @@ impl StepCheck<'_> {
                     && subject.is_among(changed_nodes(truth, at, at + SAME_STEP_MS, has_ended)),
             );
         }
+
         done(&["was killed", "were killed"], &has_died)
             .or_else(|| {
                 done(&["was stopped", "were stopped"], &|a, b| {
@@ -352,12 +366,14 @@ impl StepCheck<'_> {
     }
 
     fn about_roles(&self, sentence: &str) -> Option<bool> {
-        let (truth, at) = (self.truth, self.step.at);
+        let truth = self.truth;
+        let at = self.step.at;
         let that_were =
             |is_meant: &dyn Fn(&Role) -> bool| roles_where(truth, at, self.end, is_meant);
         let some = |predicates: &[&str], is_meant: &dyn Fn(&Role) -> bool| {
             Some(Subject::around(sentence, predicates)?.0.is_among(that_were(is_meant)))
         };
+
         if let Some(ran) =
             sentence.strip_prefix("It hosted ").or(sentence.strip_prefix("They hosted "))
         {
@@ -412,6 +428,7 @@ impl StepCheck<'_> {
                 ),
             );
         }
+
         let decision = sentence.rsplit(" fenced, ").next()?.trim_end_matches(", a preferred owner");
         are_moves_true(decision, truth, at, self.end)
             .or_else(|| {

@@ -39,6 +39,7 @@ pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict 
             history.node(&node.name).is_some_and(|lane| span_at!(lane.spans, at).is_some())
         };
         require(moment.members().all(has_lane), || "a node has no lane".to_owned())?;
+
         let has_lane = |role: &Role| {
             history
                 .roles
@@ -47,6 +48,7 @@ pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict 
         };
         require(moment.roles.iter().all(has_lane), || "a role has no lane".to_owned())
     })?;
+
     for lane in &history.nodes {
         let Some(span) = span_at!(lane.spans, at) else { continue };
         truth.check_at(at, |moment| {
@@ -56,6 +58,7 @@ pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict 
             })
         })?;
     }
+
     for lane in &history.roles {
         let Some(span) = span_at!(lane.spans, at) else { continue };
         let outage = lane
@@ -67,6 +70,7 @@ pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict 
             require(is_role_true(span, role, moment), || {
                 format!("role lane: {span:?}; really {role:?}")
             })?;
+
             let is_true = role.is_none_or(|role| match outage {
                 Some(outage) if span.state == RoleStatus::Unknown => !outage.is_exact,
                 Some(_) => !role.serves(),
@@ -75,12 +79,14 @@ pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict 
             require(is_true, || format!("outage: {outage:?}; really {role:?}"))
         })?;
     }
+
     let quorum = span_at!(history.quorum, at).ok_or("there is no quorum lane")?;
     truth.check_at(at, |moment| {
         require(is_quorum_true(quorum, moment), || {
             format!("quorum lane: {quorum:?}; really {:?}", moment.nodes)
         })
     })?;
+
     let witness = span_at!(history.witness, at);
     truth.check_at(at, |moment| {
         let holder = witness
@@ -92,6 +98,7 @@ pub(super) fn check(history: &History, truth: &GroundTruth, at: u64) -> Verdict 
         };
         require(is_true, || format!("witness lane: {witness:?}; really {:?}", moment.nodes))
     })?;
+
     let cut = span_at!(history.cuts, at).filter(|span| at < span.to || span.to == history.to);
     // A span that reaches the end of the history may continue, or may have just ended.
     let may_have_ended = cut.is_some_and(|span| span.to == at);
@@ -119,7 +126,7 @@ fn is_node_true(status: NodeStatus, node: Option<&Node>) -> bool {
         // Its grace lasts until it has caught up under a new lease.
         NodeStatus::InGrace => node.has_lease_or_grace,
         NodeStatus::NoQuorum => is_running && !node.has_lease_or_grace,
-        // The simulator knows.
+        // The simulator always knows a node's state.
         NodeStatus::Unknown => false,
     }
 }
@@ -132,6 +139,7 @@ fn is_role_true(span: &RoleSpan, role: Option<&Role>, moment: &Moment) -> bool {
     places.sort();
     let mut up_on: Vec<&String> = role.up_on.iter().collect();
     up_on.sort();
+
     let is_idle = node == role.owner && !role.resources.is_empty();
     let is_state_true = match span.state {
         RoleStatus::Online => role.is_fully_online_on(node),
@@ -143,7 +151,7 @@ fn is_role_true(span: &RoleSpan, role: Option<&Role>, moment: &Moment) -> bool {
         RoleStatus::Offline => is_idle && !role.is_wanted(),
         RoleStatus::Empty => role.resources.is_empty(),
         RoleStatus::Deleted => false,
-        // Only what has outlived a service that crashed is beyond the records.
+        // The records miss only resources that have outlived a crashed service.
         RoleStatus::Unknown => {
             return role.runs_on(node)
                 && moment.node(node).is_some_and(|n| n.service == Service::Down);
@@ -161,6 +169,7 @@ fn is_quorum_true(span: &QuorumSpan, moment: &Moment) -> bool {
         QuorumStatus::Lost => !keeps_running,
         QuorumStatus::Unknown => false,
     };
+
     let can_vote = |node: &Node| {
         node.service == Service::Running && node.member.is_some_and(|member| member.has_vote)
     };
@@ -174,6 +183,7 @@ fn is_quorum_true(span: &QuorumSpan, moment: &Moment) -> bool {
         .nodes
         .iter()
         .filter(|node| can_vote(node) && node.has_lease && node.is_of_newest_lineage);
+
     is_state_true
         && (span.votes, span.needed) == (moment.vote_count, moment.vote_count / 2 + 1)
         && span.voters.iter().all(is_voter)

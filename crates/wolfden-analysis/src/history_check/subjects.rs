@@ -36,7 +36,7 @@ impl<'a> Subject<'a> {
         self.0.split(", ").flat_map(|part| part.split(" and "))
     }
 
-    /// Whether it means some of these.
+    /// Whether the subject refers to a subset of these names.
     pub(super) fn is_among<'b>(self, names: impl IntoIterator<Item = &'b String>) -> bool {
         let names: BTreeSet<&str> = names.into_iter().map(String::as_str).collect();
         self.count().map_or_else(
@@ -45,7 +45,7 @@ impl<'a> Subject<'a> {
         )
     }
 
-    /// Whether it means just these.
+    /// Whether the subject refers to exactly these names.
     pub(super) fn is<'b>(self, names: impl IntoIterator<Item = &'b String>) -> bool {
         let names: BTreeSet<&String> = names.into_iter().collect();
         self.count().unwrap_or_else(|| self.names().count()) == names.len() && self.is_among(names)

@@ -21,10 +21,10 @@ pub struct GroundTruth {
     states: BTreeMap<Lineage, Arc<ClusterState>>,
     /// The newest lineage that has a lease, or had one last.
     lineage: Option<Lineage>,
-    /// The resources that only pretend to be online, and whose service has not been there to
-    /// believe it.
+    /// Resources that falsely report being online, on a node whose service has since been
+    /// unresponsive.
     exposed: BTreeSet<(NodeId, Guid)>,
-    /// Changes whenever a moment may.
+    /// Changes whenever a new moment might differ from the last one.
     fingerprint: Vec<u64>,
 }
 
@@ -51,7 +51,7 @@ pub(super) struct Node {
     pub(super) name: String,
     pub(super) service: Service,
     pub(super) incarnation: u64,
-    /// Its service is ending, or has ended, by itself.
+    /// Its service is stopping, or has stopped, by itself.
     pub(super) is_leaving: bool,
     pub(super) has_lease: bool,
     /// It may keep its resources running.
@@ -85,7 +85,7 @@ pub(super) struct Role {
     pub(super) up_on: Vec<String>,
     /// The nodes on which clients can use it.
     pub(super) serves_on: Vec<String>,
-    /// It has served and should, and does not.
+    /// The role has been serving and is still wanted, but is not serving now.
     pub(super) has_outage: bool,
 }
 
@@ -97,7 +97,8 @@ pub(super) struct Resource {
     pub(super) is_wanted: bool,
     /// Clients rely on it: it has been online as a top-level resource, and wanted ever since.
     is_relied_on: bool,
-    /// A resource that lies in its Online counts as online: nobody can know better.
+    /// A resource whose Online falsely reports success counts as online, because the cluster cannot
+    /// know better.
     pub(super) online_on: Vec<String>,
     stopping_on: Vec<String>,
     pub(super) running_on: Vec<String>,
@@ -111,6 +112,7 @@ impl GroundTruth {
             return;
         }
         let Some(state) = self.newest_state(world) else { return };
+
         let pretends = |machine: &Machine, id: &Guid| {
             machine.instances.get(id).is_some_and(|i| i.is_online && !i.is_running)
         };
@@ -126,6 +128,7 @@ impl GroundTruth {
                     .map(|id| (machine.id, *id)),
             );
         }
+
         let last = self.moments.last();
         let before = |group: &Group| last?.role_by_id(&group.id.to_string());
         let moment = Moment {
@@ -162,6 +165,7 @@ impl GroundTruth {
                 self.states.insert(machine.lineage, engine.snapshot());
             }
         }
+
         let quorate = world.machines().values().filter(|machine| has_lease(world, machine));
         let newest = quorate
             .map(|machine| machine.lineage)
@@ -229,8 +233,8 @@ impl Moment {
         self.nodes.iter().filter(|node| node.member.is_some())
     }
 
-    /// Whether a role runs on a node, or that node may have called Online in a monitor of whose end
-    /// it has not learned yet.
+    /// Whether a role runs on a node, or the node may have called Online without yet knowing that
+    /// the monitor has exited.
     pub(super) fn is_starting(&self, role: &Role, node: &str) -> bool {
         role.runs_on(node) || self.node(node).is_some_and(|node| node.awaits_news)
     }
@@ -291,6 +295,7 @@ fn fingerprint(world: &World) -> Vec<u64> {
         let flags = flags.into_iter().fold(0, |bits, flag| 2 * bits + u64::from(flag));
         [flags, machine.incarnation, engine.map_or(0, |engine| engine.state().applied)]
     };
+
     let down_sites =
         world.sites().sites().iter().filter(|site| world.sites().is_down(site)).count();
     let cuts = [
@@ -366,7 +371,7 @@ fn hosts_witness(machine: &Machine) -> bool {
 fn node(world: &World, machine: &Machine, state: &ClusterState, lineage: Option<Lineage>) -> Node {
     let is_removed = lineage == Some(machine.lineage)
         && state.find_node(&machine.name).is_some_and(|node| node.state != NodeState::Up);
-    let as_it_knows = world.state_of(machine.id).and_then(|own| own.nodes.get(&machine.id));
+    let own_view = world.state_of(machine.id).and_then(|own| own.nodes.get(&machine.id));
     Node {
         name: machine.name.clone(),
         service: match &machine.engine {
@@ -381,7 +386,7 @@ fn node(world: &World, machine: &Machine, state: &ClusterState, lineage: Option<
             .map_or(machine.stopped || machine.rejoining.is_some(), |e| e.is_leaving()),
         has_lease: has_lease(world, machine),
         has_lease_or_grace: has_lease_or_grace(world, machine),
-        has_joined: as_it_knows.is_some_and(|node| {
+        has_joined: own_view.is_some_and(|node| {
             node.state == NodeState::Up && node.incarnation == machine.incarnation
         }) && !is_removed,
         awaits_news: awaits_news(machine),
@@ -404,7 +409,7 @@ fn role(
     before: Option<&Role>,
 ) -> Role {
     let nodes_with = |id: Guid, is_meant: fn(&Instance) -> bool| -> Vec<String> {
-        // The monitors of a dead service end within 50 ms. Only what may run in isolation goes on
+        // The monitors of a dead service exit within 50 ms. Only what may run in isolation goes on
         // serving.
         let is_alive = |machine: &&Machine| {
             machine.engine.is_some() && !machine.is_suspended
@@ -420,9 +425,11 @@ fn role(
             .map(|m| m.name.clone())
             .collect()
     };
+
     let mut resources = Vec::new();
     for (resource, is_top_level) in state.with_top_level(group.id) {
-        let (id, is_wanted) = (resource.id, state.is_wanted(resource) && !group.deleting);
+        let id = resource.id;
+        let is_wanted = state.is_wanted(resource) && !group.deleting;
         let online_on = nodes_with(id, |instance| instance.is_online && !instance.is_stopping);
         let was_relied_on = before
             .iter()
@@ -441,6 +448,7 @@ fn role(
             }),
         });
     }
+
     let is_complete = |is_there: &dyn Fn(&Resource) -> bool| {
         resources.iter().filter(|r| r.is_relied_on).all(is_there)
             && resources.iter().filter(|r| r.is_top_level || r.is_relied_on).any(is_there)
@@ -455,6 +463,7 @@ fn role(
             serves_on.push(name.clone());
         }
     }
+
     let owner =
         state.nodes.get(&group.owner).map(|node| node.config.name.clone()).unwrap_or_default();
     let role = Role {

@@ -57,6 +57,7 @@ pub fn log_page(
 ) -> String {
     let mut html = start_page(title, assets);
     write_chart(&mut html, "log", &history.to_string(), assets.is_some());
+
     html.push_str(
         "<table>\n<thead><tr><th>Time</th><th>Node</th><th>From</th><th>Message</th></tr></thead>\n<tbody>\n",
     );
@@ -75,6 +76,7 @@ pub fn log_page(
         );
     }
     html.push_str("</tbody>\n</table>\n");
+
     finish_page(html, assets)
 }
 
@@ -104,6 +106,7 @@ pub fn validation_page(report: &validation::Report) -> String {
         let class = if outcome > validation::Outcome::Success { "badge failed" } else { "badge" };
         format!("<span class=\"{class}\">{}</span>", outcome.as_str())
     };
+
     let mut html = start_page(&format!("Validation of {}", report.cluster), None);
     let _ = writeln!(html, "<p>{} {}</p>", badge(report.outcome), validation::SCOPE);
     for outcome in [validation::Outcome::Failed, validation::Outcome::Warning] {
@@ -117,6 +120,7 @@ pub fn validation_page(report: &validation::Report) -> String {
             );
         }
     }
+
     html.push_str("<table>\n<tr><th>Category</th><th>Test</th><th>Result</th></tr>\n");
     for (number, test) in report.tests.iter().enumerate() {
         let link = format!("<a href=\"#test-{number}\">{}</a>", test.name);
@@ -128,6 +132,7 @@ pub fn validation_page(report: &validation::Report) -> String {
         );
     }
     html.push_str("</table>\n");
+
     for (number, test) in report.tests.iter().enumerate() {
         let _ = writeln!(
             html,
@@ -146,6 +151,7 @@ pub fn validation_page(report: &validation::Report) -> String {
         }
         html.push_str("</section>\n");
     }
+
     finish_page(html, None)
 }
 
@@ -215,6 +221,7 @@ fn write_section(html: &mut String, number: usize, run: &ScenarioRun, has_chart:
         escape_html(&run.file),
         run.runner.description()
     );
+
     let script = parse_file(&run.text).ok();
     let description =
         script.as_ref().map(|script| script.description.join(" ")).unwrap_or_default();
@@ -228,6 +235,7 @@ fn write_section(html: &mut String, number: usize, run: &ScenarioRun, has_chart:
         }
         html.push_str("</ul>\n");
     }
+
     match (&report.history, &report.sequence) {
         (Some(history), _) => {
             let json = serde_json::to_string(history).expect("a history is JSON");
@@ -240,9 +248,10 @@ fn write_section(html: &mut String, number: usize, run: &ScenarioRun, has_chart:
             "<p class=\"note\">The diagram is unavailable because no history was recorded.</p>\n",
         ),
     }
+
     write_diff(html, run);
-    if let Some(script) = script.filter(|_| report.history.is_some() || !report.entries.is_empty())
-    {
+    let has_events = report.history.is_some() || !report.entries.is_empty();
+    if has_events && let Some(script) = script {
         write_table(html, &script, &report.entries, &format!("s{number}e"));
     }
     html.push_str("</section>\n");
@@ -260,6 +269,7 @@ fn write_table(html: &mut String, script: &Script, entries: &[Entry], anchor: &s
         "<table>\n<thead><tr><th>Time</th><th>From</th><th>Event</th><th>What happened, and \
          why</th></tr></thead>\n<tbody>\n",
     );
+
     // Each action after `begin` has one entry.
     let steps = script.steps.iter().skip_while(|step| step.kind != StepKind::Begin);
     let mut actions =
@@ -287,6 +297,7 @@ fn write_row(html: &mut String, entry: &Entry, id: &str, line: Option<usize>) {
     };
     let step =
         step.map_or(String::new(), |step| format!("<b class=\"step\">{}</b> ", step.as_str()));
+
     let _ = write!(
         html,
         "<tr id=\"{id}\" class=\"{class}\"><td>{}</td><td>{}</td><td>{event}</td><td>{step}{}",
@@ -294,6 +305,7 @@ fn write_row(html: &mut String, entry: &Entry, id: &str, line: Option<usize>) {
         escape_html(&from),
         escape_html(&entry.kind.text())
     );
+
     if !entry.reasons.is_empty() {
         html.push_str("<ul>");
         for reason in &entry.reasons {

@@ -17,10 +17,12 @@ use super::{RunnerKind, ScenarioRun, is_xml_char};
 /// The XML writer's error.
 pub fn xml(runs: &[ScenarioRun]) -> io::Result<String> {
     let count = |verdict| runs.iter().filter(|p| p.report.verdict == verdict).count().to_string();
-    let (tests, failures, errors) =
-        (runs.len().to_string(), count(Verdict::Failed), count(Verdict::Unreadable));
+    let tests = runs.len().to_string();
+    let failures = count(Verdict::Failed);
+    let errors = count(Verdict::Unreadable);
     let counts =
         [("tests", tests.as_str()), ("failures", failures.as_str()), ("errors", errors.as_str())];
+
     let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
     writer.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
     let suites =
@@ -32,6 +34,7 @@ pub fn xml(runs: &[ScenarioRun]) -> io::Result<String> {
         })?;
         Ok(())
     })?;
+
     let mut text = String::from_utf8(writer.into_inner()).map_err(io::Error::other)?;
     text.push('\n');
     Ok(text)
@@ -45,6 +48,7 @@ fn write_case(writer: &mut Writer<Vec<u8>>, run: &ScenarioRun) -> io::Result<()>
         RunnerKind::Real => "scenarios.real",
     };
     let attributes = [("name", name), ("classname", class), ("file", file.as_str())];
+
     let report = &run.report;
     let element = writer.create_element("testcase").with_attributes(attributes);
     element.write_inner_content(|writer| {

@@ -7,7 +7,7 @@ use super::escape_html;
 use crate::study::parameters::split_unit;
 use crate::text::two_digits;
 
-/// The usual width, and the least, in units of which the text has 12.
+/// The default and minimum widths, in SVG units. The font size is 12 units.
 pub(super) const WIDTH: f64 = 660.0;
 const MIN_WIDTH: f64 = 300.0;
 /// The edges of the area of the data; the right one is counted from the right.
@@ -46,12 +46,12 @@ pub(super) struct Plot {
     /// Follows the numbers of the vertical axis.
     pub(super) unit: &'static str,
     pub(super) is_logarithmic: bool,
-    /// The series stand side by side, even along numbers.
+    /// The series are drawn side by side, even on a numeric axis.
     pub(super) is_grouped: bool,
     pub(super) x_label: String,
     /// Placed to scale and joined by lines if they are numbers of one unit.
     pub(super) x_values: Vec<String>,
-    /// Each with its name, which is empty for an only one.
+    /// The name and marks of each series. The name is empty if there is only one series.
     pub(super) series: Vec<(String, Vec<Mark>)>,
     /// The greatest value that the user accepts.
     pub(super) limit: Option<f64>,
@@ -59,7 +59,7 @@ pub(super) struct Plot {
     pub(super) picks: Vec<(usize, &'static str)>,
     /// Indices of `x_values` that are within all limits.
     pub(super) accepted: Vec<usize>,
-    /// Stands at the foot of the data.
+    /// Shown at the bottom of the data area.
     pub(super) note: String,
 }
 
@@ -83,7 +83,7 @@ struct Axis {
 }
 
 impl Plot {
-    /// `width` is in units of which the text has 12.
+    /// `width` is in SVG units. The font size is 12 units.
     pub(super) fn svg(&self, width: f64) -> String {
         let width = width.max(MIN_WIDTH).round();
         let right = width - RIGHT_MARGIN;
@@ -91,7 +91,9 @@ impl Plot {
         let legend: Vec<&str> =
             self.series.iter().map(|(name, _)| name.as_str()).filter(|n| !n.is_empty()).collect();
         let height = LEGEND_TOP - 12.0 + legend.len().div_ceil(legend_columns) as f64 * LEGEND_ROW;
-        let (title, x_label) = (escape_html(&self.title), escape_html(&self.x_label));
+
+        let title = escape_html(&self.title);
+        let x_label = escape_html(&self.x_label);
         // A narrow plot has room for the first part only.
         let fits = self.subtitle.chars().count() as f64 * CHARACTER_WIDTH <= width;
         let subtitle =
@@ -106,18 +108,21 @@ impl Plot {
             width / 2.0,
             BOTTOM + 40.0
         );
-        let (axis, numeric) =
-            (self.axis(), self.numeric_positions(right).filter(|_| !self.is_grouped));
+
+        let axis = self.axis();
+        let numeric = if self.is_grouped { None } else { self.numeric_positions(right) };
         let band = (right - LEFT) / self.x_values.len() as f64;
         let evenly =
             || (0..self.x_values.len()).map(|index| LEFT + band * (index as f64 + 0.5)).collect();
         let xs: Vec<f64> = numeric.clone().unwrap_or_else(evenly);
         self.write_accepted(&mut svg, &xs, right);
         self.write_axes(&mut svg, &axis, &xs, right);
+
         for (index, (name, marks)) in self.series.iter().enumerate() {
             let colour = COLOURS[index % COLOURS.len()];
             let _ = writeln!(svg, "<g fill=\"{colour}\" stroke=\"{colour}\">");
-            // Without lines, the series stand side by side.
+
+            // Without lines, the series are drawn side by side.
             let side = band * 0.6 * ((index as f64 + 0.5) / self.series.len() as f64 - 0.5);
             let shift = if numeric.is_some() { 0.0 } else { side };
             let mut placed: Vec<(f64, Mark)> =
@@ -129,6 +134,7 @@ impl Plot {
             for (x, mark) in &placed {
                 write_mark(&mut svg, &axis, *x, mark, self.unit);
             }
+
             if !name.is_empty() {
                 let x =
                     LEFT + (index % legend_columns) as f64 * (right - LEFT) / legend_columns as f64;
@@ -138,6 +144,7 @@ impl Plot {
             }
             svg.push_str("</g>\n");
         }
+
         self.write_annotations(&mut svg, &axis, &xs, right);
         svg + "</svg>\n"
     }
@@ -146,7 +153,7 @@ impl Plot {
         self.series.iter().flat_map(|(_, marks)| marks)
     }
 
-    /// Where the values stand, if there are several and all are numbers of one unit.
+    /// The x coordinates of the values, if there are several and all are numbers of one unit.
     fn numeric_positions(&self, right: f64) -> Option<Vec<f64>> {
         let values: Vec<(f64, &str)> =
             self.x_values.iter().map(|value| split_unit(value)).collect::<Option<_>>()?;
@@ -161,9 +168,10 @@ impl Plot {
 
     fn axis(&self) -> Axis {
         let tops = self.marks().flat_map(|mark| [mark.interval.1, mark.exact.unwrap_or(0.0)]);
-        // The limit's words stand above its line.
+        // Leave room for the limit's label above its line.
         let high = tops.chain(self.limit.map(|limit| limit * 1.1)).fold(0.0, f64::max);
         let high = if high > 0.0 { high } else { 1.0 };
+
         let ticks = if self.is_logarithmic {
             let values = self
                 .marks()
@@ -189,7 +197,8 @@ impl Plot {
     fn write_accepted(&self, svg: &mut String, xs: &[f64], right: f64) {
         // Neighbours make one band.
         for run in self.accepted.chunk_by(|a, b| a + 1 == *b) {
-            let (from, to) = (xs[run[0]] - INSET / 2.0, xs[run[run.len() - 1]] + INSET / 2.0);
+            let from = xs[run[0]] - INSET / 2.0;
+            let to = xs[run[run.len() - 1]] + INSET / 2.0;
             let _ = writeln!(
                 svg,
                 "<path class=\"accepted\" d=\"M{from:.1} {TOP}H{to:.1}V{BOTTOM}H{from:.1}z\"/>"
@@ -203,7 +212,8 @@ impl Plot {
 
     fn write_axes(&self, svg: &mut String, axis: &Axis, xs: &[f64], right: f64) {
         for tick in &axis.ticks {
-            let (y, unit) = (axis.y(*tick), self.unit);
+            let y = axis.y(*tick);
+            let unit = self.unit;
             let label = if (1e-15..1e-4).contains(tick) {
                 format!("{tick:.0e}")
             } else {
@@ -212,6 +222,7 @@ impl Plot {
             let _ = write!(svg, "<path class=\"grid\" d=\"M{LEFT} {y:.1}H{right}\"/>");
             write_text(svg, "", (LEFT - 8.0, y + 4.0), "end", &format!("{label}{unit}"));
         }
+
         let mut indices: Vec<usize> = (0..xs.len()).collect();
         indices.sort_by(|a, b| xs[*a].total_cmp(&xs[*b]));
         // A label that would overlap another is left out; those of the picks come first.
@@ -244,13 +255,16 @@ impl Plot {
                 &format!("your limit: {limit}{unit}"),
             );
         }
+
         for mark in self
             .marks()
             .filter(|mark| self.picks.iter().any(|pick| pick.0 == mark.x) && axis.has_point(mark))
         {
-            let (x, y) = (xs[mark.x], axis.y(mark.value));
+            let x = xs[mark.x];
+            let y = axis.y(mark.value);
             let _ = write!(svg, "<circle class=\"picked\" cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"4.5\"/>");
-            // Outages rise to the right and rates fall, so the words keep clear of the line.
+
+            // Outages rise to the right and rates fall. Place the label clear of the line.
             let is_left = x < right - 60.0;
             let at = (
                 x + if is_left { 9.0 } else { -9.0 },
@@ -269,6 +283,7 @@ impl Plot {
                 &format!("{value}{unit}"),
             );
         }
+
         if !self.note.is_empty() {
             write_text(svg, "halo", (LEFT + 4.0, BOTTOM - 8.0), "start", &self.note);
         }
@@ -276,15 +291,16 @@ impl Plot {
 }
 
 impl Axis {
-    /// Whether the mark's value has a place on it. Otherwise only its upper end is drawn, as a
+    /// Whether the mark's value fits on the axis. Otherwise only its upper end is drawn, as a
     /// bound.
     fn has_point(&self, mark: &Mark) -> bool {
         !self.is_logarithmic || mark.value >= self.ticks[0]
     }
 
-    /// What lies beyond an end is drawn at that end.
+    /// Values outside the axis are clamped to its ends.
     fn y(&self, value: f64) -> f64 {
-        let (low, high) = (self.ticks[0], self.ticks[self.ticks.len() - 1]);
+        let low = self.ticks[0];
+        let high = self.ticks[self.ticks.len() - 1];
         let scale = |value: f64| if self.is_logarithmic { value.log10() } else { value };
         BOTTOM
             - (scale(value.clamp(low, high)) - scale(low)) / (scale(high) - scale(low))
@@ -307,8 +323,8 @@ fn write_line(svg: &mut String, axis: &Axis, marks: &[(f64, Mark)]) {
 fn write_mark(svg: &mut String, axis: &Axis, x: f64, mark: &Mark, unit: &str) {
     let Mark { value, interval: (low, high), .. } = *mark;
     if axis.has_point(mark) {
-        let (y, tip) =
-            (axis.y(value), format!("<title>{value:.3}{unit} ({low:.3} to {high:.3})</title>"));
+        let y = axis.y(value);
+        let tip = format!("<title>{value:.3}{unit} ({low:.3} to {high:.3})</title>");
         let _ = write!(
             svg,
             "<path d=\"M{x:.1} {:.1}V{:.1}\" opacity=\".6\"/>",
@@ -320,10 +336,8 @@ fn write_mark(svg: &mut String, axis: &Axis, x: f64, mark: &Mark, unit: &str) {
             false => writeln!(svg, "<circle cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"3\">{tip}</circle>"),
         };
     } else {
-        let (y, lead) = (
-            axis.y(high).min(BOTTOM - ARROW),
-            if value > 0.0 { "Below" } else { "None seen: below" },
-        );
+        let y = axis.y(high).min(BOTTOM - ARROW);
+        let lead = if value > 0.0 { "Below" } else { "None seen: below" };
         let _ = writeln!(
             svg,
             "<path class=\"bound\" fill=\"none\" stroke-width=\"1.5\" d=\"M{x:.1} {y:.1}m-5 \
@@ -331,6 +345,7 @@ fn write_mark(svg: &mut String, axis: &Axis, x: f64, mark: &Mark, unit: &str) {
             two_digits(high)
         );
     }
+
     if let Some(exact) = mark.exact {
         let _ = writeln!(
             svg,
@@ -348,7 +363,7 @@ fn write_text(svg: &mut String, class: &str, (x, y): (f64, f64), anchor: &str, t
     );
 }
 
-/// Without the error of binary fractions.
+/// Removes floating-point noise from a tick value.
 fn round(tick: f64) -> f64 {
     (tick * 1e9).round() / 1e9
 }

@@ -40,6 +40,7 @@ pub fn text(run: &ScenarioRun) -> String {
             _,
         ) => "",
     };
+
     let mut text = format!("{label:<VERDICT_COLUMNS$} {}{suffix}\n", run.file);
     text.push_str(&failures(&report.failures));
     if report.verdict == Verdict::Passed {
@@ -91,6 +92,7 @@ pub fn json(run: &ScenarioRun) -> String {
         .collect();
     let description =
         parse(golden::split(&run.text).0).map(|script| script.description).unwrap_or_default();
+
     let object = json!({
         "File": run.file,
         "Stage": run.runner.as_str(),

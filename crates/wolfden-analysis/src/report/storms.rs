@@ -48,10 +48,13 @@ pub fn json(outcome: &Outcome, trace: Option<&str>) -> String {
         .into_iter()
         .map(|(name, value)| (name.to_pascal_case(), value))
         .collect();
+
     let mut object = json!({
         "Settings": settings,
         "Verdict": if violation.is_none() { "passed" } else { "failed" },
-        "Broken": violation.as_ref().map(|b| json!({ "Invariant": b.invariant, "What": b.message })),
+        "Broken": violation
+            .as_ref()
+            .map(|b| json!({ "Invariant": b.invariant, "What": b.message })),
         "Replay": replay_command(outcome),
         "Acknowledged": acknowledged,
         "Steps": steps,

@@ -13,7 +13,7 @@ use crate::study::{Setting, Summary, describe};
 use crate::text::{align_columns, two_digits};
 
 const STYLE: &str = include_str!("study.css");
-/// The width of a plot in a file, in units of which its text has 12.
+/// The width of a plot in a file, in SVG units. The font size is 12 units.
 pub const PLOT_WIDTH: f64 = plot::WIDTH;
 /// Further groups are only in the table.
 const MAX_PLOTTED_GROUPS: usize = 12;
@@ -33,6 +33,7 @@ pub fn table(summary: &Summary) -> String {
     if summary.has_random_failures {
         let _ = writeln!(text, "{AVAILABILITY_NOTE}");
     }
+
     if let Some(row) =
         summary.points.iter().map(|point| &point.notable_run).find(|row| row.failure.is_some())
     {
@@ -51,6 +52,7 @@ pub fn table(summary: &Summary) -> String {
 pub fn advice_table(design: &Design, conclusion: &Conclusion) -> String {
     let mut answers: Vec<&Answer> = conclusion.answers.iter().collect();
     answers.sort_by_key(|answer| (answer.placement, answer.value));
+
     let head = [&design.property, "outage p50", "false failovers a year (95 %)", "within limits"];
     let mut rows = vec![head.map(str::to_owned).to_vec()];
     for answer in answers {
@@ -62,6 +64,7 @@ pub fn advice_table(design: &Design, conclusion: &Conclusion) -> String {
             design.placements[answer.placement].label.clone(),
         ]);
     }
+
     let Conclusion { title, text, outage_limit_s, rate_limit_per_year, assumptions, .. } =
         conclusion;
     format!(
@@ -86,6 +89,7 @@ pub fn page(summary: &Summary) -> String {
         true => measure.to_owned(),
         false => escape_html(&format!("{measure} by {}", varied.join(" and "))),
     };
+
     let mut html = format!(
         "<!DOCTYPE html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
          <meta name=\"viewport\" content=\"width=device-width\">\n<title>{title}</title>\n<style>\n\
@@ -95,6 +99,7 @@ pub fn page(summary: &Summary) -> String {
         extent(summary),
         plots(summary, PLOT_WIDTH).concat()
     );
+
     for (index, row) in cells(summary).iter().enumerate() {
         let tag = if index == 0 { "th" } else { "td" };
         let row: Vec<String> =
@@ -105,6 +110,7 @@ pub fn page(summary: &Summary) -> String {
     if summary.has_random_failures {
         let _ = writeln!(html, "<p>{AVAILABILITY_NOTE}</p>");
     }
+
     html.push_str(
         "</section>\n<section>\n\
          <h2>Replay the first failed run or, if none failed, the longest outage</h2>\n<table>\n",
@@ -149,14 +155,14 @@ pub fn plots(summary: &Summary, width: f64) -> Vec<String> {
             },
         });
     }
+
     if !summary.has_random_failures {
-        let (title, subtitle) = (
-            "False removals a day".to_owned(),
-            "log scale; 95 % interval; ↓ upper bound (none seen)",
-        );
+        let title = "False removals a day".to_owned();
+        let subtitle = "log scale; 95 % interval; ↓ upper bound (none seen)";
         let plot = layout(summary, |point| Some(estimate_mark(point.false_removals_per_day)));
         plots.push(Plot { title, subtitle, is_logarithmic: true, ..plot });
     }
+
     plots.iter().map(|plot| plot.svg(width)).collect()
 }
 
@@ -174,6 +180,7 @@ pub fn advice_plots(
     let mut answers: Vec<&Answer> =
         conclusion.answers.iter().filter(|one| one.placement == best.placement).collect();
     answers.sort_by_key(|answer| answer.value);
+
     let advised = (is_complete && conclusion.is_advised).then(|| (index(best.value), "advised"));
     let meaning =
         if design.varies_threshold() { "missed heartbeats" } else { "ms between heartbeats" };
@@ -195,6 +202,7 @@ pub fn advice_plots(
             ..Plot::default()
         }
     };
+
     let outage = Plot {
         title: format!("Outage of {} when {} is lost", best.group, design.subject_text()),
         subtitle: "median; the band covers 95 % of the runs",
@@ -210,6 +218,7 @@ pub fn advice_plots(
             }))
         })
     };
+
     let rate = Plot {
         title: "False failovers a year".to_owned(),
         subtitle: "log scale; 95 % interval; ↓ upper bound",
@@ -218,6 +227,7 @@ pub fn advice_plots(
             Some(estimate_mark(answer.false_failovers_per_year))
         })
     };
+
     vec![outage.svg(width), rate.svg(width)]
 }
 
@@ -232,6 +242,7 @@ fn group_mark(point: &PointSummary, group: &GroupSummary) -> Option<Mark> {
             is_lower_bound,
         });
     }
+
     let downtime = group.downtime_minutes_per_year?;
     // A downtime that was never seen has no place on a logarithmic scale.
     (downtime.value > 0.0)
@@ -264,6 +275,7 @@ fn layout(summary: &Summary, mark: impl Fn(&PointSummary) -> Option<Mark>) -> Pl
             varied.iter().filter_map(|(index, _)| point.parameters.get(*index).cloned());
         let value = settings.next().map(|setting| setting.value).unwrap_or_default();
         let name = describe(&settings.collect::<Vec<Setting>>());
+
         let x = x_values.iter().position(|other| *other == value).unwrap_or_else(|| {
             x_values.push(value);
             x_values.len() - 1
@@ -274,6 +286,7 @@ fn layout(summary: &Summary, mark: impl Fn(&PointSummary) -> Option<Mark>) -> Pl
         });
         series[index].1.extend(mark(point).map(|mark| Mark { x, ..mark }));
     }
+
     let x_label = varied.first().map_or("", |(_, name)| *name).to_owned();
     Plot { x_label, x_values, series, ..Plot::default() }
 }
@@ -298,7 +311,7 @@ fn extent(Summary { runs, total, .. }: &Summary) -> String {
     }
 }
 
-/// The cells of the table, beginning with its head.
+/// The cells of the table, beginning with the header row.
 #[must_use]
 pub fn cells(summary: &Summary) -> Vec<Vec<String>> {
     let parameters = summary.points.first().into_iter().flat_map(|point| &point.parameters);
@@ -309,7 +322,9 @@ pub fn cells(summary: &Summary) -> Vec<Vec<String>> {
         .chain(["runs", "group"])
         .chain(columns.iter().copied());
     let mut rows: Vec<Vec<String>> = vec![head.map(str::to_owned).collect()];
+
     for point in &summary.points {
+        // A point without groups still gets one row.
         for group in point.groups.iter().map(Some).chain(point.groups.is_empty().then_some(None)) {
             let mut row: Vec<String> =
                 point.parameters.iter().map(|setting| setting.value.clone()).collect();
@@ -344,12 +359,13 @@ fn scenario_cells(point: &PointSummary, group: Option<&GroupSummary>) -> [String
 }
 
 fn availability_cells(point: &PointSummary, group: Option<&GroupSummary>) -> [String; 3] {
-    // As many decimals as show two digits of the unavailability.
+    // Enough decimals to show two digits of the unavailability.
     let percent = |share: f64| {
         let decimals = if share < 1.0 { -(1.0 - share).log10().floor() - 1.0 } else { 0.0 };
         format!("{:.*}", decimals.clamp(2.0, 8.0) as usize, share * 100.0)
     };
     let minutes = |minutes: f64| if minutes > 0.0 { two_digits(minutes) } else { "0".to_owned() };
+
     let downtime = group.and_then(|group| {
         let Some(estimate) = group.downtime_minutes_per_year else {
             return point
@@ -359,6 +375,7 @@ fn availability_cells(point: &PointSummary, group: Option<&GroupSummary>) -> [St
         };
         Some(if group.max_s > 0.0 { format_estimate(estimate, minutes) } else { none_seen(point) })
     });
+
     let availability = group.filter(|group| group.max_s > 0.0).and_then(|group| group.availability);
     let cells = [
         downtime,

@@ -1,5 +1,4 @@
-//! What follows from a study of [heartbeats](super::heartbeats): its points, ranked by the user's
-//! limits.
+//! Ranks the points of a [heartbeat study](super::heartbeats) by the user's limits.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,8 +12,9 @@ const DAYS_PER_YEAR: f64 = 365.0;
 const DEFAULT_FALSE_FAILOVERS_PER_YEAR: f64 = 3.0;
 const MAX_FALSE_FAILOVERS_PER_YEAR: f64 = 1e6;
 
-/// What the user accepts. By default three false failovers, and twice the outage at the present
-/// value: with the witness moved if it has no end otherwise, and at least twice the detection time.
+/// What the user accepts. The defaults are three false failovers a year, and twice the outage at
+/// the present value, but at least twice the detection time. If that outage never ends, the outage
+/// with the witness moved is used.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Deserialize)]
 #[serde(rename_all = "PascalCase", default)]
 pub struct Limits {
@@ -76,6 +76,7 @@ impl Design {
                 .iter()
                 .filter_map(move |point| self.answer(point, outage_limit_s, rate_limit))
         };
+
         let today_s = results(0.0, 0.0)
             .filter(|answer| answer.value == self.current)
             .find_map(|answer| answer.outage_s);
@@ -85,6 +86,7 @@ impl Design {
         let per_year = limits.false_failovers_per_year.unwrap_or(DEFAULT_FALSE_FAILOVERS_PER_YEAR);
         let rate_limit_per_year =
             positive("FalseFailoversPerYear", per_year, MAX_FALSE_FAILOVERS_PER_YEAR)?;
+
         let mut answers: Vec<Answer> = results(outage_limit_s, rate_limit_per_year).collect();
         let survival = |answer: &Answer| {
             (self.placements[answer.placement].fatal.len(), answer.outage_s.is_none())
@@ -104,9 +106,11 @@ impl Design {
             let by_limits = survival(a).cmp(&survival(b)).then(excess(a).total_cmp(&excess(b)));
             by_limits.then(changes(a).cmp(&changes(b)))
         });
+
         let is_advised = answers.first().is_some_and(Answer::is_accepted);
         let title = answers.first().map(|best| self.title(best)).unwrap_or_default();
-        let (text, assumptions) = (self.text(&answers), self.assumptions(summary));
+        let text = self.text(&answers);
+        let assumptions = self.assumptions(summary);
         Ok(Conclusion {
             outage_limit_s,
             rate_limit_per_year,
@@ -132,18 +136,20 @@ impl Design {
 
     fn answer(&self, point: &PointSummary, outage_limit_s: f64, rate_limit: f64) -> Option<Answer> {
         let number = point.notable_run.point as usize;
-        let (value, placement) =
-            (self.values[number % self.values.len()], number / self.values.len());
+        let value = self.values[number % self.values.len()];
+        let placement = number / self.values.len();
         let worst = point.groups.iter().rev().max_by(|a, b| {
             (a.down_at_end_runs > 0)
                 .cmp(&(b.down_at_end_runs > 0))
                 .then(a.median_s.total_cmp(&b.median_s))
         })?;
+
         let per_day = point.false_removals_per_day;
         let interval =
             per_day.interval.map(|(low, high)| (low * DAYS_PER_YEAR, high * DAYS_PER_YEAR));
         let false_failovers_per_year = Estimate { value: per_day.value * DAYS_PER_YEAR, interval };
         let has_ended = worst.down_at_end_runs == 0;
+
         Some(Answer {
             value,
             placement,
@@ -159,12 +165,14 @@ impl Design {
     }
 
     fn title(&self, best: &Answer) -> String {
-        let (value, current) = (best.value, self.current);
+        let value = best.value;
+        let current = self.current;
         let (noun, preposition, unit) = match self.varies_threshold() {
             true => ("threshold", "for ", "heartbeats"),
             false => ("delay", "", "ms between heartbeats"),
         };
         let amount = format!("{preposition}{value} {unit}");
+
         match (best.is_accepted(), best.placement > 0, value != current) {
             (false, ..) if best.outage_s.is_none() => {
                 format!("No {noun} brings {} back after losing {}", best.group, self.subject_text())
@@ -193,6 +201,7 @@ impl Design {
                 self.subject_text()
             )
         };
+
         let today = answers
             .iter()
             .find(|answer| answer.is_current)
@@ -210,6 +219,7 @@ impl Design {
                 }
             },
         );
+
         today.into_iter().chain(best).collect::<Vec<_>>().join(" ")
     }
 
@@ -222,6 +232,7 @@ impl Design {
              loss are not counted.",
             "Resources start and stop as quickly as they do in the simulated copy.",
         ];
+
         let moved = (self.placements.len() > 1)
             .then_some("The separate site has low latency and never fails.");
         let failure = summary.points.iter().find_map(|point| point.notable_run.failure.as_deref());

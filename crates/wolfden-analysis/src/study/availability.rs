@@ -1,7 +1,7 @@
 //! Availability: the share of the time for which groups are online, while nodes, links, sites and
 //! the witness fail and are repaired at given rates.
 //!
-//! A seed draws the same failures for every quorum model. Once the cluster has settled after a
+//! A seed generates the same failures for every quorum model. Once the cluster has settled after a
 //! failure or a repair, nothing happens until the next, so that time is counted without being
 //! simulated. Quarantine is off: it would see the failures closer together than they are.
 
@@ -106,6 +106,7 @@ fn point(plan: Plan, source: Source, settings: Vec<Setting>) -> Result<Point, St
     if plan.rates().any(|rate| rate.mttr_s == 0) {
         return Err(StudyError::NeverRepaired);
     }
+
     let mut failures = RandomFailures { plan, source, exact: None };
     let run = failures.start(scenario::script::DEFAULT_SEED)?;
     let online = run.world.outages().groups.into_iter().filter(|group| group.was_online);
@@ -116,6 +117,7 @@ fn point(plan: Plan, source: Source, settings: Vec<Setting>) -> Result<Point, St
     if plan.site.mtbf_s > 0 && run.world.sites().sites().is_empty() {
         return Err(StudyError::NoSites);
     }
+
     if plan.suits_markov_chain() {
         let exact = markov_chain::availability(&run.instant, &run.votes, plan.node, plan.witness);
         failures.exact = exact.map(|share| (share * EXACT_PRECISION).round() / EXACT_PRECISION);
@@ -139,12 +141,16 @@ impl RandomFailures {
                 return (Row { failure: Some(error.to_string()), ..Row::default() }, Vec::new());
             }
         };
+
         let warm_up_ms = self.warm_up_ms();
         run.run_until(warm_up_ms);
         run.world.reset_outages();
-        (run.transitions, run.instant_outage_ms) = (0, 0);
+        run.transitions = 0;
+        run.instant_outage_ms = 0;
+
         run.log.push(format!("{} the measurement begins", format_seconds(warm_up_ms)));
         run.run_until(warm_up_ms.saturating_add(self.plan.duration.0));
+
         let mut outages = run.world.outages();
         outages.groups.retain(|group| group.was_online);
         let row = Row {
@@ -157,8 +163,8 @@ impl RandomFailures {
         (row, run.log)
     }
 
-    /// Makes the beginning of a run, which may be years long. Returns how many times longer the
-    /// whole is.
+    /// Simulates only the beginning of a run, which may be years long. Returns how many times
+    /// longer the whole run is.
     pub(super) fn trial(&self, seed: u64) -> f64 {
         let Ok(mut run) = self.start(seed) else { return 1.0 };
         let end_ms = self.warm_up_ms().saturating_add(self.plan.duration.0);
@@ -176,6 +182,7 @@ impl RandomFailures {
 
     fn start(&self, seed: u64) -> Result<Run, SweepError> {
         let mut world = self.source.world(seed)?;
+
         let version =
             properties::windows_version(&world.newest_state().ok_or(SweepError::NoNodeUp)?.hive);
         if properties::check_in(version, Kind::Cluster, common::cluster::QUARANTINE_THRESHOLD, None)
@@ -187,9 +194,11 @@ impl RandomFailures {
                 world.execute(Operation::SetProperties { object: Object::Cluster, values });
             result.map_err(|error| SweepError::Setup(vec![Failure::at(1, error.to_string())]))?;
         }
+
         let _ = world.settle();
         world.measure_outages();
         world.remember_resources();
+
         let state = world.newest_state().ok_or(SweepError::NoNodeUp)?;
         let nodes: Vec<NodeId> =
             state.nodes.values().filter(|n| n.state == NodeState::Up).map(|n| n.id).collect();
@@ -246,13 +255,15 @@ impl Run {
         if !self.instant.has_quorum {
             self.instant_outage_ms += span_ms;
         }
+
         let poll_interval = Millis((self.detection_time.0 / POLLS_PER_DETECTION).max(1));
         let end = self.world.now() + Millis(span_ms);
         while self.world.now() < end {
             self.world.run_until(end.min(self.world.now() + poll_interval), |_| {});
             self.world.take_observations();
             if self.can_skip() {
-                return self.world.extrapolate_outages(end.since(self.world.now()));
+                self.world.extrapolate_outages(end.since(self.world.now()));
+                return;
             }
         }
     }
@@ -266,6 +277,7 @@ impl Run {
         let has_failed_resource = (self.world.newest_state()).is_some_and(|state| {
             state.resources.values().any(|resource| resource.state == ResourceState::Failed)
         });
+
         self.skips_quiet_time
             && !has_failed_resource
             && !self.components.iter().any(is_retried)
@@ -275,19 +287,21 @@ impl Run {
     fn toggle(&mut self, index: usize) {
         let component = &mut self.components[index];
         component.is_down = !component.is_down;
-        component.draw_next();
+        component.schedule_next();
         let unit = component.unit;
         let change = if component.is_down {
             component.fault.clone()
         } else {
             component.fault.repair().expect("it can be repaired")
         };
+
         let outage_ms =
             self.world.outages().groups.iter().map(|group| group.total_ms).max().unwrap_or(0);
         self.log.push(format!(
             "{} {change}; outage so far {outage_ms} ms",
             format_seconds(self.elapsed_ms)
         ));
+
         self.world.inject(&change).expect("it names a part of this cluster");
         // A node stays down until both it and its site have been repaired.
         if self.components.iter().any(|component| matches!(component.fault, Fault::Site { .. })) {
@@ -296,6 +310,7 @@ impl Run {
             }
         }
         self.world.record_activity();
+
         if let Some(unit) = unit {
             self.instant = self.instant.after(&self.votes, unit);
         }
@@ -309,7 +324,7 @@ struct Component {
     /// What it is in the Markov chain.
     unit: Option<Unit>,
     rate: Rate,
-    /// Its own, so that its failures do not depend on the other components.
+    /// A separate generator, so that its failures do not depend on the other components.
     rng: Rng,
     is_down: bool,
     /// When it fails or is repaired next, since the start.
@@ -338,6 +353,7 @@ fn components(
             next_ms: 0,
         })
     };
+
     let witness = state.quorum_resource().map(|resource| resource.config.name.clone());
     let rate = if witness.is_some() { plan.witness } else { Rate::default() };
     add(
@@ -345,6 +361,7 @@ fn components(
         Some(Unit::Witness),
         rate,
     );
+
     for (index, node) in nodes.iter().enumerate() {
         let name = state.node_name(*node);
         add(Fault::of_node(ServiceFault::Kill, &name), Some(Unit::Node(*node)), plan.node);
@@ -359,13 +376,16 @@ fn components(
             plan.site,
         );
     }
+
     components.retain(|component| component.rate.mtbf_s > 0);
-    components.iter_mut().for_each(Component::draw_next);
+    for component in &mut components {
+        component.schedule_next();
+    }
     components
 }
 
 impl Component {
-    fn draw_next(&mut self) {
+    fn schedule_next(&mut self) {
         let mean_s = if self.is_down { self.rate.mttr_s } else { self.rate.mtbf_s };
         self.next_ms = self.next_ms.saturating_add(self.rng.exponential(mean_s as f64 * 1_000.0));
     }

@@ -1,5 +1,6 @@
-//! Which heartbeats suit a cluster: waiting longer for them lengthens the outage after a real loss,
-//! and waiting less takes more drop-outs of the network for losses.
+//! Finds the heartbeat settings that suit a cluster. Waiting longer for heartbeats lengthens the
+//! outage after a real failure. With a shorter wait, more network drop-outs are mistaken for
+//! failures.
 //!
 //! Each run makes two copies of the cluster. In one a node or a site is lost, and the outage is
 //! measured. In the other it is cut off for a random time, and a removal from the membership counts
@@ -7,7 +8,7 @@
 //!
 //! Lengths of drop-outs are exponentially distributed, and nearly all are shorter than the outage
 //! that a cluster is certain to survive (docs/internals/membership.md). Only the longer ones are
-//! drawn, so one run stands for the time in which one of those occurs (importance sampling).
+//! generated, so one run represents the time in which one of those occurs (importance sampling).
 
 use std::sync::Arc;
 
@@ -37,7 +38,7 @@ const MAX_DROPOUTS_PER_DAY: f64 = 1_000.0;
 /// The default length of a drop-out is the detection time divided by this.
 const DETECTION_TO_DROPOUT: f64 = 5.0;
 const MAX_MEAN_DROPOUT_S: f64 = 600.0;
-/// One run stands for 30,000 years at most. The rate is then too high, and still negligible.
+/// One run represents at most 30,000 years. The rate is then overestimated, but still negligible.
 const MAX_REPRESENTED_MS: f64 = 1e15;
 /// The site to which the witness is moved.
 pub(super) const SEPARATE_SITE: &str = "a separate site";
@@ -122,7 +123,7 @@ pub struct Placement {
 
 impl Study {
     /// The study of a cluster's heartbeats, and its design, which [concludes](Design::conclude)
-    /// from the rows. The duration of a row is the time that its drop-out stands for.
+    /// from the rows. The duration of a row is the time that its drop-out represents.
     ///
     /// # Errors
     /// If a value of the plan is invalid, or the cluster has nothing to study.
@@ -134,30 +135,31 @@ impl Study {
         if groups.is_empty() {
             return Err(StudyError::NoGroupOnline);
         }
+
         let design = Design::new(&world, plan)?;
         let definition = [source.definition(), format!("{design:?}").into_bytes()].concat();
         let shared = Arc::new((source, design.clone()));
+
         let mut points = Vec::new();
         for (index, placement) in design.placements.iter().enumerate() {
             for value in design.values.iter().copied() {
                 let mut settings =
                     vec![Setting { name: design.property.clone(), value: value.to_string() }];
-                let place = Setting { name: "layout".to_owned(), value: placement.label.clone() };
-                settings.extend((design.placements.len() > 1).then_some(place));
+                if design.placements.len() > 1 {
+                    settings.push(Setting {
+                        name: "layout".to_owned(),
+                        value: placement.label.clone(),
+                    });
+                }
                 let experiment =
                     LossAndDropout { shared: Arc::clone(&shared), value, moves_witness: index > 0 };
                 let experiment = Experiment::Heartbeats(Box::new(experiment));
                 points.push(Point { settings, groups: groups.clone(), experiment });
             }
         }
-        Ok((
-            Study::new(
-                &definition,
-                points,
-                Seeds { first: plan.first_seed.unwrap_or(DEFAULT_SEED), count: design.runs },
-            )?,
-            design,
-        ))
+
+        let seeds = Seeds { first: plan.first_seed.unwrap_or(DEFAULT_SEED), count: design.runs };
+        Ok((Study::new(&definition, points, seeds)?, design))
     }
 }
 
@@ -168,8 +170,9 @@ impl Design {
         let properties =
             ["Threshold", "Delay"].map(|suffix| format!("{}{suffix}", heartbeats.span));
         let index = choose("Property", plan.property.as_deref(), &properties)?.unwrap_or(0);
-        let (property, current) =
-            (properties[index].clone(), [heartbeats.threshold, heartbeats.delay.to_u32()][index]);
+        let property = properties[index].clone();
+        let current = [heartbeats.threshold, heartbeats.delay.to_u32()][index];
+
         let (are_subjects_sites, subjects) = subjects(world);
         if subjects.len() < 2 {
             return Err(StudyError::SingleNode);
@@ -185,6 +188,7 @@ impl Design {
             subjects.iter().map(|subject| subject.name.clone()).collect();
         let chosen = choose("Subject", plan.subject.as_deref(), &subject_names)?;
         let chosen = chosen.or_else(|| (0..subjects.len()).rev().max_by_key(load)).unwrap_or(0);
+
         let (from, to) = range(plan, &property, current)?;
         let step = (to - from).div_ceil(MAX_STEPS).max(1) as usize;
         let mut values = if plan.values.is_empty() {
@@ -195,10 +199,12 @@ impl Design {
         values.extend([to, current]);
         values.sort_unstable();
         values.dedup();
+
         let runs = plan.runs.unwrap_or(DEFAULT_RUNS);
         if !(1..=MAX_RUNS).contains(&runs) {
             return Err(invalid("Runs", format!("Choose between 1 and {MAX_RUNS} runs.")));
         }
+
         let detection_ms = heartbeats.detection_time().0;
         let per_day = plan.dropouts_per_day.unwrap_or(DEFAULT_DROPOUTS_PER_DAY);
         let mean_s =
@@ -227,14 +233,18 @@ impl Design {
     /// was removed.
     pub fn removes_a_node(&self, world: &mut World, length: Millis) -> bool {
         let mut links = self.links(world);
-        // A link that is cut already stays so.
+        // Links that are already cut must stay cut afterwards.
         links.retain(|link| !world.cuts().contains(link));
         let detection_ms = world.newest_state().map_or(0, |state| state.config.detection_time().0);
+
         world.measure_outages();
         for (is_cut, span) in [(true, length), (false, Millis(detection_ms))] {
-            links.iter().for_each(|(a, b)| world.cut(*a, *b, is_cut));
+            for (a, b) in &links {
+                world.cut(*a, *b, is_cut);
+            }
             pass(world, span);
         }
+
         let outages = world.outages();
         outages.false_removals + outages.partition_removals > 0
     }
@@ -282,13 +292,17 @@ impl LossAndDropout {
     fn try_run(&self, seed: u64) -> Result<Row, SweepError> {
         let design = &self.shared.1;
         let mut rng = Rng::new(seed).fork();
+
         let verb = if design.are_subjects_sites { "kill site" } else { "kill" };
         let fault = format!("{verb} {}", quote_name(&design.subject));
         let groups = Case::run(self.world(seed, &mut rng)?, &[fault], false)?.outages;
+
         let mut world = self.world(seed, &mut rng)?;
-        let (survived_ms, mean_ms) = (design.survived_ms(&world), design.mean_dropout_s * 1_000.0);
+        let survived_ms = design.survived_ms(&world);
+        let mean_ms = design.mean_dropout_s * 1_000.0;
         let is_removed =
             design.removes_a_node(&mut world, Millis(survived_ms + rng.exponential(mean_ms)));
+
         let represented_ms =
             DAY_MS / design.dropouts_per_day * (survived_ms as f64 / mean_ms).exp();
         let duration_ms = represented_ms.min(MAX_REPRESENTED_MS) as u64;
@@ -304,9 +318,12 @@ impl LossAndDropout {
     fn world(&self, seed: u64, rng: &mut Rng) -> Result<World, SweepError> {
         let (source, design) = &*self.shared;
         let mut world = source.world(seed)?;
+
         let witness =
             world.newest_state().and_then(|state| Some(state.quorum.witness.as_ref()?.resource));
-        if let Some(witness) = witness.filter(|_| self.moves_witness) {
+        if self.moves_witness
+            && let Some(witness) = witness
+        {
             world.sites_mut().place_device(SEPARATE_SITE, witness);
         }
         if self.value != design.current {
@@ -316,13 +333,14 @@ impl LossAndDropout {
             result.map_err(|error| SweepError::Setup(vec![Failure::at(1, error.to_string())]))?;
             let _ = world.settle();
         }
+
         let heartbeats = world.newest_state().ok_or(SweepError::NoNodeUp)?.config.heartbeats();
         pass(&mut world, Millis(rng.between(0, heartbeats.delay.0)));
         Ok(world)
     }
 }
 
-/// The index of the name that is wanted, if one is.
+/// The index of `wanted` among the choices, if a name was given.
 fn choose(
     field: &'static str,
     wanted: Option<&str>,
@@ -333,8 +351,8 @@ fn choose(
     wanted.map(|wanted| find(wanted).ok_or_else(unknown)).transpose()
 }
 
-/// The sites with nodes that are up if there are several, and else those nodes; the first result
-/// says which.
+/// Returns `true` and the sites that have running nodes, if there are several such sites. Otherwise
+/// returns `false` and the running nodes.
 fn subjects(world: &World) -> (bool, Vec<Subject>) {
     let Some(state) = world.newest_state() else { return (false, Vec::new()) };
     let subject = |name: &str, ids: Vec<NodeId>| {
@@ -345,6 +363,7 @@ fn subjects(world: &World) -> (bool, Vec<Subject>) {
             .collect();
         Subject { name: name.to_owned(), nodes, ids }
     };
+
     let up = || state.nodes.values().filter(|node| node.state == NodeState::Up);
     let mut sites: Vec<Subject> = world
         .sites()
@@ -363,10 +382,11 @@ fn range(plan: &Plan, property: &str, current: u32) -> Result<(u32, u32), StudyE
     let known = properties::find(Kind::Cluster, property);
     let bound =
         |value: Option<u64>| value.and_then(|value| u32::try_from(value).ok()).unwrap_or(current);
-    let (min, max) =
-        (bound(known.and_then(|known| known.min)), bound(known.and_then(|known| known.max)));
+    let min = bound(known.and_then(|known| known.min));
+    let max = bound(known.and_then(|known| known.max));
     let from = plan.from.unwrap_or((current / 2).clamp(min, max));
     let to = plan.to.unwrap_or(current.saturating_mul(2).clamp(min, max).max(from));
+
     if !(min..=max).contains(&from) {
         return Err(invalid("From", format!("{property} takes values from {min} to {max}.")));
     }
@@ -376,19 +396,21 @@ fn range(plan: &Plan, property: &str, current: u32) -> Result<(u32, u32), StudyE
     Ok((from, to))
 }
 
-/// The present place, and a separate site if the witness shares one with nodes and would do better
-/// without.
+/// The witness's present site, followed by a separate site if the cluster would then survive more
+/// failures.
 fn placements(layout: &Layout) -> Result<Vec<Placement>, VotesError> {
     let fatal_of = |layout: &Layout| -> Result<Vec<String>, VotesError> {
         let current = advise(layout)?.candidates.into_iter().find(|candidate| candidate.is_current);
         Ok(current.map(|candidate| candidate.fatal).unwrap_or_default())
     };
+
     let label = layout
         .witness_site
         .as_ref()
         .map(|site| format!("Witness at site {site}"))
         .unwrap_or_default();
     let present = Placement { label, fatal: fatal_of(layout)? };
+
     let mut separate = layout.clone();
     separate.witness_site = None;
     let moved =

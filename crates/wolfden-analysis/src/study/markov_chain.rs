@@ -64,6 +64,7 @@ impl State {
             Unit::Node(node) => next.up.extend([node]),
             Unit::Witness => next.is_witness_up = !self.is_witness_up,
         }
+
         let mut votes = configured.clone();
         for (id, vote) in &mut votes.nodes {
             vote.dynamic = self.voters.contains(&Voter::Node(*id));
@@ -71,6 +72,7 @@ impl State {
         if let Some(witness) = &mut votes.witness {
             witness.dynamic = self.voters.contains(&Voter::Witness(witness.kind));
         }
+
         let access =
             if next.is_witness_up { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
         let is_current = !next.up.is_disjoint(&self.current_nodes)
@@ -101,13 +103,16 @@ pub(super) fn availability(
     if start.up.len() > MAX_NODES {
         return None;
     }
+
     let nodes = start.up.iter().map(|id| (Unit::Node(*id), node));
     let all = nodes.chain(configured.witness.map(|_| (Unit::Witness, witness)));
     let units: Vec<(Unit, Rate)> = all.filter(|(_, rate)| rate.mtbf_s > 0).collect();
     if units.is_empty() {
         return Some(1.0);
     }
-    let (mut states, mut numbers) = (vec![start.clone()], BTreeMap::from([(start.clone(), 0)]));
+
+    let mut states = vec![start.clone()];
+    let mut numbers = BTreeMap::from([(start.clone(), 0)]);
     // For each state: the states that lead to it with their rates, and the sum of the rates at
     // which it is left.
     let mut incoming: Vec<Vec<(usize, f64)>> = vec![Vec::new()];
@@ -127,6 +132,7 @@ pub(super) fn availability(
         }
         exit_rates.push(exit_rate);
     }
+
     let probabilities = stationary_distribution(&incoming, &exit_rates)?;
     Some(
         states
@@ -149,8 +155,11 @@ fn stationary_distribution(incoming: &[Vec<(usize, f64)>], exit_rates: &[f64]) -
             shares[state] += step;
             change += step.abs();
         }
+
         let sum: f64 = shares.iter().sum();
-        shares.iter_mut().for_each(|share| *share /= sum);
+        for share in &mut shares {
+            *share /= sum;
+        }
         if change < TOLERANCE {
             return Some(shares);
         }

@@ -2,7 +2,7 @@
 //! (docs/guides/studies.md).
 //!
 //! A [`Study`] numbers its runs, and [`Study::run`] is a function of that number alone. So the
-//! caller may spread the runs over any threads and machines, and [`Summary`] makes the same of
+//! caller may spread the runs over any threads and machines, and still gets the same [`Summary`] of
 //! their [`Row`]s.
 //!
 //! | module | what it holds |
@@ -230,6 +230,7 @@ impl Study {
                 };
                 let runner = SimRunner::from_copy(world);
                 let outages = runner.world_ref().map(World::outages).unwrap_or_default();
+
                 let experiment = match source {
                     _ if !lines.is_empty() => {
                         Experiment::Steps(Box::new(source), parse_lines(lines, runner.names())?)
@@ -241,6 +242,7 @@ impl Study {
                     }
                     _ => return Err(StudyError::NothingHappens),
                 };
+
                 Ok(Point {
                     settings,
                     groups: outages.groups.into_iter().map(|group| group.name).collect(),
@@ -263,6 +265,7 @@ impl Study {
         if clusters.len() * combinations.len() > MAX_POINTS {
             return Err(StudyError::TooManyPoints);
         }
+
         let mut definition = plan.as_bytes().to_vec();
         let mut points = Vec::new();
         for cluster in clusters {
@@ -278,10 +281,11 @@ impl Study {
                 })?);
             }
         }
+
         Study::new(&definition, points, seeds)
     }
 
-    /// `definition`: whatever else than the seeds distinguishes this study from others.
+    /// `definition` is everything besides the seeds that distinguishes this study from others.
     fn new(definition: &[u8], points: Vec<Point>, seeds: Seeds) -> Result<Study, StudyError> {
         if points.is_empty() {
             return Err(StudyError::InvalidValues);
@@ -290,7 +294,8 @@ impl Study {
         if last.is_none() || seeds.count.checked_mul(points.len() as u64).is_none() {
             return Err(StudyError::TooManySeeds(seeds.first));
         }
-        // FNV-1a. Another version may simulate otherwise.
+
+        // FNV-1a. The version is included because another version may simulate differently.
         let rest = format!("{seeds:?}{}", env!("CARGO_PKG_VERSION"));
         let mix = |hash: u64, byte: &u8| (hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
         let hash = definition.iter().chain(rest.as_bytes()).fold(0xcbf2_9ce4_8422_2325, mix);
@@ -345,15 +350,18 @@ impl Study {
         f64::midpoint(factors[0], factors[1]) / 2.0
     }
 
-    /// Makes the run with this number, which is below [`Study::total`]. Returns its row and its
+    /// Performs the run with this number, which is below [`Study::total`]. Returns its row and its
     /// log. Each seed is run at all combinations before the next, so a study that is cut short has
     /// about as many runs of each.
     #[must_use]
     pub fn run(&self, run: u64) -> (Row, Vec<String>) {
-        let (point, seed) = (run % self.point_count(), self.seeds.first + run / self.point_count());
+        let point = run % self.point_count();
+        let seed = self.seeds.first + run / self.point_count();
         let Point { settings, experiment, .. } = &self.points[point as usize];
         let (row, log) = experiment.run(seed);
-        let (study, total, parameters) = (self.id.clone(), self.total(), settings.clone());
+        let study = self.id.clone();
+        let total = self.total();
+        let parameters = settings.clone();
         (Row { study, run, total, point, parameters, seed, ..row }, log)
     }
 }

@@ -29,6 +29,7 @@ impl FromStr for Parameter {
             if item.is_empty() || item.contains(char::is_control) {
                 return Err(StudyError::InvalidValues);
             }
+
             let expanded =
                 if item.contains("..") { expand_range(item)? } else { vec![item.to_owned()] };
             for value in expanded {
@@ -47,21 +48,25 @@ impl FromStr for Parameter {
 fn expand_range(text: &str) -> Result<Vec<String>, StudyError> {
     let (range, step) = text.split_once(':').unwrap_or((text, "1"));
     let (from, to) = range.split_once("..").ok_or(StudyError::InvalidValues)?;
-    let [Some(from), Some(to), Some(step)] = [from, to, step].map(split_unit) else {
+    let [Some((from, from_unit)), Some((to, to_unit)), Some((step, step_unit))] =
+        [from, to, step].map(split_unit)
+    else {
         return Err(StudyError::InvalidValues);
     };
-    let mut units = [from.1, to.1, step.1].into_iter().filter(|unit| !unit.is_empty());
+
+    let mut units = [from_unit, to_unit, step_unit].into_iter().filter(|unit| !unit.is_empty());
     let unit = units.next().unwrap_or_default();
-    if units.any(|other| other != unit) || step.0 <= 0.0 || to.0 < from.0 {
+    if units.any(|other| other != unit) || step <= 0.0 || to < from {
         return Err(StudyError::InvalidValues);
     }
+
     let round = |number: f64| (number * RANGE_PRECISION).round() / RANGE_PRECISION;
-    let steps = round((to.0 - from.0) / step.0).floor();
+    let steps = round((to - from) / step).floor();
     if steps >= MAX_POINTS as f64 {
         return Err(StudyError::TooManyPoints);
     }
     Ok((0..=steps as u32)
-        .map(|index| format!("{}{unit}", round(from.0 + f64::from(index) * step.0)))
+        .map(|index| format!("{}{unit}", round(from + f64::from(index) * step)))
         .collect())
 }
 
@@ -83,6 +88,7 @@ pub(super) fn combinations(parameters: &[Parameter]) -> Result<Vec<Vec<Setting>>
         if points.len() * values.len() > MAX_POINTS {
             return Err(StudyError::TooManyPoints);
         }
+
         let mut extended = Vec::new();
         for point in &points {
             for value in values {

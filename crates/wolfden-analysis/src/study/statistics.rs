@@ -9,8 +9,8 @@ use serde::Serialize;
 
 /// The 97.5th percentile of the normal distribution.
 const Z: f64 = 1.959_964;
-/// The same of Student's t distribution with 1 to 4 degrees of freedom, where its series is not
-/// good enough.
+/// The same percentile of Student's t distribution with 1 to 4 degrees of freedom, where the series
+/// in `student_t` is too inaccurate.
 const SMALL_T: [f64; 4] = [12.706_2, 4.302_7, 3.182_4, 2.776_4];
 
 /// An estimate.
@@ -55,7 +55,8 @@ pub fn share(known: f64, runs: &[(f64, f64)]) -> Estimate {
 pub fn rate(runs: &[(f64, f64)]) -> Estimate {
     let estimate = ratio(runs).map(|rate| rate.max(0.0));
     let (count, time) = sums(runs);
-    let (centre, radius) = (count + Z * Z / 2.0, Z * (count + Z * Z / 4.0).sqrt());
+    let centre = count + Z * Z / 2.0;
+    let radius = Z * (count + Z * Z / 4.0).sqrt();
     let interval = (time > 0.0)
         .then(|| widen(estimate, (centre - radius).max(0.0) / time, (centre + radius) / time));
     Estimate { interval, ..estimate }
@@ -75,7 +76,9 @@ fn ratio(runs: &[(f64, f64)]) -> Estimate {
     if denominator <= 0.0 {
         return Estimate::default();
     }
-    let (value, n) = (numerator / denominator, runs.len() as f64);
+
+    let value = numerator / denominator;
+    let n = runs.len() as f64;
     let has_spread = runs.iter().any(|run| *run != runs[0]);
     let interval = has_spread.then(|| {
         let squares: f64 = runs.iter().map(|(x, y)| (x - value * y).powi(2)).sum();

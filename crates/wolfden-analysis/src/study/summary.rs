@@ -1,5 +1,4 @@
-//! What the rows of a study say together. A summary depends on the rows alone, and not on their
-//! order.
+//! Aggregates the rows of a study. A summary depends only on the rows, and not on their order.
 
 use clusreg::{VecMap, VecSet};
 use serde::Serialize;
@@ -59,7 +58,7 @@ pub struct GroupSummary {
     /// With random failures: the share of the time for which it is available in the long run, from
     /// 0 to 1.
     pub availability: Option<Estimate>,
-    /// The same as downtime.
+    /// The availability, expressed as downtime.
     pub downtime_minutes_per_year: Option<Estimate>,
 }
 
@@ -96,12 +95,14 @@ fn summarize_point(rows: &[&Row]) -> PointSummary {
         .iter()
         .map(|row| (row.false_removals as f64, row.duration_ms as f64 / DAY_MS))
         .collect();
+
     let mut groups: VecMap<&str, Vec<(&Row, &GroupResult)>> = VecMap::new();
     for row in rows.iter().copied() {
         for group in &row.groups {
             groups.entry(group.name.as_str()).or_default().push((row, group));
         }
     }
+
     let longest =
         rows.iter().max_by_key(|row| row.groups.iter().map(|group| group.outage_ms).max());
     let notable =
@@ -109,6 +110,7 @@ fn summarize_point(rows: &[&Row]) -> PointSummary {
     let instant_outage_ms: Option<f64> =
         rows.iter().map(|row| row.instant_outage_ms.map(|ms| ms as f64)).sum();
     let duration_ms: f64 = rows.iter().map(|row| row.duration_ms as f64).sum();
+
     PointSummary {
         parameters: rows[0].parameters.clone(),
         runs: rows.len() as u64,
@@ -129,6 +131,7 @@ fn summarize_group(name: &str, results: &[(&Row, &GroupResult)]) -> GroupSummary
     outages_s.sort_by(f64::total_cmp);
     let percentile = |share: f64| statistics::percentile(&outages_s, share);
     let unavailability = unavailability(results);
+
     GroupSummary {
         name: name.to_owned(),
         mean_s: statistics::mean(&outages_s),
@@ -152,6 +155,7 @@ fn unavailability(results: &[(&Row, &GroupResult)]) -> Option<Estimate> {
     if results[0].0.runs_needed > Some(results.len() as u64) {
         return None;
     }
+
     let mut runs = Vec::new();
     for (row, group) in results {
         row.transitions?;

@@ -87,6 +87,7 @@ impl Template {
         if self.has_static_votes {
             settings.insert(0, Setting::new("DynamicQuorum", 0));
         }
+
         match &self.origin {
             Origin::Cluster(source) if settings.is_empty() && self.witness_site.is_none() => {
                 Ok(source.clone())
@@ -94,6 +95,7 @@ impl Template {
             Origin::Cluster(source) => {
                 let mut source = source.clone();
                 set_witness_of_copy(&mut source, &mut settings)?;
+
                 let runner = SimRunner::from_copy(source.world(DEFAULT_SEED)?);
                 let witness = runner
                     .cluster_state()
@@ -110,6 +112,7 @@ impl Template {
                         timing: profile.timing.or(own.timing),
                     };
                 }
+
                 let begin = script
                     .steps
                     .iter()
@@ -119,6 +122,7 @@ impl Template {
                 let witness = witness_of(&script);
                 self.adjust(&mut script, witness, &settings)?;
                 script.steps.extend(rest);
+
                 if let Some(loader) = &self.loader {
                     script.load_witness(loader).map_err(|failure| StudyError::Scenario {
                         settings,
@@ -160,6 +164,7 @@ fn parse_with_placeholders(text: &str, settings: &mut Vec<Setting>) -> Result<Sc
     for setting in &used {
         text = text.replace(&placeholder(setting), &setting.value);
     }
+
     scenario::parse(&text).map_err(|failures| StudyError::Scenario {
         settings: used,
         message: scenario::join_failures(&failures),
@@ -183,6 +188,7 @@ fn set_witness_of_copy(source: &mut Source, settings: &mut Vec<Setting>) -> Resu
     else {
         return Ok(());
     };
+
     let all = std::mem::take(settings);
     for setting in &all {
         match private_property(setting, &resource.config.name) {
@@ -190,6 +196,7 @@ fn set_witness_of_copy(source: &mut Source, settings: &mut Vec<Setting>) -> Resu
             None => settings.push(setting.clone()),
         }
     }
+
     algorithm
         .calibrate()
         .map(drop)
@@ -220,12 +227,14 @@ fn apply_setting(setup: &mut Script, setting: &Setting) -> Result<(), StudyError
         witness.values.push((property, value.clone()));
         return Ok(());
     }
+
     let unknown = || StudyError::UnknownParameter(name.clone());
     let missing = |line: String| StudyError::NoSuchLine { parameter: name.clone(), line };
     let invalid =
         |message: String| StudyError::Scenario { settings: vec![setting.clone()], message };
     let words = scenario::split_words(name).ok_or_else(unknown)?;
     let (first, rest) = words.split_first().ok_or_else(unknown)?;
+
     let line = match (first.to_ascii_lowercase().as_str(), rest) {
         (_, []) if properties::find(Kind::Cluster, first).is_some() => {
             format!("set {first} {}", quote_name(value))
@@ -258,6 +267,7 @@ fn apply_setting(setup: &mut Script, setting: &Setting) -> Result<(), StudyError
                     MAX_DEVICE_INTERVAL.0 / 1_000
                 ))
             })?;
+
             for step in &mut setup.steps {
                 if let StepKind::Setup(Setup::Device { name, kind, interval, .. }) = &mut step.kind
                     && same(name, device)
@@ -271,6 +281,7 @@ fn apply_setting(setup: &mut Script, setting: &Setting) -> Result<(), StudyError
         }
         _ => return Err(unknown()),
     };
+
     let kind = scenario::parse_line(&line, setup.names.clone())
         .map_err(|failure| invalid(failure.text))?;
     if let StepKind::Action(Action::Fault(Fault::Site {

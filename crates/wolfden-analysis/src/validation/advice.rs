@@ -38,6 +38,7 @@ pub(super) fn reconfigure(world: World, layout: &Layout) -> Result<World, SimErr
         }
         commands.push(AdminCommand::set_quorum(layout.model, Some(name)));
     }
+
     // Votes are given before others are taken away, so that some node always has one.
     let mut changed: Vec<_> =
         layout.nodes.iter().filter(|node| !current.nodes.contains(node)).collect();
@@ -94,6 +95,7 @@ pub(super) fn conclude(
             );
         }
     };
+
     let fatal_then = fatal_faults(advised);
     if fatal_then.len() > fatal_now.len() {
         return warning(
@@ -102,6 +104,7 @@ pub(super) fn conclude(
                 .to_owned(),
         );
     }
+
     let mut sentences = advice.recommendation.clone();
     // What the simulation shows replaces what the votes predict.
     sentences.pop();

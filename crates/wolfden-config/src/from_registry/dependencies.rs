@@ -49,6 +49,7 @@ pub(super) fn resource_expression(
             from_list().or_else(|| separate_dependencies.get(&key.name().parse().ok()?).cloned())?
         }
     };
+
     let mut resolved = expression.clone();
     for id in expression.providers().filter(|id| names.object(Kind::Resource, *id).is_none()) {
         resolved = resolved.without(id);
@@ -58,6 +59,7 @@ pub(super) fn resource_expression(
             "there is no such resource",
         );
     }
+
     let name_of = |id| names.object(Kind::Resource, id).unwrap_or_default().to_owned();
     Some(resolved.display(name_of)).filter(|text| !text.is_empty())
 }
@@ -89,6 +91,7 @@ pub(super) fn read_dependencies_key(
                 (ids, _) => providers = all_of(providers.providers().chain(ids.iter().copied())),
             }
         }
+
         let Some(dependent) = dependent else { continue };
         let providers = providers.without(dependent);
         let entry = dependencies.entry(dependent).or_default();
@@ -98,6 +101,7 @@ pub(super) fn read_dependencies_key(
             all_of(entry.providers().chain(providers.providers()))
         };
     }
+
     dependencies.retain(|_, expression| *expression != Expression::default());
     if !dependencies.is_empty() {
         let reason =

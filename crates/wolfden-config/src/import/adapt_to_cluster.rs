@@ -24,6 +24,7 @@ impl Imported {
     pub fn adapt_to_cluster(&mut self, nodes: &[String]) {
         self.document.spell_out_resource_defaults();
         let document = std::mem::take(&mut self.document);
+
         let node_map = map_nodes(&document, nodes);
         for (source, target) in node_map.iter().filter(|(source, target)| source != target) {
             self.findings.add(
@@ -43,11 +44,13 @@ impl Imported {
                 "this cluster has fewer nodes",
             );
         }
+
         self.findings.add(
             Treatment::LeftOut,
             "the cluster",
             "this cluster keeps its own name, properties, networks and quorum",
         );
+
         let translate = |owners: &mut Option<Vec<String>>| {
             let names = owners.take().unwrap_or_default().into_iter();
             let target: Vec<String> = names
@@ -58,6 +61,7 @@ impl Imported {
                 .collect();
             *owners = Some(target).filter(|names| !names.is_empty());
         };
+
         let mut groups = Vec::new();
         for mut group in document.groups {
             if group.group_type.is_some_and(|kind| crate::CORE_GROUP_TYPES.contains(&kind)) {
@@ -65,6 +69,7 @@ impl Imported {
                 self.findings.add(Treatment::LeftOut, format!("group '{}'", group.name), reason);
                 continue;
             }
+
             translate(&mut group.preferred_owners);
             group.properties.retain(|name, _| !crate::NODE_ID_PROPERTIES.contains(&name.as_str()));
             let hosted = hostable_resources(&group);
@@ -77,6 +82,7 @@ impl Imported {
             }
             groups.push(group);
         }
+
         let mut resource_types = document.resource_types;
         let is_used = |name: &str| {
             groups
@@ -87,14 +93,15 @@ impl Imported {
         let mut only_hosted = Vec::new();
         resource_types.retain(|resource_type| {
             let is_simulated = is_used(&format!("{}{SIMULATED_SUFFIX}", resource_type.name));
-            only_hosted.extend(
-                (!is_simulated && is_used(&resource_type.name)).then(|| resource_type.name.clone()),
-            );
+            if !is_simulated && is_used(&resource_type.name) {
+                only_hosted.push(resource_type.name.clone());
+            }
             is_simulated
         });
         self.findings.rows.retain(|finding| {
             finding.simulated_type.as_ref().is_none_or(|name| !only_hosted.contains(name))
         });
+
         for resource_type in &mut resource_types {
             resource_type.name.push_str(SIMULATED_SUFFIX);
             resource_type.display_name = None;
@@ -116,6 +123,7 @@ impl Imported {
                 "{resources_phrase} are simulated; the type is called '...{SIMULATED_SUFFIX}' here"
             );
         }
+
         self.document = Document {
             cluster: Cluster::default(),
             quorum: None,
@@ -135,6 +143,7 @@ fn keep_to_subnet(resource: &mut Resource, networks: &[Network], findings: &mut 
     else {
         return;
     };
+
     let owners = resource.possible_owners.get_or_insert_with(|| nodes.clone());
     owners.retain(|owner| nodes.iter().any(|node| same(node, owner)));
     let reason = format!("{}, since the others are not in its subnet", join_names(owners));
@@ -154,6 +163,7 @@ fn network_of<'a>(resource: &Resource, networks: &'a [Network]) -> Option<&'a Ne
             .unwrap_or(named);
         return find(networks.iter(), name, |network| &network.name);
     }
+
     let address = text("Address")?;
     let subnet = |network: &Network| network.subnet.as_deref()?.parse::<Subnet>().ok();
     networks.iter().find(|network| subnet(network).is_some_and(|subnet| subnet.contains(address)))

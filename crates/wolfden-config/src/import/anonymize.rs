@@ -88,7 +88,7 @@ pub(super) fn anonymize(real: &Imported) -> Imported {
 
 #[derive(Default)]
 struct Pseudonyms {
-    /// What stands between the stem and the number of a pseudonym.
+    /// The text between the stem and the number of a pseudonym.
     separator: String,
     /// By stem and folded real name.
     given: BTreeMap<&'static str, BTreeMap<String, String>>,
@@ -277,6 +277,7 @@ impl Pseudonyms {
         let resources = (0..).map(Guid).zip(&group.resources);
         let names: BTreeMap<Guid, String> =
             resources.map(|(id, item)| (id, self.name(Kind::Resource, &item.name))).collect();
+
         let mut expression = parse_expression(group, text).ok()?;
         for provider in expression.clone().providers() {
             if !names.contains_key(&provider) {
@@ -323,8 +324,8 @@ impl Pseudonyms {
         }
     }
 
-    /// What stands for the text of a property. Only texts on which the cluster's behaviour depends
-    /// have something.
+    /// The replacement for a property's text. Only texts that affect the cluster's behaviour have
+    /// one.
     fn text(&mut self, property: &'static str, real: &str) -> Option<String> {
         let is_cluster_name =
             self.given.get("CLUSTER").is_some_and(|given| given.contains_key(&fold(real)));
@@ -415,6 +416,7 @@ impl Pseudonyms {
         let mut findings = Findings::default();
         let names: usize = self.given.values().map(BTreeMap::len).sum();
         let remarks = real.findings.rows.len() + real.findings.more;
+
         for (treatment, count, subject, reason) in [
             (
                 Treatment::Renamed,
@@ -472,6 +474,7 @@ fn line(real: &str, message: &str) -> String {
             .next()?;
         win32::name(digits.parse().ok()?)
     });
+
     let code = code.map(|name| format!(" ({name})")).unwrap_or_default();
     format!("{:<5} {component}{message}{code}", real.level).trim_start().to_owned()
 }

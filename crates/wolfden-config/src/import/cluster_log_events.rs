@@ -1,8 +1,8 @@
 //! Reads the lines of cluster logs: who wrote each, which objects they name, and what each node
 //! reports.
 //!
-//! All logs are read before any line is interpreted, because one log may say which name a node id
-//! of another has.
+//! All logs are read before any line is interpreted, because one log may give the name for a node
+//! id that another log uses.
 
 use std::collections::BTreeMap;
 
@@ -47,11 +47,11 @@ pub(super) fn is_log(text: &str) -> bool {
 /// altogether.
 pub(super) fn check_version(text: &str) -> Result<(), ImportErrorKind> {
     let mut sample = text.lines().take(SAMPLE_LINES).filter_map(TimedLine::parse);
-    match sample.any(|line| LineText::parse(line.text).component == "FM") && !text.contains("[RCM]")
-    {
-        true => Err(ImportErrorKind::LogTooOld),
-        false => Ok(()),
+    let has_failover_manager = sample.any(|line| LineText::parse(line.text).component == "FM");
+    if has_failover_manager && !text.contains("[RCM]") {
+        return Err(ImportErrorKind::LogTooOld);
     }
+    Ok(())
 }
 
 /// Reads logs, each a file name and a text. Objects that only their lines name are added to
@@ -61,12 +61,14 @@ pub(super) fn read(files: &[(&str, &str)], merged: &mut MergedInput) -> NodeView
     let mut names = LogNames::new(&merged.hive);
     let mut logs: Vec<Log<'_>> =
         files.iter().map(|(_, text)| Log::read(text, &patterns, &mut names)).collect();
+
     names.adopt_configured_ids(&merged.hive);
     for (log, (file_name, _)) in logs.iter_mut().zip(files) {
         log.adopt_file_name(file_name, &mut names);
         log.clock.report_guesses(&mut merged.findings);
     }
     names.guess_ids(&mut merged.findings);
+
     let mut views = NodeViews::default();
     for (index, log) in logs.iter().enumerate() {
         log.add_to_views(index, &names, &mut views);
@@ -118,6 +120,7 @@ impl<'a> Log<'a> {
                 None => log.read_header(line, names),
             }
         }
+
         log.warnings.drain(..log.warnings.len().saturating_sub(MAX_WARNINGS));
         for (line, found) in &log.recognized {
             names.note_removals(line.at, log.writers.get(line.writer), found);
@@ -140,31 +143,39 @@ impl<'a> Log<'a> {
     }
 
     fn read_line(&mut self, timed: TimedLine<'a>, patterns: &Patterns, names: &mut LogNames) {
-        let (at, text) = (self.clock.utc(timed), timed.text);
-        let (parts, found) = (LineText::parse(text), patterns.recognize(text));
-        if let Some((found, name)) =
-            found.as_ref().and_then(|found| Some((found, found.get("own_node")?)))
+        let at = self.clock.utc(timed);
+        let text = timed.text;
+        let parts = LineText::parse(text);
+        let found = patterns.recognize(text);
+
+        if let Some(found) = &found
+            && let Some(name) = found.get("own_node")
         {
             self.set_writer(names.learn_node(name, found.ids("own_id").next()));
             self.started_at = at;
             self.is_writer_named = true;
-        } else if let Some(id) = own_id(parts).filter(|_| !self.is_writer_named) {
+        } else if let Some(id) = own_id(parts)
+            && !self.is_writer_named
+        {
             self.set_writer(names.learn_id(id));
         }
+
         if self.previous_at.0 > at.0 + MAX_DISORDER_MS {
             self.sequence += 1;
         }
         self.previous_at = at;
-        // A Wolfden node that catches up logs what it has missed with the times of then, when it
-        // did not run.
+
+        // A Wolfden node that catches up logs the events that it missed with their original times,
+        // at which it was not running.
         let is_missed = at < self.started_at;
-        let (writer, is_from_wolfden) =
-            (self.writers.len().saturating_sub(1), self.started_at != Time(0));
+        let writer = self.writers.len().saturating_sub(1);
+        let is_from_wolfden = self.started_at != Time(0);
         let line = Line { at, writer, sequence: self.sequence, is_missed, is_from_wolfden, text };
         if at > self.latest_at {
             self.latest_at = at;
             self.activity.entry(line.writer).or_default().push(at);
         }
+
         if let Some(found) = &found {
             names.learn(found, self.writers.last());
         }
@@ -177,7 +188,8 @@ impl<'a> Log<'a> {
 
     fn begin_section(&mut self) {
         self.sequence += 1;
-        (self.latest_at, self.started_at) = (Time(0), Time(0));
+        self.latest_at = Time(0);
+        self.started_at = Time(0);
     }
 
     fn set_writer(&mut self, writer: NodeRef) {
@@ -201,6 +213,7 @@ impl<'a> Log<'a> {
         else {
             return;
         };
+
         match self.writers.as_slice() {
             [] => self.writers.push(names.learn_node(host, None)),
             [NodeRef::Id(id)] => names.bind_if_free(*id, host),
@@ -218,13 +231,15 @@ impl<'a> Log<'a> {
             if line.is_from_wolfden && !found.is_agreed && may_be_repeated {
                 continue;
             }
+
             let node = writer(line.writer);
             for fact in interpret(found, node.as_deref(), names).unwrap_or_default() {
                 let event =
                     Event { at: line.at, node: node.clone(), fact, text: line.text.to_owned() };
-                let (is_agreed, is_first_hand) =
-                    (found.is_agreed || line.is_missed, !line.is_missed);
-                let (sequence, has_exact_time) = ((file, line.sequence), line.is_from_wolfden);
+                let is_agreed = found.is_agreed || line.is_missed;
+                let is_first_hand = !line.is_missed;
+                let sequence = (file, line.sequence);
+                let has_exact_time = line.is_from_wolfden;
                 views.reports.push(Report {
                     event,
                     sequence,
@@ -234,12 +249,14 @@ impl<'a> Log<'a> {
                 });
             }
         }
+
         let warning = |line: &Line<'_>| LogWarning {
             at: line.at,
             node: writer(line.writer),
             text: line.text.to_owned(),
         };
         views.warnings.extend(self.warnings.iter().map(warning));
+
         for (index, times) in &self.activity {
             if let Some(node) = writer(*index) {
                 views.activity.entry(node).or_default().extend(times);
@@ -250,12 +267,11 @@ impl<'a> Log<'a> {
 
 /// The id in `[CORE] Node 2: ...`, which is that of the logging node.
 fn own_id(line: LineText<'_>) -> Option<u32> {
+    if !SELF_NAMING_COMPONENTS.contains(&line.component) {
+        return None;
+    }
     let rest = line.message.strip_prefix("Node ").or_else(|| line.message.strip_prefix("node "))?;
-    rest.split_once(':')?
-        .0
-        .parse()
-        .ok()
-        .filter(|_| SELF_NAMING_COMPONENTS.contains(&line.component))
+    rest.split_once(':')?.0.parse().ok()
 }
 
 /// What a line of `writer` reports. `None` if it lacks a part.
@@ -263,9 +279,11 @@ fn interpret(found: &Match<'_>, writer: Option<&str>, names: &LogNames) -> Optio
     let object = |kind, placeholder| Some(names.object(kind, found.get(placeholder)?));
     let node = || names.node_in(found, "node", "id");
     let state = |kind, placeholder| {
-        let (from, to) = (found.state("from")?.to_owned(), found.state("to")?.to_owned());
+        let from = found.state("from")?.to_owned();
+        let to = found.state("to")?.to_owned();
         Some(Fact::State { kind, name: object(kind, placeholder)?, from, to })
     };
+
     let fact = match found.line_kind {
         LineKind::ResourceState => state(Kind::Resource, "resource")?,
         LineKind::GroupState => state(Kind::Group, "group")?,
@@ -359,7 +377,8 @@ impl LogClock {
             }
         };
         self.previous = Some((midnight_ms, line.time_of_day_ms));
-        let offset_minutes = self.offset_minutes.filter(|_| self.is_local).unwrap_or(0);
+
+        let offset_minutes = if self.is_local { self.offset_minutes.unwrap_or(0) } else { 0 };
         // An offset of more than a day is damage to the file.
         let offset_ms = offset_minutes.saturating_mul(MS_PER_MINUTE).clamp(-MS_PER_DAY, MS_PER_DAY);
         Time(u64::try_from(midnight_ms + line.time_of_day_ms + offset_ms).unwrap_or(0))

@@ -54,6 +54,7 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) {
             }
         }
     }
+
     if !malformed.is_empty() {
         let reason = format!(
             "their values do not match the columns of their table: {}",
@@ -116,10 +117,12 @@ fn read_row(kind: Kind, row: &Row<'_>, merged: &mut MergedInput) {
         }
         return;
     }
+
     let id = row.get(&["id", "guid", "objectId", "resourceId", "groupId", "nodeId", "networkId"]);
     // A resource type is identified by its name, not by an id.
-    let id = id.filter(|_| kind != Kind::ResourceType);
+    let id = if kind == Kind::ResourceType { None } else { id };
     let key = merged.ensure_object(kind, id, name);
+
     let current_state = match kind {
         Kind::Node | Kind::Resource => row.get(&["state"]),
         Kind::Group => row.get(&["ownerNode", "owner", "ownerNodeId"]),
@@ -136,6 +139,7 @@ fn read_row(kind: Kind, row: &Row<'_>, merged: &mut MergedInput) {
         name: sanitize(name, kind),
         value: value.to_owned(),
     }));
+
     if kind == Kind::Resource {
         if let Some(type_name) = row.get(&["type", "resourceType", "resType", "typeName"]) {
             merged.set_if_absent(&key, "Type", Value::sz(type_name));
@@ -154,6 +158,7 @@ fn read_row(kind: Kind, row: &Row<'_>, merged: &mut MergedInput) {
         let library = row.get(&["dllName", "dll"]).unwrap_or_default().to_owned();
         merged.set_if_absent(&key, "DllName", Value::sz(&library));
     }
+
     for definition in properties::for_kind(kind)
         .filter(|definition| !matches!(definition.name, "Name" | "Type" | "NodeName" | "DllName"))
     {

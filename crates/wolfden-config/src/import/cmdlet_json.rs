@@ -17,7 +17,7 @@ use crate::findings::Treatment;
 /// Maximum nesting of arrays and wrapper objects that is searched.
 const MAX_DEPTH: usize = 8;
 
-/// The kinds that are told apart by their common properties.
+/// The kinds that are distinguished by their common properties.
 const KINDS: [Kind; 7] = [
     Kind::Cluster,
     Kind::Node,
@@ -29,7 +29,7 @@ const KINDS: [Kind; 7] = [
 ];
 /// Members that cmdlets add to one kind of object, or that settle the kind. The first that an
 /// object has counts.
-const TELLING_MEMBERS: [(&str, Kind); 10] = [
+const IDENTIFYING_MEMBERS: [(&str, Kind); 10] = [
     ("OwnerGroup", Kind::Resource),
     ("ResourceType", Kind::Resource),
     ("IsCoreResource", Kind::Resource),
@@ -69,6 +69,7 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErr
         let json = json.map_err(ImportErrorKind::InvalidJson)?;
         count += read_nested(&json, merged, 0);
     }
+
     if count == 0 {
         return Err(ImportErrorKind::NoClusterObject);
     }
@@ -101,7 +102,7 @@ fn read_nested(json: &Json, merged: &mut MergedInput, depth: usize) -> usize {
     }
 }
 
-/// Adds an object to `merged`, and returns whether it is one of a cluster. `asked_for`: its kind,
+/// Adds an object to `merged`, and returns whether it is a cluster object. `asked_for` is its kind,
 /// if the command is known.
 pub(super) fn read_object(
     object: &Object,
@@ -110,22 +111,24 @@ pub(super) fn read_object(
 ) -> bool {
     let has = |name: &str| member(object, name).is_some();
     let name = text_or_name(member(object, "Name"));
-    match () {
-        () if has("ClusterObject") && has("OwnerNodes") => read_owners(object, merged),
-        () if has("ClusterObject") && has("Value") => read_parameter(object, merged),
-        () if has("DependencyExpression") && has("Resource") => {
-            let resource = text_or_name(member(object, "Resource")).unwrap_or_default();
-            let text = text_or_name(member(object, "DependencyExpression")).unwrap_or_default();
-            merged.expressions.push((resource, text));
-        }
-        () if has("QuorumResource") => read_quorum(object, merged),
-        () if has("Node") && has("Network") => {
-            let ends =
-                text_or_name(member(object, "Node")).zip(text_or_name(member(object, "Network")));
-            let Some((name, (node, network))) = name.zip(ends) else { return false };
-            merged.add_interface(&name, &node, &network);
-        }
-        () => match (infer_kind(object, asked_for), name) {
+
+    if has("ClusterObject") && has("OwnerNodes") {
+        read_owners(object, merged);
+    } else if has("ClusterObject") && has("Value") {
+        read_parameter(object, merged);
+    } else if has("DependencyExpression") && has("Resource") {
+        let resource = text_or_name(member(object, "Resource")).unwrap_or_default();
+        let text = text_or_name(member(object, "DependencyExpression")).unwrap_or_default();
+        merged.expressions.push((resource, text));
+    } else if has("QuorumResource") {
+        read_quorum(object, merged);
+    } else if has("Node") && has("Network") {
+        let ends =
+            text_or_name(member(object, "Node")).zip(text_or_name(member(object, "Network")));
+        let Some((name, (node, network))) = name.zip(ends) else { return false };
+        merged.add_interface(&name, &node, &network);
+    } else {
+        match (infer_kind(object, asked_for), name) {
             // `Get-Cluster | Format-List *Subnet*` has no name.
             (Some(Kind::Cluster), name) => {
                 if let Some(name) = &name {
@@ -153,8 +156,9 @@ pub(super) fn read_object(
                 read_named_object(object, kind, &name, merged);
             }
             (Some(Kind::NetInterface | Kind::AffinityRule) | None, _) | (_, None) => return false,
-        },
+        }
     }
+
     merged.owner_nodes.extend(text_or_name(member(object, "OwnerNode")));
     true
 }
@@ -168,16 +172,19 @@ fn infer_kind(object: &Object, asked_for: Option<Kind>) -> Option<Kind> {
             .all(|candidate| properties::find(candidate, name).is_some() == (candidate == kind))
     };
     let own_properties = |kind: &Kind| object.keys().filter(|name| is_only_of(*kind, name)).count();
-    // The cmdlets give nodes a `Type` too.
-    let is_telling =
-        |kind: &Kind| own_properties(kind) > usize::from(*kind == Kind::Resource && has("Type"));
+    let is_candidate = |kind: &Kind| {
+        // The cmdlets give nodes a `Type` too.
+        let ambiguous = if *kind == Kind::Resource && has("Type") { 1 } else { 0 };
+        own_properties(kind) > ambiguous
+    };
     let has_node_id =
         text_or_name(member(object, "Id")).is_some_and(|id| id.parse::<u32>().is_ok());
-    TELLING_MEMBERS
+
+    IDENTIFYING_MEMBERS
         .into_iter()
         .find(|(name, _)| has(name))
         .map(|(_, kind)| kind)
-        .or_else(|| KINDS.into_iter().filter(is_telling).max_by_key(own_properties))
+        .or_else(|| KINDS.into_iter().filter(is_candidate).max_by_key(own_properties))
         .or(asked_for)
         .or_else(|| has("OwnerNode").then_some(Kind::Group))
         .or_else(|| (has_node_id && has("State")).then_some(Kind::Node))
@@ -229,13 +236,13 @@ fn read_properties(object: &Object, kind: Kind, key: &str, owner: &str, merged: 
         if matches!(definition.name, "Name" | "Type" | "NodeName") || json.is_null() {
             continue;
         }
-        let number =
-            json.as_str().and_then(|word| word_to_number(definition.name, word)).map(Json::from);
+
         let is_numeric = matches!(definition.kind, ValueType::DWORD | ValueType::QWORD);
-        match to_registry_value(
-            number.as_ref().filter(|_| is_numeric).unwrap_or(json),
-            definition.kind,
-        ) {
+        let number = match json.as_str() {
+            Some(word) if is_numeric => word_to_number(definition.name, word).map(Json::from),
+            _ => None,
+        };
+        match to_registry_value(number.as_ref().unwrap_or(json), definition.kind) {
             Some(value) => merged.set_if_absent(key, definition.name, value),
             None if definition.read_only => {}
             None => merged.findings.add(
@@ -291,12 +298,10 @@ fn to_registry_value(json: &Json, kind: ValueType) -> Option<Value> {
 /// Reads a row of Get-ClusterParameter. Rows do not name the kind of their owner, so it is taken
 /// for a resource.
 fn read_parameter(object: &Object, merged: &mut MergedInput) {
-    let (Some(owner), Some(name)) =
-        (text_or_name(member(object, "ClusterObject")), text_or_name(member(object, "Name")))
-    else {
-        return;
-    };
+    let Some(owner) = text_or_name(member(object, "ClusterObject")) else { return };
+    let Some(name) = text_or_name(member(object, "Name")) else { return };
     let Some(json) = member(object, "Value").filter(|json| !json.is_null()) else { return };
+
     let value = match json {
         Json::Bool(is_set) => Some(Value::dword((*is_set).into())),
         Json::Number(number) => {
@@ -309,6 +314,7 @@ fn read_parameter(object: &Object, merged: &mut MergedInput) {
         Json::Array(_) => to_registry_value(json, ValueType::MULTI_SZ),
         Json::Null | Json::Object(_) => None,
     };
+
     let key = merged.ensure_object(Kind::Resource, None, &owner);
     match value {
         Some(value) => merged.set_if_absent(&format!("{key}\\Parameters"), &name, value),
@@ -330,6 +336,7 @@ fn read_owners(object: &Object, merged: &mut MergedInput) {
         let key = merged.ensure_object(Kind::Node, None, &node);
         ids.push(key.rsplit('\\').next().unwrap_or_default().to_owned());
     }
+
     let is_group = crate::name_references::subkeys(&merged.hive, "Groups").any(|key| {
         key.value("Name").and_then(Value::as_sz).is_some_and(|group_name| same(&group_name, &owner))
     });
@@ -352,6 +359,7 @@ fn read_quorum(object: &Object, merged: &mut MergedInput) {
         "Resource",
         Value::sz(key.rsplit('\\').next().unwrap_or_default()),
     );
+
     let is_disk_only = text_or_name(member(object, "QuorumType"))
         .is_some_and(|model| same(&model, Model::DiskOnly.name()));
     if is_disk_only {

@@ -56,6 +56,7 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErr
     if count == 0 {
         return Err(ImportErrorKind::NoClusterObject);
     }
+
     let members = records.iter().flat_map(|record| &record.members);
     let mut cut: Vec<String> =
         members.filter(|(_, value)| is_cut_short(value)).map(|(name, _)| name.clone()).collect();
@@ -65,6 +66,7 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErr
         let reason = "the console truncated them; use | ConvertTo-Json -Depth 4";
         merged.findings.add(Treatment::LeftOut, format!("values of {}", join_names(&cut)), reason);
     }
+
     if count < records.len() {
         let reason =
             "their names are incomplete, or they are not importable objects; use | Format-List *";
@@ -79,41 +81,50 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErr
 
 fn parse<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Record> {
     let mut lines = lines.map(str::trim_end).peekable();
-    let (mut records, mut list) = (Vec::new(), Record::default());
-    let (mut kind, mut table): (Option<Kind>, Option<Table>) = (None, None);
+    let mut records = Vec::new();
+    let mut list = Record::default();
+    let mut kind: Option<Kind> = None;
+    let mut table: Option<Table> = None;
     // The column of the colons in the current list. A line that is indented beyond it continues a
     // value.
     let mut colon_column = 0;
+
     while let Some(line) = lines.next() {
         let indent = line.len() - line.trim_start().len();
-        if let Some((_, value)) = list.members.last_mut().filter(|_| indent > colon_column) {
+        if indent > colon_column
+            && let Some((_, value)) = list.members.last_mut()
+        {
             // The console breaks a line between words, unless one word fills it.
             let separator = if value.contains(' ') || value.ends_with(',') { " " } else { "" };
             *value = format!("{value}{separator}{}", line.trim_start());
             continue;
         }
-        let member = split_member(line).filter(|_| table.is_none());
-        // Blank lines between lists get lost in pasting; a name that comes again begins the next.
+
+        let member = if table.is_none() { split_member(line) } else { None };
+        // Blank lines between lists get lost in pasting, so a repeated name also starts a new list.
         if member.is_none_or(|(name, _)| list.members.iter().any(|(known, _)| same(known, name))) {
             records.push(std::mem::take(&mut list));
         }
+
         if let Some((name, value)) = member {
             colon_column = line.find(':').unwrap_or(0);
             list.kind = kind;
             list.members.push((name.to_owned(), value.to_owned()));
         } else if let Some(cmdlet) = last_cmdlet(line) {
-            (kind, table) =
-                (CMDLETS.iter().find(|(name, _)| same(name, cmdlet)).map(|(_, kind)| *kind), None);
+            kind = CMDLETS.iter().find(|(name, _)| same(name, cmdlet)).map(|(_, kind)| *kind);
+            table = None;
         } else if let Some(rule) = lines.next_if(|next| !line.is_empty() && is_rule(next)) {
             table = Some(Table::new(line, rule));
         } else if line.trim_start().starts_with("PS ") {
-            (kind, table) = (None, None);
+            kind = None;
+            table = None;
         } else if line.is_empty() {
             table = None;
         } else if let Some(table) = &table {
             records.push(Record { members: table.row(line), kind });
         }
     }
+
     records.push(list);
     records.retain(|record| !record.members.is_empty());
     records
@@ -169,6 +180,7 @@ impl Table {
                 .find(|index| !is_inside_word(*index))
                 .unwrap_or(0)
         };
+
         let starts = || self.0.iter().skip(1).map(|(_, start)| cell_start(*start));
         let bounds = [0].into_iter().chain(starts()).zip(starts().chain([chars.len()]));
         let cell =
@@ -183,12 +195,14 @@ impl Record {
         let is_type = |name: &str| same(name, "Type") || same(name, "ParameterType");
         let has_number =
             self.members.iter().any(|(name, value)| is_type(name) && value.contains("Int"));
+
         let member = |(name, value): &(String, String)| {
             let name = HEADINGS
                 .iter()
                 .find(|(heading, _)| same(heading, name))
                 .map_or(name.as_str(), |(_, name)| name);
-            let number = value.parse::<u64>().ok().filter(|_| has_number && same(name, "Value"));
+            let is_number = has_number && same(name, "Value");
+            let number = if is_number { value.parse::<u64>().ok() } else { None };
             (name.to_owned(), number.map_or_else(|| to_json(value), Json::from))
         };
         self.members.iter().map(member).collect()

@@ -29,6 +29,7 @@ pub(super) fn decode(bytes: &[u8]) -> String {
             },
         },
     };
+
     if text.contains('\0') { text.replace('\0', "") } else { text }
 }
 

@@ -27,7 +27,7 @@ pub struct Event {
     pub text: String,
 }
 
-/// A line that is no event but may explain one: a warning, an error, or the view of a node that
+/// A line that is not an event but may explain one: a warning, an error, or the view of a node that
 /// lost quorum.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogWarning {
@@ -139,7 +139,7 @@ impl Occurrence {
     pub const GROUP_INCOMPLETE: Self = Self::flagged(Kind::Group, "NotCompletelyOnline", "is not completely online", Some(events::RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE));
     pub const GROUP_DELETED: Self = Self::plain(Kind::Group, "Deleted", "was deleted");
 
-    /// The logging node took the node for down, and the logs do not bear that out.
+    /// The logging node considered the node down, but the logs do not confirm that.
     pub const UNREACHABLE: Self = Self::flagged(Kind::Node, "Unreachable", "was unreachable", None);
     pub const CONNECTION_LOST: Self = Self::plain(Kind::Node, "ConnectionLost", "is no longer connected");
     pub const HEARTBEATS_MISSED: Self = Self::plain(Kind::Node, "HeartbeatsMissed", "missed heartbeats");
@@ -150,7 +150,7 @@ impl Occurrence {
 
     pub const SERVICE_STARTED: Self = Self::plain(Kind::Cluster, "Started", "started");
     pub const SERVICE_STOPPING: Self = Self::plain(Kind::Cluster, "Stopping", "is stopping");
-    /// In place of a change of membership, where the log does not say whose it is.
+    /// Replaces a membership change when the log does not identify the node.
     pub const SERVICE_ENDED: Self = Self::flagged(Kind::Cluster, "Ended", "ended", None);
     pub const MONITOR_ENDED: Self = Self::flagged(Kind::Cluster, "MonitorEnded", "lost a Resource Monitor", Some(events::RCM_EVENT_RESMON_DIED));
     pub const NOT_FORMED: Self = Self::flagged(Kind::Cluster, "NotFormed", "could not form or join", None);
@@ -163,13 +163,21 @@ impl Occurrence {
         Occurrence { kind, label, phrase, event_id: None, is_flagged: false }
     }
 
-    const fn flagged(kind: Kind, label: &'static str, phrase: &'static str, event_id: Option<u32>) -> Self {
+    const fn flagged(
+        kind: Kind,
+        label: &'static str,
+        phrase: &'static str,
+        event_id: Option<u32>,
+    ) -> Self {
         Occurrence { kind, label, phrase, event_id, is_flagged: true }
     }
 
     /// A report marks a failure by its event id.
     const fn failure(label: &'static str, phrase: &'static str) -> Self {
-        Occurrence { event_id: Some(events::RCM_RESOURCE_FAILURE), ..Self::plain(Kind::Resource, label, phrase) }
+        Occurrence {
+            event_id: Some(events::RCM_RESOURCE_FAILURE),
+            ..Self::plain(Kind::Resource, label, phrase)
+        }
     }
 }
 
@@ -224,6 +232,7 @@ impl fmt::Display for Fact {
             (kind, Some(name)) => format!("The {} '{name}'", kind_label_and_code(kind).0),
             (kind, None) => format!("A {}", kind_label_and_code(kind).0),
         };
+
         match self {
             Fact::State { from, to, .. } => write!(f, "{subject} went from {from} to {to}."),
             Fact::Owner { from: Some(from), to, .. } => {
@@ -263,13 +272,18 @@ impl Serialize for Event {
             detail: Option<&'a str>,
             text: &'a str,
         }
-        let ((kind, name), (from, to)) = (self.fact.object(), self.fact.values());
+
+        let (kind, name) = self.fact.object();
+        let (from, to) = self.fact.values();
         let detail = if let Fact::Member { state, .. } = self.fact {
             Some(state.state_and_phrase().1)
         } else {
             None
         };
-        let (at, node, kind) = (self.at.0, self.node.as_deref(), kind_label_and_code(kind).0);
+
+        let at = self.at.0;
+        let node = self.node.as_deref();
+        let kind = kind_label_and_code(kind).0;
         FlatEvent { at, node, kind, name, from, to, detail, text: &self.text }.serialize(serializer)
     }
 }

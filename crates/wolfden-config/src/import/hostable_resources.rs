@@ -46,6 +46,7 @@ const RULES: [(&str, HostingRule); 12] = [
 pub(super) fn hostable_resources(group: &Group) -> BTreeSet<String> {
     let candidates = group.resources.iter().filter(|resource| has_valid_parameters(resource));
     let mut hostable: BTreeSet<String> = candidates.map(|resource| fold(&resource.name)).collect();
+
     // Whatever depends on a simulated resource is simulated too; repeat until nothing changes.
     loop {
         let before = hostable.len();
@@ -79,6 +80,7 @@ fn has_valid_parameters(resource: &Resource) -> bool {
             Some(_) | None => String::new(),
         }
     };
+
     match rule {
         HostingRule::Loopback(name) => {
             text(name).parse::<IpAddr>().is_ok_and(|address| address.is_loopback())

@@ -18,6 +18,7 @@ pub(super) fn infer_all(document: &mut Document, findings: &mut Findings) {
     if document.resources().any(|(_, resource)| resource.depends_on.is_some()) {
         return;
     }
+
     for group in &mut document.groups {
         let guessed: Vec<Option<String>> =
             group.resources.iter().map(|resource| infer_expression(group, resource)).collect();
@@ -46,23 +47,24 @@ fn infer_expression(group: &Group, resource: &Resource) -> Option<String> {
             .filter(|item| item.name != resource.name && has_type(item, types));
         others.map(|item| format!("[{}]", item.name)).collect()
     };
-    let clauses: Vec<String> = match () {
-        () if has_type(resource, &ADDRESS_TYPES) || has_type(resource, &DISK_TYPES) => Vec::new(),
+
+    let clauses: Vec<String> = if has_type(resource, &ADDRESS_TYPES)
+        || has_type(resource, &DISK_TYPES)
+    {
+        Vec::new()
+    } else if has_type(resource, &NAME_TYPES) {
         // Addresses of several subnets: one of them is enough.
-        () if has_type(resource, &NAME_TYPES) => Some(references_to(&ADDRESS_TYPES).join(" or "))
-            .filter(|clause| !clause.is_empty())
-            .into_iter()
-            .collect(),
-        () => match TYPE_DEPENDENCIES
-            .iter()
-            .find(|(dependent, _)| same(dependent, &resource.type_name))
-        {
+        let clause = references_to(&ADDRESS_TYPES).join(" or ");
+        if clause.is_empty() { Vec::new() } else { vec![clause] }
+    } else {
+        match TYPE_DEPENDENCIES.iter().find(|(dependent, _)| same(dependent, &resource.type_name)) {
             Some((_, provider)) => references_to(&[*provider]),
             None => {
                 references_to(&DISK_TYPES).into_iter().chain(references_to(&NAME_TYPES)).collect()
             }
-        },
+        }
     };
+
     Some(clauses.iter().map(|clause| format!("({clause})")).collect::<Vec<_>>().join(" and "))
         .filter(|text| !text.is_empty())
 }

@@ -9,9 +9,9 @@
 //!    or fails at that time.
 //! 3. When a node loses quorum and no log shows that others went on without it, nothing is known of
 //!    those others.
-//! 4. A node that is missed has been silent for the detection time, or since its last event if that
-//!    is later.
-//! 5. A node that logs the removal of others and then loses quorum has only missed them.
+//! 4. A node that is declared down has been silent for the detection time, or since its last event
+//!    if that is later.
+//! 5. A node that logs the removal of others and then loses quorum has only lost contact with them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,7 +45,7 @@ const DEFAULT_DETECTION_MS: u64 = 20_000;
 /// How many events before or after one are searched for its cause or its outcome.
 const MAX_NEIGHBOURS: usize = 2_000;
 
-/// What cluster logs tell, for the dashboard and for reports. Times are ms since 1970, UTC.
+/// What cluster logs record, for the dashboard and for reports. Times are ms since 1970, UTC.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct LogHistory {
@@ -78,14 +78,20 @@ pub struct LogLine {
 pub fn log_history(imported: &Imported) -> Option<LogHistory> {
     let left_out = imported.history.len().saturating_sub(MAX_EVENTS);
     let events = &imported.history[left_out..];
-    let (first, last) = (events.first()?.at.0, events.last()?.at.0);
+    let first = events.first()?.at.0;
+    let last = events.last()?.at.0;
+
     let detection_ms = detection_ms(imported);
-    let first_silence = events.iter().find(|event| tells_of_silence(&event.fact));
+    let first_silence = events.iter().find(|event| implies_silence(&event.fact));
     let start =
         first_silence.map_or(first, |event| first.min(event.at.0.saturating_sub(detection_ms)));
+
     let mut converter =
         Converter::new(imported, events, start.saturating_sub(MARGIN_MS), detection_ms);
-    (0..events.len()).for_each(|index| converter.add(index));
+    for index in 0..events.len() {
+        converter.add(index);
+    }
+
     let warnings =
         imported.warnings.iter().filter(|warning| left_out == 0 || warning.at.0 >= first);
     let mut lines: Vec<LogLine> =
@@ -94,10 +100,11 @@ pub fn log_history(imported: &Imported) -> Option<LogHistory> {
     lines.sort_by_key(|line| line.at);
     // One line may report several events.
     lines.dedup();
+
     Some(LogHistory { history: converter.builder.history(last + MARGIN_MS), left_out, lines })
 }
 
-/// For how long a node is silent before it is missed: as Wolfden's own logs say, or else as the
+/// How long a node is silent before it is declared down: as Wolfden's own logs say, or else as the
 /// cluster is configured.
 fn detection_ms(imported: &Imported) -> u64 {
     let logged = |text: &str| {
@@ -110,8 +117,8 @@ fn detection_ms(imported: &Imported) -> u64 {
     logged.or_else(configured).unwrap_or(DEFAULT_DETECTION_MS)
 }
 
-/// A node that logs on after its removal may have been frozen until then.
-fn tells_of_silence(fact: &Fact) -> bool {
+/// Includes `CutOff`: a node that keeps logging after its removal may have been frozen until then.
+fn implies_silence(fact: &Fact) -> bool {
     use Membership::{CutOff, Isolated, Quarantined, Removed};
     matches!(
         fact,
@@ -159,19 +166,19 @@ struct Converter<'a> {
     detection_ms: u64,
     /// The role of each resource. A resource whose role is unknown is its own.
     role_of: BTreeMap<&'a str, &'a str>,
-    /// Roles with a resource whose state is known. The state of any other role stands for that of
-    /// one resource.
+    /// Roles with a resource whose state is known. Any other role is treated as a single resource
+    /// with the role's state.
     roles_with_states: BTreeSet<&'a str>,
     roles: BTreeMap<&'a str, Role>,
     membership: record::Membership,
     /// Whether a node without a line about its vote has one. False while nothing is known of votes.
     has_vote_by_default: bool,
     without_quorum: BTreeSet<&'a str>,
-    /// Nodes whose service is known to have ended.
+    /// Nodes whose service is known to have exited.
     ended: BTreeSet<&'a str>,
     /// Members of which nothing is known, by rule 3.
     unaccounted: BTreeSet<String>,
-    /// Members that were missed by a node which is about to lose quorum (rule 5).
+    /// Members that were removed by a node which is about to lose quorum (rule 5).
     missed: Vec<&'a str>,
 }
 
@@ -204,6 +211,7 @@ impl<'a> Converter<'a> {
             unaccounted: BTreeSet::new(),
             missed: Vec::new(),
         };
+
         converter.set_initial_roles(imported);
         converter.set_initial_members(imported);
         converter.record_membership();
@@ -221,6 +229,7 @@ impl<'a> Converter<'a> {
         let mut resources: BTreeMap<&str, &str> = known(Kind::Resource).collect();
         let mut owners: BTreeMap<&str, Option<&str>> =
             known(Kind::Group).map(|(role, on)| (role, Some(on))).collect();
+
         let mut role_states = BTreeMap::new();
         // Backwards, so that the first event of each object is the one that stays.
         for event in self.events.iter().rev() {
@@ -232,11 +241,13 @@ impl<'a> Converter<'a> {
                 owners.insert(group, from.as_deref());
             }
         }
+
         self.roles_with_states = resources.keys().map(|name| self.role_name(name)).collect();
         let mut states: Vec<(&str, &str, Option<&str>)> = resources
             .into_iter()
             .map(|(name, state)| (self.role_name(name), name, Some(state)))
             .collect();
+
         let others: BTreeSet<&str> = role_states.keys().chain(owners.keys()).copied().collect();
         let others = others.into_iter().filter(|role| !self.roles_with_states.contains(role));
         // A role of which only the owner is known has a lane if it moves.
@@ -245,13 +256,14 @@ impl<'a> Converter<'a> {
                 .iter()
                 .any(|event| matches!(&event.fact, Fact::Owner { group, .. } if group == role))
         };
-        // One without resources, in logs that tell the states of others, is most likely empty.
+        // If the logs report states, a role without known resources is most likely empty.
         let has_states = self.events.iter().any(|event| matches!(event.fact, Fact::State { .. }));
         let may_run = |role: &str| !has_states || self.role_of.values().any(|known| *known == role);
         let others = others.map(|role| (role, role, role_states.get(role).copied()));
         states.extend(
             others.filter(|(role, _, state)| state.is_some() || moves(role) && may_run(role)),
         );
+
         let alternatives =
             alternative_providers(imported, &states.iter().map(|(_, name, _)| *name).collect());
         for (id, (role, name, state)) in (1..).map(Guid).zip(states) {
@@ -275,8 +287,8 @@ impl<'a> Converter<'a> {
             role.resources.push(RoleResource {
                 id,
                 name: name.to_owned(),
-                // An excerpt may tell of a provider alone, so a role serves while all that it needs
-                // is online.
+                // An excerpt may mention only a provider, so a role serves while everything that it
+                // needs is online.
                 is_top_level: !alternatives.contains(name),
                 is_wanted: state != Some("Offline"),
                 activity: state.map(activity_in),
@@ -300,6 +312,7 @@ impl<'a> Converter<'a> {
                 )
             })
             .collect();
+
         for event in self.events.iter().rev() {
             for node in event.node.as_deref().into_iter().chain(named_nodes(&event.fact)) {
                 states.entry(node).or_insert(Some(MemberState::Up));
@@ -308,11 +321,13 @@ impl<'a> Converter<'a> {
                 states.insert(node, (*state != Membership::Up).then_some(MemberState::Up));
             }
         }
+
         let owners: Vec<String> =
             self.roles.values().filter_map(|role| role.owner.clone()).collect();
         for owner in &owners {
             states.entry(owner).or_insert(Some(MemberState::Up));
         }
+
         for (name, state) in states {
             if let Some(state) = state {
                 self.member(name).state = state;
@@ -325,6 +340,7 @@ impl<'a> Converter<'a> {
         let event = &events[index];
         self.now = event.at.0;
         let before = self.membership.clone();
+
         match &event.fact {
             Fact::State { kind: Kind::Group, name, .. }
                 if self.roles_with_states.contains(name.as_str()) => {}
@@ -344,9 +360,16 @@ impl<'a> Converter<'a> {
             }
             Fact::Voters(voters) => {
                 self.has_vote_by_default = false;
-                self.membership.nodes.iter_mut().for_each(|node| node.has_vote = false);
-                self.membership.witness.iter_mut().for_each(|witness| witness.has_vote = false);
-                voters.iter().for_each(|voter| self.set_vote(voter.as_deref(), true));
+                for node in &mut self.membership.nodes {
+                    node.has_vote = false;
+                }
+                if let Some(witness) = &mut self.membership.witness {
+                    witness.has_vote = false;
+                }
+
+                for voter in voters {
+                    self.set_vote(voter.as_deref(), true);
+                }
             }
             Fact::Vote { node, has_vote } => self.set_vote(node.as_deref(), *has_vote),
             Fact::WitnessHost { node } => {
@@ -356,6 +379,7 @@ impl<'a> Converter<'a> {
                 self.note(*occurrence, name.as_deref(), event.node.as_deref())
             }
         }
+
         if self.membership != before {
             self.record_membership();
         }
@@ -375,9 +399,11 @@ impl<'a> Converter<'a> {
         };
         let reported = self.failure_before(index + to_failure.unwrap_or(0), name);
         let stays_wanted = api_state(from) != "Online" || self.is_disturbed(index, role);
+
         let mut resources =
             self.roles.get_mut(role).into_iter().flat_map(|role| &mut role.resources);
         let Some(resource) = resources.find(|resource| resource.name == name) else { return };
+
         // What is terminated, or stopped without having come online, does not serve meanwhile.
         let was_up = matches!(resource.activity, Some(Activity::Online | Activity::Stopping));
         resource.activity = Some(match activity_in(to) {
@@ -385,8 +411,12 @@ impl<'a> Converter<'a> {
             activity => activity,
         });
         resource.is_left_failed = to == "Failed" && !restarts_soon(self.events, index, name);
+
         match api_state(to) {
-            "Online" | "OnlinePending" => (resource.is_wanted, resource.failure) = (true, None),
+            "Online" | "OnlinePending" => {
+                resource.is_wanted = true;
+                resource.failure = None;
+            }
             state if state == "Failed" || to_failure.is_some() => {
                 resource.is_wanted = true;
                 resource.failure.get_or_insert_with(|| {
@@ -395,6 +425,7 @@ impl<'a> Converter<'a> {
             }
             _ => resource.is_wanted &= stays_wanted,
         }
+
         self.record_role(role);
     }
 
@@ -406,15 +437,20 @@ impl<'a> Converter<'a> {
             (Occurrence::ONLINE_FAILED, "it did not come online"),
             (Occurrence::DEADLOCKED, "it hung or crashed"),
         ];
+
         recent.find_map(|event| {
             let known = reasons
                 .iter()
                 .find(|(occurrence, _)| event.fact.is(*occurrence))
                 .map(|(_, reason)| *reason);
-            // Wolfden's own line has the reason.
-            let logged = || event.text.split_once("' failed: ")?.1.split(" (event ").next();
-            let reason = known
-                .or_else(|| logged().filter(|_| event.fact.is(Occurrence::RESOURCE_FAILED)))?;
+            let reason = match known {
+                Some(reason) => reason,
+                // Wolfden's own line has the reason.
+                None if event.fact.is(Occurrence::RESOURCE_FAILED) => {
+                    event.text.split_once("' failed: ")?.1.split(" (event ").next()?
+                }
+                None => return None,
+            };
             (event.fact.object().1 == Some(resource)).then_some(reason)
         })
     }
@@ -442,6 +478,7 @@ impl<'a> Converter<'a> {
             }
             fact => matches!(fact, Fact::Quorum { is_held: false }) || moves(event),
         };
+
         self.membership.nodes.iter().any(is_lost)
             || around(self.events, index, CAUSE_MS, 0).any(is_cause)
             || around(self.events, index, 0, OUTCOME_MS).any(moves)
@@ -450,25 +487,31 @@ impl<'a> Converter<'a> {
     /// Nothing runs on the new owner until a line says so. If none does, what runs there is not
     /// known.
     fn change_owner(&mut self, index: usize, name: &'a str, to: &str) {
-        let is_told = around(self.events, index, 0, OUTCOME_MS)
-            .any(|event| matches!(&event.fact, Fact::State { name: object, .. } if self.role_name(object) == name));
+        let is_state_logged = around(self.events, index, 0, OUTCOME_MS).any(|event| {
+            matches!(
+                &event.fact,
+                Fact::State { name: object, .. } if self.role_name(object) == name
+            )
+        });
+
         let Some(role) = self.roles.get_mut(name) else { return };
         role.owner = Some(to.to_owned());
         for resource in role.resources.iter_mut().filter(|resource| resource.is_wanted) {
-            resource.activity = is_told.then_some(Activity::Stopped);
+            resource.activity = is_state_logged.then_some(Activity::Stopped);
         }
         self.record_role(name);
     }
 
     fn change_member(&mut self, index: usize, node: &'a str, state: Membership) {
         self.unaccounted.remove(node);
-        if tells_of_silence(&self.events[index].fact) && self.member(node).state == MemberState::Up
-        {
+        if implies_silence(&self.events[index].fact) && self.member(node).state == MemberState::Up {
             self.record_silence(index, node);
             if state == Membership::Removed && loses_quorum_next(self.events, index) {
-                return self.missed.push(node);
+                self.missed.push(node);
+                return;
             }
         }
+
         let member = self.member(node);
         member.is_quarantined = state == Membership::Quarantined;
         member.state = match state {
@@ -480,8 +523,9 @@ impl<'a> Converter<'a> {
             | Membership::Isolated
             | Membership::Quarantined => MemberState::Removed,
         };
-        // If only the start of the next service shows that one has ended, its end was earlier, and
-        // is not known.
+
+        // If only the next service's start reveals that a service has exited, the exit happened at
+        // an unknown earlier time.
         let is_seen_later = self
             .events
             .get(index + 1)
@@ -494,7 +538,7 @@ impl<'a> Converter<'a> {
                 }
             }
             Membership::Stopped | Membership::Terminated if !is_seen_later => {
-                // A service of Windows that has lost quorum ends on purpose.
+                // On Windows, a service that has lost quorum exits on purpose.
                 let has_crashed =
                     state == Membership::Terminated && !self.without_quorum.contains(node);
                 self.ended.insert(node);
@@ -514,6 +558,7 @@ impl<'a> Converter<'a> {
         if self.unaccounted.remove(node) {
             self.member(node).state = MemberState::Up;
         }
+
         let is_change = if is_held {
             self.without_quorum.remove(node)
         } else {
@@ -525,25 +570,36 @@ impl<'a> Converter<'a> {
                 if is_held { MembershipPhase::Member } else { MembershipPhase::NoQuorum },
             );
         }
+
         if is_held {
             // The cluster goes on to log who is missing from it.
             for name in std::mem::take(&mut self.unaccounted) {
-                let is_removed = |event: &Event| matches!(&event.fact, Fact::Member { node, state } if *node == name && *state != Membership::Up);
+                let is_removed = |event: &Event| {
+                    matches!(
+                        &event.fact,
+                        Fact::Member { node, state } if *node == name && *state != Membership::Up
+                    )
+                };
                 if !around(self.events, index, 0, CAUSE_MS).any(is_removed) {
                     self.member(&name).state = MemberState::Up;
                 }
             }
             return;
         }
+
         for name in std::mem::take(&mut self.missed) {
             let member = self.member(name);
             if member.state == MemberState::Up {
                 member.state = MemberState::Removed;
             }
         }
+
         let others_went_on = around(self.events, index, OUTCOME_MS, CAUSE_MS).any(|event| {
             let is_removal = |state| matches!(state, Membership::CutOff | Membership::Removed);
-            matches!(&event.fact, Fact::Member { node: removed, state } if removed == node && is_removal(*state))
+            matches!(
+                &event.fact,
+                Fact::Member { node: removed, state } if removed == node && is_removal(*state)
+            )
         });
         let others = self
             .membership
@@ -555,17 +611,24 @@ impl<'a> Converter<'a> {
             other.state = MemberState::Removed;
             silent.push(other.name.clone());
         }
-        silent.iter().for_each(|name| self.record_silence(index, name));
+
+        for name in &silent {
+            self.record_silence(index, name);
+        }
         self.unaccounted.extend(silent);
     }
 
-    /// Records since when a node that the event at `index` misses has been silent.
+    /// Records when a node was last heard from, given that the event at `index` reports it missing.
     fn record_silence(&mut self, index: usize, node: &str) {
         let earliest = self.now.saturating_sub(self.detection_ms);
         let is_sign_of_life = |event: &&Event| {
-            let has_joined = matches!(&event.fact, Fact::Member { node: joined, state: Membership::Up } if joined == node);
+            let has_joined = matches!(
+                &event.fact,
+                Fact::Member { node: joined, state: Membership::Up } if joined == node
+            );
             has_joined || event.node.as_deref() == Some(node)
         };
+
         let recent = self.events[..index]
             .iter()
             .rev()
@@ -590,10 +653,9 @@ impl<'a> Converter<'a> {
             }
             (Some(name), _) if occurrence == Occurrence::RESOURCE_DELETED => {
                 let role = self.role_name(name);
-                self.roles
-                    .get_mut(role)
-                    .into_iter()
-                    .for_each(|role| role.resources.retain(|other| other.name != name));
+                if let Some(role) = self.roles.get_mut(role) {
+                    role.resources.retain(|other| other.name != name);
+                }
                 self.record_role(role);
             }
             _ => {}
@@ -694,6 +756,7 @@ fn alternative_providers<'a>(imported: &'a Imported, known: &BTreeSet<&str>) -> 
             .depends_on
             .as_ref()
             .and_then(|text| Expression::parse(text, |name| Ok(id_of(name))).ok());
+
         for set in expression.iter().flat_map(Expression::sets).filter(|set| set.len() > 1) {
             alternatives.extend(
                 members()
@@ -734,7 +797,9 @@ fn loses_quorum_next(events: &[Event], index: usize) -> bool {
                 Fact::Owner { .. } | Fact::Voters(_) | Fact::Vote { .. } | Fact::WitnessHost { .. }
             )
     };
-    let (writer, loss) = (&events[index].node, Fact::Quorum { is_held: false });
+
+    let writer = &events[index].node;
+    let loss = Fact::Quorum { is_held: false };
     let mut following = around(events, index, 0, CAUSE_MS).take_while(|event| !is_decision(event));
     writer.is_some() && following.any(|event| event.node == *writer && event.fact == loss)
 }
@@ -742,7 +807,11 @@ fn loses_quorum_next(events: &[Event], index: usize) -> bool {
 /// Whether a resource that has failed at `index` is started again at once.
 fn restarts_soon(events: &[Event], index: usize, resource: &str) -> bool {
     around(events, index, 0, CAUSE_MS).any(|event| {
-        matches!(&event.fact, Fact::State { name, to, .. } if name == resource && activity_in(to) == Activity::Starting)
+        matches!(
+            &event.fact,
+            Fact::State { name, to, .. }
+                if name == resource && activity_in(to) == Activity::Starting
+        )
     })
 }
 
@@ -753,10 +822,13 @@ fn named_nodes(fact: &Fact) -> Vec<&str> {
         Fact::Paused { node, .. } | Fact::WitnessHost { node } => vec![node.as_str()],
         Fact::Voters(voters) => voters.iter().flatten().map(String::as_str).collect(),
         Fact::Vote { node, .. } => node.as_deref().into_iter().collect(),
-        Fact::Occurrence { occurrence, name } => {
-            name.as_deref().filter(|_| occurrence.kind == Kind::Node).into_iter().collect()
+        Fact::Occurrence { occurrence, name } if occurrence.kind == Kind::Node => {
+            name.as_deref().into_iter().collect()
         }
-        Fact::State { .. } | Fact::Member { .. } | Fact::Quorum { .. } => Vec::new(),
+        Fact::Occurrence { .. }
+        | Fact::State { .. }
+        | Fact::Member { .. }
+        | Fact::Quorum { .. } => Vec::new(),
     }
 }
 

@@ -39,10 +39,13 @@ impl TimedLine<'_> {
             .map(|(_, after)| after);
         let (time, text) = after_ids.unwrap_or(line).trim().split_once(char::is_whitespace)?;
         let text = text.trim_start();
-        // Without the ids, only the level tells a log line from other text that begins with a time.
+
+        // Without the ids, only the level distinguishes a log line from other text that begins with
+        // a time.
         if after_ids.is_none() && LineText::parse(text).level.is_empty() {
             return None;
         }
+
         let (midnight_ms, clock) = match time.split_once('-') {
             Some((date, clock)) => (Some(parse_date(date)?), clock),
             None => (None, time),

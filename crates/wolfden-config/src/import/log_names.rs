@@ -73,6 +73,7 @@ impl LogNames {
                 self.nodes.entry(name).or_default().insert(writer.clone());
             }
         }
+
         let ids = ["id", "joiners", "downers", "old_view", "voters"]
             .into_iter()
             .flat_map(|list| found.ids(list));
@@ -80,6 +81,7 @@ impl LogNames {
         for id in ids.filter(|id| *id != 0) {
             self.learn_id(id);
         }
+
         let group = found.get("group").map(|name| self.learn_spelling(Kind::Group, name));
         if let Some(name) =
             found.get("resource").map(|name| self.learn_spelling(Kind::Resource, name))
@@ -88,6 +90,7 @@ impl LogNames {
             resource.group = group.clone().or(resource.group.take());
             resource.type_name = found.get("type").map(str::to_owned).or(resource.type_name.take());
         }
+
         if let (LineKind::Names, Some(group), Some(node)) =
             (found.line_kind, &group, found.get("node"))
         {
@@ -122,8 +125,8 @@ impl LogNames {
 
     /// Notes the nodes that a line removes, for [`LogNames::guess_ids`].
     pub(super) fn note_removals(&mut self, at: Time, writer: Option<&NodeRef>, found: &Match<'_>) {
-        let named =
-            found.get("node").filter(|_| found.line_kind == LineKind::Member(Membership::Removed));
+        let is_removal = found.line_kind == LineKind::Member(Membership::Removed);
+        let named = if is_removal { found.get("node") } else { None };
         let named = named.map(|name| NodeRef::Name(self.object(Kind::Node, name)));
         for node in found.ids("downers").map(NodeRef::Id).chain(named) {
             self.removals.entry(writer.cloned()).or_default().insert((at, node));
@@ -165,6 +168,7 @@ impl LogNames {
             NodeRef::Id(id) => self.is_unnamed(*id),
             NodeRef::Name(name) => self.id_of(name).is_none(),
         };
+
         self.removals.values().find_map(|removals| {
             removals.iter().find_map(|(at, _)| {
                 let since =
@@ -189,6 +193,7 @@ impl LogNames {
         let names: Vec<_> =
             self.nodes.iter().filter(|(name, _)| self.id_of(name).is_none()).collect();
         let [(name, writers)] = names[..] else { return None };
+
         // A line that has a name without an id is about another node than its writer.
         let is_candidate = |id: &u32| self.is_unnamed(*id) && !writers.contains(&NodeRef::Id(*id));
         let ids: Vec<u32> = self.node_ids.keys().copied().filter(is_candidate).collect();
@@ -241,6 +246,7 @@ impl LogNames {
         let listed = merged.listed_kinds.clone();
         let is_wanted =
             |kind, name: &str| !listed.contains(&kind) && !deleted.contains(&(kind, Some(name)));
+
         let mut added = Vec::new();
         // An id without a name is probably one of the nodes that other files name.
         let has_other_nodes = !ids_and_names(&merged.hive, Kind::Node).is_empty();
@@ -253,6 +259,7 @@ impl LogNames {
                 added.push(name);
             }
         }
+
         for name in self.groups.iter().filter(|name| is_wanted(Kind::Group, name)) {
             if merged.find_id(Kind::Group, name).is_none() {
                 let key = merged.ensure_object(Kind::Group, None, name);
@@ -260,6 +267,7 @@ impl LogNames {
                 added.push(name.clone());
             }
         }
+
         let mut ungrouped = Vec::new();
         for (name, resource) in
             self.resources.iter().filter(|(name, _)| is_wanted(Kind::Resource, name))
@@ -268,9 +276,12 @@ impl LogNames {
             // An availability group has a resource of its own name.
             let group = resource.group.as_ref().unwrap_or(name);
             if merged.find_id(Kind::Group, group).is_none() {
-                ungrouped.extend(is_new.then(|| name.clone()));
+                if is_new {
+                    ungrouped.push(name.clone());
+                }
                 continue;
             }
+
             let key = merged.ensure_object(Kind::Resource, None, name);
             merged.set_if_absent(
                 &key,
@@ -279,8 +290,11 @@ impl LogNames {
             );
             let group = merged.ensure_object(Kind::Group, None, group);
             merged.add_to_group(&group, &key);
-            added.extend(is_new.then(|| name.clone()));
+            if is_new {
+                added.push(name.clone());
+            }
         }
+
         for (treatment, names, reason) in [
             (
                 Treatment::Guessed,
@@ -298,6 +312,7 @@ impl LogNames {
                 merged.findings.add(treatment, join_names(&names), reason);
             }
         }
+
         let owners = self.first_owners.iter().filter(|(group, _)| is_wanted(Kind::Group, group));
         let state = |(group, node): (&String, &String)| KnownState {
             kind: Kind::Group,

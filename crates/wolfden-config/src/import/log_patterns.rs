@@ -45,7 +45,7 @@ pub(super) enum LineKind {
     Vote(bool),
     WitnessHost,
     Occurs(Occurrence),
-    /// Only that the objects exist which the line names, and how they belong together.
+    /// The line only names objects, and may show how they belong together.
     Names,
 }
 
@@ -139,7 +139,7 @@ const WINDOWS: Table = &[
     ("Not failing over group {group}, failover", Occurs(Occurrence::FAILOVER_REFUSED)),
     ("Clustered role '{group}' has exceeded its failover threshold", Occurs(Occurrence::FAILOVER_REFUSED)),
     ("failed to bring clustered {_} '{group}' completely online or offline", Occurs(Occurrence::GROUP_INCOMPLETE)),
-    // Membership. A view that is only proposed is none.
+    // Membership. A view that is only proposed is ignored.
     ("New View is <ViewChanged joiners=({joiners}) downers=({downers}) newView={_} \
         oldView={_}({old_view})", LineKind::View),
     ("New View is <ViewChanged joiners=({joiners}) downers=({downers})", LineKind::View),
@@ -284,6 +284,7 @@ impl Pattern {
     fn new(template: &'static str, line_kind: LineKind, is_agreed: bool) -> Pattern {
         let mut parts = template.split(['{', '}']);
         let start = parts.next().unwrap_or_default();
+
         let mut placeholders = Vec::new();
         while let (Some(name), Some(followed_by)) = (parts.next(), parts.next()) {
             let syntax = match name {
@@ -320,7 +321,9 @@ fn capture<'a>(
     let Some((first, rest)) = placeholders.split_first() else { return Some(Vec::new()) };
     let longest = first.syntax.longest_prefix(text);
     let shortest = if first.followed_by.is_empty() { longest } else { 0 };
-    let shortest = shortest.max(usize::from(first.syntax != Syntax::Ids));
+    // Only a list of ids may be empty.
+    let shortest = if first.syntax == Syntax::Ids { shortest } else { shortest.max(1) };
+
     (shortest..=longest.min(MAX_CAPTURE_BYTES)).find_map(|end| {
         let (value, after) = text.split_at_checked(end)?;
         let mut captures = capture(rest, after.strip_prefix(first.followed_by)?)?;

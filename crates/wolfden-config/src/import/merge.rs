@@ -78,10 +78,12 @@ impl MergedInput {
                 id.parse::<Guid>().is_ok()
             }
         };
+
         // An earlier input may have named the object without its id.
         let existing = self.ids.get(&cache_key).cloned().or_else(|| self.find_id(kind, name));
         let valid_id = || id.filter(is_id).map(|id| id.trim_matches(['{', '}']).to_owned());
         let id = existing.or_else(valid_id).unwrap_or_else(|| self.new_id(kind, name));
+
         let key = format!("{}\\{id}", folder(kind));
         self.ids.insert(cache_key, id);
         self.set_if_absent(&key, name_value(kind), Value::sz(name));
@@ -118,6 +120,7 @@ impl MergedInput {
         let network_id = network.trim_matches(['{', '}']).parse::<Guid>();
         let network =
             network_id.map_or_else(|_| id_by_name(Kind::Network, network), |id| id.to_string());
+
         let key = self.ensure_object(Kind::NetInterface, None, name);
         self.set_if_absent(&key, "Node", Value::sz(&node));
         self.set_if_absent(&key, "Network", Value::sz(&network));
@@ -133,6 +136,7 @@ impl MergedInput {
         if crate::name_references::subkeys(&self.hive, "Groups").any(|key| contains(&key)) {
             return;
         }
+
         let mut list = self.hive.multi_sz(group, "Contains").unwrap_or_default();
         list.push(id);
         self.apply(&Batch::at("").create_key(group).set_value("Contains", Value::multi_sz(list)));
@@ -145,6 +149,7 @@ impl MergedInput {
                 self.ensure_object(Kind::Node, None, &name);
             }
         }
+
         let nodes: BTreeMap<String, String> =
             ids_and_names(&self.hive, Kind::Node).into_iter().collect();
         for state in self.known_states.iter_mut().filter(|state| state.kind == Kind::Group) {
@@ -152,6 +157,7 @@ impl MergedInput {
                 state.value.clone_from(name);
             }
         }
+
         for (name, text) in std::mem::take(&mut self.expressions) {
             let by_name = |name: &str| {
                 let id = self.find_id(Kind::Resource, name).and_then(|id| id.parse::<Guid>().ok());
@@ -193,7 +199,7 @@ impl MergedInput {
             };
             let is_taken =
                 crate::name_references::subkeys(&self.hive, folder(Kind::Group)).any(has_type);
-            if let Some(id) = self.find_id(Kind::Group, name).filter(|_| !is_taken) {
+            if !is_taken && let Some(id) = self.find_id(Kind::Group, name) {
                 let key = format!("{}\\{id}", folder(Kind::Group));
                 self.set_if_absent(&key, common::group::GROUP_TYPE, Value::dword(group_type));
             }

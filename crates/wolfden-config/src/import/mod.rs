@@ -80,7 +80,7 @@ pub struct Source<'a> {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Imported {
     pub document: Document,
-    /// What happened, in order of time. Only cluster logs tell it.
+    /// What happened, in order of time. Only cluster logs provide this.
     pub history: Vec<Event>,
     /// Other lines that may explain it, in order of time.
     pub warnings: Vec<LogWarning>,
@@ -170,6 +170,7 @@ pub fn read_as(
     }
     // The sort keeps the order of the files of one kind.
     texts.sort_by_key(|(kind, ..)| *kind);
+
     let mut merged = MergedInput::default();
     let mut logs = Vec::new();
     for (kind, name, text) in &texts {
@@ -185,15 +186,18 @@ pub fn read_as(
         };
         result.map_err(|kind| ImportError { file: (*name).to_owned(), kind })?;
     }
+
     windows_version::record(&mut merged, windows, logs.iter().map(|(_, text)| *text));
     merged.resolve_references();
     sanitize_names::sanitize_all(&mut merged.hive, &mut merged.findings);
     let (history, warnings) = cluster_log_events::read(&logs, &mut merged).reconcile();
     merged.mark_core_groups();
+
     let MergedInput { hive, known_states: state, mut findings, .. } = merged;
     let mut document = hive_to_document(&hive, true, &mut findings);
     secrets::remove_secrets(&mut document, &mut findings);
     let real = Imported { document, history, warnings, state, findings };
+
     // The steps below see only what is left after renaming, so their findings cannot quote a real
     // name.
     let mut imported = if rename { anonymize::anonymize(&real) } else { real };
@@ -205,14 +209,16 @@ pub fn read_as(
 
 fn detect_kind(text: &str) -> Option<SourceKind> {
     let start = text.trim_start();
-    match () {
-        () if start.starts_with("Windows Registry Editor") || start.starts_with("REGEDIT4") => {
-            Some(SourceKind::Registry)
-        }
-        () if is_json(start) => Some(SourceKind::CmdletJson),
-        () if cluster_log_events::is_log(text) => Some(SourceKind::Log),
-        () if cmdlet_text::is_cmdlet_text(text) => Some(SourceKind::CmdletText),
-        () => None,
+    if start.starts_with("Windows Registry Editor") || start.starts_with("REGEDIT4") {
+        Some(SourceKind::Registry)
+    } else if is_json(start) {
+        Some(SourceKind::CmdletJson)
+    } else if cluster_log_events::is_log(text) {
+        Some(SourceKind::Log)
+    } else if cmdlet_text::is_cmdlet_text(text) {
+        Some(SourceKind::CmdletText)
+    } else {
+        None
     }
 }
 

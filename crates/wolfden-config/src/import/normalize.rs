@@ -35,16 +35,18 @@ pub(super) fn normalize(document: &mut Document, findings: &mut Findings) {
     normalize_nodes(document, findings);
     normalize_types(document, findings);
     remove_malformed_addresses(document, findings);
+
     for group in &mut document.groups {
         break_resource_cycles(group, findings);
         // A resource without its own PersistentState follows its group, so an equal value is
         // redundant.
         let group_state =
             group.properties.get(PERSISTENT_STATE).cloned().unwrap_or(Setting::Number(0));
-        group.resources.iter_mut().for_each(|item| {
-            item.properties.retain(|name, value| name != PERSISTENT_STATE || *value != group_state)
-        });
+        for item in &mut group.resources {
+            item.properties.retain(|name, value| name != PERSISTENT_STATE || *value != group_state);
+        }
     }
+
     break_group_cycles(document, findings);
     normalize_quorum(document, findings);
 }
@@ -60,20 +62,20 @@ fn remove_malformed_addresses(document: &mut Document, findings: &mut Findings) 
 
 /// Sanitizes the names of resource types and affinity rules, which have no ids.
 fn sanitize_type_and_rule_names(document: &mut Document) {
-    let (mut types, mut rules) = (BTreeSet::new(), BTreeSet::new());
-    document
-        .resource_types
-        .iter_mut()
-        .for_each(|item| item.name = unique_name(&item.name, Kind::ResourceType, &mut types));
-    document
-        .affinity_rules
-        .iter_mut()
-        .for_each(|item| item.name = unique_name(&item.name, Kind::AffinityRule, &mut rules));
-    let resources = document.groups.iter_mut().flat_map(|group| &mut group.resources);
+    let mut types = BTreeSet::new();
+    for item in &mut document.resource_types {
+        item.name = unique_name(&item.name, Kind::ResourceType, &mut types);
+    }
+
+    let mut rules = BTreeSet::new();
+    for item in &mut document.affinity_rules {
+        item.name = unique_name(&item.name, Kind::AffinityRule, &mut rules);
+    }
+
     // With an empty set, a type name is sanitized the same way as above.
-    resources.for_each(|item| {
-        item.type_name = unique_name(&item.type_name, Kind::ResourceType, &mut BTreeSet::new())
-    });
+    for item in document.groups.iter_mut().flat_map(|group| &mut group.resources) {
+        item.type_name = unique_name(&item.type_name, Kind::ResourceType, &mut BTreeSet::new());
+    }
 }
 
 fn sanitize_cluster_name(document: &mut Document, findings: &mut Findings) {
@@ -94,6 +96,7 @@ fn normalize_nodes(document: &mut Document, findings: &mut Findings) {
     if document.nodes.is_empty() {
         guess_nodes(document, findings);
     }
+
     let max_nodes = limits::NODES;
     if document.nodes.len() > max_nodes {
         findings.add(
@@ -106,6 +109,7 @@ fn normalize_nodes(document: &mut Document, findings: &mut Findings) {
             members.retain(|name| document.nodes.iter().any(|node| node.name == *name));
         }
     }
+
     // Partial input may list only nodes that have no vote.
     let is_zero =
         |name: &str, value: &Setting| same(name, NODE_WEIGHT) && *value == Setting::Number(0);
@@ -120,10 +124,9 @@ fn normalize_nodes(document: &mut Document, findings: &mut Findings) {
             format!("NodeWeight 0 of {}", join_names(&names)),
             "no node would have a vote",
         );
-        document
-            .nodes
-            .iter_mut()
-            .for_each(|node| node.properties.retain(|name, _| !same(name, NODE_WEIGHT)));
+        for node in &mut document.nodes {
+            node.properties.retain(|name, _| !same(name, NODE_WEIGHT));
+        }
     }
 }
 
@@ -142,6 +145,7 @@ fn guess_nodes(document: &mut Document, findings: &mut Findings) {
     if names.is_empty() {
         names = (1..=DEFAULT_NODE_COUNT).map(|number| format!("n{number}")).collect();
     }
+
     findings.add(
         Treatment::Guessed,
         "the nodes",
@@ -159,6 +163,7 @@ fn normalize_types(document: &mut Document, findings: &mut Findings) {
             .or_insert_with(|| (resource.type_name.clone(), 0))
             .1 += 1;
     }
+
     let declared = std::mem::take(&mut document.resource_types);
     let unused = declared.iter().filter(|item| !used.contains_key(&fold(&item.name))).count();
     if unused > 0 {
@@ -168,6 +173,7 @@ fn normalize_types(document: &mut Document, findings: &mut Findings) {
             "no resource uses them",
         );
     }
+
     for (name, count) in used.into_values() {
         let declaration = find(declared.iter(), &name, |item| &item.name);
         let library =
@@ -175,6 +181,7 @@ fn normalize_types(document: &mut Document, findings: &mut Findings) {
         let mut resource_type = declaration
             .cloned()
             .unwrap_or_else(|| ResourceType { name: name.clone(), ..ResourceType::default() });
+
         let library_note = library.map(|library| format!("the real library is {library}"));
         let resources_phrase = if count == 1 {
             "its resource is".to_owned()
@@ -189,6 +196,7 @@ fn normalize_types(document: &mut Document, findings: &mut Findings) {
             reason.push_str(&format!("; {library_note}"));
         }
         findings.add_simulated(&name, reason);
+
         resource_type.library = SIMULATED.to_owned();
         resource_type.properties.insert("Description".to_owned(), Setting::Text(description));
         document.resource_types.push(resource_type);
@@ -200,6 +208,7 @@ fn break_resource_cycles(group: &mut Group, findings: &mut Findings) {
     let mut graph: VecMap<Guid, Expression> = VecMap::new();
     let names: Vec<String> = group.resources.iter().map(|item| item.name.clone()).collect();
     let name = |id: Guid| usize::try_from(id.0).ok().and_then(|index| names.get(index)).cloned();
+
     for (number, index) in (0_u128..).zip(0..group.resources.len()) {
         let Some(text) = group.resources[index].depends_on.clone() else { continue };
         let Ok(mut valid) = parse_expression(group, &text) else {
@@ -211,6 +220,7 @@ fn break_resource_cycles(group: &mut Group, findings: &mut Findings) {
             );
             continue;
         };
+
         for provider in valid.clone().providers() {
             // Each provider must be in the group, and is checked alone to find the one that closes
             // a cycle.
@@ -225,6 +235,7 @@ fn break_resource_cycles(group: &mut Group, findings: &mut Findings) {
                 }
                 Some(_) => continue,
             };
+
             let provider_name = name(provider).unwrap_or_else(|| "another resource".to_owned());
             findings.add(
                 Treatment::LeftOut,
@@ -233,6 +244,7 @@ fn break_resource_cycles(group: &mut Group, findings: &mut Findings) {
             );
             valid = valid.without(provider);
         }
+
         let text = valid.display(|id| name(id).unwrap_or_default());
         group.resources[index].depends_on = Some(text).filter(|text| !text.is_empty());
         graph.insert(Guid(number), valid);
@@ -255,8 +267,10 @@ fn break_group_cycles(document: &mut Document, findings: &mut Findings) {
             .or_default()
             .extend(groups.into_iter().chain([set_vertex(&set.name)]));
     }
+
     let reaches = |edges: &BTreeMap<String, BTreeSet<String>>, from: &str, to: &str| {
-        let (mut visited, mut stack) = (BTreeSet::new(), vec![from.to_owned()]);
+        let mut visited = BTreeSet::new();
+        let mut stack = vec![from.to_owned()];
         while let Some(name) = stack.pop() {
             if name == to {
                 return true;
@@ -267,6 +281,7 @@ fn break_group_cycles(document: &mut Document, findings: &mut Findings) {
         }
         false
     };
+
     let sets = document
         .group_sets
         .iter_mut()
@@ -300,6 +315,7 @@ fn normalize_quorum(document: &mut Document, findings: &mut Findings) {
     let Some(name) = document.quorum.as_ref().and_then(|quorum| quorum.witness.clone()) else {
         return;
     };
+
     let reference = format!("[{name}]");
     let has_dependents = document
         .resources()
@@ -314,6 +330,7 @@ fn normalize_quorum(document: &mut Document, findings: &mut Findings) {
             Some(Quorum { model: Model::NodeMajority.name().to_owned(), witness: None });
         return;
     }
+
     for group in &mut document.groups {
         for resource in group.resources.iter_mut().filter(|item| item.name == name) {
             resource.possible_owners = None;

@@ -56,11 +56,16 @@ impl NodeViews {
     /// The history and the lines that may explain it, both in order of time.
     pub(super) fn reconcile(mut self) -> (Vec<Event>, Vec<LogWarning>) {
         self.reports.sort_by_key(|report| report.event.at);
-        self.activity.values_mut().for_each(|times| times.sort_unstable());
+        for times in self.activity.values_mut() {
+            times.sort_unstable();
+        }
+
         let evidence = Evidence::new(&self.reports, &self.activity);
         let verdicts: Vec<Option<Verdict>> =
             self.reports.iter().map(|report| evidence.judge(report)).collect();
-        let (mut reports, mut warnings) = (Vec::new(), self.warnings);
+
+        let mut reports = Vec::new();
+        let mut warnings = self.warnings;
         let mut losers = BTreeSet::new();
         for (mut report, verdict) in self.reports.into_iter().zip(verdicts) {
             track_losers(&mut losers, &report.event, verdict);
@@ -74,8 +79,12 @@ impl NodeViews {
             }
             reports.push(report);
         }
+
         let mut replay = Replay::default();
-        without_duplicates(reports).into_iter().for_each(|report| replay.apply(report));
+        for report in without_duplicates(reports) {
+            replay.apply(report);
+        }
+
         let mut history = replay.history;
         history.drain(..history.len().saturating_sub(MAX_EVENTS));
         warnings.sort_by_key(|warning| warning.at);
@@ -88,11 +97,11 @@ impl NodeViews {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Verdict {
     Down,
-    /// It ran on, on the losing side.
+    /// The node kept running, on the losing side.
     CutOff,
     /// The reporting node was the one on the losing side.
     ReporterLost,
-    /// It ran on, and nothing shows that it left the cluster.
+    /// The node kept running, and nothing shows that it left the cluster.
     Unconfirmed,
 }
 
@@ -137,13 +146,14 @@ impl<'a> Evidence<'a> {
             Evidence { own_events: BTreeMap::new(), last_joins: BTreeMap::new(), activity };
         for report in reports {
             let event = &report.event;
-            if let (Fact::Member { node, state: Membership::Up }, true) =
-                (&event.fact, report.is_agreed)
+            if report.is_agreed
+                && let Fact::Member { node, state: Membership::Up } = &event.fact
             {
                 evidence.last_joins.insert(node, event.at);
             }
-            if let Some((writer, own_event)) =
-                event.node.as_deref().zip(OwnEvent::of(report)).filter(|_| report.is_first_hand)
+            if report.is_first_hand
+                && let Some(writer) = event.node.as_deref()
+                && let Some(own_event) = OwnEvent::of(report)
             {
                 evidence.own_events.entry(writer).or_default().push((event.at, own_event));
             }
@@ -160,27 +170,32 @@ impl<'a> Evidence<'a> {
         let Some(reporter) =
             report.event.node.as_deref().filter(|reporter| !report.is_agreed && reporter != node)
         else {
-            return Some(if self.logs_on(node, at) { Verdict::CutOff } else { Verdict::Down });
+            return Some(if self.keeps_logging(node, at) {
+                Verdict::CutOff
+            } else {
+                Verdict::Down
+            });
         };
+
         let reporter_lost = self.loses_quorum(reporter, at);
         let is_covered = self
             .activity
             .get(node)
             .and_then(|times| times.first())
             .is_some_and(|first| *first <= at);
-        let (node_won, reporter_won) = (
-            self.shows(node, at, OwnEvent::WonWitness),
-            self.shows(reporter, at, OwnEvent::WonWitness),
-        );
+        let node_won = self.shows(node, at, OwnEvent::WonWitness);
+        let reporter_won = self.shows(reporter, at, OwnEvent::WonWitness);
+
         // An excerpt may end early. A node that took part in the split was running all the same.
         let took_part =
             self.shows(node, at, OwnEvent::Removed(reporter)) || (node_won && reporter_lost);
-        let is_running = self.logs_on(node, at) || (took_part && !self.has_ended(node, at));
+        let is_running = self.keeps_logging(node, at) || (took_part && !self.has_ended(node, at));
         let is_confirmed = reporter_won
             || [OwnEvent::LostQuorum, OwnEvent::Stopped, OwnEvent::Terminated]
                 .into_iter()
                 .any(|own_event| self.shows(node, at, own_event))
             || self.last_joins.get(node.as_str()).is_some_and(|joined| *joined > at);
+
         Some(match is_running {
             false if reporter_lost && !is_covered => Verdict::ReporterLost,
             false => Verdict::Down,
@@ -220,7 +235,7 @@ impl<'a> Evidence<'a> {
             .any(|(_, own_event)| own_event == wanted)
     }
 
-    /// Whether the service that was a member has ended by then, according to its own log.
+    /// Whether the service that was a member has exited by then, according to its own log.
     fn has_ended(&self, node: &str, at: Time) -> bool {
         let last = self.own_events_around(node, at).0.find(|(_, own_event)| {
             !matches!(own_event, OwnEvent::Removed(_) | OwnEvent::LostQuorum)
@@ -229,9 +244,10 @@ impl<'a> Evidence<'a> {
     }
 
     /// Whether the service that was a member writes a line soon after `at`.
-    fn logs_on(&self, node: &str, at: Time) -> bool {
+    fn keeps_logging(&self, node: &str, at: Time) -> bool {
         let times = self.activity.get(node).map_or(&[][..], Vec::as_slice);
         let Some(next) = times.get(times.partition_point(|time| *time < at)) else { return false };
+
         let mut own_events = self.own_events_around(node, at).1;
         let first_event = own_events.find(|(_, own_event)| {
             !matches!(own_event, OwnEvent::GainedQuorum | OwnEvent::SawJoin)
@@ -254,6 +270,7 @@ impl<'a> Evidence<'a> {
             // What follows a later removal is due to that one.
             OwnEvent::Removed(_) => (time.0 > at.0 + REGROUP_MS).then_some(false),
         };
+
         let (mut before, mut after) = self.own_events_around(node, at);
         before.find_map(outcome) == Some(true) || after.find_map(outcome) == Some(true)
     }
@@ -292,11 +309,12 @@ impl OwnEvent<'_> {
     }
 }
 
-/// Keeps `losers` the nodes that are on the losing side of a split.
+/// Updates `losers`, the nodes that are on the losing side of a split.
 fn track_losers(losers: &mut BTreeSet<String>, event: &Event, verdict: Option<Verdict>) {
     if let Fact::Member { node, state: Membership::Up } = &event.fact {
         losers.remove(node);
     }
+
     let Some(writer) = &event.node else { return };
     let is_back = matches!(
         event.fact,
@@ -320,6 +338,7 @@ fn is_mistaken(
     if report.is_agreed || !node.as_ref().is_some_and(|node| losers.contains(node)) {
         return false;
     }
+
     let covers =
         |times: &[Time]| times.first().is_some_and(|first| first <= at) && times.last() >= Some(at);
     let has_better_log =
@@ -328,7 +347,7 @@ fn is_mistaken(
         || (matches!(fact, Fact::State { .. }) && has_better_log())
 }
 
-/// An object, and the node whose own matter the report is, if it is one.
+/// An object's kind and name, and the reporting node if the report is local to that node.
 type Topic = (Kind, Option<String>, Option<String>);
 
 /// Drops reports that repeat another.
@@ -343,14 +362,17 @@ fn without_duplicates(reports: Vec<Report>) -> Vec<Report> {
     let mut last_of_object: BTreeMap<(Kind, Option<String>), usize> = BTreeMap::new();
     // For each topic and sequence, and each kind of fact: the index that the sequence has reached.
     let mut reached: BTreeMap<(Topic, (usize, usize)), Positions> = BTreeMap::new();
+
     for report in reports {
-        let (event, topic) = (&report.event, topic_of(&report));
+        let event = &report.event;
+        let topic = topic_of(&report);
         let object = (topic.0, topic.1.clone());
         let positions = reached.entry((topic.clone(), report.sequence)).or_default();
         let position = positions
             .iter()
             .rfind(|(kind, _)| *kind == discriminant(&event.fact))
             .map(|(_, index)| *index);
+
         let earlier = by_topic.entry(topic).or_default();
         let window_ms = if report.has_exact_time { 0 } else { DUPLICATE_WINDOW_MS };
         let is_recent = |index: &usize| kept[*index].event.at.0 + window_ms >= event.at.0;
@@ -361,6 +383,7 @@ fn without_duplicates(reports: Vec<Report>) -> Vec<Report> {
             .take_while(is_recent)
             .filter(|index| kept[*index].event.fact == event.fact)
             .collect();
+
         // An excerpt may not show that its times are exact, so a match at the same time counts
         // before the oldest.
         let unmatched = || equal.iter().rev().copied().filter(|index| Some(*index) > position);
@@ -370,6 +393,7 @@ fn without_duplicates(reports: Vec<Report>) -> Vec<Report> {
         // One node has several wordings for one event.
         let repeated = last_of_object.get(&object).copied().filter(|last| equal.contains(last));
         let index = twin.or(repeated).unwrap_or(kept.len());
+
         positions.retain(|(kind, _)| *kind != discriminant(&event.fact));
         positions.push((discriminant(&event.fact), index));
         if index == kept.len() {
@@ -388,7 +412,8 @@ fn topic_of(report: &Report) -> Topic {
     let is_occurrence = matches!(report.event.fact, Fact::Occurrence { .. });
     let is_local = matches!(report.event.fact, Fact::Quorum { .. })
         || (is_occurrence && (kind == Kind::Cluster || !report.is_agreed));
-    (kind, name.map(str::to_owned), report.event.node.clone().filter(|_| is_local))
+    let node = if is_local { report.event.node.clone() } else { None };
+    (kind, name.map(str::to_owned), node)
 }
 
 /// The history so far, and the state that it has led to.
@@ -411,7 +436,7 @@ impl Replay {
     fn apply(&mut self, Report { mut event, is_agreed, .. }: Report) {
         if let Some(writer) = event.node.clone() {
             self.follow_service(&writer, &event, is_agreed);
-            // To a node that joins, all the others seem to.
+            // A joining node logs all existing members as joining too.
             if let Fact::Member { node, state: Membership::Up } = &event.fact
                 && !is_agreed
                 && self.has_just_joined(&writer, event.at)
@@ -420,14 +445,17 @@ impl Replay {
                 self.members.insert(node.clone(), Membership::Up);
             }
         }
-        let is_news = match &mut event.fact {
+
+        let is_change = match &mut event.fact {
             Fact::Member { node, state } => {
-                let (node, state) = (node.clone(), *state);
-                return self.set_member(node, state, &event);
+                let node = node.clone();
+                let state = *state;
+                self.set_member(node, state, &event);
+                return;
             }
             Fact::Owner { group, from, to } => {
                 let before = self.owners.insert(group.clone(), (to.clone(), event.at));
-                let is_news = before.as_ref().is_none_or(|(owner, since)| {
+                let is_change = before.as_ref().is_none_or(|(owner, since)| {
                     owner != to || since.0 + DUPLICATE_WINDOW_MS < event.at.0
                 });
                 let before = before.map(|(owner, _)| owner);
@@ -436,7 +464,7 @@ impl Replay {
                     .or(before)
                     .or_else(|| self.only_lost_node())
                     .filter(|from| from != to);
-                is_news
+                is_change
             }
             Fact::Quorum { is_held } => {
                 self.quorum.insert(event.node.clone(), *is_held) != Some(*is_held)
@@ -448,7 +476,7 @@ impl Replay {
             | Fact::WitnessHost { .. }
             | Fact::Occurrence { .. } => true,
         };
-        if is_news {
+        if is_change {
             self.history.push(event);
         }
     }
@@ -456,8 +484,8 @@ impl Replay {
     /// Follows the start, the join and the stop of the writer's service.
     fn follow_service(&mut self, writer: &str, event: &Event, is_agreed: bool) {
         if event.fact.is(Occurrence::SERVICE_STARTED) {
-            // Its predecessor ended, and no log says when. By another node's clock, the join may
-            // precede the start.
+            // The previous service exited, and no log says when. By another node's clock, the join
+            // may precede the start.
             let was_member =
                 matches!(self.members.get(writer), Some(Membership::Up | Membership::CutOff));
             if was_member && !self.has_just_joined(writer, event.at) {
@@ -469,6 +497,7 @@ impl Replay {
         } else if event.fact.is(Occurrence::SERVICE_STOPPING) {
             self.stopping.insert(writer.to_owned());
         }
+
         let is_member = matches!(
             event.fact,
             Fact::Member { state: Membership::Up, .. }
@@ -485,22 +514,24 @@ impl Replay {
         self.joined_at.get(node).is_some_and(|at| at.0 + STARTUP_MS >= now.0)
     }
 
-    /// Records a change of membership that `event` shows, unless it is none.
+    /// Records the membership that `event` shows, unless nothing has changed.
     fn set_member(&mut self, node: String, state: Membership, event: &Event) {
         use Membership::{CutOff, Isolated, Quarantined, Removed, Stopped, Terminated, Up};
+
         let state = if matches!(state, Removed | Terminated) && self.stopping.contains(&node) {
             Stopped
         } else {
             state
         };
-        let is_news = self.members.get(&node).is_none_or(|before| match state {
+        let is_change = self.members.get(&node).is_none_or(|before| match state {
             Up | Isolated | Quarantined => *before != state,
             Removed | CutOff => matches!(before, Up | Isolated),
             Stopped | Terminated => matches!(before, Up | Isolated | CutOff),
         });
-        if !is_news {
+        if !is_change {
             return;
         }
+
         if state == Up {
             self.stopping.remove(&node);
             self.joined_at.insert(node.clone(), event.at);
@@ -516,6 +547,7 @@ impl Replay {
         };
         let mut lost =
             self.members.iter().filter(|(_, state)| is_lost(**state)).map(|(node, _)| node);
-        lost.next().filter(|_| lost.next().is_none()).cloned()
+        let first = lost.next()?;
+        lost.next().is_none().then(|| first.clone())
     }
 }

@@ -31,6 +31,7 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErr
     if !start.starts_with(HEADER) {
         return Err(ImportErrorKind::Regedit4);
     }
+
     let sections = split_sections(start);
     let root = find_hive_root(&sections).ok_or(ImportErrorKind::NoClusterKey)?;
     if !same(root, ROOT) {
@@ -38,6 +39,7 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErr
             "its keys are treated as cluster keys because they contain groups or resources";
         merged.findings.add(Treatment::Guessed, format!("the hive '{root}'"), reason);
     }
+
     merged.listed_kinds.extend([Kind::Node, Kind::Group, Kind::Resource]);
     for section in &sections {
         let Some(path) = relative_path(section.path, root) else { continue };
@@ -63,6 +65,7 @@ fn split_sections(text: &str) -> Vec<Section<'_>> {
         }
         offset += line.len();
     }
+
     let ends = starts.iter().skip(1).map(|(start, _)| *start).chain([text.len()]);
     let section = |((start, body), end): (&(usize, usize), usize)| {
         let line = text[*start..*body].trim_end();
@@ -79,11 +82,16 @@ fn find_hive_root<'a>(sections: &[Section<'a>]) -> Option<&'a str> {
     for section in sections {
         let Some(rest) = strip_hklm(section.path) else { continue };
         let mut names = rest.split('\\');
-        let (root, top) = (names.next().unwrap_or_default(), names.next().unwrap_or_default());
+        let root = names.next().unwrap_or_default();
+        let top = names.next().unwrap_or_default();
         let is_marker =
             same(root, ROOT) || CLUSTER_MARKER_KEYS.iter().any(|marker| same(marker, top));
-        *marker_counts.entry(root).or_default() += usize::from(is_marker);
+        let count = marker_counts.entry(root).or_default();
+        if is_marker {
+            *count += 1;
+        }
     }
+
     let named = marker_counts.keys().copied().find(|root| same(root, ROOT));
     named.or_else(|| {
         marker_counts
@@ -123,9 +131,11 @@ fn parse_values(path: &str, body: &str, findings: &mut Findings) -> Vec<Batch> {
             ..batch
         })
     };
+
     if let Ok(batch) = parse(body) {
         return vec![batch];
     }
+
     let mut batches = Vec::new();
     for value in split_values(body) {
         match parse(value) {
@@ -157,6 +167,7 @@ fn split_values(body: &str) -> Vec<&str> {
         }
         offset += line.len();
     }
+
     let ends = starts.iter().skip(1).copied().chain([body.len()]);
     starts.iter().zip(ends).map(|(start, end)| &body[*start..end]).collect()
 }

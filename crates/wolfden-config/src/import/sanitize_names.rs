@@ -28,6 +28,7 @@ pub(super) fn sanitize_all(hive: &mut Hive, findings: &mut Findings) {
         (Kind::Network, "Name"),
         (Kind::GroupSet, "Name"),
     ];
+
     for (kind, value) in kinds {
         let mut taken = BTreeSet::new();
         let path_and_name = |key: clusreg::Key<'_>| Some((key.path(), key.value(value)?.as_sz()?));
@@ -68,14 +69,16 @@ pub(super) fn sanitize(name: &str, kind: Kind) -> String {
     {
         return name.to_owned();
     }
-    let ch = |ch: char| match ch {
+
+    let replace = |ch: char| match ch {
         '[' => '(',
         ']' => ')',
         '\\' => '/',
         ch if ch.is_control() => ' ',
         ch => ch,
     };
-    let sanitized: String = name.chars().map(ch).take(limits::NAME_CHARS - SUFFIX_CHARS).collect();
+    let sanitized: String =
+        name.chars().map(replace).take(limits::NAME_CHARS - SUFFIX_CHARS).collect();
     match sanitized.trim() {
         "" | "." | ".." => FALLBACK_NAME.to_owned(),
         sanitized => sanitized.to_owned(),

@@ -48,8 +48,10 @@ pub(super) fn remove_secrets(document: &mut Document, findings: &mut Findings) {
             findings.add(Treatment::Secret, subject, format!("{}: not kept", dropped.join(", ")));
         }
     };
+
     clean("the cluster".to_owned(), &mut document.cluster.properties);
     clean("the cluster".to_owned(), &mut document.cluster.parameters);
+
     let nodes = document
         .nodes
         .iter_mut()
@@ -66,6 +68,7 @@ pub(super) fn remove_secrets(document: &mut Document, findings: &mut Findings) {
         clean(format!("resource type '{}'", item.name), &mut item.properties);
         clean(format!("resource type '{}'", item.name), &mut item.parameters);
     }
+
     for group in &mut document.groups {
         clean(format!("group '{}'", group.name), &mut group.properties);
         clean(format!("group '{}'", group.name), &mut group.parameters);

@@ -26,6 +26,7 @@ pub(super) fn record<'a>(
         node_builds(&merged.hive).into_iter().chain(logs.filter_map(log_build)).min();
     let named = properties::named_windows_version(&merged.hive)
         .or(oldest_build.map(WindowsVersion::nearest_to_build));
+
     match given.or(named) {
         Some(version) => {
             let level = Value::dword(version.functional_level());

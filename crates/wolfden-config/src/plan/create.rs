@@ -56,6 +56,7 @@ impl ObjectIds {
             let existing = state.find_resource(&item.name).map(|existing| existing.id);
             existing.unwrap_or_else(|| new_id(Kind::Resource, &item.name))
         };
+
         ObjectIds {
             groups: document.groups.iter().map(|item| (fold(&item.name), group(item))).collect(),
             resources: document
@@ -90,6 +91,7 @@ impl Planner<'_> {
             if self.scratch.state.find_type(&resource_type.name).is_ok() {
                 continue;
             }
+
             let library =
                 if resource_type.library.is_empty() { SIMULATED } else { &resource_type.library };
             let key = format!("ResourceTypes\\{}", resource_type.name);
@@ -109,6 +111,7 @@ impl Planner<'_> {
                 &resource_type.parameters,
             );
         }
+
         for group in &self.document.groups {
             let is_new = matching_group(&self.scratch.state, group).is_none();
             let exists = |item: &&Resource| self.scratch.state.find_resource(&item.name).is_some();
@@ -117,6 +120,7 @@ impl Planner<'_> {
             if !is_new && new_resources.is_empty() {
                 continue;
             }
+
             let key = format!("Groups\\{}", ids.groups[&fold(&group.name)]);
             let id_of = |resource: &Resource| ids.resources[&fold(&resource.name)];
             let contents = new_resources.iter().map(|item| id_of(item).to_string());
@@ -134,6 +138,7 @@ impl Planner<'_> {
                 );
             }
         }
+
         if !batch.commands.is_empty() {
             self.import(batch);
         }
@@ -163,12 +168,14 @@ impl Planner<'_> {
         let subject = Subject::object(Kind::Resource, &resource.name);
         let mut batch = batch.create_key(key).set_value("Name", Value::sz(&resource.name));
         batch = batch.set_value("Type", Value::sz(&resource.type_name));
+
         if let Some(owners) = &resource.possible_owners {
             let owners = self.node_ids(&subject, owners);
             if !owners.is_empty() && owners.len() < self.scratch.state.nodes.len() {
                 batch = batch.set_value("PossibleOwners", Value::multi_sz(owners));
             }
         }
+
         if let Some(expression) = &resource.depends_on {
             let find = |name: &str| {
                 let sibling = find_name(group.resources.iter(), name, |item| &item.name);
@@ -194,6 +201,7 @@ impl Planner<'_> {
                     .push(Problem { subject: subject.to_string(), reason: refusal.message }),
             }
         }
+
         batch = self.with_properties(batch, ids, Kind::Resource, &resource.properties);
         batch =
             self.with_parameters(batch, ids, &format!("{key}\\Parameters"), &resource.parameters);
@@ -233,6 +241,7 @@ impl Planner<'_> {
         if parameters.is_empty() {
             return batch;
         }
+
         batch = batch.create_key(key);
         for (name, setting) in parameters {
             match resolve_value(setting, None, &|kind, name| {
@@ -261,9 +270,9 @@ impl Planner<'_> {
                 return;
             }
         };
+
         for row in imported.rows {
-            let detail =
-                Some(row.detail.clone()).filter(|detail| !detail.is_empty()).into_iter().collect();
+            let detail = if row.detail.is_empty() { Vec::new() } else { vec![row.detail.clone()] };
             let subject = Subject::Item(row.item);
             match row.outcome {
                 ImportOutcome::Created => {
@@ -278,6 +287,7 @@ impl Planner<'_> {
                     .push(Problem { subject: subject.to_string(), reason: row.detail }),
             }
         }
+
         self.try_operation(SUBJECT, Operation::Import { text: batch, exact: false });
     }
 

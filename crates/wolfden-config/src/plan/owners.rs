@@ -36,18 +36,14 @@ impl Planner<'_> {
         if nodes == current {
             return Vec::new();
         }
+
         let names_of = |nodes: &[NodeId]| self.node_names(nodes.iter().copied());
         let detail = format!("preferred owners: {} -> {}", names_of(&current), names_of(&nodes));
-        match self.try_operation(
-            subject,
-            Operation::SetPreferredOwners {
-                group: id.into(),
-                nodes: nodes.into_iter().map(Into::into).collect(),
-            },
-        ) {
-            true => vec![detail],
-            false => Vec::new(),
-        }
+        let operation = Operation::SetPreferredOwners {
+            group: id.into(),
+            nodes: nodes.into_iter().map(Into::into).collect(),
+        };
+        if self.try_operation(subject, operation) { vec![detail] } else { Vec::new() }
     }
 
     /// Plans the possible owners of all resources. All additions come first, so that a group can
@@ -56,8 +52,8 @@ impl Planner<'_> {
         let mut removals = Vec::new();
         for (group, resource) in self.document.resources() {
             let Some(existing) = self.scratch.state.find_resource(&resource.name) else { continue };
-            let (id, subject) =
-                (existing.id, Subject::object(Kind::Resource, &existing.config.name));
+            let id = existing.id;
+            let subject = Subject::object(Kind::Resource, &existing.config.name);
             let current = self.current_possible_owners(existing);
             let Some(wanted) =
                 self.wanted_possible_owners(&subject, resource).filter(|wanted| *wanted != current)
@@ -67,6 +63,7 @@ impl Planner<'_> {
             if self.replaced.contains(&id) {
                 continue;
             }
+
             let mut succeeded = true;
             for node in wanted.difference(&current).copied() {
                 succeeded &= self.try_operation(
@@ -86,6 +83,7 @@ impl Planner<'_> {
                 current.difference(&wanted).map(|node| (group, id, subject.clone(), *node)),
             );
         }
+
         for (group, resource, subject, node) in removals {
             if !self.move_off_node(group, resource, &subject, node) {
                 self.try_operation(
@@ -116,7 +114,9 @@ impl Planner<'_> {
         else {
             return false;
         };
-        let (id, is_moving) = (owning_group.id, owning_group.moving.is_some());
+
+        let id = owning_group.id;
+        let is_moving = owning_group.moving.is_some();
         let mut targets = state.up_nodes();
         for resource in &group.resources {
             if let Some(wanted) = self.resolve_possible_owners(resource) {
@@ -124,6 +124,7 @@ impl Planner<'_> {
             }
         }
         let Some(to) = targets.first().copied() else { return false };
+
         let is_deferred = is_moving
             || self.try_operation(
                 subject,

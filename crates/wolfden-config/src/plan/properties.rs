@@ -40,6 +40,7 @@ impl Planner<'_> {
                 details.push(detail);
             }
         }
+
         self.change_properties(
             &Object::Cluster,
             &subject,
@@ -74,13 +75,13 @@ impl Planner<'_> {
                 ),
             }
         }
+
         for item in &self.document.resource_types {
             let Ok(existing) = self.scratch.state.find_type(&item.name) else { continue };
-            let (object, library) = (
-                Object::ResourceType(existing.config.name.clone()),
-                existing.config.dll_name.clone(),
-            );
+            let object = Object::ResourceType(existing.config.name.clone());
+            let library = existing.config.dll_name.clone();
             let subject = Subject::object(Kind::ResourceType, &item.name);
+
             let accepts_any_library = item.library.is_empty() || same(&item.library, SIMULATED);
             if !accepts_any_library && item.library != library {
                 self.skip(
@@ -91,6 +92,7 @@ impl Planner<'_> {
                     ),
                 );
             }
+
             self.change_properties(
                 &object,
                 &subject,
@@ -99,6 +101,7 @@ impl Planner<'_> {
                 Vec::new(),
             );
         }
+
         for item in &self.document.groups {
             let Some(id) = matching_group(&self.scratch.state, item) else { continue };
             let (subject, mut details) = self.rename(&Object::Group(id), &item.name);
@@ -121,6 +124,7 @@ impl Planner<'_> {
         if current == name || !self.exact {
             return (subject, Vec::new());
         }
+
         let succeeded = self.try_operation(
             &subject,
             Operation::Rename { object: object.clone(), name: name.to_owned() },
@@ -140,10 +144,9 @@ impl Planner<'_> {
         parameters: &Settings,
         mut details: Vec<String>,
     ) {
-        let (common, private) = (
-            self.diff_common(object, subject, properties),
-            self.diff_private(object, subject, parameters),
-        );
+        let common = self.diff_common(object, subject, properties);
+        let private = self.diff_private(object, subject, parameters);
+
         let (changes, descriptions) = common;
         if !changes.is_empty()
             && self.try_operation(
@@ -153,6 +156,7 @@ impl Planner<'_> {
         {
             details.extend(descriptions);
         }
+
         let (changes, descriptions) = private;
         if !changes.is_empty()
             && self.try_operation(
@@ -162,6 +166,7 @@ impl Planner<'_> {
         {
             details.extend(descriptions);
         }
+
         if !details.is_empty() {
             self.record_difference(DiffAction::Change, subject, details);
         }
@@ -173,9 +178,12 @@ impl Planner<'_> {
         subject: &Subject,
         wanted: &Settings,
     ) -> (Changes, Vec<String>) {
-        let (kind, path, windows) =
-            (object.kind(), object.key(), self.scratch.state.config.windows);
-        let (mut changes, mut descriptions) = (Vec::new(), Vec::new());
+        let kind = object.kind();
+        let path = object.key();
+        let windows = self.scratch.state.config.windows;
+        let mut changes = Vec::new();
+        let mut descriptions = Vec::new();
+
         for (name, setting) in wanted {
             let state = &self.scratch.state;
             let Some((name, value)) = common_value(state, kind, name, setting, &id_lookup(state))
@@ -189,6 +197,7 @@ impl Planner<'_> {
                     continue;
                 }
             };
+
             let definition = properties::find(kind, name);
             let current =
                 definition.and_then(|definition| properties::read(&state.hive, definition, &path));
@@ -202,6 +211,7 @@ impl Planner<'_> {
                 self.skip(subject, "the quorum witness stays online");
                 continue;
             }
+
             descriptions.push(match NODE_ID_PROPERTIES.contains(&name) {
                 true => format!(
                     "{name}: {} -> {}",
@@ -212,18 +222,22 @@ impl Planner<'_> {
             });
             changes.push((name.to_owned(), Some(value)));
         }
+
         if !self.exact {
             return (changes, descriptions);
         }
+
         for definition in properties::for_kind(kind).filter(|definition| {
             !definition.read_only && !SET_BY_COMMANDS.contains(&definition.name)
         }) {
             let hive = &self.scratch.state.hive;
             let is_wanted =
                 wanted.keys().any(|name| properties::find(kind, name) == Some(definition));
-            let Some(current) = hive.value(&path, definition.name).filter(|_| !is_wanted) else {
+            if is_wanted {
                 continue;
-            };
+            }
+
+            let Some(current) = hive.value(&path, definition.name) else { continue };
             let is_changed = !is_default(windows, definition, current);
             if is_changed && !self.would_stop_witness(object, definition.name, None) {
                 descriptions.push(format_change(definition.name, Some(current), None));
@@ -242,13 +256,11 @@ impl Planner<'_> {
     /// Whether setting this PersistentState would take the quorum resource offline, which a
     /// document may not do.
     fn would_stop_witness(&self, object: &Object, name: &str, value: Option<u32>) -> bool {
-        let state = &self.scratch.state;
-        let Some(witness) = state
-            .chosen_quorum_resource()
-            .filter(|_| name == common::resource::PERSISTENT_STATE && value != Some(1))
-        else {
+        if name != common::resource::PERSISTENT_STATE || value == Some(1) {
             return false;
-        };
+        }
+        let Some(witness) = self.scratch.state.chosen_quorum_resource() else { return false };
+
         // A resource without its own PersistentState follows its group.
         *object == Object::Group(witness.group)
             || (*object == Object::Resource(witness.id) && value == Some(0))
@@ -261,7 +273,8 @@ impl Planner<'_> {
         wanted: &Settings,
     ) -> (Changes, Vec<String>) {
         let path = object.parameters_key();
-        let (mut changes, mut descriptions) = (Vec::new(), Vec::new());
+        let mut changes = Vec::new();
+        let mut descriptions = Vec::new();
         for (name, setting) in wanted {
             let state = &self.scratch.state;
             match resolve_value(setting, None, &id_lookup(state)) {
@@ -280,7 +293,12 @@ impl Planner<'_> {
                 }),
             }
         }
-        let existing = self.scratch.state.hive.key(&path).filter(|_| self.exact);
+
+        if !self.exact {
+            return (changes, descriptions);
+        }
+
+        let existing = self.scratch.state.hive.key(&path);
         let mut existing: Vec<(&str, &Value)> = existing.iter().flat_map(Key::values).collect();
         if let Object::Resource(id) = object
             && self
@@ -292,6 +310,7 @@ impl Planner<'_> {
         {
             existing.retain(|(name, _)| *name != crate::MAPPED_ADDRESS);
         }
+
         for (name, current) in existing
             .into_iter()
             .filter(|(name, _)| !wanted.keys().any(|wanted_name| same(wanted_name, name)))

@@ -34,6 +34,7 @@ impl Planner<'_> {
                 details,
             );
         }
+
         for rule in &self.document.affinity_rules {
             let Some(object) = find_object(&self.scratch.state, Kind::AffinityRule, &rule.name)
             else {
@@ -41,6 +42,7 @@ impl Planner<'_> {
             };
             let (subject, mut details) = self.rename(&object, &rule.name);
             details.extend(self.change_members(&object, &subject, rule.groups.as_deref()));
+
             let wanted = RULE_TYPES
                 .iter()
                 .find(|(type_name, _)| same(type_name, &rule.rule_type))
@@ -52,6 +54,7 @@ impl Planner<'_> {
                     details.push(format!("type -> {}", rule.rule_type));
                 }
             }
+
             let is_enabled = self.scratch.state.hive.dword(&object.key(), "Enabled") != Some(0);
             let should_enable = rule.enabled.unwrap_or(self.exact || is_enabled);
             if should_enable != is_enabled {
@@ -61,10 +64,12 @@ impl Planner<'_> {
                     details.push(format!("enabled -> {should_enable}"));
                 }
             }
+
             if !details.is_empty() {
                 self.record_difference(DiffAction::Change, &subject, details);
             }
         }
+
         let sets = self
             .document
             .group_sets
@@ -95,6 +100,7 @@ impl Planner<'_> {
                 None => self.skip(subject, format!("its group '{name}' is not in this cluster")),
             }
         }
+
         let current: BTreeSet<Guid> = self.scratch.state.groups_in(set).into_iter().collect();
         let mut details = Vec::new();
         let name = |planner: &Self, id| {
@@ -105,6 +111,7 @@ impl Planner<'_> {
                 .get(&id)
                 .map_or_else(String::new, |g| g.config.name.clone())
         };
+
         for group in current.difference(&ids).copied() {
             if self.try_operation(
                 subject,
@@ -113,10 +120,11 @@ impl Planner<'_> {
                 details.push(format!("without '{}'", name(self, group)));
             }
         }
+
         for group in ids.difference(&current).copied() {
             // A group is in one set at most.
-            if let Some(other) =
-                self.scratch.state.group_set_of(group).filter(|_| set.kind() == Kind::GroupSet)
+            if set.kind() == Kind::GroupSet
+                && let Some(other) = self.scratch.state.group_set_of(group)
             {
                 self.try_operation(
                     subject,
@@ -145,11 +153,13 @@ impl Planner<'_> {
                     .skip(subject, format!("it depends on '{name}', which is not in this cluster")),
             }
         }
+
         let current: BTreeSet<String> =
             self.scratch.state.providers(object).iter().map(Object::id).collect();
         if providers == current {
             return;
         }
+
         let expression =
             providers.iter().map(|id| format!("[{id}]")).collect::<Vec<_>>().join(" and ");
         let change = ProviderChange::All(expression);
@@ -168,14 +178,16 @@ impl Planner<'_> {
     pub(super) fn move_resources(&mut self) {
         for (group, resource) in self.document.resources() {
             let Some(existing) = self.scratch.state.find_resource(&resource.name) else { continue };
-            let (id, current_group, subject) = (
-                existing.id,
-                existing.group,
-                Subject::object(Kind::Resource, &existing.config.name),
-            );
+            let id = existing.id;
+            let current_group = existing.group;
+            let subject = Subject::object(Kind::Resource, &existing.config.name);
             let target = super::create::matching_group(&self.scratch.state, group)
                 .filter(|target| *target != current_group);
-            let Some(target) = target.filter(|_| !self.replaced.contains(&id)) else { continue };
+            let Some(target) = target else { continue };
+            if self.replaced.contains(&id) {
+                continue;
+            }
+
             let state = &self.scratch.state;
             let is_unshared = state.shared_volume(current_group).is_some()
                 && state.groups.get(&target).is_some_and(|group| group.is_available_storage());
@@ -199,7 +211,8 @@ impl Planner<'_> {
     pub(super) fn change_resources(&mut self) {
         for (_, resource) in self.document.resources() {
             let Some(existing) = self.scratch.state.find_resource(&resource.name) else { continue };
-            let (id, type_name) = (existing.id, existing.config.type_name.clone());
+            let id = existing.id;
+            let type_name = existing.config.type_name.clone();
             if self.replaced.contains(&id) {
                 continue;
             }
@@ -214,6 +227,7 @@ impl Planner<'_> {
                 });
                 continue;
             }
+
             let (subject, mut details) = self.rename(&Object::Resource(id), &resource.name);
             details.extend(self.change_subkeys(id, &subject, resource));
             details.extend(self.change_checkpoints(id, &subject, resource));
@@ -236,6 +250,7 @@ impl Planner<'_> {
             if self.replaced.contains(&existing.id) {
                 continue;
             }
+
             let find = |name: &str| {
                 let found = self.scratch.state.find_resource(name).map(|item| item.id);
                 found.ok_or_else(|| {
@@ -253,6 +268,7 @@ impl Planner<'_> {
             let expression = expression.map(|remaining| {
                 self.replaced.iter().fold(remaining, |remaining, id| remaining.without(*id))
             });
+
             let subject = Subject::object(Kind::Resource, &existing.config.name);
             match expression {
                 Ok(expression) if expression == existing.config.dependencies => {}
@@ -268,6 +284,7 @@ impl Planner<'_> {
                     .push(Problem { subject: subject.to_string(), reason: refusal.message }),
             }
         }
+
         for (dependent, subject, ..) in
             wanted.iter().filter(|(_, _, current, _)| *current != Expression::default())
         {
@@ -279,6 +296,7 @@ impl Planner<'_> {
                 },
             );
         }
+
         for (dependent, subject, current, expression) in wanted {
             let describe = |expression: &Expression| match expression
                 .display(|id| self.scratch.state.resource_name(id))
@@ -306,6 +324,7 @@ impl Planner<'_> {
         let stored = expression.to_stored();
         let operation =
             Operation::SetDependencies { dependent: dependent.into(), expression: stored.clone() };
+
         // The plan is applied as one batch, within which a resource may still have its original
         // state.
         let is_stopped = |state: &ClusterState| {
@@ -314,6 +333,7 @@ impl Planner<'_> {
         if is_stopped(self.original) && is_stopped(&self.scratch.state) {
             return self.try_operation(subject, operation);
         }
+
         let trial = ScratchCluster::new(self.scratch.state.clone()).apply_and_record(operation);
         if let Some(refusal) =
             trial.err().filter(|refusal| refusal.code != win32::ERROR_RESOURCE_ONLINE)
@@ -323,6 +343,7 @@ impl Planner<'_> {
                 .push(Problem { subject: subject.to_string(), reason: refusal.message });
             return false;
         }
+
         let key = Object::Resource(dependent).key();
         let text =
             Batch::at("").create_key(key).set_value("DependencyExpression", Value::sz(&stored));
@@ -331,7 +352,8 @@ impl Planner<'_> {
 
     /// Plans the keys below the private properties. Returns the details of the changes.
     fn change_subkeys(&mut self, id: Guid, subject: &Subject, resource: &Resource) -> Vec<String> {
-        let (mut batch, mut details) = (Batch::at(""), Vec::new());
+        let mut batch = Batch::at("");
+        let mut details = Vec::new();
         let parameters = Object::Resource(id).parameters_key();
         for (path, settings) in &resource.keys {
             let key = format!("{parameters}\\{path}");
@@ -339,6 +361,7 @@ impl Planner<'_> {
                 details.push(format!("{path}: new"));
                 batch = batch.create_key(&key);
             }
+
             for (name, setting) in settings {
                 let state = &self.scratch.state;
                 match resolve_value(setting, None, &id_lookup(state)) {
@@ -359,7 +382,9 @@ impl Planner<'_> {
                 }
             }
         }
-        let parameters_key = self.scratch.state.hive.key(&parameters).filter(|_| self.exact);
+
+        let parameters_key =
+            if self.exact { self.scratch.state.hive.key(&parameters) } else { None };
         for key in parameters_key.iter().flat_map(|key| key.subkeys()) {
             let is_wanted =
                 |path: &String| same(path.split('\\').next().unwrap_or_default(), key.name());
@@ -368,6 +393,7 @@ impl Planner<'_> {
                 batch = batch.delete_tree(key.path());
             }
         }
+
         if batch.commands.is_empty() || self.try_operation(subject, Operation::Registry { batch }) {
             details
         } else {
@@ -387,13 +413,16 @@ impl Planner<'_> {
         };
         let current: Vec<(String, String)> =
             state.checkpoints(id).into_iter().map(|(path, key)| (key, content(&path))).collect();
+
         let mut details = Vec::new();
         for wanted in &resource.checkpoints {
             let existing = find_name(current.iter(), &wanted.key, |(key, _)| key);
             if existing.is_some_and(|(_, content)| *content == wanted.content) {
                 continue;
             }
-            let (key, content) = (wanted.key.clone(), wanted.content.clone());
+
+            let key = wanted.key.clone();
+            let content = wanted.content.clone();
             if existing.is_some() {
                 self.try_operation(
                     subject,
@@ -407,6 +436,7 @@ impl Planner<'_> {
                 details.push(format!("checkpoint of '{}'", wanted.key));
             }
         }
+
         let is_wanted =
             |key: &str| resource.checkpoints.iter().any(|wanted| same(&wanted.key, key));
         let is_exact = self.exact;

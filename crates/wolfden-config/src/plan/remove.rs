@@ -17,6 +17,7 @@ impl Planner<'_> {
         if !self.exact {
             return;
         }
+
         let sets = self.scratch.state.objects(Kind::GroupSet).into_iter().filter(|(_, name)| {
             !self.document.group_sets.iter().any(|item| same(&item.name, name))
         });
@@ -24,6 +25,7 @@ impl Planner<'_> {
             self.scratch.state.objects(Kind::AffinityRule).into_iter().filter(|(_, name)| {
                 !self.document.affinity_rules.iter().any(|item| same(&item.name, name))
             });
+
         for (set, name) in sets.chain(rules).collect::<Vec<(Object, String)>>() {
             let subject = Subject::object(set.kind(), &name);
             for dependent in self.scratch.state.dependents_of(&set) {
@@ -41,6 +43,7 @@ impl Planner<'_> {
         if !self.exact {
             return;
         }
+
         let wanted: Vec<Guid> = self
             .document
             .groups
@@ -50,6 +53,7 @@ impl Planner<'_> {
         let groups =
             self.scratch.state.groups.values().filter(|g| !wanted.contains(&g.id) && !g.deleting);
         let groups = groups.filter(|g| !crate::CORE_GROUP_TYPES.contains(&g.config.group_type));
+
         for (group, name, count) in
             groups.map(|g| (g.id, g.config.name.clone(), g.resources.len())).collect::<Vec<_>>()
         {
@@ -60,6 +64,7 @@ impl Planner<'_> {
                 ));
                 continue;
             }
+
             if self.try_operation(
                 &subject,
                 Operation::DeleteGroup { group: group.into(), force: true },
@@ -72,6 +77,7 @@ impl Planner<'_> {
                 self.record_difference(DiffAction::Delete, &subject, details);
             }
         }
+
         self.remove_resources();
         self.remove_types();
     }
@@ -96,6 +102,7 @@ impl Planner<'_> {
             .filter(|r| self.scratch.state.groups.get(&r.group).is_some_and(|g| !g.deleting));
         let mut surplus: Vec<(Guid, String)> =
             surplus.map(|r| (r.id, r.config.name.clone())).collect();
+
         while !surplus.is_empty() {
             let resources = &self.scratch.state.resources;
             let is_needed =
@@ -104,6 +111,7 @@ impl Planner<'_> {
             // deletion.
             let next = surplus.iter().position(|(id, _)| !is_needed(*id)).unwrap_or(0);
             let (resource, name) = surplus.remove(next);
+
             let subject = Subject::object(Kind::Resource, &name);
             if self.is_witness_matching(|witness| witness.id == resource) {
                 self.plan.deferred.push(format!(
@@ -115,6 +123,7 @@ impl Planner<'_> {
                 self.skip(&subject, "the cluster's own name cannot be deleted");
                 continue;
             }
+
             let is_inactive =
                 self.scratch.state.resources.get(&resource).is_some_and(|r| r.state.is_stopped());
             // Not OfflineResource, which is refused while the resource is pending.
@@ -125,6 +134,7 @@ impl Planner<'_> {
                     Operation::SetProperties { object: Object::Resource(resource), values: stop }
                 }
             };
+
             if !self.try_operation(&subject, operation) {
                 continue;
             }

@@ -1,5 +1,4 @@
-//! What can be seen to be wrong with a draft before anything is created, although the engine would
-//! accept it.
+//! Finds mistakes in a draft that the engine would accept, before anything is created.
 
 use std::net::Ipv4Addr;
 
@@ -67,6 +66,7 @@ impl Planner<'_> {
         let edit = |wanted: &str| {
             edited.iter().find(|(name, _)| same(name, wanted)).map(|(_, text)| text.trim())
         };
+
         let mut problems = Vec::new();
         for field in fields
             .iter()
@@ -76,8 +76,11 @@ impl Planner<'_> {
         }
         for (name, text) in edited {
             let checked = built_in_values::check_typed(&draft.resource_type, name, text);
-            problems.extend(checked.err().map(|reason| (name.as_str(), format!("{reason}."))));
+            if let Err(reason) = checked {
+                problems.push((name.as_str(), format!("{reason}.")));
+            }
         }
+
         for (_, property, noun) in
             EXCLUSIVE.into_iter().filter(|row| same(row.0, &draft.resource_type))
         {
@@ -90,6 +93,7 @@ impl Planner<'_> {
                     .push((property, format!("{value} is the name of a node. Choose another.")));
             }
         }
+
         let is_ip_address = same(&draft.resource_type, IP_ADDRESS);
         let value = |name: &str| draft.parameters.get(name).map_or("", |text| text.trim());
         let needs_mask =
@@ -101,6 +105,7 @@ impl Planner<'_> {
             problems
                 .push((SUBNET_MASK, "An address outside of 127.0.0.0/8 needs a mask.".to_owned()));
         }
+
         for (property, message) in problems {
             let suggestion = match property {
                 ADDRESS if is_ip_address => self.free_address(draft),
@@ -114,6 +119,7 @@ impl Planner<'_> {
                 ..problem
             });
         }
+
         if !edited.is_empty() && self.is_online(&draft.id) {
             let text = format!(
                 "{} is online. It may use its new properties only after a restart.",
@@ -163,6 +169,7 @@ impl Planner<'_> {
                 .iter()
                 .filter_map(|draft| parse(draft.parameters.get(ADDRESS)?)),
         );
+
         let [a, b, c, last] = near.octets();
         let mut candidates = (last.saturating_add(1)..u8::MAX)
             .chain(2..last)
@@ -171,7 +178,8 @@ impl Planner<'_> {
     }
 
     pub(super) fn add_warnings(&mut self) {
-        let (state, draft) = (&self.scratch.state, &self.change.draft);
+        let state = &self.scratch.state;
+        let draft = &self.change.draft;
         let mut warnings = Vec::new();
         let allowed = self.allowed_nodes();
         if let [only] = allowed.as_slice()
@@ -194,6 +202,7 @@ impl Planner<'_> {
             );
             warnings.push(finding(None, RolePart::Owners, text));
         }
+
         let failback = draft.properties.get("AutoFailbackType").is_some_and(|value| value == "1");
         if failback && draft.preferred_owners.is_empty() {
             warnings.push(finding(
@@ -202,6 +211,7 @@ impl Planner<'_> {
                 "The role has no preferred owner to fail back to.".to_owned(),
             ));
         }
+
         for resource in &draft.resources {
             let mut warn = |text: String| {
                 warnings.push(finding(Some(&resource.id), RolePart::Dependencies, text))
@@ -247,6 +257,7 @@ impl Planner<'_> {
             });
             found.map(|network| network.name.clone())
         };
+
         let found: Vec<String> = alternatives.iter().map(network_of).collect::<Option<_>>()?;
         found
             .first()
@@ -264,7 +275,12 @@ fn describe_invalid_value(field: Option<&FieldView>, name: &str, text: &str) -> 
     {
         return Some("Remove control characters, and any equals sign in the name.".to_owned());
     }
-    let field = field.filter(|_| !text.is_empty())?;
+
+    if text.is_empty() {
+        return None;
+    }
+    let field = field?;
+
     let is_choice = |text: &str| {
         field.choices.iter().any(|choice| match choice.value.as_str() {
             Some(word) => same(word, text),
@@ -275,13 +291,16 @@ fn describe_invalid_value(field: Option<&FieldView>, name: &str, text: &str) -> 
         let names: Vec<&str> = field.choices.iter().map(|choice| choice.name.as_str()).collect();
         return Some(format!("Choose one of: {}.", names.join(", ")));
     }
+
     let largest = match field.kind.as_str() {
         "REG_DWORD" => u64::from(u32::MAX),
         "REG_QWORD" => u64::MAX,
         _ => return None,
     };
-    let (minimum, maximum) = (field.minimum.unwrap_or(0), field.maximum.unwrap_or(largest));
+    let minimum = field.minimum.unwrap_or(0);
+    let maximum = field.maximum.unwrap_or(largest);
     let unit = field.unit.as_ref().map(|unit| format!(" {unit}")).unwrap_or_default();
+
     let number = match text.trim().strip_prefix("0x") {
         Some(digits) => u64::from_str_radix(digits, 16).ok(),
         None => text.trim().parse().ok(),

@@ -23,6 +23,7 @@ impl Planner<'_> {
                 .draft
                 .resource(&current.id)
                 .filter(|draft| self.has_edited_dependencies(draft));
+
             let is_dropped = |id: &String| {
                 is_removed(id)
                     || edited.is_some_and(|draft| {
@@ -38,6 +39,7 @@ impl Planner<'_> {
                 reduced.push((current.id, edited, kept));
             }
         }
+
         for (id, edited, kept) in reduced {
             let exists = |provider: &String| self.current(provider).is_some();
             let wanted = edited
@@ -46,11 +48,12 @@ impl Planner<'_> {
             let wanted = wanted
                 .filter(|sets| self.would_keep_running(&id, sets))
                 .map(|sets| self.depend(&id, sets));
-            if wanted.is_some_and(|command| {
-                self.try_run(Some(&id), RolePart::Dependencies, command).is_ok()
-            }) {
+            if let Some(command) = wanted
+                && self.try_run(Some(&id), RolePart::Dependencies, command).is_ok()
+            {
                 continue;
             }
+
             // The rest is set again later, once the providers are online.
             let is_set_later = edited.is_some() && !self.would_keep_running(&id, &kept);
             let command = self.depend(&id, if is_set_later { &[] } else { &kept });
@@ -62,10 +65,11 @@ impl Planner<'_> {
         let change = self.change;
         for removed in change.base.iter().flat_map(|base| &base.resources) {
             let id = removed.id.as_str();
-            let Some(current) = self.current(id).filter(|_| change.draft.resource(id).is_none())
-            else {
+            if change.draft.resource(id).is_some() {
                 continue;
-            };
+            }
+            let Some(current) = self.current(id) else { continue };
+
             let name = current.name;
             if self.state_of(id).is_some_and(|state| !state.is_stopped())
                 && !self.run(
@@ -90,8 +94,8 @@ impl Planner<'_> {
         }
     }
 
-    /// Sets the dependencies of what is stopped, and then of what runs, whose new providers are
-    /// brought online first.
+    /// Sets the dependencies of stopped resources, and then of running ones, whose new providers
+    /// are brought online first.
     pub(super) fn set_dependencies(&mut self) {
         let mut resources: Vec<&ResourceDraft> = self.change.draft.resources.iter().collect();
         resources.sort_by_key(|draft| self.is_online(&draft.id));
@@ -101,10 +105,11 @@ impl Planner<'_> {
             if !is_complete || !self.has_edited_dependencies(draft) {
                 continue;
             }
+
             for set in &draft.depends_on {
                 let is_needed = self.is_online(&draft.id)
                     && !set.iter().any(|provider| self.is_online(provider));
-                if let Some(provider) = set.first().filter(|_| is_needed) {
+                if is_needed && let Some(provider) = set.first() {
                     let online = AdminCommand::Resource(ResourceChange::Online {
                         name: self.resource_name(provider),
                         ignore_locked: false,
@@ -113,6 +118,7 @@ impl Planner<'_> {
                     self.run(Some(provider), RolePart::Whole, online);
                 }
             }
+
             self.run(
                 Some(&draft.id),
                 RolePart::Dependencies,
@@ -124,13 +130,15 @@ impl Planner<'_> {
     /// Adds possible owners, moves the role off a node that it must not use any more, and removes
     /// possible owners.
     pub(super) fn change_owners(&mut self) {
-        let (change, mut removals) = (self.change, Vec::new());
+        let change = self.change;
+        let mut removals = Vec::new();
         for draft in &change.draft.resources {
             let Some(current) = self.current(&draft.id) else { continue };
             let base = self.base(&draft.id).map(|base| &base.excluded_owners);
             if !is_edited(base, &draft.excluded_owners, &current.excluded_owners) {
                 continue;
             }
+
             for node in current
                 .excluded_owners
                 .iter()
@@ -148,6 +156,7 @@ impl Planner<'_> {
                 .filter(|node| !contains(&current.excluded_owners, node));
             removals.extend(excluded.map(|node| (draft.id.as_str(), node)));
         }
+
         if !removals.is_empty() && self.allowed_nodes().is_empty() {
             let text =
                 "No node can run all of the role's resources. Select at least one possible owner."
@@ -155,6 +164,7 @@ impl Planner<'_> {
             self.plan.problems.push(finding(None, RolePart::Owners, text));
             return;
         }
+
         for (id, node) in removals {
             let remove = AdminCommand::Resource(ResourceChange::RemoveOwner {
                 name: self.resource_name(id),
@@ -184,7 +194,8 @@ impl Planner<'_> {
     }
 
     pub(super) fn start(&mut self) {
-        let (state, draft) = (&self.scratch.state, &self.change.draft);
+        let state = &self.scratch.state;
+        let draft = &self.change.draft;
         let is_wanted = state.groups.get(&self.group).is_some_and(|group| group.config.persistent);
         let is_held_back = state
             .resources_of(self.group)
@@ -196,13 +207,14 @@ impl Planner<'_> {
         if !self.change.start || is_started || draft.resources.is_empty() {
             return;
         }
+
         // A new group belongs to whichever node was asked, which need not be one that should run
         // it.
         let has_choice = !draft.preferred_owners.is_empty()
             || self.allowed_nodes().len() < state.nodes.len()
             || state.nodes.values().any(|node| node.paused);
         let runs = state.resources_of(self.group).any(|resource| !resource.state.is_stopped());
-        let node = self.best_node().filter(|_| has_choice && !runs);
+        let node = if has_choice && !runs { self.best_node() } else { None };
         self.run(
             None,
             RolePart::Whole,
