@@ -89,8 +89,8 @@ struct Node {
     hold: Hold,
 }
 
-/// The state of the verifier's hold on the library. A paused monitor cannot be told, so a change
-/// waits for the next poll.
+/// The state of the verifier's hold on the library. A paused monitor cannot receive commands, so a
+/// change waits for the next poll.
 enum Hold {
     None,
     Requested(Fault),
@@ -120,6 +120,7 @@ impl RealMonitors {
             next_id: 1,
             question: None,
         };
+
         Ok(RealMonitors {
             nodes: BTreeMap::new(),
             resource: fixture.create_resource()?,
@@ -147,12 +148,14 @@ impl Monitors for RealMonitors {
         self.fixture.evidence = SharedEvidence::default();
         let mut harness = self.fixture.start_monitor_on(node).map_err(to_error)?;
         self.fixture.open_with(&mut harness, self.resource, TIMING).map_err(to_error)?;
+
         if !is_quorum_capable(&mut harness, self.resource).map_err(to_error)? {
             let name = &self.fixture.library.name;
             return Err(Error::Library(format!(
                 "'{name}' cannot be the witness: it has no Arbitrate and Release"
             )));
         }
+
         self.nodes.insert(
             node,
             Node { harness, calls: BTreeMap::new(), is_paused: false, hold: Hold::None },
@@ -169,6 +172,7 @@ impl Monitors for RealMonitors {
             Entry::Terminate => EntryPoint::Terminate,
             Entry::IsAlive => unreachable!("a real monitor polls by itself"),
         };
+
         // A hold that was requested for this call must be armed before it begins.
         self.poll();
         if let Some(node) = self.nodes.get_mut(&node) {
@@ -206,8 +210,10 @@ impl Monitors for RealMonitors {
             self.poll();
             self.elapsed += started.elapsed().min(MAX_POLL_TIME);
         }
+
         let (node, event) = self.events.pop_front()?;
-        Some((u64::try_from(self.elapsed.min(until).as_millis()).unwrap_or(until_ms), node, event))
+        let at_ms = u64::try_from(self.elapsed.min(until).as_millis()).unwrap_or(until_ms);
+        Some((at_ms, node, event))
     }
 }
 
@@ -217,6 +223,7 @@ impl Node {
         let statuses = self.harness.take_statuses()?;
         let mut events: Vec<_> =
             self.harness.evidence.lock().log_tail.drain(..).map(MonitorEvent::Logged).collect();
+
         for (request, status) in statuses {
             let code = match status {
                 Status::OnlinePending { .. } | Status::OfflinePending { .. } => continue,
@@ -229,6 +236,7 @@ impl Node {
                 None if matches!(status, Status::Failed(_)) => events.push(MonitorEvent::Failed),
                 None => {}
             }
+
             // A monitor reports nothing more about an Online that was terminated.
             if status == Status::Terminated
                 && self.calls.values().any(|entry| *entry == Entry::Online)
@@ -240,6 +248,7 @@ impl Node {
                 });
             }
         }
+
         if std::mem::take(&mut self.harness.quorum_losses) > 0 {
             events.push(MonitorEvent::Lost);
         }

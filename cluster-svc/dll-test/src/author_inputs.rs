@@ -24,7 +24,7 @@ const NUMBER_PLACEHOLDER: &str = "{}";
 const PORT_PLACEHOLDER: &str = "{port}";
 /// The environment variable that gives the helper commands the path of `{disk}`.
 const DISK_VARIABLE: &str = "WOLFDEN_TEST_DISK";
-/// The file for their output, in the root of the case.
+/// The file for the helper commands' output, in the case's root folder.
 const OUTPUT_FILE: &str = "commands.log";
 /// Time limit of the `--before` command.
 const BEFORE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -53,17 +53,16 @@ impl Property {
                 } else {
                     format!("REG_{kind}")
                 };
-                (
-                    name,
-                    clusreg::parse_value_type(&type_name)
-                        .map_err(|error| invalid(&error.to_string()))?,
-                )
+                let kind = clusreg::parse_value_type(&type_name)
+                    .map_err(|error| invalid(&error.to_string()))?;
+                (name, kind)
             }
             None => (name, ValueType::SZ),
         };
         if name.is_empty() {
             return Err(invalid("the name is missing"));
         }
+
         let property = Property { name: name.to_owned(), kind, text: text.to_owned() };
         property.with_numbers(1, text).map_err(|error| invalid(&error_text(&error)))?;
         Ok(property)
@@ -88,6 +87,7 @@ impl Property {
             .replace("{dir}", &folders.common().to_string_lossy())
             .replace("{temp}", &folders.temp().to_string_lossy())
             .replace("{disk}", &format!("{{disk:{}}}", provider_disk(1)));
+
         while let Some((before, rest)) = text.split_once("{disk:") {
             let is_name =
                 |name: &str| name.starts_with(char::is_alphanumeric) && !name.contains(['/', '{']);
@@ -96,6 +96,7 @@ impl Property {
             };
             text = format!("{before}{}{after}", folders.disk(name)?.display());
         }
+
         self.with_numbers(id, &text)
     }
 
@@ -134,6 +135,7 @@ impl HelperCommands {
         if let Some(line) = service {
             commands.start(line, folders, wine)?;
         }
+
         if let Some(line) = before {
             commands.start(line, folders, wine)?;
             if let Err(error) = commands.wait_for_last(line, BEFORE_TIMEOUT) {
@@ -144,6 +146,7 @@ impl HelperCommands {
                 }
             }
         }
+
         Ok(commands)
     }
 
@@ -155,6 +158,7 @@ impl HelperCommands {
     ) -> Result<()> {
         let output =
             File::options().create(true).append(true).open(folders.root().join(OUTPUT_FILE))?;
+
         let mut command = Command::new("sh");
         command.args(["-c", KILL_ON_EOF_WRAPPER, "sh", line]).process_group(0);
         command
@@ -164,6 +168,7 @@ impl HelperCommands {
         if let Some(wine) = wine {
             wine.join(&mut command);
         }
+
         let child = command.spawn().context("a command cannot be started")?;
         self.0.push(child);
         Ok(())
@@ -197,12 +202,13 @@ impl Drop for HelperCommands {
             // The pid of an exited child may have been reused. Its descendants are killed when the
             // pipe closes.
             let is_running = matches!(child.try_wait(), Ok(None));
-            if let Some(group) =
-                i32::try_from(child.id()).ok().and_then(Pid::from_raw).filter(|_| is_running)
+            if is_running
+                && let Some(group) = i32::try_from(child.id()).ok().and_then(Pid::from_raw)
             {
                 // It may have exited in the meantime.
                 let _ = kill_process_group(group, Signal::KILL);
             }
+
             // Closes the pipe, too.
             let _ = child.wait();
         }

@@ -109,6 +109,7 @@ fn check_unknown_codes(fixture: &mut CaseFixture) -> CaseResult {
     if response.code != ERROR_SUCCESS {
         bail!("ResourceControl returns {} for UNKNOWN; expected 0", code_name(response.code));
     }
+
     let response = harness.probe(id, UNDEFINED_CODE, &[1, 2, 3], 16)?;
     if response.code != ERROR_INVALID_FUNCTION || response.has_overrun {
         bail!(
@@ -116,6 +117,7 @@ fn check_unknown_codes(fixture: &mut CaseFixture) -> CaseResult {
             code_name(response.code)
         );
     }
+
     for code in [
         CLUSCTL_RESOURCE_GET_COMMON_PROPERTIES,
         CLUSCTL_RESOURCE_UPGRADE_DLL,
@@ -131,6 +133,7 @@ fn check_unknown_codes(fixture: &mut CaseFixture) -> CaseResult {
             );
         }
     }
+
     fixture.close(harness, id)?;
     Ok("UNKNOWN returns 0, and other codes are left to the monitor".into())
 }
@@ -141,17 +144,19 @@ fn check_short_buffers(fixture: &mut CaseFixture) -> CaseResult {
     let mut handled = 0;
     for code in READ_CODES {
         let call = format!("ResourceControl {}", code_label(*code));
-        handled += u32::from(check_buffer_sizes(&call, true, |bytes| {
-            harness.probe(id, *code, &[], bytes)
-        })?);
+        if check_buffer_sizes(&call, true, |bytes| harness.probe(id, *code, &[], bytes))? {
+            handled += 1;
+        }
     }
     for code in TYPE_READ_CODES {
         let call = format!("ResourceTypeControl {}", code_label(*code));
         let resource_type = &fixture.library;
-        handled += u32::from(check_buffer_sizes(&call, true, |bytes| {
-            harness.probe_type(resource_type.clone(), *code, bytes)
-        })?);
+        let probe = |bytes| harness.probe_type(resource_type.clone(), *code, bytes);
+        if check_buffer_sizes(&call, true, probe)? {
+            handled += 1;
+        }
     }
+
     fixture.close(harness, id)?;
     Ok(format!("{handled} codes handled by the library, each with up to five sizes"))
 }
@@ -173,6 +178,7 @@ pub(super) fn check_buffer_sizes(
             full.returned
         );
     }
+
     let needed = full.returned;
     let sizes = [0, 1, needed / 2, needed.saturating_sub(1)];
     for size in sizes.into_iter().filter(|size| *size < needed) {
@@ -188,10 +194,11 @@ pub(super) fn check_buffer_sizes(
             bail!("{call} says that {} bytes are needed", short.returned);
         }
     }
+
     let exact = probe(needed)?;
     if exact.code != ERROR_SUCCESS
         || exact.has_overrun
-        || is_constant && exact.output != full.output
+        || (is_constant && exact.output != full.output)
     {
         let code = code_name(exact.code);
         bail!("{call} with a buffer of exactly the required {needed} bytes returned {code}");
@@ -214,8 +221,9 @@ fn property_round_trip(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_new_resource()?;
     let before = read_private_properties(&mut harness, id)?;
     let parsed = property_list::parse(&before)?;
+
     let (code, names) = harness.control(id, CLUSCTL_RESOURCE_ENUM_PRIVATE_PROPERTIES, &[])?;
-    let names = wide::decode_multi_sz(&names).filter(|_| code == ERROR_SUCCESS);
+    let names = if code == ERROR_SUCCESS { wide::decode_multi_sz(&names) } else { None };
     let names = names.with_context(|| {
         format!("ResourceControl ENUM_PRIVATE_PROPERTIES answered {}", code_name(code))
     })?;
@@ -225,10 +233,12 @@ fn property_round_trip(fixture: &mut CaseFixture) -> CaseResult {
             bail!("ResourceControl ENUM_PRIVATE_PROPERTIES does not list {}", property.name);
         }
     }
+
     let (code, formats) = harness.control(id, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTY_FMTS, &[])?;
     if code == ERROR_SUCCESS {
         property_list::parse(&formats).context("GET_PRIVATE_PROPERTY_FMTS")?;
     }
+
     for code in
         [CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES]
     {
@@ -247,6 +257,7 @@ fn property_round_trip(fixture: &mut CaseFixture) -> CaseResult {
             );
         }
     }
+
     fixture.close(harness, id)?;
     Ok(format!("{} private properties", parsed.len()))
 }
@@ -255,6 +266,7 @@ fn properties_on_second_node(fixture: &mut CaseFixture) -> CaseResult {
     let (mut first_node, id) = fixture.open_new_resource()?;
     let mut second_node = fixture.start_monitor_on(2)?;
     fixture.open(&mut second_node, id)?;
+
     let list = read_private_properties(&mut first_node, id)?;
     let (status, _) = first_node.control(id, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list)?;
     if !matches!(status, ERROR_SUCCESS | ERROR_RESOURCE_PROPERTIES_STORED) {
@@ -263,6 +275,7 @@ fn properties_on_second_node(fixture: &mut CaseFixture) -> CaseResult {
     if read_private_properties(&mut second_node, id)? != list {
         bail!("ResourceControl GET_PRIVATE_PROPERTIES on another node returns different values");
     }
+
     fixture.close(first_node, id)?;
     fixture.close(second_node, id)?;
     Ok("the same values on both nodes".into())
@@ -291,11 +304,12 @@ fn check_type_codes(fixture: &mut CaseFixture) -> CaseResult {
     for code in [CLUSCTL_RESOURCE_TYPE_UNKNOWN, UNDEFINED_TYPE_CODE] {
         let (response, _) = harness.type_control(resource_type.clone(), code, &[1, 2, 3])?;
         let is_expected = response == ERROR_INVALID_FUNCTION
-            || code == CLUSCTL_RESOURCE_TYPE_UNKNOWN && response == ERROR_SUCCESS;
+            || (code == CLUSCTL_RESOURCE_TYPE_UNKNOWN && response == ERROR_SUCCESS);
         if !is_expected {
             bail!("ResourceTypeControl answered {code:#010x} with {}", code_name(response));
         }
     }
+
     let response = harness.type_control(
         resource_type.clone(),
         CLUSCTL_RESOURCE_TYPE_GET_PRIVATE_RESOURCE_PROPERTY_FMTS,
@@ -306,6 +320,7 @@ fn check_type_codes(fixture: &mut CaseFixture) -> CaseResult {
     let response = harness.control(id, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTY_FMTS, &[])?;
     let resource_names = parse_format_names("ResourceControl GET_PRIVATE_PROPERTY_FMTS", response)?;
     fixture.close(harness, id)?;
+
     match (type_names, resource_names) {
         (Some(type_names), Some(resource_names)) if type_names == resource_names => {
             Ok(format!("type and resource name the same {} private properties", type_names.len()))
@@ -329,6 +344,7 @@ fn malformed_lists(valid: &[u8]) -> Vec<(String, Vec<u8>)> {
             .step_by(step)
             .map(|length| (format!("cut after {length} bytes"), valid[..length].to_vec())),
     );
+
     let with_dword = |offset: usize, number: u32| {
         let mut list = valid.to_vec();
         if let Some(field) = list.get_mut(offset..offset + 4) {
@@ -341,6 +357,7 @@ fn malformed_lists(valid: &[u8]) -> Vec<(String, Vec<u8>)> {
     lists.push(("a value instead of a name".into(), with_dword(4, 0x0001_0002)));
     lists.push(("a name of 4 billion bytes".into(), with_dword(8, u32::MAX)));
     lists.push(("a name that is longer than the list".into(), with_dword(8, 0x1000)));
+
     let properties = property_list::parse(valid).unwrap_or_default();
     for entry in properties.iter().flat_map(|property| &property.values).take(MAX_DAMAGED_VALUES) {
         let length = entry.data.len() as u32;
@@ -353,6 +370,7 @@ fn malformed_lists(valid: &[u8]) -> Vec<(String, Vec<u8>)> {
             ));
         }
     }
+
     // Drop variants that happen to be valid.
     lists.retain(|(_, list)| property_list::parse(list).is_err());
     lists
@@ -365,6 +383,7 @@ fn malformed_lists_are_refused(fixture: &mut CaseFixture) -> CaseResult {
         Ok(list) if !list.is_empty() => before.clone(),
         Ok(_) | Err(_) => property_list::build([("Name", Value::Sz("value".into()))]),
     };
+
     let lists = malformed_lists(&valid);
     for (description, list) in &lists {
         for code in
@@ -381,6 +400,7 @@ fn malformed_lists_are_refused(fixture: &mut CaseFixture) -> CaseResult {
             }
         }
     }
+
     // Well-formed lists with values that are too short for their formats, or lack their NUL. Either
     // answer will do.
     for property in property_list::parse(&valid)?.iter().take(MAX_DAMAGED_VALUES) {
@@ -393,11 +413,13 @@ fn malformed_lists_are_refused(fixture: &mut CaseFixture) -> CaseResult {
             harness.probe(id, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, &list, 0)?;
         }
     }
+
     if read_private_properties(&mut harness, id)? != before {
         bail!(
             "ResourceControl SET_PRIVATE_PROPERTIES changed something although it refused the list"
         );
     }
+
     fixture.close(harness, id)?;
     Ok(format!("{} malformed lists refused", lists.len()))
 }
@@ -409,11 +431,13 @@ fn control_codes_while_online(fixture: &mut CaseFixture) -> CaseResult {
         harness.control(id, *code, &[]).with_context(|| code_label(*code))?;
     }
     expect_status("Online", harness.wait_for_status(id, request)?, &Status::Online)?;
+
     let list = read_private_properties(&mut harness, id)?;
     let (status, _) = harness.control(id, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list)?;
     if !matches!(status, ERROR_SUCCESS | ERROR_RESOURCE_PROPERTIES_STORED) {
         bail!("ResourceControl SET_PRIVATE_PROPERTIES while online returned {}", code_name(status));
     }
+
     expect_status("Offline", harness.call_and_wait(id, EntryPoint::Offline)?, &Status::Offline)?;
     fixture.close(harness, id)?;
     Ok(format!("{} codes around an Online", READ_CODES.len()))
@@ -441,6 +465,7 @@ fn check_notifications(fixture: &mut CaseFixture) -> CaseResult {
             }
         }
     }
+
     // DELETE must be the last code sent.
     harness.probe(id, CLUSCTL_RESOURCE_DELETE, &[], 0)?;
     fixture.close(harness, id)?;

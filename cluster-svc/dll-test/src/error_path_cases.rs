@@ -21,9 +21,9 @@ use super::{Case, CaseResult};
 
 /// How many calls of each entry point are made to fail.
 const MAX_POINTS: usize = 40;
-/// The same failure must leave something behind so many times in a row.
+/// The same failure must leak this many times in a row to be reported.
 const ROUNDS: u32 = 4;
-/// How long a thread of an online resource is given to come to a call again.
+/// How long to wait for a thread of an online resource to repeat a call.
 const RECURRENCE_TIME: Duration = Duration::from_millis(1_200);
 const MAX_THREAD_FAULTS: usize = 3;
 
@@ -47,7 +47,7 @@ pub(super) const ALL: &[Case] = &[
     },
 ];
 
-/// Runs `round` with each call of the recording that can fail doing so, and again while that leaks.
+/// Runs `round` for each recorded call that can fail, and repeats the round while it leaks.
 fn fail_each(
     fixture: &CaseFixture,
     harness: &mut Harness,
@@ -71,19 +71,21 @@ fn in_open(fixture: &mut CaseFixture) -> CaseResult {
     let Recording { points, .. } =
         harness.record(|harness| fixture.open_with(harness, id, quiet_timing()))?;
     harness.close(id)?;
+
     let tried = fail_each(fixture, &mut harness, points, |harness, point| {
         harness.arm(Fault::Fail(point.site))?;
         let status =
             harness.open(id, &resource_name(id), fixture.library.clone(), quiet_timing())?;
         harness.disarm()?;
         if status == Status::Opened {
-            // What Open has done without may be missed now.
+            // Open ignored the failure, but later calls may need what it failed to acquire.
             read_private_properties(harness, id).ok();
             harness.call_and_wait(id, EntryPoint::Online)?;
             harness.terminate(id)?;
         }
         harness.call_and_wait(id, EntryPoint::Close).map(drop)
     })?;
+
     fixture.open_with(&mut harness, id, quiet_timing()).context("after calls had failed")?;
     fixture.close(harness, id)?;
     Ok(format!("{tried} calls"))
@@ -97,6 +99,7 @@ fn in_online(fixture: &mut CaseFixture) -> CaseResult {
         let status = harness.call_and_wait(id, EntryPoint::Online)?;
         let has_fired = harness.progress()?.has_fired;
         harness.instruct(Command::Arm(Fault::Outside))?;
+
         if status == Status::Online && has_fired && footprint.decides_online(point) {
             let problem = match footprint.missing(&harness.activity()?) {
                 Some(what) => Some(format!("{what} is missing")),
@@ -110,12 +113,14 @@ fn in_online(fixture: &mut CaseFixture) -> CaseResult {
                 harness.report(Rule::ErrorPath, text, point.stack.clone());
             }
         }
+
         harness.terminate(id)?;
         harness.expect_stopped("Terminate of a resource whose Online has failed")?;
         harness.stop_fault_injection()?;
         harness.online(id).context("after a call had failed once")?;
         harness.terminate(id)
     })?;
+
     fixture.close(harness, id)?;
     Ok(format!("{tried} calls"))
 }
@@ -124,7 +129,9 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let list = read_private_properties(&mut harness, id)?;
     let controls = |harness: &mut Harness| {
-        READ_CODES.iter().try_for_each(|code| harness.control(id, *code, &[]).map(drop))?;
+        for code in READ_CODES {
+            harness.control(id, *code, &[])?;
+        }
         harness.control(id, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, &list)?;
         harness.control(id, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list).map(drop)
     };
@@ -138,9 +145,10 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
         harness.looks_alive(id).and_then(|_| harness.is_alive(id)).map(drop)
     };
     harness.online(id).context("after calls of control codes had failed")?;
-    let of_polls =
+    let poll_points =
         harness.record(polls)?.points.into_iter().filter(|point| !point.is_on_worker).collect();
-    let of_offline = harness
+
+    let offline_points = harness
         .record(|harness| harness.offline(id))?
         .points
         .into_iter()
@@ -152,8 +160,9 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
                     .any(|name| point.function.starts_with(name))
         })
         .collect();
+
     let offline = |harness: &mut Harness| harness.call_and_wait(id, EntryPoint::Offline).map(drop);
-    let works: [(Vec<Point>, Work<'_>); 2] = [(of_polls, &polls), (of_offline, &offline)];
+    let works: [(Vec<Point>, Work<'_>); 2] = [(poll_points, &polls), (offline_points, &offline)];
     for (points, work) in works {
         tried += fail_each(fixture, &mut harness, points, |harness, point| {
             harness.online(id).context("after a call had failed once")?;
@@ -164,14 +173,15 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
             harness.stop_fault_injection()
         })?;
     }
+
     let footprint = Footprint::learn(&mut harness, id)?;
     tried += fail_threads(fixture, &mut harness, id, &footprint)?;
     fixture.close(harness, id)?;
     Ok(format!("{tried} calls"))
 }
 
-/// Makes calls of the threads that serve an online resource fail. If one ends of that, the resource
-/// has failed.
+/// Injects failures into the threads that serve an online resource. If the last thread exits as a
+/// result, the resource has failed.
 fn fail_threads(
     fixture: &CaseFixture,
     harness: &mut Harness,
@@ -179,9 +189,10 @@ fn fail_threads(
     footprint: &Footprint,
 ) -> Result<usize> {
     harness.online(id)?;
-    // Lets the worker of Online end.
+    // Lets Online's worker thread exit.
     harness.unsolicited_statuses(POLL_PAUSE)?;
     harness.wait_until_idle()?;
+
     let mut points = Vec::new();
     if count(&harness.activity()?, Kind::Thread) > 0 {
         harness.instruct(Command::Record)?;
@@ -191,6 +202,7 @@ fn fail_threads(
         points = harness.recording()?.points;
     }
     harness.terminate(id)?;
+
     let points = fixture.choose(
         points.into_iter().filter(|point| point.can_fail && !footprint.decides_online(point)),
         MAX_THREAD_FAULTS,
@@ -199,15 +211,16 @@ fn fail_threads(
         harness.online(id)?;
         harness.arm(Fault::Fail(point.site))?;
         harness.wait_until(RECURRENCE_TIME, |harness| Ok(harness.progress()?.has_fired))?;
+
         let thread = harness.progress()?.thread;
         let has_ended = |harness: &mut Harness| {
             Ok(!harness.activity()?.threads.iter().any(|known| known.id == thread))
         };
-        if thread != 0
+        let has_nothing_left = thread != 0
             && harness.wait_until(POLL_PAUSE * 4, has_ended)?
             && count(&harness.activity()?, Kind::Thread) == 0
-            && footprint.processes == 0
-        {
+            && footprint.processes == 0;
+        if has_nothing_left {
             let has_failed = |harness: &mut Harness| {
                 Ok(harness.unsolicited_statuses(POLL_PAUSE).is_ok() && !harness.is_alive(id)?)
             };
@@ -220,6 +233,7 @@ fn fail_threads(
                 );
             }
         }
+
         harness.terminate(id)?;
         harness.expect_stopped("Terminate has returned")?;
         harness.stop_fault_injection()?;

@@ -1,4 +1,4 @@
-//! What the monitors of one case have reported on the side.
+//! The findings, warnings and log lines from the monitors of one case.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,7 +11,7 @@ const LOG_TAIL_LINES: usize = 5;
 /// How many different warnings of a monitor are kept.
 const MAX_WARNINGS: usize = 20;
 
-/// What the test has made go wrong at one call of the library.
+/// A fault that the test injected at one of the library's calls.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Injection {
     /// As in "malloc was made to fail".
@@ -33,7 +33,7 @@ pub(super) struct Evidence {
     pub(super) is_injecting_faults: bool,
     /// The library's most recent log lines.
     pub(super) log_tail: VecDeque<String>,
-    /// Of the first monitor that was given up without an orderly end.
+    /// The activity of the first monitor that was dropped without a graceful shutdown.
     pub(super) last_activity: Option<Activity>,
     pub(super) opens_cluster: bool,
     /// The library or its monitor has asked what the resource depends on.
@@ -69,11 +69,12 @@ impl SharedEvidence {
     pub(super) fn report(&self, mut finding: Finding) {
         let mut evidence = self.lock();
         // Startup runs again in each new monitor, whatever the damage.
-        if let Some(circumstance) =
-            evidence.circumstance.as_ref().filter(|_| finding.rule != Rule::Startup)
+        if let Some(circumstance) = &evidence.circumstance
+            && finding.rule != Rule::Startup
         {
             finding.text = format!("{circumstance}, {}", finding.text);
         }
+
         let injection = evidence.injection.clone();
         evidence.findings.push((finding, injection));
     }

@@ -1,7 +1,5 @@
 //! A finding as the user reads it: with source lines, its rule, and the command that repeats it.
 
-use std::fmt::Write;
-
 use serde_json::{Value, json};
 use wolfden_verifier::protocol::Finding;
 use wolfden_verifier::rules::{Rule, Severity};
@@ -42,6 +40,7 @@ impl LocatedFinding {
         let related = related
             .filter_map(|(what, stack)| Some((what, symbols.resolve(&stack).into_iter().next()?)))
             .collect();
+
         LocatedFinding {
             rule,
             severity,
@@ -54,17 +53,18 @@ impl LocatedFinding {
         }
     }
 
-    /// Whether both say the same of the same place.
+    /// Whether both findings report the same problem at the same place.
     pub(super) fn is_same(&self, other: &LocatedFinding) -> bool {
         let place = |finding: &LocatedFinding| match finding.stack.first() {
             Some(place) => place.to_string(),
-            // One mistake draws the same warning in every case, with the number of another resource
-            // and another count.
+            // One mistake causes the same warning in every case, but with different resource
+            // numbers and counts.
             None if finding.rule == Rule::MonitorWarning => {
                 finding.text.replace(|ch: char| ch.is_ascii_digit(), "")
             }
             None => finding.text.clone(),
         };
+
         // Failures without a place of their own are put down to an entry point, which many may
         // share.
         let is_specific = !matches!(self.rule, Rule::Control | Rule::Property | Rule::Startup)
@@ -95,11 +95,13 @@ impl LocatedFinding {
             self.text,
             description.id
         )];
+
         let frame =
             |place: &Location| format!("{} at {place}", place.function.as_deref().unwrap_or("?"));
-        lines.extend(self.stack.iter().take(1 + MAX_CALLERS).enumerate().map(|(depth, place)| {
-            format!("{} {}", if depth == 0 { "in" } else { "called from" }, frame(place))
-        }));
+        for (depth, place) in self.stack.iter().take(1 + MAX_CALLERS).enumerate() {
+            let relation = if depth == 0 { "in" } else { "called from" };
+            lines.push(format!("{relation} {}", frame(place)));
+        }
         lines.extend(self.related.iter().map(|(what, place)| format!("{what}: {place}")));
         if !self.stack.is_empty() && self.source().is_none() {
             lines.push(
@@ -108,31 +110,43 @@ impl LocatedFinding {
                     .into(),
             );
         }
+
         lines.push(format!("rule: {} ({})", description.rule, description.source));
         lines.push(format!("on a real cluster: {}", description.consequence));
         lines.push(format!("repeat: {}", self.repeat));
-        lines.iter().enumerate().fold(String::new(), |mut text, (index, line)| {
-            // Writing to a string cannot fail.
-            let _ = writeln!(text, "{}{line}", if index == 0 { "" } else { "    " });
-            text
-        })
+        lines.join("\n    ") + "\n"
     }
 
     pub(super) fn to_json(&self) -> Value {
         let description = self.rule.description();
         let place = |place: &Location| {
             let (file, line) = place.source.clone().unzip();
-            json!({ "File": file, "Line": line, "Function": place.function, "Address": place.address })
+            json!({
+                "File": file,
+                "Line": line,
+                "Function": place.function,
+                "Address": place.address,
+            })
         };
         let related = self
             .related
             .iter()
             .map(|(what, location)| json!({ "What": what, "Place": place(location) }));
+
         let (file, line) = self.source().unzip();
         json!({
-            "Rule": description.id, "Severity": self.severity.as_str(), "Text": self.text, "File": file, "Line": line,
-            "EntryPoint": self.entry_point, "Stack": self.stack.iter().map(place).collect::<Vec<_>>(), "Related": related.collect::<Vec<_>>(),
-            "About": description.rule, "Source": description.source, "Consequence": description.consequence, "Case": self.case,
+            "Rule": description.id,
+            "Severity": self.severity.as_str(),
+            "Text": self.text,
+            "File": file,
+            "Line": line,
+            "EntryPoint": self.entry_point,
+            "Stack": self.stack.iter().map(place).collect::<Vec<_>>(),
+            "Related": related.collect::<Vec<_>>(),
+            "About": description.rule,
+            "Source": description.source,
+            "Consequence": description.consequence,
+            "Case": self.case,
             "Repeat": self.repeat,
         })
     }

@@ -32,7 +32,7 @@ pub(super) struct CaseFixture {
     /// Faults are injected only at this call.
     pub(super) site: Option<SiteId>,
     pub(super) next_id: u128,
-    /// Set if the first Online has failed for want of something that only the user can give.
+    /// Set if the first Online failed because it needs something that only the user can provide.
     pub(super) question: Option<String>,
 }
 
@@ -76,12 +76,11 @@ impl CaseFixture {
                 cluster.add_providers(id, &self.folders)?;
             }
         }
-        let batch = self.properties.iter().try_fold(
-            Batch::at("").create_key(self.registry.parameters_key(id)),
-            |batch, property| {
-                anyhow::Ok(batch.set_value(&property.name, property.value(id, &self.folders)?))
-            },
-        )?;
+
+        let mut batch = Batch::at("").create_key(self.registry.parameters_key(id));
+        for property in &self.properties {
+            batch = batch.set_value(&property.name, property.value(id, &self.folders)?);
+        }
         self.registry.apply(batch)?;
         Ok(id)
     }
@@ -130,8 +129,8 @@ impl CaseFixture {
         self.properties.is_empty() || self.properties.iter().any(Property::differs_by_resource)
     }
 
-    /// At most `limit` of the points, in their order. Calls about memory give way first; the seed
-    /// chooses among equals.
+    /// At most `limit` of the points, in their original order. Memory calls are dropped first; the
+    /// seed breaks ties.
     pub(super) fn choose(
         &self,
         points: impl IntoIterator<Item = Point>,
@@ -140,13 +139,14 @@ impl CaseFixture {
         let points =
             points.into_iter().filter(|point| self.site.is_none_or(|site| site == point.site));
         let mut points: Vec<(usize, Point)> = points.enumerate().collect();
-        let draw = |site: SiteId| {
+
+        let random_rank = |site: SiteId| {
             wolfden_api::digest(
                 wolfden_api::DIGEST_BASIS,
                 &[self.seed, site].map(u64::to_le_bytes).concat(),
             )
         };
-        points.sort_by_key(|(_, point)| (point.is_memory, draw(point.site)));
+        points.sort_by_key(|(_, point)| (point.is_memory, random_rank(point.site)));
         points.truncate(limit);
         points.sort_by_key(|(index, _)| *index);
         points.into_iter().map(|(_, point)| point).collect()
@@ -160,8 +160,13 @@ impl CaseFixture {
         what: &str,
         mut step: impl FnMut(&Point) -> Result<()>,
     ) -> Result<usize> {
-        let (began, mut tried) = (Instant::now(), 0);
-        for point in points.iter().take_while(|_| began.elapsed() < INJECTION_BUDGET) {
+        let began = Instant::now();
+        let mut tried = 0;
+        for point in points {
+            if began.elapsed() >= INJECTION_BUDGET {
+                break;
+            }
+
             let injection = Injection {
                 text: format!("{} {what}", point.function),
                 stack: point.stack.clone(),
@@ -171,6 +176,7 @@ impl CaseFixture {
             step(point)?;
             tried += 1;
         }
+
         self.evidence.lock().injection = None;
         Ok(tried)
     }

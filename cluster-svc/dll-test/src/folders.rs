@@ -102,7 +102,9 @@ impl Folders {
     /// Shows the paths as a passive node would see them, until the next [`Folders::move_to`].
     pub(super) fn show_as_passive(&self, node: u32) -> io::Result<()> {
         let role = self.role();
-        role.devices.keys().try_for_each(|name| self.node(role.owner).unmount(name))?;
+        for name in role.devices.keys() {
+            self.node(role.owner).unmount(name)?;
+        }
         node_paths::replace_link(&self.temp(), &self.node(node).temp_dir())
     }
 

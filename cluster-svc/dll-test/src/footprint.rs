@@ -21,14 +21,16 @@ pub(super) struct Footprint {
 impl Footprint {
     /// Leaves the resource terminated.
     pub(super) fn learn(harness: &mut Harness, id: u128) -> Result<Footprint> {
-        // What is made once is made now.
+        // A warm-up run keeps one-time initialization out of the recording.
         harness.online(id)?;
         harness.terminate(id)?;
+
         let points = harness.record(|harness| harness.online(id))?.points;
         let online = harness.activity()?;
         harness.terminate(id)?;
         harness.expect_stopped("Terminate has returned")?;
         let files = removed_files(&online, &harness.activity()?);
+
         Ok(Footprint {
             processes: count(&online, Kind::Process),
             listeners: count(&online, Kind::Listener),
@@ -57,13 +59,15 @@ impl Footprint {
     pub(super) fn missing(&self, now: &Activity) -> Option<&'static str> {
         let is_gone =
             |(path, _): &(String, Stack)| !now.files.iter().any(|(known, _)| known == path);
-        [
-            (self.processes > 0 && count(now, Kind::Process) == 0, "its process"),
-            (self.listeners > 0 && count(now, Kind::Listener) == 0, "its listening socket"),
-            (self.essential_files().iter().any(is_gone), "its file"),
-        ]
-        .into_iter()
-        .find_map(|(is_missing, what)| is_missing.then_some(what))
+        if self.processes > 0 && count(now, Kind::Process) == 0 {
+            Some("its process")
+        } else if self.listeners > 0 && count(now, Kind::Listener) == 0 {
+            Some("its listening socket")
+        } else if self.essential_files().iter().any(is_gone) {
+            Some("its file")
+        } else {
+            None
+        }
     }
 
     /// Reports what is left of the resource after `when`. Returns whether nothing is.
@@ -75,10 +79,12 @@ impl Footprint {
             });
             anyhow::Ok(files)
         };
+
         let is_stopped = harness.expect_stopped(when)?;
         if harness.wait_until_or_idle(STOP_TIMEOUT, |harness| Ok(left(harness)?.is_empty()))? {
             return Ok(is_stopped);
         }
+
         for (path, stack) in left(harness)? {
             harness.report(
                 Rule::StillRunning,

@@ -56,17 +56,20 @@ fn startup(fixture: &mut CaseFixture) -> CaseResult {
     let characteristics =
         harness.probe(id, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, &[], OUTPUT_BYTES)?;
     fixture.close(harness, id)?;
-    // Here Startup is called many times, so nothing else is.
+
+    // The inspection calls Startup many times, so it gets a separate monitor.
     let mut harness = fixture.start_monitor()?;
     let inspection =
         harness.inspect(&fixture.library.dll_name, std::slice::from_ref(&fixture.library.name))?;
     harness.kill();
     let inspection = inspection.map_err(|refusal| anyhow::anyhow!(refusal.message))?;
+
     let report =
         |text: String| fixture.evidence.report(Finding::error(Rule::Startup, text, place.clone()));
     if inspection.accepts_any_name {
         report("Startup accepts the name of a type that the library does not have".into());
     }
+
     let own = inspection
         .types
         .iter()
@@ -79,6 +82,7 @@ fn startup(fixture: &mut CaseFixture) -> CaseResult {
         );
         return Ok(String::new());
     };
+
     if let Some(wrong) = own.negotiated.iter().find(|asked| {
         asked.code == ERROR_SUCCESS && !(asked.min..=asked.max).contains(&asked.version)
     }) {
@@ -87,11 +91,11 @@ fn startup(fixture: &mut CaseFixture) -> CaseResult {
             wrong.min, wrong.max, wrong.version
         ));
     }
-    let bits = characteristics
-        .output
-        .first_chunk()
-        .filter(|_| characteristics.code == ERROR_SUCCESS)
-        .map_or(0, |bytes| u32::from_le_bytes(*bytes));
+
+    let bits = match characteristics.output.first_chunk() {
+        Some(bytes) if characteristics.code == ERROR_SUCCESS => u32::from_le_bytes(*bytes),
+        _ => 0,
+    };
     if bits & CLUS_CHAR_QUORUM != 0 && !own.is_quorum_capable {
         report("the type claims CLUS_CHAR_QUORUM, but its table lacks Arbitrate or Release".into());
     }
@@ -104,6 +108,7 @@ fn codes() -> Vec<u32> {
     let known = control::ALL.iter().flat_map(|table| table.iter()).map(|(_, code)| *code);
     let known =
         known.filter(|code| matches!(control::object(*code), 1 | 2) && code & INTERNAL_BIT == 0);
+
     let forms =
         [0, 1, 2, 3, 2 | MODIFY_BIT, 3 | MODIFY_BIT].map(|bits| RESOURCE_OBJECT | USER_BIT | bits);
     let user =
@@ -111,6 +116,7 @@ fn codes() -> Vec<u32> {
     let global = (0..4).flat_map(|function| {
         (0..3).map(move |access| RESOURCE_OBJECT | GLOBAL_BIT | function << 2 | access)
     });
+
     let mut codes: Vec<u32> = known.chain(user).chain(global).collect();
     codes.sort_unstable();
     codes.dedup();
@@ -121,6 +127,7 @@ fn all_control_codes(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     // Refusals are logged.
     fixture.evidence.lock().is_injecting_faults = true;
+
     let send = |harness: &mut Harness, code: u32, input: &[u8], size: u32| {
         let is_of_type = control::object(code) == 2;
         let result = if is_of_type {
@@ -128,16 +135,21 @@ fn all_control_codes(fixture: &mut CaseFixture) -> CaseResult {
         } else {
             harness.probe(id, code, input, size)
         };
+
         let call = format!(
             "Resource{}Control {} with {} bytes of input and {size} of output",
             if is_of_type { "Type" } else { "" },
             code_label(code),
             input.len()
         );
-        check_result(code, size, &result.as_ref().map_err(|_| ()).cloned().unwrap_or_default())
-            .and(result)
+        result
+            .and_then(|response| {
+                check_result(code, size, &response)?;
+                Ok(response)
+            })
             .with_context(|| call)
     };
+
     let inputs = [
         Vec::new(),
         vec![1],
@@ -148,12 +160,15 @@ fn all_control_codes(fixture: &mut CaseFixture) -> CaseResult {
         wide::to_bytes("text"),
         vec![b'A'; 6_000],
     ];
-    let (codes, mut handled) = (codes(), Vec::new());
+
+    let codes = codes();
+    let mut handled = Vec::new();
     for code in &codes {
         if send(&mut harness, *code, &[0; 64], OUTPUT_BYTES)?.code != ERROR_INVALID_FUNCTION {
             handled.push(*code);
         }
     }
+
     let is_own = |code: &&u32| control::name(**code).is_none();
     for code in &handled {
         if control::name(*code).is_some_and(|name| name.contains("_COMMON_")) {
@@ -165,37 +180,47 @@ fn all_control_codes(fixture: &mut CaseFixture) -> CaseResult {
             );
         }
         for input in &inputs {
-            [0, 3, OUTPUT_BYTES]
-                .into_iter()
-                .try_for_each(|size| send(&mut harness, *code, input, size).map(drop))?;
+            for size in [0, 3, OUTPUT_BYTES] {
+                send(&mut harness, *code, input, size)?;
+            }
         }
     }
+
     let own: Vec<u32> = handled.iter().filter(is_own).copied().collect();
     let is_online =
         !own.is_empty() && harness.call_and_wait(id, EntryPoint::Online)? == Status::Online;
-    for code in own.iter().filter(|_| is_online) {
-        for input in &inputs {
-            [0, 3, OUTPUT_BYTES]
-                .into_iter()
-                .try_for_each(|size| send(&mut harness, *code, input, size).map(drop))?;
-        }
-        // One whose answer changes from call to call has no exact size.
-        let [first, second] = [(); 2].map(|()| send(&mut harness, *code, &[], OUTPUT_BYTES).ok());
-        if code & MODIFY_BIT == 0 && first == second {
-            check_buffer_sizes(&format!("ResourceControl {}", code_label(*code)), false, |size| {
-                harness.probe(id, *code, &[], size)
-            })?;
+    if is_online {
+        for code in &own {
+            for input in &inputs {
+                for size in [0, 3, OUTPUT_BYTES] {
+                    send(&mut harness, *code, input, size)?;
+                }
+            }
+
+            // A code whose response changes from call to call has no exact size.
+            let first = send(&mut harness, *code, &[], OUTPUT_BYTES).ok();
+            let second = send(&mut harness, *code, &[], OUTPUT_BYTES).ok();
+            if code & MODIFY_BIT == 0 && first == second {
+                check_buffer_sizes(
+                    &format!("ResourceControl {}", code_label(*code)),
+                    false,
+                    |size| harness.probe(id, *code, &[], size),
+                )?;
+            }
         }
     }
+
     if harness.instrumentation.is_some() && !own.is_empty() {
         expect_no_leak(&mut harness, "round of its own control codes", |harness| {
-            own.iter().try_for_each(|code| {
-                [0, OUTPUT_BYTES]
-                    .into_iter()
-                    .try_for_each(|size| send(harness, *code, &[], size).map(drop))
-            })
+            for code in &own {
+                for size in [0, OUTPUT_BYTES] {
+                    send(harness, *code, &[], size)?;
+                }
+            }
+            Ok(())
         })?;
     }
+
     fixture.close(harness, id)?;
     Ok(format!("{} codes, of which the library handles {}", codes.len(), handled.len()))
 }
@@ -207,9 +232,10 @@ fn check_result(code: u32, size: u32, result: &ProbeResult) -> Result<()> {
         CLUSCTL_RESOURCE_GET_CLASS_INFO => Some(8),
         _ => None,
     };
+
     match result.code {
         _ if result.has_overrun => bail!("it wrote beyond the end of the buffer"),
-        // Without a buffer, success and the size needed is what the functions of resutils answer.
+        // Without a buffer, the resutils functions return success and the required size.
         ERROR_SUCCESS if *returned > size && size > 0 => {
             bail!("it succeeds, and says that it returned {returned} bytes")
         }
@@ -246,21 +272,23 @@ fn unusual_names(fixture: &mut CaseFixture) -> CaseResult {
     } else {
         vec!["100%s %1 %2!s! é日本😀".to_owned(), "é".repeat(100) + &"n".repeat(150)]
     };
+
     for name in &names {
         fixture.evidence.lock().is_injecting_faults = true;
-        // It may refuse a name that it cannot use.
-        if harness
+        // The library may refuse a name that it cannot use.
+        let status = harness
             .open(id, name, fixture.library.clone(), quiet_timing())
-            .context("with an unusual name")?
-            != Status::Opened
-        {
+            .context("with an unusual name")?;
+        if status != Status::Opened {
             harness.call_and_wait(id, EntryPoint::Close)?;
             continue;
         }
+
         harness.call_and_wait(id, EntryPoint::Online)?;
         harness.is_alive(id)?;
         harness.close(id)?;
     }
+
     harness.shut_down()?;
     Ok(format!(
         "{} names that are very long or contain percent signs or non-ASCII letters",

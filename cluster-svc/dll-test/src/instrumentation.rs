@@ -18,7 +18,7 @@ use wolfden_verifier::rules::Rule;
 use super::evidence::SharedEvidence;
 use super::monitor_harness::{Harness, RESPONSE_TIMEOUT};
 
-/// How long a process may take to end after it was killed, or a thread after it was told to.
+/// How long a process may take to exit after it is killed, or a thread after it is asked to stop.
 pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 /// How long a library may take to notice a failure: it may answer polls from a thread that checks
 /// periodically.
@@ -47,7 +47,9 @@ impl Instrumentation {
         let deadline = Instant::now() + RESPONSE_TIMEOUT;
         let keep_waiting = |is_pending: bool| is_pending && Instant::now() < deadline;
         let (socket, ()) = blocking::accept_one(listener, authenticate, keep_waiting).ok()??;
-        let (mut reader, (sender, replies)) = (BufReader::new(socket.try_clone().ok()?), channel());
+
+        let mut reader = BufReader::new(socket.try_clone().ok()?);
+        let (sender, replies) = channel();
         std::thread::spawn(move || {
             while let Ok(Some(message)) = FRAMES.read(&mut reader) {
                 match message {
@@ -135,8 +137,7 @@ impl Harness {
         Ok(stack_of(&self.activity()?.results, entry_point))
     }
 
-    /// Lets the threads of the library come to their first wait or to their end. One that does
-    /// neither is given up on.
+    /// Waits, for a limited time, until each of the library's threads has blocked or exited.
     pub(super) fn wait_until_idle(&mut self) -> Result<()> {
         self.wait_until_or_idle(Duration::ZERO, |_| Ok(false)).map(drop)
     }
@@ -152,6 +153,7 @@ impl Harness {
         if is_met || self.is_never_idle || self.instrumentation.is_none() {
             return Ok(is_met);
         }
+
         // Twice in a row: threads are looked at one after the other, and may wake each other
         // meanwhile.
         let mut idle_looks = 0;
@@ -170,11 +172,11 @@ impl Harness {
     /// Reports each process and listening socket that is still active a while after `when`. Returns
     /// whether there was none.
     pub(super) fn expect_stopped(&mut self, when: &str) -> Result<bool> {
-        if self.wait_until_or_idle(STOP_TIMEOUT, |harness| {
-            Ok(in_service(&harness.activity()?).is_empty())
-        })? {
+        let is_stopped = |harness: &mut Harness| Ok(in_service(&harness.activity()?).is_empty());
+        if self.wait_until_or_idle(STOP_TIMEOUT, is_stopped)? {
             return Ok(true);
         }
+
         let activity = self.activity()?;
         let entry_point = when.split(' ').next().unwrap_or_default();
         for running in in_service(&activity) {
@@ -193,16 +195,18 @@ impl Harness {
         threads.sort_by_key(|thread| (thread.is_worker, std::cmp::Reverse(thread.id)));
         let mut threads = threads.into_iter();
         let Some(first) = threads.next() else { return };
+
         let place = first.call.map_or("after this call".into(), |call| format!("in {call} here"));
-        let finding = Finding::error(rule, format!("{text}; it is {place}"), first.stack);
-        self.evidence.report(threads.take(3).fold(finding, |finding, thread| {
+        let mut finding = Finding::error(rule, format!("{text}; it is {place}"), first.stack);
+        for thread in threads.take(3) {
             let who = if thread.is_worker {
                 format!("a thread of {}", thread.stack.entry_point)
             } else {
                 thread.stack.entry_point.clone()
             };
-            finding.with(format!("meanwhile {who}"), thread.stack)
-        }));
+            finding = finding.with(format!("meanwhile {who}"), thread.stack);
+        }
+        self.evidence.report(finding);
     }
 }
 

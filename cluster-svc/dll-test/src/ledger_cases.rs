@@ -22,7 +22,7 @@ use super::monitor_harness::Harness;
 use super::sandbox::Sandbox;
 use super::{Case, CaseResult, Skipped};
 
-/// A site must grow in so many rounds in a row.
+/// A site must grow in this many consecutive rounds to count as a leak.
 const ROUNDS: u32 = 4;
 /// The rounds of polls, each as long as all before: a cache may fill, and a vector that is only
 /// appended to doubles.
@@ -33,13 +33,13 @@ const SETTLE_TIME: Duration = Duration::from_millis(30);
 const LAST_SETTLE_TIME: Duration = Duration::from_secs(1);
 /// How long threads are watched while there is nothing to do.
 const IDLE_TIME: Duration = Duration::from_millis(300);
-/// How often at most, while some thread wants a processor.
+/// The maximum number of such periods, while some thread is runnable.
 const MAX_IDLE_PERIODS: u32 = 6;
 /// A thread that has slept no more often than this in that time does not wait for anything.
 const BUSY_SLEEPS: u64 = 3;
 /// How long a thread that outlives Offline is given to end, or to show that it still works.
 const LINGER_TIME: Duration = Duration::from_millis(1_500);
-/// How often a sound resource is polled.
+/// How many times a healthy resource is polled.
 const POLLS: usize = 15;
 
 pub(super) const ALL: &[Case] = &[
@@ -68,10 +68,11 @@ pub(super) const ALL: &[Case] = &[
 fn nothing_left_running(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     harness.expect_stopped("Open has returned")?;
+
     let by_offline = stop_and_compare(&mut harness, id, "Offline", Harness::offline)?;
     let by_terminate = stop_and_compare(&mut harness, id, "Terminate", Harness::terminate)?;
     for (own, other) in [(&by_offline, &by_terminate), (&by_terminate, &by_offline)] {
-        let left = |what: &str, verb: &str, stack: &Stack| {
+        let report_leftover = |what: &str, verb: &str, stack: &Stack| {
             let text = format!(
                 "{what} is still there after {}, although {} {verb} it",
                 own.entry_point, other.entry_point
@@ -81,20 +82,32 @@ fn nothing_left_running(fixture: &mut CaseFixture) -> CaseResult {
                 finding.with(own.entry_point, stack_of(&own.after.entry_points, own.entry_point)),
             );
         };
+
         let is_files_only = in_service(&own.online).is_empty();
-        for (path, stack) in own.after.files.iter().filter(|_| is_files_only) {
-            if removed_files(&other.online, &other.after).iter().any(|(removed, _)| removed == path)
-            {
-                left(&format!("the file {path}, which is created here,"), "removes", stack);
+        if is_files_only {
+            let removed_by_other = removed_files(&other.online, &other.after);
+            for (path, stack) in &own.after.files {
+                if removed_by_other.iter().any(|(removed, _)| removed == path) {
+                    report_leftover(
+                        &format!("the file {path}, which is created here,"),
+                        "removes",
+                        stack,
+                    );
+                }
             }
         }
-        for stack in own.threads(true).iter().filter(|stack| {
-            other.threads(false).contains(stack) && !other.threads(true).contains(stack)
-        }) {
-            // One that both may leave to end by itself was there when the other looked, too.
-            left("the thread started here", "ends", stack);
+
+        for stack in own.threads(true) {
+            // A thread that both entry points leave to exit by itself also remains after the other
+            // one.
+            let is_stopped_by_other =
+                other.threads(false).contains(&stack) && !other.threads(true).contains(&stack);
+            if is_stopped_by_other {
+                report_leftover("the thread started here", "ends", stack);
+            }
         }
     }
+
     let footprint = Footprint::learn(&mut harness, id)?;
     harness.online(id)?;
     let processes = harness.processes()?.len();
@@ -102,6 +115,7 @@ fn nothing_left_running(fixture: &mut CaseFixture) -> CaseResult {
     harness.close(id)?;
     footprint.expect_gone(&mut harness, "Close of a resource that is online")?;
     harness.shut_down()?;
+
     let Footprint { listeners, files, .. } = footprint;
     Ok(format!(
         "watched {processes} processes, and the library's own {listeners} sockets and {} files",
@@ -140,6 +154,7 @@ fn stop_and_compare(
     harness.wait_until_idle()?;
     harness.expect_alive(id, "as soon as its threads had run")?;
     let online = harness.activity()?;
+
     stop(harness, id)?;
     harness.expect_stopped(&format!("{entry_point} is over"))?;
     let is_of_online = |running: &wolfden_verifier::protocol::Running| {
@@ -154,19 +169,23 @@ fn stop_and_compare(
 fn idle(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     harness.online(id)?;
+
     let temp_dir = Sandbox::new(&[fixture.folders.node(1).temp_dir()]);
     let mut file_counts = Vec::new();
-    let mut doubts = 0;
+    let mut looks_alive_failures = 0;
     for _ in 0..POLLS {
-        doubts += usize::from(!harness.looks_alive(id)?);
+        if !harness.looks_alive(id)? {
+            looks_alive_failures += 1;
+        }
         harness.expect_alive(id, "although nothing was done to it")?;
         file_counts.push(temp_dir.list().len());
     }
+
     if file_counts.is_sorted_by(|earlier, later| earlier < later) {
         let stack = harness.result_of("IsAlive")?;
         harness.report(Rule::Leak, "every poll leaves another file in the temporary folder", stack);
     }
-    if doubts == POLLS {
+    if looks_alive_failures == POLLS {
         let stack = harness.result_of("LooksAlive")?;
         harness.report(Rule::Health, "LooksAlive always fails although IsAlive succeeds", stack);
     }
@@ -174,19 +193,21 @@ fn idle(fixture: &mut CaseFixture) -> CaseResult {
         let text = "a thread spins here although the resource is idle";
         harness.report(Rule::BusyLoop, text, stack);
     }
+
     harness.offline(id)?;
     fixture.close(harness, id)?;
     Ok(format!("{POLLS} of each poll"))
 }
 
-/// Watches until all threads sleep. One period does not tell: a thread may have yet to begin, or
-/// wait for the verifier's own lock or for a page of its code.
+/// Watches until all threads sleep. One period is not conclusive: a thread may not have started
+/// yet, or may be waiting for the verifier's own lock or for a page of its code.
 fn find_busy_thread(harness: &mut Harness) -> Result<Option<Stack>> {
     let mut before = harness.activity()?.threads;
     for period in 1..=MAX_IDLE_PERIODS {
         if before.is_empty() {
             break;
         }
+
         harness.unsolicited_statuses(IDLE_TIME)?;
         let now = harness.activity()?.threads;
         for thread in &now {
@@ -194,13 +215,14 @@ fn find_busy_thread(harness: &mut Harness) -> Result<Option<Stack>> {
                 .iter()
                 .find(|earlier| earlier.id == thread.id)
                 .and_then(|earlier| earlier.sleeps_if_runnable);
-            if earlier
-                .zip(thread.sleeps_if_runnable)
-                .is_some_and(|(earlier, now)| now <= earlier + BUSY_SLEEPS)
+            if let Some(earlier) = earlier
+                && let Some(sleeps) = thread.sleeps_if_runnable
+                && sleeps <= earlier + BUSY_SLEEPS
             {
                 return Ok(Some(thread.stack.clone()));
             }
         }
+
         if period > 1 && before.iter().chain(&now).all(|thread| thread.sleeps_if_runnable.is_none())
         {
             break;
@@ -221,16 +243,25 @@ pub(super) fn expect_no_growth(
     let mut growth = Growth::new(harness.holdings()?);
     for number in 1..=rounds {
         round(harness, number)?;
-        // In the first round, what is made once and kept grows too.
-        let patience = [Duration::ZERO, SETTLE_TIME, LAST_SETTLE_TIME]
-            [usize::from(number > 1) + usize::from(number == rounds)];
+
+        // One-time allocations also look like growth in the first round.
+        let settle_time = if number == 1 {
+            Duration::ZERO
+        } else if number < rounds {
+            SETTLE_TIME
+        } else {
+            LAST_SETTLE_TIME
+        };
         harness
-            .wait_until(patience, |harness| Ok(growth.grown(&harness.holdings()?).is_empty()))?;
+            .wait_until(settle_time, |harness| Ok(growth.grown(&harness.holdings()?).is_empty()))?;
         if !growth.end_round(harness.holdings()?) {
             return Ok(());
         }
     }
-    growth.findings(work).into_iter().for_each(|finding| harness.evidence.report(finding));
+
+    for finding in growth.findings(work) {
+        harness.evidence.report(finding);
+    }
     Ok(())
 }
 
@@ -253,20 +284,25 @@ fn leaks(fixture: &mut CaseFixture) -> CaseResult {
     expect_no_leak(harness_ref, "Online and Terminate", |harness| {
         harness.online(id).and_then(|()| harness.terminate(id))
     })?;
+
     let list = read_private_properties(harness_ref, id)?;
     expect_no_leak(harness_ref, "round of control codes", |harness| {
         send_control_codes(fixture, harness, id, &list)
     })?;
+
     harness_ref.online(id)?;
     expect_no_leak(harness_ref, "round of control codes while online", |harness| {
         send_control_codes(fixture, harness, id, &list)
     })?;
     expect_no_growth(harness_ref, "poll", POLL_ROUNDS, |harness, round| {
-        (0..2 << round).try_for_each(|_| {
-            harness.looks_alive(id).and_then(|_| harness.expect_alive(id, "after many polls"))
-        })
+        for _ in 0..(2 << round) {
+            harness.looks_alive(id)?;
+            harness.expect_alive(id, "after many polls")?;
+        }
+        Ok(())
     })?;
     harness_ref.offline(id)?;
+
     let reopen = |harness: &mut Harness| {
         harness.close(id).and_then(|()| fixture.open_with(harness, id, quiet_timing()))
     };
@@ -280,6 +316,7 @@ fn leaks(fixture: &mut CaseFixture) -> CaseResult {
             reopen(harness)
         })?;
     }
+
     fixture.close(harness, id)?;
     Ok("nothing grows".into())
 }
@@ -293,11 +330,14 @@ fn send_control_codes(
 ) -> Result<()> {
     const SIZES: [u32; 2] = [1, 16 << 10];
     for size in SIZES {
-        READ_CODES.iter().try_for_each(|code| harness.probe(id, *code, &[], size).map(drop))?;
-        TYPE_READ_CODES.iter().try_for_each(|code| {
-            harness.probe_type(fixture.library.clone(), *code, size).map(drop)
-        })?;
+        for code in READ_CODES {
+            harness.probe(id, *code, &[], size)?;
+        }
+        for code in TYPE_READ_CODES {
+            harness.probe_type(fixture.library.clone(), *code, size)?;
+        }
     }
+
     let properties = property_list::parse(list)?;
     let wrong = property_list::build(
         properties.iter().map(|property| (&property.name, Value::FileTime(1))),
@@ -316,6 +356,7 @@ fn monitor_killed(fixture: &mut CaseFixture) -> CaseResult {
     if fixture.hosting.wine.is_some() {
         return Err(Skipped("under Wine, processes cannot be tracked without their monitor").into());
     }
+
     let (mut first, id) = fixture.open_quiet_resource()?;
     first.online(id)?;
     let Some(started) =
@@ -325,16 +366,19 @@ fn monitor_killed(fixture: &mut CaseFixture) -> CaseResult {
         fixture.close(first, id)?;
         return Err(Skipped("the type starts no process").into());
     };
+
     let survivors = first.kill_monitor_alone(STOP_TIMEOUT);
     if survivors.is_empty() {
         return Ok("nothing was seen to outlive the monitor".into());
     }
+
     fixture.evidence.lock().is_injecting_faults = true;
     let mut second = fixture.open_on(1, id)?;
     let status = second.call_and_wait(id, EntryPoint::Online)?;
     let survives = !second.wait_until(STOP_TIMEOUT, |_| {
         Ok(!survivors.iter().any(|pid| supervisor::is_running(*pid)))
     })?;
+
     let problem = match status {
         _ if !survives => None,
         Status::Online if count(&second.activity()?, Kind::Process) > 0 => {
@@ -349,6 +393,7 @@ fn monitor_killed(fixture: &mut CaseFixture) -> CaseResult {
         }
         other => Some(format!("the next Online ends in {}", describe_status(&other))),
     };
+
     let text = "the process started here outlives a crash of the monitor";
     fixture.evidence.report(match problem {
         Some(problem) => {
@@ -360,6 +405,7 @@ fn monitor_killed(fixture: &mut CaseFixture) -> CaseResult {
             started.stack,
         ),
     });
+
     fixture.close(second, id)?;
     Ok("the next monitor stops the processes left by a crashed monitor".into())
 }

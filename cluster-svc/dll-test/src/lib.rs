@@ -142,13 +142,12 @@ pub fn run(
     };
     let dll_name =
         file.to_str().ok_or_else(|| usage_error("the library's path is not valid Unicode"))?;
+
     let properties = author_inputs::parse_properties(options)?;
     let selected: Vec<_> =
         all_cases().filter(|(_, case)| is_selected(options, case.name)).collect();
-    if options
-        .only
-        .as_deref()
-        .is_some_and(|text| !all_cases().any(|(_, case)| case.name.contains(text)))
+    if let Some(text) = options.only.as_deref()
+        && !all_cases().any(|(_, case)| case.name.contains(text))
     {
         let names: Vec<&str> = all_cases().map(|(_, case)| case.name).collect();
         return Err(usage_error(format!(
@@ -156,6 +155,7 @@ pub fn run(
             names.join(", ")
         )));
     }
+
     let mut runner = match Runner::new(dll_name, is_built_in, properties, options) {
         Ok(runner) => runner,
         Err(error) => {
@@ -163,6 +163,7 @@ pub fn run(
             return Ok(EXIT_UNTESTABLE);
         }
     };
+
     let mut cases = Vec::new();
     for (index, (suite, case)) in selected.iter().enumerate() {
         if is_json {
@@ -171,16 +172,18 @@ pub fn run(
             out(&format!("{:<28} ", case.name))?;
         }
         cases.push(runner.run(suite, case));
-        if let (false, Some(last)) = (is_json, cases.last()) {
+        if !is_json && let Some(last) = cases.last() {
             out(&format!("{}\n", report::format_verdict(last)))?;
         }
     }
+
     for case in runner.cases_across_all() {
         if !is_json {
             out(&format!("{:<28} {}\n", case.name, report::format_verdict(&case)))?;
         }
         cases.push(case);
     }
+
     let (findings, question, is_testable) = runner.finish();
     let report = Report {
         file: dll_name.to_owned(),
@@ -189,19 +192,26 @@ pub fn run(
         findings,
         question,
     };
-    out(&if is_json {
+    let text = if is_json {
         format!("{}\n", report.to_json())
     } else {
-        let hint = author_inputs::hint_at_untyped_number(&options.properties)
-            .filter(|_| report.has_failed());
         let path_hint = author_inputs::hint_at_relative_path(&options.properties);
-        let hint = path_hint.filter(|_| report.has_failed() || !is_testable).or(hint);
+        let hint = if report.has_failed() {
+            path_hint.or_else(|| author_inputs::hint_at_untyped_number(&options.properties))
+        } else if !is_testable {
+            path_hint
+        } else {
+            None
+        };
         format!("\n{}{}{}\n", report.findings_text(), hint.unwrap_or_default(), report.summary())
-    })?;
+    };
+    out(&text)?;
+
     if let Some(path) = &options.junit {
         let xml = report.to_junit().and_then(|xml| std::fs::write(path, xml));
         xml.with_context(|| path.display().to_string())?;
     }
+
     Ok(match (is_testable, report.has_failed()) {
         (false, _) => EXIT_UNTESTABLE,
         (true, true) => EXIT_VIOLATES,

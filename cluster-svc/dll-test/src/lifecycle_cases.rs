@@ -125,6 +125,7 @@ fn online_and_offline(fixture: &mut CaseFixture) -> CaseResult {
         id,
         Timing { deadlock_timeout: test_timing().deadlock_timeout, ..quiet_timing() },
     )?;
+
     let status = harness.call_and_wait(id, EntryPoint::Online)?;
     if status != Status::Online {
         fixture.question = question_after_failure(fixture, &mut harness, id, &status)?;
@@ -133,6 +134,7 @@ fn online_and_offline(fixture: &mut CaseFixture) -> CaseResult {
     if !harness.is_alive(id)? {
         return explain_failed_check(&mut harness, id);
     }
+
     harness.offline(id)?;
     fixture.close(harness, id)?;
     Ok("came online and went offline".into())
@@ -145,6 +147,7 @@ fn explain_failed_check(harness: &mut Harness, id: u128) -> CaseResult {
     harness.terminate(id)?;
     harness.online(id)?;
     harness.pause(NOTICE_TIMEOUT)?;
+
     let (rule, call, text) = if harness.is_alive(id)? {
         (
             Rule::Status,
@@ -159,14 +162,15 @@ fn explain_failed_check(harness: &mut Harness, id: u128) -> CaseResult {
             "IsAlive fails after a successful Online, even if the application gets time to start",
         )
     };
+
     let place =
         if harness.instrumentation.is_some() { harness.result_of(call)? } else { Stack::default() };
     harness.report(rule, text, place);
     bail!("the resource does not stay online")
 }
 
-/// What to ask the user, if the first Online may have failed only for want of a property or a
-/// provider.
+/// What to ask the user, if the first Online may have failed only because a property or a provider
+/// is missing.
 fn question_after_failure(
     fixture: &CaseFixture,
     harness: &mut Harness,
@@ -180,12 +184,14 @@ fn question_after_failure(
     let missing =
         described.into_iter().filter(|property| property.is_required && !is_given(&property.name));
     let missing: Vec<String> = missing.map(|property| property.name).collect();
+    let lacks_provider =
+        matches!(status, Status::Failed(cause) if cause.code() == Some(ERROR_DEPENDENCY_NOT_FOUND));
+
     Ok(if !missing.is_empty() {
         let examples: Vec<String> =
             missing.iter().map(|name| format!("--property {name}=VALUE")).collect();
         Some(format!("What is {} to be? Add {}.", missing.join(", and what "), examples.join(" ")))
-    } else if matches!(status, Status::Failed(cause) if cause.code() == Some(ERROR_DEPENDENCY_NOT_FOUND))
-    {
+    } else if lacks_provider {
         Some(format!(
             "Online needs a resource that this test cannot provide. Verify the type in a lab, with \
              its real dependencies: cluster dll verifier '{}' on",
@@ -201,6 +207,7 @@ fn question_after_failure(
 fn stays_online_while_polled(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_new_resource()?;
     harness.online(id)?;
+
     if let Some(status) = harness.unsolicited_statuses(OBSERVATION_TIME)?.first() {
         bail!("the resource did not stay online: {}", describe_status(status));
     }
@@ -209,6 +216,7 @@ fn stays_online_while_polled(fixture: &mut CaseFixture) -> CaseResult {
             bail!("the resource did not stay online: IsAlive failed");
         }
     }
+
     harness.offline(id)?;
     fixture.close(harness, id)?;
     Ok(format!("alive for {} ms with polls every 20 and 40 ms", OBSERVATION_TIME.as_millis()))
@@ -254,10 +262,12 @@ fn terminate_during_transitions(fixture: &mut CaseFixture) -> CaseResult {
         std::thread::sleep(wait);
         harness.terminate(id).with_context(|| context("Online"))?;
         harness.online(id).with_context(|| context("Online"))?;
+
         harness.start_call(id, EntryPoint::Offline);
         std::thread::sleep(wait);
         harness.terminate(id).with_context(|| context("Offline"))?;
     }
+
     // The statuses of the interrupted calls do not matter, only that the resource still works.
     harness.online(id)?;
     harness.offline(id)?;
@@ -278,10 +288,12 @@ fn check_pending_call(
     let request = harness.start_call(id, entry);
     let (checkpoints, status) = harness.wait_with_checkpoints(id, request)?;
     expect_status(&call, status, expected)?;
+
     // No status may be reported after the call has completed.
     if let Some(status) = harness.unsolicited_statuses(OBSERVATION_TIME)?.first() {
         bail!("after {call} had finished, the library reported {}", describe_status(status));
     }
+
     Ok(match checkpoints.last() {
         None => format!("{call} at once"),
         Some(last) => format!(
@@ -313,6 +325,7 @@ fn terminate_during_control_codes(fixture: &mut CaseFixture) -> CaseResult {
         std::thread::sleep(Duration::from_millis(control_delay_ms));
         harness.terminate(id).with_context(context)?;
     }
+
     harness.online(id)?;
     harness.offline(id)?;
     fixture.close(harness, id)?;
@@ -330,6 +343,7 @@ fn concurrent_resources(fixture: &mut CaseFixture) -> CaseResult {
     if !fixture.can_run_several() {
         return Err(NEEDS_PLACEHOLDER.into());
     }
+
     let mut harness = fixture.start_monitor()?;
     let ids = (0..CONCURRENT_RESOURCES)
         .map(|_| fixture.create_resource())
@@ -337,6 +351,7 @@ fn concurrent_resources(fixture: &mut CaseFixture) -> CaseResult {
     for id in &ids {
         fixture.open(&mut harness, *id)?;
     }
+
     let requests: Vec<u64> =
         ids.iter().map(|id| harness.start_call(*id, EntryPoint::Online)).collect();
     for (id, request) in ids.iter().zip(requests) {
@@ -346,11 +361,13 @@ fn concurrent_resources(fixture: &mut CaseFixture) -> CaseResult {
             &Status::Online,
         )?;
     }
+
     let (first, rest) = ids.split_first().context("no resources")?;
     harness.terminate(*first)?;
     if let Some(status) = harness.unsolicited_statuses(OBSERVATION_TIME)?.first() {
         bail!("stopping one resource affected another: {}", describe_status(status));
     }
+
     for id in rest {
         harness.offline(*id)?;
     }
@@ -378,12 +395,14 @@ fn failover(fixture: &mut CaseFixture) -> CaseResult {
     let mut other_node = fixture.start_monitor_on(2)?;
     // A resource is open on every possible owner, and online on one.
     fixture.open(&mut other_node, id)?;
+
     owner.online(id)?;
     owner.offline(id)?;
     other_node.online(id).context("on the other node")?;
     if let Some(status) = other_node.unsolicited_statuses(OBSERVATION_TIME)?.first() {
         bail!("on the other node it did not stay online: {}", describe_status(status));
     }
+
     other_node.offline(id)?;
     fixture.close(owner, id)?;
     fixture.close(other_node, id)?;

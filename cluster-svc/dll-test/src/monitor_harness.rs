@@ -114,10 +114,13 @@ impl Harness {
             TcpListener::bind("127.0.0.1:0")
                 .and_then(|listener| Ok((listener.local_addr()?, listener)))
         };
-        let ((address, listener), (verifier_address, verifier_listener)) =
-            listen().and_then(|first| Ok((first, listen()?))).context("no port is free")?;
-        let (token, node) = (wolfden_os::random::token(), node_name(node_id));
-        let (shared_dir, run_dir) = (folders.shared(), folders.root().join(&node).join("run"));
+        let (address, listener) = listen().context("no port is free")?;
+        let (verifier_address, verifier_listener) = listen().context("no port is free")?;
+
+        let token = wolfden_os::random::token();
+        let node = node_name(node_id);
+        let shared_dir = folders.shared();
+        let run_dir = folders.root().join(&node).join("run");
         for folder in [&shared_dir, &run_dir] {
             std::fs::create_dir_all(folder).context("a folder cannot be made")?;
         }
@@ -125,6 +128,7 @@ impl Harness {
         if !paths.temp_dir().exists() {
             paths.reset_temp_dir().context("a folder cannot be made")?;
         }
+
         let mut environment = vec![
             (TEST_DIR_VARIABLE, folders.common().display().to_string()),
             (TOKEN_VARIABLE, token.clone()),
@@ -134,7 +138,7 @@ impl Harness {
                 ENDPOINT_VARIABLE,
                 registry.cluster.as_ref().map_or(NO_CLUSTER, |cluster| &cluster.url).to_owned(),
             ),
-            // Under the verifier it takes many seconds, and the finding has the stack.
+            // A backtrace takes many seconds under the verifier, and the finding has the stack.
             ("RUST_BACKTRACE", "0".into()),
             (wolfden_client::token::TOKEN_VARIABLE, String::new()),
             (clusres::environment::SHARED_DIR_VARIABLE, shared_dir.display().to_string()),
@@ -144,17 +148,20 @@ impl Harness {
         environment.extend(
             paths.temp_variables().map(|(name, folder)| (name, folder.display().to_string())),
         );
+
         let mut process =
             MonitorProcess::start(hosting, &address.to_string(), &folders.common(), &environment)?;
         let monitor = MonitorConnection::accept(&listener, token.clone())
             .with_context(|| process.end().0.trim().to_owned())?;
         process.id = monitor.process_id;
         let instrumentation = Instrumentation::accept(&verifier_listener, &token, evidence.clone());
+
         let mut registry = registry.clone();
         registry.node.clone_from(&node);
         monitor.welcome(node_id, shared_dir, run_dir.clone());
         let inbox = monitor
             .serve(CaseService { registry: registry.clone(), evidence: evidence.clone() })?;
+
         Ok(Harness {
             process,
             instrumentation,
@@ -183,6 +190,7 @@ impl Harness {
         {
             self.evidence.warn(format!("the test's disks cannot be mounted: {error}"));
         }
+
         self.last_request += 1;
         self.monitor.send(&ToMonitor::Call {
             resource: self.registry.guid(id),
@@ -224,7 +232,8 @@ impl Harness {
         id: u128,
         request: u64,
     ) -> Result<(Vec<u32>, Status)> {
-        let (mut checkpoints, began) = (Vec::new(), Instant::now());
+        let mut checkpoints = Vec::new();
+        let began = Instant::now();
         loop {
             let is_match =
                 |(resource, number, _): &(u128, u64, Status)| *resource == id && *number == request;
@@ -242,6 +251,7 @@ impl Harness {
                     status => return Ok((checkpoints, status)),
                 }
             }
+
             if began.elapsed() > PENDING_LIMIT {
                 return Err(self.hang_error(format!(
                     "a call is still pending after {} s",
@@ -279,25 +289,28 @@ impl Harness {
             .any(|(resource, _, status)| *resource == id && matches!(status, Status::Failed(_)))
     }
 
-    /// Handles messages until `condition` holds, which it returns, or the time is up.
+    /// Handles messages until `condition` holds or the time is up. Returns whether it holds.
     pub(super) fn wait_until(
         &mut self,
         timeout: Duration,
         mut condition: impl FnMut(&mut Harness) -> Result<bool>,
     ) -> Result<bool> {
-        let (deadline, mut pause) = (Instant::now() + timeout, FIRST_PAUSE);
+        let deadline = Instant::now() + timeout;
+        let mut pause = FIRST_PAUSE;
         loop {
             // Once more after the time is up, however late this thread has run.
             let is_last = Instant::now() >= deadline;
             while let Ok(message) = self.inbox.try_recv() {
                 self.handle_message(message)?;
             }
+
             if condition(self)? {
                 return Ok(true);
             }
             if is_last {
                 return Ok(false);
             }
+
             self.receive_within(pause)?;
             pause = POLL_INTERVAL.min(pause * 2);
         }
@@ -432,7 +445,8 @@ impl Harness {
         output_bytes: u32,
     ) -> Result<ProbeResult> {
         self.last_request += 1;
-        let (request, input) = (RequestId(self.last_request), input.to_vec());
+        let request = RequestId(self.last_request);
+        let input = input.to_vec();
         self.monitor.send(&ToMonitor::ProbeType {
             request,
             resource_type,
@@ -481,6 +495,7 @@ impl Harness {
                     .into(),
             ));
         }
+
         while let Ok(message) = self.inbox.recv_timeout(POLL_INTERVAL) {
             self.handle_message(message)?;
         }
@@ -533,8 +548,8 @@ impl Harness {
     /// Under Wine there is no supervisor; what a library has started would live until the end of
     /// the session.
     fn end_wine_processes(&self) {
-        if let Some(instrumentation) =
-            self.instrumentation.as_ref().filter(|_| self.library.to_lowercase().ends_with(".dll"))
+        if let Some(instrumentation) = &self.instrumentation
+            && self.library.to_lowercase().ends_with(".dll")
         {
             instrumentation.ask(&Command::Signal(Signal::Kill));
         }
@@ -587,9 +602,11 @@ impl Harness {
     }
 
     fn handle_message(&mut self, message: FromMonitor) -> Result<Option<FromMonitor>> {
-        // The verifier reports these itself, with their places, and without the time that it takes.
+        // The verifier reports slow and forbidden calls itself, with their places, and excludes its
+        // own overhead.
         let is_verified = self.instrumentation.is_some();
         let place = |call: &str| Stack { entry_point: call.into(), ..Stack::default() };
+
         match message {
             FromMonitor::Status { resource, generation, status } => {
                 self.evidence.lock().has_been_online |= status == Status::Online;
@@ -657,6 +674,7 @@ impl Harness {
             .process
             .status()
             .map_or_else(|| "it does not answer".into(), |status| status.to_string());
+
         let calls = call_record::take(&self.run_dir, self.process.id);
         let calls: Vec<String> = calls.into_iter().map(|call| call.call).collect();
         let location = if calls.is_empty() {
@@ -673,20 +691,22 @@ impl Harness {
 impl Drop for Harness {
     fn drop(&mut self) {
         let is_running = self.process.status().is_none();
-        if let Some(instrumentation) = self.instrumentation.as_ref().filter(|_| is_running) {
+        if is_running && let Some(instrumentation) = &self.instrumentation {
             if let Some(Reply::Activity(activity)) = instrumentation.ask(&Command::Activity) {
                 self.evidence.lock().last_activity.get_or_insert(activity);
             }
             self.end_wine_processes();
         }
+
         let (output, bytes) = self.process.end();
         // Returns when the last finding has been read.
         if let Some(instrumentation) = &self.instrumentation {
             instrumentation.ask(&Command::Progress);
         }
-        sanitizers::findings(&output, &self.library)
-            .into_iter()
-            .for_each(|finding| self.evidence.report(finding));
+
+        for finding in sanitizers::findings(&output, &self.library) {
+            self.evidence.report(finding);
+        }
         if bytes > FLOOD_BYTES {
             self.report(
                 Rule::Log,
@@ -695,14 +715,10 @@ impl Drop for Harness {
             );
         }
         if self.process.status().is_some_and(|status| !status.success()) {
-            output
-                .lines()
-                .rev()
-                .take(2)
-                .collect::<Vec<_>>()
-                .into_iter()
-                .rev()
-                .for_each(|line| self.evidence.log(line.into()));
+            let last_lines: Vec<_> = output.lines().rev().take(2).collect();
+            for line in last_lines.into_iter().rev() {
+                self.evidence.log(line.into());
+            }
         }
     }
 }

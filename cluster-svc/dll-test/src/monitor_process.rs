@@ -41,7 +41,7 @@ pub(super) struct MonitorProcess {
     /// The end of what it has printed, and how many bytes that was in all.
     output: Arc<Mutex<(Vec<u8>, usize)>>,
     output_end: Receiver<()>,
-    /// Of the monitor, once it has said so.
+    /// The monitor's process id, once the monitor has reported it.
     pub(super) id: u32,
 }
 
@@ -80,6 +80,7 @@ impl MonitorProcess {
             .stderr(Stdio::piped());
         command.current_dir(working_dir).env("PWD", working_dir).env_remove("OLDPWD");
         let mut child = command.spawn().context("a monitor cannot be started")?;
+
         let supervised_status = child.stdout.take().map(|stdout| {
             let (sender, receiver) = channel();
             let statuses = BufReader::new(stdout)
@@ -91,10 +92,14 @@ impl MonitorProcess {
             });
             receiver
         });
-        let (output, (end, output_end)) = (Arc::<Mutex<(Vec<u8>, usize)>>::default(), channel());
-        let (mut stderr, kept) = (child.stderr.take().expect("it is piped"), Arc::clone(&output));
+
+        let output = Arc::<Mutex<(Vec<u8>, usize)>>::default();
+        let (end, output_end) = channel();
+        let mut stderr = child.stderr.take().expect("it is piped");
+        let kept = Arc::clone(&output);
         std::thread::spawn(move || {
-            let (_end, mut buffer) = (end, vec![0; KEPT_OUTPUT_BYTES]);
+            let _end = end;
+            let mut buffer = vec![0; KEPT_OUTPUT_BYTES];
             while let Ok(count @ 1..) = stderr.read(&mut buffer) {
                 let (bytes, total) = &mut *kept.lock().unwrap_or_else(PoisonError::into_inner);
                 bytes.extend(&buffer[..count]);
@@ -104,6 +109,7 @@ impl MonitorProcess {
                 }
             }
         });
+
         Ok(MonitorProcess { child, supervised_status, status: None, output, output_end, id: 0 })
     }
 
@@ -116,8 +122,7 @@ impl MonitorProcess {
         self.status
     }
 
-    /// The line with which a monitor under Wine has described the exception that ended it, if it
-    /// has.
+    /// The line in which a monitor under Wine described its fatal exception, if any.
     pub(super) fn exception_report(&self) -> Option<String> {
         let _ = self.output_end.recv_timeout(OUTPUT_TIMEOUT);
         let output = self.output.lock().unwrap_or_else(PoisonError::into_inner);
@@ -161,7 +166,9 @@ impl MonitorProcess {
 
     /// Sends a signal to the monitor alone, unless it has ended.
     pub(super) fn signal_monitor(&mut self, signal: Signal) {
-        if let (None, Some(pid)) = (self.status(), Pid::from_raw(self.id.cast_signed())) {
+        if self.status().is_none()
+            && let Some(pid) = Pid::from_raw(self.id.cast_signed())
+        {
             // It may have exited by now.
             let _ = kill_process(pid, signal);
         }
@@ -178,20 +185,18 @@ impl MonitorProcess {
         all.into_iter().filter(|pid| *pid != self.id).collect()
     }
 
-    /// Ends the monitor and all that it has started. Returns the end of its output, and the size of
-    /// the whole.
+    /// Kills the monitor and everything that it has started. Returns the end of its output, and the
+    /// output's total size.
     pub(super) fn end(&mut self) -> (String, usize) {
-        // Errors mean that it has ended.
+        // Errors mean that the process has already exited.
         if self.child.stdin.take().is_none() {
             let _ = self.child.kill();
         }
         let _ = self.child.wait();
-        let is_followed = wolfden_os::extras::are_enabled() && self.supervised_status.is_some();
-        let _ = self.output_end.recv_timeout(if is_followed {
-            SUPERVISED_OUTPUT_TIMEOUT
-        } else {
-            OUTPUT_TIMEOUT
-        });
+
+        let is_supervised = wolfden_os::extras::are_enabled() && self.supervised_status.is_some();
+        let timeout = if is_supervised { SUPERVISED_OUTPUT_TIMEOUT } else { OUTPUT_TIMEOUT };
+        let _ = self.output_end.recv_timeout(timeout);
         let (bytes, total) =
             std::mem::take(&mut *self.output.lock().unwrap_or_else(PoisonError::into_inner));
         (String::from_utf8_lossy(&bytes).into_owned(), total)

@@ -33,7 +33,7 @@ const MAX_PROPERTIES: usize = 12;
 const TRIAL_TIME: Duration = Duration::from_secs(2);
 /// The number of the resource whose values, where they differ by resource, serve as other values.
 const OTHER_RESOURCE: u128 = 7;
-/// Lengths beyond MAX_PATH, beyond PATH_MAX, and beyond that of a path of Windows.
+/// Lengths beyond MAX_PATH, beyond PATH_MAX, and beyond the longest Windows path.
 const LONG_TEXTS: [usize; 3] = [300, 5_000, 40_000];
 /// Smaller numbers turn up in any text.
 const SMALLEST_DISTINCT_NUMBER: u32 = 100;
@@ -146,6 +146,7 @@ fn other_values(fixture: &CaseFixture, property: &Description) -> Vec<Value> {
         Format::Sz => value.as_sz().map(Value::Sz),
         _ => None,
     }));
+
     values.extend(extended(fixture, property, "-changed"));
     match &property.value {
         Some(Value::Dword(old)) => values.extend(
@@ -158,6 +159,7 @@ fn other_values(fixture: &CaseFixture, property: &Description) -> Vec<Value> {
         }
         _ => {}
     }
+
     values.retain(|value| Some(value) != property.value.as_ref());
     values
 }
@@ -171,20 +173,17 @@ fn restore(
     stored: &[(String, u32, Vec<u8>)],
 ) -> Result<()> {
     harness.close(id)?;
-    let batch = fixture
-        .registry
-        .parameters(id)
-        .into_iter()
-        .fold(Batch::at(fixture.registry.parameters_key(id)), |batch, (name, ..)| {
-            batch.delete_value(name)
-        });
-    let value =
-        |kind: u32, data: &[u8]| registry::Value { kind: ValueType(kind), data: data.to_vec() };
-    fixture.registry.apply(
-        stored
-            .iter()
-            .fold(batch, |batch, (name, kind, data)| batch.set_value(name, value(*kind, data))),
-    )?;
+
+    let mut batch = Batch::at(fixture.registry.parameters_key(id));
+    for (name, ..) in fixture.registry.parameters(id) {
+        batch = batch.delete_value(name);
+    }
+    for (name, kind, data) in stored {
+        let value = registry::Value { kind: ValueType(*kind), data: data.clone() };
+        batch = batch.set_value(name, value);
+    }
+    fixture.registry.apply(batch)?;
+
     fixture.open_with(harness, id, quiet_timing())
 }
 
@@ -201,6 +200,7 @@ fn validate_and_set(
         anyhow::Ok((read_all(harness, id)?, fixture.registry.parameters(id)))
     };
     let shown: String = format!("{name} = {value:?}").chars().take(80).collect();
+
     let before = snapshot(harness)?;
     let validated = send(harness, id, VALIDATE, name, value)?;
     if snapshot(harness)? != before {
@@ -208,6 +208,7 @@ fn validate_and_set(
             "ResourceControl VALIDATE_PRIVATE_PROPERTIES with {shown} has changed the properties"
         );
     }
+
     let set = send(harness, id, SET, name, value)?;
     if is_accepted(validated) != is_accepted(set) {
         bail!(
@@ -217,6 +218,7 @@ fn validate_and_set(
             code_name(set)
         );
     }
+
     let after = snapshot(harness)?;
     if !is_accepted(set) && after != before {
         bail!(
@@ -236,6 +238,7 @@ fn changed(fixture: &mut CaseFixture) -> CaseResult {
     let mut second = fixture.open_on(2, id)?;
     // Refusals are logged.
     fixture.evidence.lock().is_injecting_faults = true;
+
     let mut count = 0;
     for property in writable(&mut first, id)? {
         let name = &property.name;
@@ -244,10 +247,11 @@ fn changed(fixture: &mut CaseFixture) -> CaseResult {
             if !validate_and_set(fixture, &mut first, id, name, &value)? {
                 continue;
             }
+
             let now = read(&mut first, id, name)?;
             // A secret is not shown.
-            if now == property.value && now.as_ref().and_then(text_of) != Some("") && now.is_some()
-            {
+            let is_shown = now.is_some() && now.as_ref().and_then(text_of) != Some("");
+            if is_shown && now == property.value {
                 bail!(
                     "ResourceControl GET_PRIVATE_PROPERTIES still returns the old {name} after \
                      SET_PRIVATE_PROPERTIES has succeeded"
@@ -259,10 +263,12 @@ fn changed(fixture: &mut CaseFixture) -> CaseResult {
                      another node returns the old value"
                 );
             }
+
             count += 1;
             break;
         }
     }
+
     let last = read_all(&mut first, id)?;
     first.kill();
     let mut restarted = fixture.open_on(1, id)?;
@@ -272,6 +278,7 @@ fn changed(fixture: &mut CaseFixture) -> CaseResult {
              return the values that were set"
         );
     }
+
     fixture.close(restarted, id)?;
     fixture.close(second, id)?;
     Ok(format!("{count} {} changed", if count == 1 { "property" } else { "properties" }))
@@ -290,14 +297,18 @@ fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
         fixture.close(harness, id)?;
         return Err(Skipped("the type leaves its properties to the monitor").into());
     }
-    let (properties, mut count) = (writable(&mut harness, id)?, 0);
+
+    let properties = writable(&mut harness, id)?;
+    let mut count = 0;
     for property in &properties {
         let mut values = vec![if property.format == Format::Dword {
             Value::Sz("text".into())
         } else {
             Value::Dword(7)
         }];
-        if let Some(range) = property.range.as_ref().filter(|_| property.format == Format::Dword) {
+        if property.format == Format::Dword
+            && let Some(range) = &property.range
+        {
             let outside = [range.start().checked_sub(1), range.end().checked_add(1)];
             values.extend(
                 outside
@@ -306,9 +317,14 @@ fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
                     .map(Value::Dword),
             );
         }
+
         let is_strict = matches!(property.format, Format::Dword | Format::Sz)
             && (property.default.is_some() || property.is_required || property.value.is_some());
-        for value in values.into_iter().filter(|_| is_strict) {
+        if !is_strict {
+            continue;
+        }
+
+        for value in values {
             let is_known = !is_accepted(send(&mut harness, id, VALIDATE, &property.name, &value)?)
                 || property.default.is_some()
                 || property.range.is_some();
@@ -319,6 +335,7 @@ fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
                     property.name
                 );
             }
+
             let good =
                 properties.iter().filter(|other| other.name != property.name).find_map(|other| {
                     Some((&other.name, other_values(fixture, other).into_iter().next()?))
@@ -339,6 +356,7 @@ fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
             count += 1;
         }
     }
+
     let read_only = harness.control(id, CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES, &[])?.1;
     for property in describe(&mut harness, id)?.iter().filter(|property| property.is_read_only) {
         let Some(value) = other_values(fixture, property).into_iter().next() else { continue };
@@ -352,6 +370,7 @@ fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
             );
         }
     }
+
     fixture.close(harness, id)?;
     Ok(format!("{count} wrong values"))
 }
@@ -389,6 +408,7 @@ fn no_properties(fixture: &mut CaseFixture) -> CaseResult {
             }
         }
     }
+
     fixture.close(harness, id)?;
     Ok(summary.into())
 }
@@ -398,7 +418,10 @@ fn try_online(harness: &mut Harness, id: u128) -> Result<Option<bool>> {
     let request = harness.start_call(id, EntryPoint::Online);
     let has_ended =
         harness.wait_until_or_idle(TRIAL_TIME, |harness| Ok(harness.has_outcome(id, request)))?;
-    has_ended.then(|| Ok(harness.wait_for_status(id, request)? == Status::Online)).transpose()
+    if !has_ended {
+        return Ok(None);
+    }
+    Ok(Some(harness.wait_for_status(id, request)? == Status::Online))
 }
 
 /// Whether a value shows in the paths, ports, command lines and files of a recording.
@@ -427,9 +450,10 @@ fn is_used(harness: &mut Harness, id: u128, value: &Value) -> Result<(Option<boo
 fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let footprint = Footprint::learn(&mut harness, id)?;
-    let (stored, is_checked) =
-        (fixture.registry.parameters(id), checks_properties(&mut harness, id)?);
+    let stored = fixture.registry.parameters(id);
+    let is_checked = checks_properties(&mut harness, id)?;
     harness.close(id)?;
+
     let reads = |points: &[wolfden_verifier::protocol::Point]| {
         let is_read = |function: &str| {
             ["ClusterRegQuery", "ClusterRegEnum", "ResUtilGet", "ClusterResourceControl"]
@@ -438,11 +462,13 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
         };
         points.iter().find(|point| is_read(&point.function)).cloned()
     };
+
     let in_open =
         reads(&harness.record(|harness| fixture.open_with(harness, id, quiet_timing()))?.points);
     let properties = writable(&mut harness, id)?;
-    if let Some(point) =
-        in_open.filter(|_| reads(&footprint.points).is_none() && !properties.is_empty())
+    if let Some(point) = in_open
+        && reads(&footprint.points).is_none()
+        && !properties.is_empty()
     {
         harness.report(
             Rule::Property,
@@ -451,6 +477,7 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
             point.stack,
         );
     }
+
     let mut other_node = fixture.open_on(2, id)?;
     let mut seen = 0;
     for property in &properties {
@@ -461,6 +488,7 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
         }) else {
             continue;
         };
+
         harness.online(id)?;
         harness.offline(id)?;
         send(&mut other_node, id, SET, &property.name, &value)?;
@@ -480,7 +508,10 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
             fixture.close(fresh, id)?;
         }
         restore(fixture, &mut harness, id, &stored)?;
-        seen += usize::from(is_shown);
+
+        if is_shown {
+            seen += 1;
+        }
         change_while_online(
             &mut harness,
             id,
@@ -489,7 +520,11 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
             is_checked && is_shown,
         )?;
         restore(fixture, &mut harness, id, &stored)?;
-        if let (Value::Dword(port @ ..=0xFFFF), true) = (&value, is_shown && is_checked) {
+
+        if is_shown
+            && is_checked
+            && let Value::Dword(port @ ..=0xFFFF) = &value
+        {
             let beyond = Value::Dword(port + 0x1_0000);
             if is_accepted(send(&mut harness, id, SET, &property.name, &beyond)?)
                 && is_used(&mut harness, id, &value)? == (Some(true), true)
@@ -505,6 +540,7 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
             restore(fixture, &mut harness, id, &stored)?;
         }
     }
+
     fixture.close(other_node, id)?;
     fixture.close(harness, id)?;
     Ok(format!("{seen} of {} properties were seen in use", properties.len()))
@@ -522,6 +558,7 @@ fn change_while_online(
     harness.instruct(Command::Record)?;
     let code = send(harness, id, SET, name, value)?;
     let place = harness.result_of("ResourceControl")?;
+
     if code == ERROR_SUCCESS
         && must_show
         && !harness.wait_until(STOP_TIMEOUT, |harness| Ok(shows(&harness.recording()?, value)))?
@@ -538,6 +575,7 @@ fn change_while_online(
         let finding = Finding::error(Rule::Property, text, harness.result_of("IsAlive")?);
         harness.evidence.report(finding.with("changed", place));
     }
+
     harness.call_and_wait(id, EntryPoint::Offline)?;
     footprint.expect_gone(harness, &format!("Offline that follows a change of {name}"))?;
     harness.terminate(id)
@@ -545,10 +583,12 @@ fn change_while_online(
 
 fn unusual_values(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
-    let (stored, mut count) = (fixture.registry.parameters(id), 0);
+    let stored = fixture.registry.parameters(id);
+    let mut count = 0;
     harness.arm(Fault::Outside)?;
+
     for property in writable(&mut harness, id)? {
-        // Some characters of the second straddle every cut of up to a hundred bytes.
+        // The non-ASCII endings expose code that cuts text in the middle of a character.
         let endings = ["-%1-%2!s!-%s-%n".to_owned(), "-é日本".repeat(12), "😀".repeat(50)]
             .into_iter()
             .chain(LONG_TEXTS.map(|length| "x".repeat(length)));
@@ -564,16 +604,19 @@ fn unusual_values(fixture: &mut CaseFixture) -> CaseResult {
             Format::Dword => values.extend([0, u32::MAX].map(Value::Dword)),
             _ => {}
         }
+
         for value in values {
             count += 1;
             if !validate_and_set(fixture, &mut harness, id, &property.name, &value)? {
                 continue;
             }
+
             let now = read(&mut harness, id, &property.name)?;
-            if let Some((now, set)) =
-                now.as_ref().and_then(text_of).zip(text_of(&value)).filter(|(now, set)| {
-                    !now.is_empty() && now.len() < set.len() && set.starts_with(now)
-                })
+            if let Some(now) = now.as_ref().and_then(text_of)
+                && let Some(set) = text_of(&value)
+                && !now.is_empty()
+                && now.len() < set.len()
+                && set.starts_with(now)
             {
                 bail!(
                     "ResourceControl accepts a {} of {} characters, and keeps {}",
@@ -582,7 +625,8 @@ fn unusual_values(fixture: &mut CaseFixture) -> CaseResult {
                     now.chars().count()
                 );
             }
-            // Nobody wants four billion of anything started.
+
+            // The value may be a count, and Online must not start four billion of anything.
             if value != Value::Dword(u32::MAX) {
                 if try_online(&mut harness, id)? == Some(true) {
                     harness.looks_alive(id)?;
@@ -594,6 +638,7 @@ fn unusual_values(fixture: &mut CaseFixture) -> CaseResult {
         }
         restore(fixture, &mut harness, id, &stored)?;
     }
+
     fixture.close(harness, id)?;
     Ok(format!("{count} values"))
 }

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Result, anyhow, bail};
 use resapi_sys_mock::abi::CLUS_CHAR_QUORUM;
 use wolfden_api::Millis;
 use wolfden_api::call::{EntryPoint, Status, Timing};
@@ -39,13 +39,10 @@ fn open_for_arbitration(fixture: &CaseFixture, node: u32, id: u128) -> Result<Ha
 
 pub(super) fn is_quorum_capable(harness: &mut Harness, id: u128) -> Result<bool> {
     let (code, output) = harness.control(id, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, &[])?;
-    let bits = output
-        .first_chunk()
-        .map(|bytes| u32::from_le_bytes(*bytes))
-        .filter(|_| code == ERROR_SUCCESS);
-    let bits = bits.with_context(|| {
-        format!("ResourceControl GET_CHARACTERISTICS answered {}", code_name(code))
-    })?;
+    let bits = match output.first_chunk() {
+        Some(bytes) if code == ERROR_SUCCESS => u32::from_le_bytes(*bytes),
+        _ => bail!("ResourceControl GET_CHARACTERISTICS answered {}", code_name(code)),
+    };
     Ok(bits & CLUS_CHAR_QUORUM != 0)
 }
 
@@ -76,6 +73,7 @@ fn exclusive_ownership(fixture: &mut CaseFixture) -> CaseResult {
         fixture.close(owner, id)?;
         return Err(Skipped("the type is not quorum-capable").into());
     }
+
     if owner.instrumentation.is_some() {
         expect_no_leak(&mut owner, "Arbitrate and Release", |harness| {
             expect_success(
@@ -87,6 +85,7 @@ fn exclusive_ownership(fixture: &mut CaseFixture) -> CaseResult {
             expect_success(harness, id, EntryPoint::Release, "Release")
         })?;
     }
+
     let mut challenger = open_for_arbitration(fixture, 2, id)?;
     expect_success(
         &mut owner,
@@ -97,6 +96,7 @@ fn exclusive_ownership(fixture: &mut CaseFixture) -> CaseResult {
     if call_device_entry(&mut challenger, id, EntryPoint::Arbitrate)? == ERROR_SUCCESS {
         bail!("Arbitrate succeeded on a second node while the first one defends the device");
     }
+
     expect_status(
         "Online after Arbitrate",
         owner.call_and_wait(id, EntryPoint::Online)?,
@@ -105,6 +105,7 @@ fn exclusive_ownership(fixture: &mut CaseFixture) -> CaseResult {
     if let Some(status) = owner.unsolicited_statuses(OBSERVATION_TIME)?.first() {
         bail!("the owner of the device did not stay online: {}", describe_status(status));
     }
+
     // PARBITRATE_ROUTINE: after a success "only the current node can successfully arbitrate".
     expect_success(
         &mut owner,
@@ -115,6 +116,7 @@ fn exclusive_ownership(fixture: &mut CaseFixture) -> CaseResult {
     if owner.quorum_losses > 0 {
         bail!("QuorumResourceLost was called although no other node has taken the device");
     }
+
     expect_status("Offline", owner.call_and_wait(id, EntryPoint::Offline)?, &Status::Offline)?;
     expect_success(&mut owner, id, EntryPoint::Release, "Release")?;
     expect_success(
@@ -124,6 +126,7 @@ fn exclusive_ownership(fixture: &mut CaseFixture) -> CaseResult {
         "Arbitrate after the other node has released the device",
     )?;
     expect_success(&mut challenger, id, EntryPoint::Release, "Release on the other node")?;
+
     fixture.close(owner, id)?;
     fixture.close(challenger, id)?;
     Ok("works without faults; test the algorithm with `cluster arbitration test --real`".into())

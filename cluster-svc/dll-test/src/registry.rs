@@ -27,9 +27,9 @@ pub(super) struct Registry {
     pub(super) cluster: Option<Arc<TestCluster>>,
     /// With folders, each resource depends on a disk in them, a loopback address and a name.
     disks: Option<Folders>,
-    /// Of the resources.
+    /// The type of the resources under test.
     type_name: String,
-    /// Whose monitor asks.
+    /// The node whose monitor makes the calls.
     pub(super) node: String,
 }
 
@@ -88,14 +88,15 @@ impl Registry {
 
     /// Answers a monitor.
     pub(super) fn call(&self, call: RegistryCall) -> Result<RegistryResponse, Refusal> {
-        if let (RegistryCall::QueryCluster { path, resource, code, .. }, Some(disks)) =
-            (&call, &self.disks)
+        if let RegistryCall::QueryCluster { path, resource, code, .. } = &call
+            && let Some(disks) = &self.disks
         {
-            return self.query(disks, path, resource, *code).map_or_else(
-                |code| control_response(code, Vec::new()),
-                |output| control_response(0, output),
-            );
+            return match self.query(disks, path, resource, *code) {
+                Ok(output) => control_response(0, output),
+                Err(code) => control_response(code, Vec::new()),
+            };
         }
+
         let action = match &self.cluster {
             Some(cluster) => registry_calls::evaluate(&copy_of_key(cluster, &call), call),
             None => registry_calls::evaluate(
@@ -134,6 +135,7 @@ impl Registry {
             .and_then(|id| id.parse::<Guid>().ok())
             .and_then(|id| u8::try_from(self.number(id)).ok());
         let id = id.ok_or(win32::ERROR_RESOURCE_NOT_FOUND)?;
+
         let name = provider_disk(id.into());
         disks.disk(&name).map_err(|_| win32::ERROR_PATH_NOT_FOUND)?;
         let disk = NodePaths::new(&disks.shared(), &self.node).mount_dir().join(name);
@@ -144,17 +146,19 @@ impl Registry {
             ("test address".into(), address),
             ("test name".into(), MockProvider::NetworkName),
         ];
+
         let cluster = MockCluster {
             name: resource_name(id.into()),
             type_name: self.type_name.clone(),
             providers,
         };
         let output = cluster.answer(resource, code)?;
-        let summary =
-            (code == DESCRIBE_RESOURCE).then(|| ResourceSummary::decode(&output)).flatten();
-        Ok(summary.map_or(output, |summary| {
-            ResourceSummary { node: self.node.clone(), ..summary }.encode()
-        }))
+        if code == DESCRIBE_RESOURCE
+            && let Some(summary) = ResourceSummary::decode(&output)
+        {
+            return Ok(ResourceSummary { node: self.node.clone(), ..summary }.encode());
+        }
+        Ok(output)
     }
 }
 
@@ -169,6 +173,7 @@ fn copy_of_key(cluster: &TestCluster, call: &RegistryCall) -> Hive {
     else {
         return hive;
     };
+
     if let Ok(Response::Key(key)) =
         cluster.session.request(&Request::ReadKey { path: path.clone() })
     {
@@ -180,7 +185,7 @@ fn copy_of_key(cluster: &TestCluster, call: &RegistryCall) -> Hive {
             .subkeys
             .iter()
             .fold(batch, |batch, (name, _)| batch.create_key(format!("{path}\\{name}")));
-        // What one hive holds, another takes.
+        // This cannot fail, because the data comes from another hive.
         let _ = hive.apply(&batch, FileTime(1));
     }
     hive

@@ -83,6 +83,7 @@ impl Report {
                 self.resource_type, self.file
             );
         }
+
         let [passed, failed, skipped] = self.counts();
         let verdict = match (failed, self.findings.len()) {
             (0, 0) => "no problems found".to_owned(),
@@ -110,9 +111,16 @@ impl Report {
                 json!({ "Name": case.name, "About": case.rule, "Verdict": verdict, "Text": text })
             })
             .collect();
+
         let document = json!({
-            "File": self.file, "ResourceType": self.resource_type, "Passed": passed, "Failed": failed, "NotRun": skipped,
-            "Cases": cases, "Findings": self.findings.iter().map(LocatedFinding::to_json).collect::<Vec<_>>(), "Question": self.question,
+            "File": self.file,
+            "ResourceType": self.resource_type,
+            "Passed": passed,
+            "Failed": failed,
+            "NotRun": skipped,
+            "Cases": cases,
+            "Findings": self.findings.iter().map(LocatedFinding::to_json).collect::<Vec<_>>(),
+            "Question": self.question,
         });
         serde_json::to_string_pretty(&document).unwrap_or_default()
     }
@@ -126,6 +134,7 @@ impl Report {
             ("skipped", skipped.to_string()),
         ];
         let counts = || counts.iter().map(|(name, count)| (*name, count.as_str()));
+
         let mut writer = Writer::new_with_indent(Vec::new(), b' ', 2);
         writer.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
         let suites =
@@ -147,6 +156,7 @@ impl Report {
             self.findings.iter().filter(|finding| finding.case == case.name).collect();
         let details: String =
             own.iter().map(|finding| format!("\n\n{}", finding.to_text())).collect();
+
         let source = own
             .iter()
             .find_map(|finding| finding.source())
@@ -156,6 +166,7 @@ impl Report {
         let attributes = [("name", case.name.as_str()), ("classname", "dll"), ("file", file)]
             .into_iter()
             .chain(line);
+
         writer.create_element("testcase").with_attributes(attributes).write_inner_content(
             |writer| {
                 match &case.verdict {

@@ -28,9 +28,9 @@ use super::{Case, CaseResult, Skipped, Suite, lifecycle_cases, sanitizers};
 use crate::LibraryTest;
 use crate::error_text;
 
-/// What depends on time counts only if it is found in so many runs of a case in a row.
+/// A timing-dependent finding counts only if it appears in this many consecutive runs of a case.
 const TRIES: usize = 3;
-/// After so many cases that have waited for a time limit, the rest is not run.
+/// After this many cases have hit a time limit, the remaining cases are not run.
 const MAX_HANGS: u32 = 3;
 const SLOW_CASE: &str = "300 ms";
 const FORBIDDEN_CASE: &str = "forbidden calls";
@@ -89,11 +89,14 @@ impl<'a> Runner<'a> {
         properties: Vec<Property>,
         options: &'a LibraryTest,
     ) -> Result<Runner<'a>> {
-        let wine = (!is_built_in && is_windows_dll(dll_name))
-            .then(|| StandaloneSession::start(dll_name).map(Arc::new))
-            .transpose()?;
+        let wine = if !is_built_in && is_windows_dll(dll_name) {
+            Some(Arc::new(StandaloneSession::start(dll_name)?))
+        } else {
+            None
+        };
         let folder =
             ScratchDir::for_programs("wolfden-dll-test-").context("no folder for the test")?;
+
         Ok(Runner {
             options,
             folder,
@@ -123,7 +126,7 @@ impl<'a> Runner<'a> {
         let obstacles = [
             (!self.can_open, "Open or Close does not work"),
             (
-                self.question.is_some() || suite.needs_online && !self.can_go_online,
+                self.question.is_some() || (suite.needs_online && !self.can_go_online),
                 "Online, IsAlive or Offline does not work",
             ),
             (
@@ -132,6 +135,7 @@ impl<'a> Runner<'a> {
             ),
             (self.hangs >= MAX_HANGS, "the library hangs; fix that first"),
         ];
+
         let verdict = match obstacles.into_iter().find(|(applies, _)| *applies) {
             Some((_, reason)) => Verdict::NotRun(reason.into()),
             None => self.judge(suite, case),
@@ -145,41 +149,54 @@ impl<'a> Runner<'a> {
             Err(reason) if reason.is::<Skipped>() => (Ok(reason.to_string()), Verdict::NotRun),
             result => (result, Verdict::Passed),
         };
-        self.hangs += u32::from(evidence.has_hung);
-        self.can_open &= case.name != lifecycle_cases::FIRST || result.is_ok();
-        self.can_go_online &= case.name != lifecycle_cases::BASIC || result.is_ok();
+
+        if evidence.has_hung {
+            self.hangs += 1;
+        }
+        if case.name == lifecycle_cases::FIRST && result.is_err() {
+            self.can_open = false;
+        }
+        if case.name == lifecycle_cases::BASIC && result.is_err() {
+            self.can_go_online = false;
+        }
+
         let is_own = |finding: &Finding| {
             finding.severity == Severity::Error && case_across_all(finding.rule).is_none()
         };
         let is_explained = evidence.findings.iter().any(|(finding, _)| is_own(finding));
         self.has_proof |= is_explained;
-        let said: String =
+
+        let log_tail: String =
             evidence.log_tail.iter().map(|line| format!("\nthe library said: {line}")).collect();
-        if let Some(question) = question.filter(|_| !is_explained) {
+        if !is_explained && let Some(question) = question {
             self.question = Some(question);
             return Verdict::NotRun(format!(
-                "{}{said}",
+                "{}{log_tail}",
                 result.map_or_else(|problem| error_text(&problem), |_| String::new())
             ));
         }
+
         let warnings = std::mem::take(&mut evidence.warnings).into_iter();
         evidence.findings.extend(
             warnings
                 .map(|text| (Finding::error(Rule::MonitorWarning, text, Stack::default()), None)),
         );
+
         let mut problems: Vec<String> = result.as_ref().err().map(error_text).into_iter().collect();
-        if let Some(problem) = problems.first().filter(|_| !is_explained) {
+        if !is_explained && let Some(problem) = problems.first() {
             let finding = Finding::error(suite.rule, problem.clone(), place_of(problem, &evidence));
             evidence.findings.push((finding, evidence.injection.clone()));
             problems.clear();
         }
+
         let mut own: Vec<LocatedFinding> = Vec::new();
         for (finding, injection) in evidence.findings {
-            let (counts, name) =
-                (is_own(&finding), case_across_all(finding.rule).unwrap_or(case.name));
+            let counts = is_own(&finding);
+            let name = case_across_all(finding.rule).unwrap_or(case.name);
             let repeat =
                 self.command_line(case, injection.as_ref().map(|injection| injection.site));
             let finding = LocatedFinding::new(&mut self.symbols, finding, injection, name, repeat);
+
             if counts && !own.iter().any(|known| known.is_same(&finding)) {
                 problems.push(finding.summary());
                 own.push(finding.clone());
@@ -188,10 +205,11 @@ impl<'a> Runner<'a> {
                 self.findings.push(finding);
             }
         }
+
         match result {
             Ok(summary) if problems.is_empty() => without_problems(summary),
             Ok(_) => Verdict::Failed(problems.join("\n")),
-            Err(_) => Verdict::Failed(problems.join("\n") + &said),
+            Err(_) => Verdict::Failed(problems.join("\n") + &log_tail),
         }
     }
 
@@ -208,19 +226,20 @@ impl<'a> Runner<'a> {
             }
             outcome = self.run_once(case);
         }
-        if outcome.result.is_err()
+
+        let may_need_providers = outcome.result.is_err()
             && outcome.evidence.asks_for_providers
-            && !outcome.evidence.has_been_online
-            && !self.has_providers
-            && self.is_first_online(case)
-        {
+            && !outcome.evidence.has_been_online;
+        if may_need_providers && !self.has_providers && self.is_first_online(case) {
             self.has_providers = true;
             outcome = self.run_once(case);
         }
+
         // A machine that is busy enough lets any limit expire.
         if outcome.evidence.has_hung && self.hangs == 0 {
             outcome = self.run_once(case);
         }
+
         let key = |finding: &Finding| (finding.rule, finding.stack.entry_point.clone());
         let keys = |evidence: &Evidence| -> BTreeSet<(Rule, String)> {
             let findings = evidence.findings.iter().map(|(finding, _)| finding);
@@ -231,6 +250,7 @@ impl<'a> Runner<'a> {
                 .map(key)
                 .collect()
         };
+
         let mut suspected = &keys(&outcome.evidence) - &self.confirmed;
         for _ in 1..TRIES {
             if !suspected.is_empty() {
@@ -238,6 +258,7 @@ impl<'a> Runner<'a> {
             }
         }
         self.confirmed.append(&mut suspected);
+
         let is_unconfirmed = |finding: &Finding| {
             finding.rule.depends_on_time()
                 && finding.severity == Severity::Error
@@ -270,6 +291,7 @@ impl<'a> Runner<'a> {
             prepared = self.prepare_folders_and_commands();
         }
         let (folders, commands) = prepared?;
+
         let fixture = CaseFixture {
             registry: Registry::new(
                 self.cluster.clone(),
@@ -298,10 +320,14 @@ impl<'a> Runner<'a> {
             let trash = private_files::temp_dir_in(self.folder.path(), "old-")?;
             std::fs::rename(&root, trash.path().join("case"))?;
         }
+
         let folders = Folders::create(&root).context("no folder for the test")?;
-        if let Some(cluster) = self.cluster.as_ref().filter(|_| self.has_providers) {
+        if self.has_providers
+            && let Some(cluster) = &self.cluster
+        {
             cluster.lend_disk(1, &folders)?;
         }
+
         let LibraryTest { service, before, .. } = self.options;
         let commands = HelperCommands::launch(
             service.as_deref(),
@@ -312,7 +338,7 @@ impl<'a> Runner<'a> {
         Ok((folders, commands))
     }
 
-    /// The cases that sum up what all others have seen on the side.
+    /// The cases that summarize the findings collected across all other cases.
     pub(super) fn cases_across_all(&self) -> [CaseReport; 3] {
         let errors = |name: &str| {
             let own = self
@@ -330,6 +356,7 @@ impl<'a> Runner<'a> {
             };
             CaseReport { name: name.into(), rule: rule.into(), verdict }
         };
+
         [
             case(
                 SLOW_CASE,
@@ -370,23 +397,20 @@ impl<'a> Runner<'a> {
         let mut arguments = vec![("--type", options.resource_type.clone())];
         arguments
             .extend(options.properties.iter().map(|property| ("--property", property.clone())));
-        arguments.extend(
-            [("--before", &options.before), ("--service", &options.service)]
-                .into_iter()
-                .filter_map(|(name, line)| Some((name, line.clone()?))),
-        );
+        if let Some(line) = &options.before {
+            arguments.push(("--before", line.clone()));
+        }
+        if let Some(line) = &options.service {
+            arguments.push(("--service", line.clone()));
+        }
         arguments.push(("--only", case.name.into()));
-        arguments.extend(
-            site.iter().flat_map(|site| {
-                [("--seed", options.seed.to_string()), ("--site", site.to_string())]
-            }),
-        );
-        let quote = |word: &str| match word
-            .chars()
-            .all(|c| c.is_ascii_alphanumeric() || "/._-=:".contains(c))
-        {
-            true => word.to_owned(),
-            false => format!("'{}'", word.replace('\'', r"'\''")),
+        if let Some(site) = site {
+            arguments.extend([("--seed", options.seed.to_string()), ("--site", site.to_string())]);
+        }
+
+        let quote = |word: &str| {
+            let is_plain = word.chars().all(|c| c.is_ascii_alphanumeric() || "/._-=:".contains(c));
+            if is_plain { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
         };
         let start = format!("cluster dll test {}", quote(&options.file.to_string_lossy()));
         arguments
@@ -396,17 +420,16 @@ impl<'a> Runner<'a> {
 }
 
 fn case_across_all(rule: Rule) -> Option<&'static str> {
-    [
-        (Rule::Slow, SLOW_CASE),
-        (Rule::ForbiddenCall, FORBIDDEN_CASE),
-        (Rule::MonitorWarning, WARNINGS_CASE),
-    ]
-    .into_iter()
-    .find_map(|(known, name)| (known == rule).then_some(name))
+    match rule {
+        Rule::Slow => Some(SLOW_CASE),
+        Rule::ForbiddenCall => Some(FORBIDDEN_CASE),
+        Rule::MonitorWarning => Some(WARNINGS_CASE),
+        _ => None,
+    }
 }
 
-/// Where the result came from that a case has failed on: that of the entry point which its text
-/// names last.
+/// The place to blame for a failed case: the origin of the result of the last entry point that
+/// `problem` names.
 fn place_of(problem: &str, evidence: &Evidence) -> Stack {
     let problem = problem.split("; the state should be").next().unwrap_or_default();
     let named =

@@ -98,6 +98,7 @@ impl Sandbox {
         if !self.contains(path) {
             return Ok(());
         }
+
         // The application may write the file at the same time.
         let draft = path.with_file_name(".wolfden-draft");
         let mut file = File::create_new(&draft)?;
@@ -123,6 +124,7 @@ impl Sandbox {
                 self.remove(&path)?;
             }
         }
+
         for (path, file) in &backup.0 {
             if SavedFile::read(path).as_ref() != Some(file) {
                 self.replace(path, file, &file.content)?;

@@ -9,7 +9,8 @@ use object::{Object, ObjectSection, ObjectSymbol};
 use wolfden_verifier::protocol::{Finding, Stack};
 use wolfden_verifier::rules::Rule;
 
-/// Come before the user's own options. Leaks are the ledger's affair, and lines are looked up here.
+/// These precede the user's own options. Leak detection and symbolization are off, because the
+/// verifier does both.
 const OPTIONS: [(&str, &str); 3] = [
     (
         "ASAN_OPTIONS",
@@ -39,6 +40,7 @@ pub fn runtime(library: &Path) -> Result<Option<String>> {
     else {
         return Ok(None);
     };
+
     // GCC links its runtime. Clang and rustc leave it to the program.
     let names =
         file.section_by_name(".dynstr").and_then(|section| section.data().ok()).unwrap_or_default();
@@ -47,6 +49,7 @@ pub fn runtime(library: &Path) -> Result<Option<String>> {
     {
         return Ok(Some(linked.to_owned()));
     }
+
     let candidates = [
         format!("libclang_rt.{kind}-{}.so", std::env::consts::ARCH),
         format!("libclang_rt.{kind}.so"),
@@ -60,6 +63,7 @@ pub fn runtime(library: &Path) -> Result<Option<String>> {
             return Ok(Some(path));
         }
     }
+
     bail!(
         "it was built with a sanitizer, but clang cannot find the runtime {}; install Clang's \
          runtime libraries, or build with GCC",
@@ -82,10 +86,14 @@ pub(super) fn findings(output: &str, library: &str) -> Vec<Finding> {
         if let Some((rule, text)) = title(line) {
             reports.push((rule, text, Vec::new()));
         }
-        let Some((_, _, stacks)) = reports.last_mut().filter(|_| line.starts_with('#')) else {
-            heading = line;
-            continue;
+        let stacks = match reports.last_mut() {
+            Some((_, _, stacks)) if line.starts_with('#') => stacks,
+            _ => {
+                heading = line;
+                continue;
+            }
         };
+
         if line.starts_with("#0 ") {
             let what = heading
                 .split(" of size")
@@ -99,6 +107,7 @@ pub(super) fn findings(output: &str, library: &str) -> Vec<Finding> {
                 Stack { module: library.into(), ..Stack::default() },
             ));
         }
+
         let offset = line
             .split_once(&format!("{file_name}+0x"))
             .and_then(|(_, rest)| u64::from_str_radix(rest.split(')').next()?, 16).ok());
@@ -106,6 +115,7 @@ pub(super) fn findings(output: &str, library: &str) -> Vec<Finding> {
             stack.offsets.extend(offset);
         }
     }
+
     let finding = |(rule, text, stacks): Report| {
         let mut stacks = stacks.into_iter().filter(|(_, stack)| !stack.offsets.is_empty());
         let finding = Finding::error(rule, text, stacks.next()?.1);
@@ -124,6 +134,7 @@ fn title(line: &str) -> Option<(Rule, String)> {
             .unwrap_or_default()
             .to_owned()
     };
+
     if let Some((_, rest)) = line.split_once("ERROR: AddressSanitizer: ") {
         return Some((Rule::MemoryError, format!("AddressSanitizer finds {} here", kind(rest))));
     }

@@ -67,7 +67,8 @@ fn let_entry_point_return(harness: &mut Harness, held_at: &Point) -> Result<()> 
     if held_at.is_on_worker { harness.wait_until_idle() } else { Ok(()) }
 }
 
-/// Calls an entry point beside the held thread, and lets that go if the call cannot end without it.
+/// Calls an entry point while a thread is held. Releases the thread if the call cannot finish
+/// without it.
 fn overlap(harness: &mut Harness, id: u128, entry: EntryPoint) -> Result<Status> {
     let request = harness.start_call(id, entry);
     if !harness.wait_until_or_idle(OVERLAP_TIME, |harness| Ok(harness.has_outcome(id, request)))? {
@@ -76,10 +77,11 @@ fn overlap(harness: &mut Harness, id: u128, entry: EntryPoint) -> Result<Status>
     harness.wait_for_status(id, request)
 }
 
-/// Lets the held thread go, and waits until it has come to rest.
+/// Releases the held thread, and waits until it has exited or become idle.
 fn release(harness: &mut Harness) -> Result<()> {
     let progress = harness.progress()?;
     harness.arm(Fault::Outside)?;
+
     let has_ended = |harness: &mut Harness| {
         Ok(!harness.activity()?.threads.iter().any(|thread| thread.id == progress.thread))
     };
@@ -87,6 +89,7 @@ fn release(harness: &mut Harness) -> Result<()> {
     if progress.is_holding {
         harness.wait_until_or_idle(STEADY_TIME * 2, has_ended)?;
     }
+
     harness
         .wait_until(RESPONSE_TIMEOUT, |harness| {
             Ok(harness.activity()?.threads.iter().all(|thread| thread.is_worker))
@@ -94,7 +97,7 @@ fn release(harness: &mut Harness) -> Result<()> {
         .map(drop)
 }
 
-/// Lets the threads finish that Online has started since `before`, and that Terminate has not
+/// Waits for the threads that Online has started since `before`, and that Terminate has not
 /// stopped.
 ///
 /// Otherwise, such a thread would act during the next schedule, which would be blamed for it.
@@ -142,6 +145,7 @@ fn of_online(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let footprint = Footprint::learn(&mut harness, id)?;
     let points = fixture.choose(footprint.points.clone(), MAX_ONLINE_POINTS);
+
     let interrupt = |harness: &mut Harness, point: &Point, fault: Fault| {
         let threads = harness.activity()?.threads;
         harness.arm(fault)?;
@@ -154,6 +158,7 @@ fn of_online(fixture: &mut CaseFixture) -> CaseResult {
             )?;
         }
         let_entry_point_return(harness, point)?;
+
         overlap(harness, id, EntryPoint::Terminate)?;
         let closes = point.is_on_worker
             && matches!(fault, Fault::Hold { is_after: true, .. })
@@ -161,6 +166,7 @@ fn of_online(fixture: &mut CaseFixture) -> CaseResult {
         if closes {
             overlap(harness, id, EntryPoint::Close)?;
         }
+
         release(harness)?;
         if closes {
             fixture.open_with(harness, id, quiet_timing())?;
@@ -168,13 +174,16 @@ fn of_online(fixture: &mut CaseFixture) -> CaseResult {
             // A call that Terminate has overtaken cannot know of it; the monitor terminates again.
             harness.terminate(id)?;
         }
+
         finish_workers(harness, &threads)?;
         expect_gone(harness, &footprint, "Terminate has overlapped Online")
     };
+
     let before = harness.holdings()?;
     let tried = both_sides(fixture, &points, "Terminate", |point, fault| {
         let earlier = wolfden_verifier::growth::Growth::new(harness.holdings()?);
         interrupt(&mut harness, point, fault)?;
+
         let now = harness.holdings()?;
         let is_new = |holding: &wolfden_verifier::protocol::Holding| {
             before.iter().all(|known| known.site != holding.site || known.count < holding.count)
@@ -186,6 +195,7 @@ fn of_online(fixture: &mut CaseFixture) -> CaseResult {
         }
         Ok(())
     })?;
+
     harness.online(id).context("after Terminate had overlapped it")?;
     harness.expect_alive(id, "after Terminate had overlapped an earlier Online")?;
     harness.offline(id)?;
@@ -197,6 +207,7 @@ fn while_online(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let footprint = Footprint::learn(&mut harness, id)?;
     let list = read_private_properties(&mut harness, id)?;
+
     let mut tried = 0;
     let codes = [
         (CALL_IS_ALIVE, &[][..]),
@@ -210,6 +221,7 @@ fn while_online(fixture: &mut CaseFixture) -> CaseResult {
         harness.terminate(id)?;
         let limit = if code == CALL_IS_ALIVE { MAX_POINTS } else { MAX_POINTS / 2 };
         let points = fixture.choose(points.into_iter().filter(|point| !point.is_on_worker), limit);
+
         tried += both_sides(fixture, &points, "Terminate", |_, fault| {
             harness.online(id)?;
             harness.arm(fault)?;
@@ -217,12 +229,14 @@ fn while_online(fixture: &mut CaseFixture) -> CaseResult {
             wait_for_hold(&mut harness, RESPONSE_TIMEOUT, |harness| {
                 harness.responses.contains_key(&request)
             })?;
+
             overlap(&mut harness, id, EntryPoint::Terminate)?;
             release(&mut harness)?;
             expect_gone(&mut harness, &footprint, "Terminate has overlapped another call")
         })?;
     }
     tried += against_offline(fixture, &mut harness, id, &footprint)?;
+
     harness.online(id).context("after Terminate had overlapped other calls")?;
     harness.offline(id)?;
     fixture.close(harness, id)?;
@@ -244,17 +258,20 @@ fn against_offline(
     };
     let steady = harness.record(pause)?.points.into_iter().filter(|point| !point.is_memory);
     let steady = fixture.choose(steady, MAX_POINTS / 2);
+
     let of_offline = harness.record(|harness| harness.offline(id))?.points;
     let of_offline = fixture.choose(
         of_offline.into_iter().filter(|point| point.stack.entry_point == "Offline"),
         MAX_POINTS,
     );
+
     let mut tried = both_sides(fixture, &of_offline, "Terminate", |point, fault| {
         harness.online(id)?;
         harness.arm(fault)?;
         let request = harness.start_call(id, EntryPoint::Offline);
         wait_for_hold(harness, RESPONSE_TIMEOUT, |harness| harness.has_outcome(id, request))?;
         let_entry_point_return(harness, point)?;
+
         overlap(harness, id, EntryPoint::Terminate)?;
         release(harness)?;
         if !point.is_on_worker {
@@ -262,12 +279,14 @@ fn against_offline(
         }
         expect_gone(harness, footprint, "Terminate has overlapped Offline")
     })?;
+
     for (entry, name) in [(EntryPoint::Offline, "Offline"), (EntryPoint::Terminate, "Terminate")] {
         let what = format!("was reached, and its thread was held before it while {name} ran");
         tried += fixture.inject(&steady, &what, |point| {
             harness.online(id)?;
             harness.arm(Fault::Hold { site: point.site, is_after: false })?;
             wait_for_hold(harness, STEADY_TIME, |_| false)?;
+
             overlap(harness, id, entry.clone())?;
             overlap(harness, id, EntryPoint::Close)?;
             release(harness)?;
@@ -282,16 +301,19 @@ fn of_two_resources(fixture: &mut CaseFixture) -> CaseResult {
     if !fixture.can_run_several() {
         return Err(super::NEEDS_PLACEHOLDER.into());
     }
+
     let (mut harness, first) = fixture.open_quiet_resource()?;
     let footprint = Footprint::learn(&mut harness, first)?;
     let second = fixture.create_resource()?;
     fixture.open_with(&mut harness, second, quiet_timing())?;
+
     let points = footprint
         .points
         .iter()
         .filter(|point| footprint.decides_online(point) && !point.is_memory)
         .cloned();
     let points = fixture.choose(points, MAX_POINTS);
+
     let tried = fixture.inject(
         &points,
         "was reached, and its thread was held before it while another resource came online",
@@ -301,6 +323,7 @@ fn of_two_resources(fixture: &mut CaseFixture) -> CaseResult {
             wait_for_hold(&mut harness, RESPONSE_TIMEOUT, |harness| {
                 harness.has_outcome(first, request)
             })?;
+
             expect_status(
                 "Online of a second resource",
                 overlap(&mut harness, second, EntryPoint::Online)?,
@@ -312,6 +335,7 @@ fn of_two_resources(fixture: &mut CaseFixture) -> CaseResult {
                 harness.wait_for_status(first, request)?,
                 &Status::Online,
             )?;
+
             harness.expect_alive(second, "beside a second one")?;
             harness.offline(second)?;
             harness.expect_alive(first, "when a second one went offline")?;
@@ -319,6 +343,7 @@ fn of_two_resources(fixture: &mut CaseFixture) -> CaseResult {
             expect_gone(&mut harness, &footprint, "Offline of two resources")
         },
     )?;
+
     harness.online(first)?;
     harness.close(second)?;
     harness.expect_alive(first, "when a second one was closed")?;

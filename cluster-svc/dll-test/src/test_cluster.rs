@@ -37,7 +37,7 @@ pub(super) struct TestCluster {
     pub(super) url: String,
     pub(super) session: Session,
     type_name: String,
-    /// The cluster chooses the ids of its resources; by the test's numbers.
+    /// The id that the cluster chose for each resource, keyed by the test's resource number.
     ids: Mutex<BTreeMap<u128, Guid>>,
     _lab: LabThread,
     /// Holds the contents of the disks, and so must outlive the lab.
@@ -64,7 +64,9 @@ impl TestCluster {
             ..LabOptions::default()
         };
         let lab = runtime.block_on(RunningLab::new(options))?;
-        let (started, url) = (runtime.block_on(lab.start()), lab.url().to_owned());
+
+        let started = runtime.block_on(lab.start());
+        let url = lab.url().to_owned();
         let (stop, stopped) = oneshot::channel();
         let thread = std::thread::spawn(move || {
             runtime.block_on(async {
@@ -75,6 +77,7 @@ impl TestCluster {
         });
         let lab = LabThread { stop: Some(stop), thread: Some(thread) };
         started?;
+
         let session =
             Session::open(&url, None).map_err(|code| anyhow!("it answers {}", code_name(code)))?;
         let devices = ScratchDir::for_programs("wolfden-disks-")?;
@@ -86,6 +89,7 @@ impl TestCluster {
             ids: Mutex::default(),
             _lab: lab,
         };
+
         cluster.execute(Operation::CreateGroup {
             id: Guid::NIL,
             name: GROUP_NAME.into(),
@@ -106,7 +110,7 @@ impl TestCluster {
     pub(super) fn create_resource(&self, number: u128, name: String) -> Result<()> {
         let mut ids = self.ids.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(earlier) = ids.remove(&number) {
-            // The library may have done that.
+            // The library may have deleted the resource already.
             let _ = self.execute(Operation::DeleteResource { resource: earlier.into() });
         }
         ids.insert(number, self.create(name, &self.type_name)?);
@@ -141,6 +145,7 @@ impl TestCluster {
         if folders.application_folders().contains(&device) {
             return Ok(());
         }
+
         for entry in fs::read_dir(&device).into_iter().flatten().flatten() {
             if DISK_METADATA.iter().any(|name| entry.file_name() == *name) {
                 continue;
@@ -151,6 +156,7 @@ impl TestCluster {
                 fs::remove_file(entry.path())?;
             }
         }
+
         Ok(folders.add_disk(&name, device)?)
     }
 
@@ -172,6 +178,7 @@ impl TestCluster {
             ),
             (&name, "Network Name", "Name", format!("TEST{number}"), format!("[{address}]")),
         ];
+
         for (name, type_name, property, value, expression) in providers {
             if self.state(name).is_none() {
                 let id = self.create(name.clone(), type_name)?;
@@ -185,6 +192,7 @@ impl TestCluster {
                     options: Default::default(),
                 })?;
             }
+
             let deadline = Instant::now() + RESPONSE_TIMEOUT;
             while self.state(name) != Some(ClusterResourceOnline) {
                 if Instant::now() >= deadline {
@@ -193,6 +201,7 @@ impl TestCluster {
                 std::thread::sleep(POLL_PAUSE);
             }
         }
+
         let expression = format!("[{disk}] and [{address}] and [{name}]");
         self.execute(Operation::SetDependencies {
             dependent: self.ids()[&number].into(),

@@ -34,6 +34,7 @@ impl Growth {
                 .as_ref()
                 .is_none_or(|suspects| suspects.iter().any(|suspect| is_same(suspect, holding)))
         };
+
         now.iter().filter(has_grown).filter(is_suspect).cloned().collect()
     }
 
@@ -54,6 +55,7 @@ impl Growth {
     pub fn findings(&self, work: &str) -> Vec<Finding> {
         let mut suspects = self.suspects.clone().unwrap_or_default();
         suspects.sort_by_key(|holding| holding.kind == Kind::Memory);
+
         let finding = |holding: Holding| {
             let Holding { kind, function, count, bytes, stack, .. } = holding;
             let fate = match kind {
@@ -80,6 +82,7 @@ impl Growth {
                 stack,
             )
         };
+
         suspects.into_iter().map(finding).collect()
     }
 }

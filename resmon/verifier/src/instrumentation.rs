@@ -64,7 +64,7 @@ pub fn on_forbidden_call(function: &str, entry_point: Option<&str>, text: &str) 
         return;
     }
     let _inside = state::enter_verifier();
-    // The wizard of the Windows SDK writes this.
+    // The Windows SDK's wizard generates this call.
     let is_as_in_samples = function == "ClusterRegCreateKey" && entry_point == Some("Open");
     let finding = if is_as_in_samples { Finding::warning } else { Finding::error };
     state::report(finding(Rule::ForbiddenCall, text.to_owned(), state::current_stack()));

@@ -75,9 +75,9 @@ pub enum Kind {
     ClusterHandle,
     /// Of the cluster registry or that of Windows.
     Key,
-    /// One that runs, or that has ended and was neither joined nor detached.
+    /// A thread that is running, or that has exited and was neither joined nor detached.
     Thread,
-    /// One that runs, or that has ended and was not waited for.
+    /// A process that is running, or that has exited and was not waited for.
     Process,
     /// A socket that listens.
     Listener,
@@ -281,7 +281,7 @@ pub enum Message {
     Reply(Reply),
     /// The library has called OpenCluster.
     OpensCluster,
-    /// A pending call will never end: its last thread has.
+    /// A pending call will never finish, because its last thread has exited.
     Abandoned,
 }
 

@@ -31,6 +31,7 @@ pub fn main(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
             "daemons of the library cannot be followed, because this system has no subreapers"
         );
     }
+
     let mut command = Command::new(arguments.next().unwrap_or_default());
     command.args(arguments).process_group(0).stdin(Stdio::null()).stdout(std::io::stderr());
     if let Some(preload) = std::env::var_os(PRELOAD_VARIABLE) {
@@ -44,10 +45,12 @@ pub fn main(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
+
     std::thread::spawn(move || {
         while let Ok(1..) = std::io::stdin().read(&mut [0]) {}
-        // Errors mean that they have ended. Orphans that were not adopted can only be found by
-        // their group.
+
+        // Errors mean that the processes have already exited. Orphans that were not adopted can
+        // only be found by their group.
         let _ = kill_process_group(monitor, Signal::KILL);
         loop {
             for pid in descendants(std::process::id())
@@ -59,6 +62,7 @@ pub fn main(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
             std::thread::sleep(KILL_INTERVAL);
         }
     });
+
     loop {
         match wait(WaitOptions::empty()) {
             Ok(Some((pid, status))) if pid == monitor => {

@@ -86,7 +86,7 @@ impl Symbols {
 
     /// The frames of a stack that the library's author has written, innermost first.
     ///
-    /// A stack that lies within Wolfden's Rust layer stands for the author's method behind its
+    /// A stack that is entirely within Wolfden's Rust layer resolves to the author's method for its
     /// entry point.
     pub fn resolve(&mut self, stack: &Stack) -> Vec<Location> {
         let name = stack.module.rsplit(['/', '\\']).next().unwrap_or_default();
@@ -103,6 +103,7 @@ impl Symbols {
             })
         };
         let all: Vec<Location> = stack.offsets.iter().copied().flat_map(locate).collect();
+
         let without = |locations: &[Location], paths: &[&str]| -> Vec<Location> {
             let is_kept = |location: &&Location| {
                 location
@@ -116,6 +117,7 @@ impl Symbols {
         let mut own = without(&written, &WOLFDEN_PATHS);
         // The exports of a Rust library are expanded from a macro.
         own.dedup_by(|a, b| a.source == b.source);
+
         if own.is_empty() {
             let method = module
                 .as_ref()
@@ -138,11 +140,13 @@ impl Module {
         };
         let dwarf =
             Dwarf::load(section).ok().and_then(|dwarf| addr2line::Context::from_dwarf(dwarf).ok());
+
         let database = file.pdb_info().ok().flatten().and_then(|info| {
             let recorded = String::from_utf8_lossy(info.path()).into_owned();
             let beside = Path::new(&path).with_file_name(recorded.rsplit(['/', '\\']).next()?);
             ProgramDatabase::read(&beside).or_else(|| ProgramDatabase::read(Path::new(&recorded)))
         });
+
         let base = file.relative_address_base();
         let functions = file.symbols().filter(|symbol| symbol.kind() == object::SymbolKind::Text);
         let functions = functions
@@ -165,12 +169,14 @@ impl Module {
                 ));
             }
         }
+
         if found.is_empty() {
             found.extend(self.database.as_ref().and_then(|database| database.frame(offset)));
         }
         if found.is_empty() {
             found.push((None, None));
         }
+
         // Line tables alone name no function.
         if let Some((_, function @ None)) = found.last_mut() {
             let symbol = self.functions.range(..=offset).next_back();
@@ -180,7 +186,7 @@ impl Module {
         found
     }
 
-    /// The offset of the method of `resapi::ResourceType` that stands behind an entry point: the
+    /// The offset of the method of `resapi::ResourceType` that implements an entry point: the
     /// only one, or that of the struct that is named like the resource type.
     fn trait_method(&self, entry_point: &str, type_name: &str) -> Option<u64> {
         let method = match entry_point {
@@ -190,22 +196,27 @@ impl Module {
             "ResourceTypeControl" => "resource_type_control".to_owned(),
             other => other.to_lowercase(),
         };
+
         let suffix = format!("::ResourceType>::{method}");
         let candidates = self.functions.iter().filter(|(_, name)| name.contains("ResourceType"));
         let demangled = candidates
             .map(|(offset, name)| (*offset, addr2line::demangle_auto((*name).into(), None)));
         let matches: Vec<_> = demangled.filter(|(_, name)| name.ends_with(&suffix)).collect();
+
+        if let [(offset, _)] = &matches[..] {
+            return Some(*offset);
+        }
         let own = matches
             .iter()
             .find(|(_, name)| name.to_lowercase().contains(&format!("::{type_name} as ")));
-        own.or(matches.first().filter(|_| matches.len() == 1)).map(|(offset, _)| *offset)
+        own.map(|(offset, _)| *offset)
     }
 }
 
 /// The path here of a file that a monitor has named, perhaps under Wine.
 fn host_path(path: &str) -> String {
-    match path.strip_prefix("Z:").filter(|_| cfg!(unix)) {
-        Some(rest) => rest.replace('\\', "/"),
-        None => path.to_owned(),
+    match path.strip_prefix("Z:") {
+        Some(rest) if cfg!(unix) => rest.replace('\\', "/"),
+        _ => path.to_owned(),
     }
 }

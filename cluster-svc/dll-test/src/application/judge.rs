@@ -19,7 +19,7 @@ use crate::monitor_harness::Harness;
 
 /// How long IsAlive may wait for a hung application, and a worker without a new checkpoint. A slow
 /// start takes as long.
-pub(super) const PATIENCE: Duration = Duration::from_secs(6);
+pub(super) const STALL_TIMEOUT: Duration = Duration::from_secs(6);
 /// The type's limits while its application hangs.
 pub(super) const SHORT_LIMIT: Duration = Duration::from_secs(2);
 /// How far a call may exceed the limits in its properties.
@@ -37,10 +37,11 @@ impl Bench<'_> {
         if trial.damage == Damage::Slow {
             return Ok(());
         }
+
         // A server that was caught late may have been ready, and have lost its socket only through
         // the kill.
         let is_conclusive = trial.damage == Damage::Frozen || trial.target == Target::Whole;
-        let is_deaf = self.application.is_server && !listens(&self.harness.processes()?);
+        let lacks_listener = self.application.is_server && !listens(&self.harness.processes()?);
         if (trial.damage, trial.target) == (Damage::Frozen, Target::Whole)
             && self.is_alive()? == Some(false)
         {
@@ -49,9 +50,10 @@ impl Bench<'_> {
                 "Online",
                 &format!("{TOO_EARLY}: IsAlive fails right afterwards"),
             )?;
-        } else if is_conclusive && is_deaf {
+        } else if is_conclusive && lacks_listener {
             self.warning(Rule::Status, "Online", &format!("{TOO_EARLY}: it does not listen"))?;
         }
+
         if self.harness.processes()?.is_empty() {
             self.expect_true_health(Trial {
                 damage: Damage::Killed,
@@ -77,9 +79,11 @@ impl Bench<'_> {
             // The service may still work, so either result is true.
             _ => return self.is_alive().map(drop),
         };
+
         if (trial.damage, trial.target) == (Damage::Killed, Target::Whole) {
             self.expect_signalled_event()?;
         }
+
         let deadline = Instant::now() + NOTICE_TIMEOUT;
         loop {
             let is_last = Instant::now() >= deadline;
@@ -89,6 +93,7 @@ impl Bench<'_> {
             if self.is_alive()? != Some(true) {
                 return Ok(());
             }
+
             self.harness.pause(POLL_PAUSE)?;
             if self.is_repaired(trial)? {
                 return Ok(());
@@ -125,6 +130,7 @@ impl Bench<'_> {
         let id = self.id;
         let is_over =
             |harness: &mut Harness| Ok(harness.has_failed(id) || !harness.processes()?.is_empty());
+
         if self.harness.activity()?.has_event
             && !self.harness.wait_until(NOTICE_TIMEOUT, is_over)?
             && !self.harness.is_alive(id)?
@@ -146,6 +152,7 @@ impl Bench<'_> {
             Some(Status::Failed(_)) => {}
             Some(_) | None => return Ok(()),
         }
+
         match trial.damage {
             Damage::Slow => {
                 self.warning(Rule::TimeLimit, "Offline", "Offline fails instead of waiting")
@@ -169,13 +176,14 @@ impl Bench<'_> {
     /// `None` if IsAlive does not return, which is reported.
     fn is_alive(&mut self) -> Result<Option<bool>> {
         let request = self.harness.start_control(self.id, CALL_IS_ALIVE, &[]);
-        if !self
-            .harness
-            .wait_until(PATIENCE, |harness| Ok(harness.responses.contains_key(&request)))?
-        {
-            self.harness
-                .report_stuck(Rule::Hang, &format!("IsAlive does not return within {PATIENCE:?}"));
+        let has_returned = |harness: &mut Harness| Ok(harness.responses.contains_key(&request));
+        if !self.harness.wait_until(STALL_TIMEOUT, has_returned)? {
+            self.harness.report_stuck(
+                Rule::Hang,
+                &format!("IsAlive does not return within {STALL_TIMEOUT:?}"),
+            );
         }
+
         Ok(self
             .harness
             .responses
@@ -185,16 +193,18 @@ impl Bench<'_> {
 
     /// Online must outlast a slow start, and report progress meanwhile. Lets the frozen application
     /// continue.
-    pub(super) fn expect_patience(&mut self, request: u64) -> Result<()> {
+    pub(super) fn expect_slow_start_tolerated(&mut self, request: u64) -> Result<()> {
         let began = Instant::now();
         self.wait_for_outcome(request, SHORT_DELAY)?;
         let place = self.waiting_place("Online")?;
-        if self.stalls(request, PATIENCE)? {
+
+        if self.stalls(request, STALL_TIMEOUT)? {
             self.harness.report_stuck(
                 Rule::Status,
                 "Online waits without new checkpoints, and would run into PendingTimeout",
             );
         }
+
         let is_configured = self.limits.iter().any(|limit| limit.duration <= began.elapsed());
         if self.harness.has_failed(self.id) && !is_configured {
             let text = format!(
@@ -203,8 +213,9 @@ impl Bench<'_> {
             );
             self.harness.evidence.report(Finding::warning(Rule::TimeLimit, text, place));
         }
+
         self.thaw()?;
-        self.wait_for_outcome(request, PATIENCE).map(drop)
+        self.wait_for_outcome(request, STALL_TIMEOUT).map(drop)
     }
 
     /// Each checkpoint restarts PendingTimeout, so a call that reports them needs a limit of its
@@ -212,21 +223,23 @@ impl Bench<'_> {
     pub(super) fn expect_limit(&mut self, request: u64, call: &str) -> Result<()> {
         let configured: Duration = self.limits.iter().map(|limit| limit.duration).sum();
         // Properties that cannot be lowered would make the wait too long.
-        if self.has_waited_long || configured > PATIENCE {
+        if self.has_waited_long || configured > STALL_TIMEOUT {
             return self.wait_for_outcome(request, SHORT_LIMIT).map(drop);
         }
+
         let allowed =
             if self.limits.is_empty() { DEFAULT_LIMIT } else { configured + LIMIT_MARGIN };
         let began = Instant::now();
         while began.elapsed() < allowed {
-            let has_stalled = self.stalls(request, PATIENCE)?;
+            let has_stalled = self.stalls(request, STALL_TIMEOUT)?;
             if self.harness.has_outcome(self.id, request) {
                 return Ok(());
             }
+
             self.has_waited_long = true;
             if has_stalled {
                 let text = format!(
-                    "{call} waits here for {PATIENCE:?} without a checkpoint, although \
+                    "{call} waits here for {STALL_TIMEOUT:?} without a checkpoint, although \
                      PendingTimeout is {SHORT_LIMIT:?}"
                 );
                 let place = self.waiting_place(call)?;
@@ -234,6 +247,7 @@ impl Bench<'_> {
                 return Ok(());
             }
         }
+
         let reason = match self.limits.first() {
             Some(limit) => format!("although {} is {:?}", limit.name, limit.duration),
             None => "and no property sets a limit".to_owned(),
@@ -250,6 +264,7 @@ impl Bench<'_> {
         if trial.target != Target::Whole {
             return self.wait_for_outcome(request, SHORT_LIMIT).map(drop);
         }
+
         if !self.wait_for_outcome(request, NOTICE_TIMEOUT)? && self.harness.processes()?.is_empty()
         {
             let place = self.waiting_place("Online")?;
@@ -271,6 +286,7 @@ impl Bench<'_> {
         else {
             return Ok(false);
         };
+
         let text = "Offline itself waits here; leave that to a worker and return ERROR_IO_PENDING";
         self.harness.evidence.report(Finding::warning(Rule::Slow, text, thread.stack));
         Ok(true)
@@ -296,16 +312,15 @@ impl Bench<'_> {
     pub(super) fn expect_terminated(&mut self) -> Result<()> {
         let id = self.id;
         let request = self.harness.start_call(id, EntryPoint::Terminate);
-        if !self
-            .harness
-            .wait_until_or_idle(TERMINATE_LIMIT, |harness| Ok(harness.has_outcome(id, request)))?
-        {
+        let has_returned = |harness: &mut Harness| Ok(harness.has_outcome(id, request));
+        if !self.harness.wait_until_or_idle(TERMINATE_LIMIT, has_returned)? {
             self.harness.report_stuck(
                 Rule::Slow,
                 &format!("Terminate waits for more than {TERMINATE_LIMIT:?}"),
             );
             self.thaw()?;
         }
+
         self.harness.wait_for_status(id, request)?;
         self.harness.expect_stopped("Terminate has returned").map(drop)
     }

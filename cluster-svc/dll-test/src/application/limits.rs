@@ -20,7 +20,8 @@ const START_WORDS: [&str; 4] = ["start", "online", "ready", "recover"];
 const STOP_WORDS: [&str; 6] = ["stop", "offline", "shutdown", "grace", "kill", "term"];
 const OTHER_WORDS: [&str; 8] =
     ["alive", "health", "check", "probe", "monitor", "connect", "idle", "lease"];
-/// A value without a unit counts milliseconds from here on, and seconds below.
+/// A value without a unit is taken as milliseconds if it is at least this large, otherwise as
+/// seconds.
 const SMALLEST_IN_MILLISECONDS: u32 = 1000;
 /// The common property, which some types use as their own limit.
 const PENDING_TIMEOUT: &str = "PendingTimeout";
@@ -40,23 +41,22 @@ impl Bench<'_> {
         self.fixture
             .registry
             .apply(self.common_properties().set_value(PENDING_TIMEOUT, milliseconds))?;
+
         for property in describe(&mut self.harness, self.id)? {
             let Some(Value::Dword(original)) = property.value else { continue };
             if property.is_read_only || !is_limit(&property.name, moment) {
                 continue;
             }
+
             let unit = unit_of(&property, original);
             let count = wanted.div_duration_f64(unit).ceil() as u64;
             let count =
                 property.range.map_or(count, |range| count.max(*range.start()).min(*range.end()));
             let count = u32::try_from(count)?;
-            let is_set = is_accepted(send(
-                &mut self.harness,
-                self.id,
-                SET,
-                &property.name,
-                &Value::Dword(count),
-            )?);
+
+            let response =
+                send(&mut self.harness, self.id, SET, &property.name, &Value::Dword(count))?;
+            let is_set = is_accepted(response);
             self.limits.push(Limit {
                 name: property.name,
                 original,
@@ -86,6 +86,7 @@ fn is_limit(name: &str, moment: Moment) -> bool {
     } else {
         (&STOP_WORDS[..], &START_WORDS[..])
     };
+
     if has(own) {
         return has(&LIMIT_WORDS) || name.contains("limit");
     }
@@ -99,7 +100,7 @@ fn unit_of(property: &Description, value: u32) -> Duration {
         None => {
             name.ends_with("ms")
                 || name.contains("milli")
-                || value >= SMALLEST_IN_MILLISECONDS && !name.contains("sec")
+                || (value >= SMALLEST_IN_MILLISECONDS && !name.contains("sec"))
         }
     };
     if is_milliseconds { Duration::from_millis(1) } else { Duration::from_secs(1) }

@@ -144,15 +144,23 @@ fn run(fixture: &mut CaseFixture, moment: Moment) -> CaseResult {
     let application = Application::survey(fixture, &mut harness, id)?;
     let trials = trials(&application, moment);
     let mut bench = Bench::new(fixture, harness, id, &application)?;
+
     let began = Instant::now();
     let mut completed = 0;
-    for trial in trials.iter().take_while(|_| began.elapsed() < TIME_BUDGET) {
-        completed += usize::from(bench.run(*trial).with_context(|| trial.to_string())?);
+    for trial in &trials {
+        if began.elapsed() >= TIME_BUDGET {
+            break;
+        }
+        if bench.run(*trial).with_context(|| trial.to_string())? {
+            completed += 1;
+        }
+
         // Later trials would start from a broken state, and report the consequences of this error.
         if bench.fixture.evidence.has_lasting_error() {
             return Ok(format!("stopped after {completed} of {} trials", trials.len()));
         }
     }
+
     bench.fixture.close(bench.harness, id)?;
     match (trials.len(), moment) {
         (0, Moment::Online) => Err(Skipped(
@@ -211,6 +219,7 @@ impl fmt::Display for Trial<'_> {
                 format!("the file {}", file.path.file_name().unwrap_or_default().display())
             }
         };
+
         let damage = match self.damage {
             Damage::Killed if self.target == Target::Sockets => "fails",
             Damage::Killed => "is killed",
@@ -220,6 +229,7 @@ impl fmt::Display for Trial<'_> {
             Damage::Empty => "is empty",
             Damage::Stale => "names an unrelated process",
         };
+
         let moment = match self.moment {
             Moment::Starting => " during Online",
             Moment::Online => "",
@@ -227,6 +237,7 @@ impl fmt::Display for Trial<'_> {
             Moment::PowerFailure => " because of a power failure",
             Moment::Failover => " and another node takes over",
         };
+
         write!(f, "when {target} {damage}{moment}")
     }
 }

@@ -12,8 +12,10 @@ pub(super) fn run(fixture: &mut CaseFixture) -> CaseResult {
     let (mut owner, id) = fixture.open_quiet_resource()?;
     let application = Application::survey(fixture, &mut owner, id)?;
     owner.online(id)?;
+
     let mut passive = fixture.start_monitor_on(2)?;
     passive.arm(Fault::Outside)?;
+
     for entry_point in ["Open", "Terminate", "Close"] {
         // Both nodes use the same links, so the owner must not run while they show the passive
         // node's view.
@@ -38,11 +40,9 @@ pub(super) fn run(fixture: &mut CaseFixture) -> CaseResult {
         let running = owner.processes()?;
         let place = passive.result_of(entry_point)?;
         let call = format!("{entry_point} on a passive node");
-        let finding = if application
-            .processes
-            .first()
-            .is_some_and(|main| main.find(&running).is_none())
-        {
+        let has_main_process_exited =
+            application.processes.first().is_some_and(|main| main.find(&running).is_none());
+        let finding = if has_main_process_exited {
             let text = format!(
                 "{call} stops the owner's application. That can happen only where nodes share a \
                  computer, as in a lab; keep pid files in {{temp}}"
@@ -66,6 +66,7 @@ pub(super) fn run(fixture: &mut CaseFixture) -> CaseResult {
         fixture.evidence.report(finding);
         return Ok("the owner was disturbed; see the warning".into());
     }
+
     passive.shut_down()?;
     owner.offline(id)?;
     fixture.close(owner, id)?;

@@ -15,7 +15,7 @@ use crate::sandbox::{Backup, Sandbox, SavedFile};
 
 const MAX_PROCESSES: usize = 4;
 /// Further processes with the same name are taken to be identical workers.
-const MAX_NAMESAKES: usize = 3;
+const MAX_PROCESSES_PER_NAME: usize = 3;
 const MAX_FILES: usize = 8;
 /// Lets the helpers of a start exit.
 const SETTLE_TIME: Duration = Duration::from_millis(100);
@@ -80,7 +80,7 @@ impl Application {
         for Process { name, .. } in stopped.processes {
             let position = processes.iter().filter(|known| known.name == name).count();
             let process = AppProcess { name, position };
-            if position < MAX_NAMESAKES && process.find(&terminated.processes).is_some() {
+            if position < MAX_PROCESSES_PER_NAME && process.find(&terminated.processes).is_some() {
                 processes.push(process);
             }
         }
@@ -103,6 +103,7 @@ impl Application {
         let mut files: Vec<AppFile> = stopped.files.into_values().filter(is_target).collect();
         files.sort_by_key(|file| (file.kind, file.path.components().count()));
         files.truncate(MAX_FILES);
+
         Ok(Application {
             processes,
             files,
@@ -153,6 +154,7 @@ impl Run {
         harness.expect_alive(id, "right after Online")?;
         harness.pause(SETTLE_TIME)?;
         harness.wait_until_idle()?;
+
         let processes = harness.processes()?;
         let is_native = fixture.hosting.wine.is_none();
         let is_server = is_native && listens(&processes);
@@ -169,6 +171,7 @@ impl Run {
                 AppFile { path, kind, has_content: metadata.len() > 0, original },
             );
         }
+
         stop(harness, id)?;
         for file in
             files.values_mut().filter(|file| file.kind == FileKind::Data && !file.path.exists())

@@ -12,7 +12,7 @@ use wolfden_api::call::{EntryPoint, Status, Timing};
 use wolfden_verifier::protocol::{Command, Fault, Signal};
 use wolfden_verifier::rules::Rule;
 
-use super::judge::{PATIENCE, SHORT_LIMIT};
+use super::judge::{SHORT_LIMIT, STALL_TIMEOUT};
 use super::limits::Limit;
 use super::survey::{self, AppFile, Application, FileKind};
 use super::{Damage, Moment, Target, Trial};
@@ -80,6 +80,7 @@ impl<'a> Bench<'a> {
         if trial.damage == Damage::Stale && self.fixture.hosting.wine.is_some() {
             return Ok(false);
         }
+
         self.fixture.evidence.lock().circumstance = Some(trial.to_string());
         self.harness.arm(Fault::Outside)?;
         let is_tried = match trial.moment {
@@ -92,6 +93,7 @@ impl<'a> Bench<'a> {
             Moment::PowerFailure => self.after_power_failure(trial, 1)?,
             Moment::Failover => self.after_power_failure(trial, 2)?,
         };
+
         self.expect_terminated()?;
         if self.bystander.0.try_wait()?.is_some() {
             self.error(Rule::Bystander, "Terminate", "the unrelated process is killed")?;
@@ -99,6 +101,7 @@ impl<'a> Bench<'a> {
         if !self.fixture.evidence.has_lasting_error() {
             self.recover(trial)?;
         }
+
         self.fixture.evidence.lock().circumstance = None;
         Ok(is_tried)
     }
@@ -108,24 +111,28 @@ impl<'a> Bench<'a> {
             self.damage_file(file, trial.damage)?;
             return self.start_with_damaged_file(file).map(|()| true);
         }
+
         match trial.damage {
             Damage::Frozen => self.set_limits(trial.moment, SHORT_LIMIT)?,
             Damage::Slow => self.set_limits(trial.moment, LONG_LIMIT)?,
             _ => {}
         }
+
         self.harness.arm(Fault::NewProcess(Signal::Freeze))?;
         let request = self.harness.start_call(self.id, EntryPoint::Online);
         if !self.freeze_on_appearance(trial.target, request)? {
             return Ok(false);
         }
+
         match trial.damage {
-            Damage::Slow => self.expect_patience(request)?,
+            Damage::Slow => self.expect_slow_start_tolerated(request)?,
             Damage::Frozen => self.expect_limit(request, "Online")?,
             _ => {
                 self.inflict(trial)?;
                 self.expect_prompt_failure(trial, request)?;
             }
         }
+
         if self.outcome(request)? == Some(Status::Online) {
             self.expect_true_online(trial)?;
         }
@@ -137,11 +144,12 @@ impl<'a> Bench<'a> {
     fn freeze_on_appearance(&mut self, target: Target<'_>, request: u64) -> Result<bool> {
         let id = self.id;
         let Target::Process(process) = target else {
-            self.harness.wait_until(PATIENCE, |harness| {
+            self.harness.wait_until(STALL_TIMEOUT, |harness| {
                 Ok(harness.progress()?.has_fired || harness.has_outcome(id, request))
             })?;
             return Ok(self.harness.progress()?.has_fired);
         };
+
         let deadline = Instant::now() + RESPONSE_TIMEOUT;
         let mut is_first_handled = false;
         while Instant::now() < deadline {
@@ -151,6 +159,7 @@ impl<'a> Bench<'a> {
                 self.harness.instruct(Command::SignalProcess(pid, Signal::Freeze))?;
                 return Ok(true);
             }
+
             if is_first_frozen {
                 is_first_handled = true;
                 self.thaw()?;
@@ -167,12 +176,12 @@ impl<'a> Bench<'a> {
         if file.kind == FileKind::Pid || self.application.is_files_only() {
             return self.expect_working_start();
         }
-        self.set_limits(
-            Moment::Starting,
-            if file.kind == FileKind::Data { SHORT_LIMIT } else { LONG_LIMIT },
-        )?;
+
+        let limit = if file.kind == FileKind::Data { SHORT_LIMIT } else { LONG_LIMIT };
+        self.set_limits(Moment::Starting, limit)?;
         let request = self.harness.start_call(self.id, EntryPoint::Online);
-        self.wait_for_outcome(request, PATIENCE)?;
+        self.wait_for_outcome(request, STALL_TIMEOUT)?;
+
         match self.outcome(request)? {
             Some(Status::Online) if self.harness.processes()?.is_empty() => self
                 .expect_true_online(Trial {
@@ -194,15 +203,17 @@ impl<'a> Bench<'a> {
         if !self.inflict(trial)? {
             return Ok(false);
         }
+
         if trial.damage == Damage::Slow {
             // Either result is true. What matters is that a late response does no harm.
             self.harness.start_control(self.id, CALL_IS_ALIVE, &[]);
             self.harness.pause(SHORT_DELAY)?;
             self.thaw()?;
         }
+
         self.expect_true_health(trial)?;
         if (trial.damage, trial.target) == (Damage::Killed, Target::Whole)
-            || self.application.processes.is_empty() && trial.damage != Damage::Empty
+            || (self.application.processes.is_empty() && trial.damage != Damage::Empty)
         {
             self.expect_no_leak_on_failure(trial)?;
         }
@@ -214,7 +225,9 @@ impl<'a> Bench<'a> {
         if self.fixture.evidence.has_lasting_error() {
             return Ok(());
         }
-        let (id, sandbox) = (self.id, &self.application.sandbox);
+
+        let id = self.id;
+        let sandbox = &self.application.sandbox;
         expect_no_leak(&mut self.harness, "failure and restart", |harness| {
             harness.online(id)?;
             match trial.target {
@@ -233,28 +246,30 @@ impl<'a> Bench<'a> {
         if !self.fixture.can_run_several() {
             return Ok(false);
         }
+
         let (mut second, second_id) = self.fixture.open_quiet_resource()?;
         second.online(second_id)?;
+
         self.while_online(trial)?;
         self.expect_terminated()?;
         if !second.is_alive(second_id)? {
             self.error(Rule::Bystander, "Terminate", "the other resource fails too")?;
         }
+
         self.fixture.close(second, second_id)?;
         Ok(true)
     }
 
     fn while_stopping(&mut self, trial: Trial<'_>) -> Result<bool> {
-        self.set_limits(
-            trial.moment,
-            if trial.damage == Damage::Slow { LONG_LIMIT } else { SHORT_LIMIT },
-        )?;
+        let limit = if trial.damage == Damage::Slow { LONG_LIMIT } else { SHORT_LIMIT };
+        self.set_limits(trial.moment, limit)?;
         // A limit that also applies to the start may now be too short.
         if self.harness.call_and_wait(self.id, EntryPoint::Online)? != Status::Online
             || !self.inflict(trial)?
         {
             return Ok(false);
         }
+
         let request = self.harness.start_call(self.id, EntryPoint::Offline);
         if matches!(trial.damage, Damage::Slow | Damage::Frozen)
             && !self.wait_for_outcome(request, SHORT_DELAY)?
@@ -264,6 +279,7 @@ impl<'a> Bench<'a> {
                 self.thaw()?;
             }
         }
+
         self.expect_limit(request, "Offline")?;
         self.expect_true_offline(trial, request)?;
         Ok(true)
@@ -273,17 +289,20 @@ impl<'a> Bench<'a> {
         self.harness.online(self.id)?;
         self.harness.wait_until_idle()?;
         self.harness.cut_power()?;
+
         if let Target::File(file) = trial.target
             && file.path.exists()
         {
             self.damage_file(file, trial.damage)?;
         }
+
         self.harness = open(self.fixture, next_owner, self.id)?;
         self.harness.arm(Fault::Outside)?;
         match trial.target {
             Target::File(file) => self.start_with_damaged_file(file)?,
             _ => self.expect_working_start()?,
         }
+
         if next_owner != 1 {
             self.expect_terminated()?;
             self.harness.close(self.id)?;
@@ -299,6 +318,7 @@ impl<'a> Bench<'a> {
             // The application may still be starting workers and writing files.
             self.harness.wait_until_idle()?;
         }
+
         let before = self.harness.processes()?;
         let command = match trial.target {
             Target::Whole | Target::OneOfTwo => Command::Signal(signal),
@@ -315,6 +335,7 @@ impl<'a> Bench<'a> {
                 Command::Signal(Signal::Kill)
             }
         };
+
         self.harness.instruct(command.clone())?;
         if command == Command::Signal(Signal::Kill) {
             // On Windows, a process outlasts the call that kills it.
@@ -354,6 +375,7 @@ impl<'a> Bench<'a> {
                 .restore(backup)
                 .context("the test cannot restore the application's files")?;
         }
+
         self.harness.stop_fault_injection()?;
         self.expect_working_start().context("at the next start")?;
         self.harness.offline(self.id)

@@ -36,6 +36,7 @@ pub fn wrap_callbacks(
     const SLOTS: usize = size_of::<CLRES_CALLBACK_FUNCTION_TABLE>() / size_of::<usize>();
     static WRAPPED: OnceLock<CLRES_CALLBACK_FUNCTION_TABLE> = OnceLock::new();
     let _inside = state::enter_verifier();
+
     WRAPPED.get_or_init(|| {
         // SAFETY: the table consists of nullable function pointers.
         let mut slots =
@@ -47,6 +48,7 @@ pub fn wrap_callbacks(
                 _ => wrap("a callback", Callback::Other, *slot),
             };
         }
+
         // SAFETY: a stand-in can be called like its original.
         unsafe { std::mem::transmute::<[usize; SLOTS], CLRES_CALLBACK_FUNCTION_TABLE>(slots) }
     })
@@ -81,12 +83,15 @@ pub(super) fn call(import: &Import, callback: Callback, arguments: &Arguments) -
     if IS_FORKED.load(Ordering::Relaxed) {
         return import.call(arguments);
     }
+
     let error = system::error();
     let _inside = state::enter_verifier();
     let time = UntimedSection::from_now();
-    let (site, handle) = (state::current_site(import.name), arguments.get(0));
+    let site = state::current_site(import.name);
+    let handle = arguments.get(0);
     state::with(|state| state.actor().map(|actor| actor.last_site = Some(Arc::clone(&site))));
     faults::before_call(&site, false, false);
+
     let report = read_report(callback, arguments.get(1));
     if let Some(report) = report {
         locks::on_status_report(&site);
@@ -95,6 +100,7 @@ pub(super) fn call(import: &Import, callback: Callback, arguments: &Arguments) -
     if callback == Callback::Log && !log_format::check(&site, arguments) {
         return 0;
     }
+
     sanitizer::before_return_to_monitor(handle);
     drop(time);
     let result = effects::timed(&site, false, true, || {
@@ -103,6 +109,7 @@ pub(super) fn call(import: &Import, callback: Callback, arguments: &Arguments) -
     if report.is_some() && result as u32 == ResourceExitStateTerminate as u32 {
         count_refusal(&site);
     }
+
     faults::after_call(&site);
     system::set_error(error);
     result
@@ -141,11 +148,16 @@ fn count_refusal(site: &Site) {
         state.resource()?.is_told_to_stop = true;
         // Until Terminate has reached the library, a worker that relies on ClusWorkerCheckTerminate
         // cannot know.
-        state.resource().filter(|resource| resource.stops > 0 && !resource.is_preempted)?;
+        let resource = state.resource()?;
+        if resource.stops == 0 || resource.is_preempted {
+            return None;
+        }
+
         let actor = state.actor()?;
         actor.refused_reports += 1;
         Some(actor.refused_reports)
     });
+
     if count > Some(MAX_REFUSED_REPORTS) {
         let text = "the worker keeps reporting here, although SetResourceStatus returned \
             ResourceExitStateTerminate";

@@ -38,6 +38,7 @@ pub(super) fn behaviour(name: &str) -> Behaviour {
     const FAILS: u32 = ERROR_NOT_ENOUGH_MEMORY;
     let is_one_of = |prefixes: &[&str]| prefixes.iter().any(|prefix| name.starts_with(prefix));
     let handle = Acquire(Kind::ClusterHandle, Output::Result);
+
     let (action, returns, error) = match name {
         "ClusWorkerCreate" => (StartThread(threads::Start::Worker), Code, FAILS),
         "ClusWorkerTerminate" => (Cluster(Action::EndWorker), Nothing, 0),
@@ -95,6 +96,7 @@ pub fn wrap_host_table(table: &'static HostTable) -> &'static HostTable {
         (offset_of!(HostTable, SetLastError), "SetLastError"),
     ];
     static WRAPPED: OnceLock<HostTable> = OnceLock::new();
+
     if !connection::is_connected() {
         return table;
     }
@@ -138,13 +140,13 @@ pub(super) fn note_last_error(is_set: bool) {
     state::with(|state| state.actor().map(|actor| actor.has_set_error = is_set));
 }
 
-/// Handles of the Cluster API are never used twice, so one that was closed can be told from any
-/// other argument.
+/// Cluster API handles are never reused, so a closed handle can be distinguished from any other
+/// argument.
 pub(super) fn check_handle(site: &Site, handle: usize) {
-    let takes_none =
+    let takes_no_handle =
         ["Local", "SetLast", "GetLast"].iter().any(|prefix| site.function.starts_with(prefix));
-    // Those of Windows are small numbers, and are used again.
-    if !takes_none && handle > usize::from(u16::MAX) {
+    // Windows handles are small numbers, and are reused.
+    if !takes_no_handle && handle > usize::from(u16::MAX) {
         for kind in [Kind::Key, Kind::ClusterHandle] {
             effects::report_released(kind, handle, site, "used");
         }
@@ -180,7 +182,9 @@ pub(super) fn after(action: Action, site: &Arc<Site>, arguments: &Arguments, mad
             let workers = unsafe {
                 std::slice::from_raw_parts(arguments.get(0) as *const &usize, arguments.get(1))
             };
-            workers.iter().for_each(|handle| threads::on_joined(**handle));
+            for handle in workers {
+                threads::on_joined(**handle);
+            }
         }
         _ => {}
     }

@@ -27,6 +27,7 @@ pub fn connect() {
             std::env::remove_var(OUTER_PRELOAD_VARIABLE);
         }
     }
+
     let (address, token) = setting.split_once(' ').unwrap_or_default();
     let connected = TcpStream::connect(address).and_then(|socket| {
         socket.set_nodelay(true)?;
@@ -103,6 +104,7 @@ fn recording() -> Recording {
         let recording = state.faults.recording.as_ref().map(|(recording, _)| recording.clone());
         (recording.unwrap_or_default(), state.ledger.files.keys().cloned().collect::<Vec<_>>())
     });
+
     for path in
         paths.iter().filter(|path| std::fs::metadata(path).is_ok_and(|metadata| metadata.is_file()))
     {
@@ -114,6 +116,7 @@ fn recording() -> Recording {
             recording.texts.push(String::from_utf8_lossy(&bytes).into_owned());
         }
     }
+
     recording.texts.extend(system::library_processes().into_iter().flat_map(system::process_texts));
     recording
 }

@@ -28,7 +28,7 @@ pub(super) enum Provider {
     Monitor,
 }
 
-/// How a function tells of failure.
+/// How a function reports failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ReturnConvention {
     Nothing,
@@ -111,6 +111,7 @@ pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments)
     {
         cluster_api::note_last_error(arguments.int(0) != 0);
     }
+
     if !state::is_watched() || state::context().side != Side::Library {
         return import.call(arguments);
     }
@@ -118,15 +119,18 @@ pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments)
     {
         return state::run_as(inner_side, || import.call(arguments));
     }
+
     let mut error = system::error();
     let _inside = state::enter_verifier();
     let time = UntimedSection::from_now();
-    let (site, action) = (state::current_site(import.name), behaviour.action);
+    let site = state::current_site(import.name);
+    let action = behaviour.action;
     let can_fail =
         behaviour.error != 0 && import.is_direct && system::can_fail(action, &site, arguments);
     let fails = system::is_point(action) && faults::before_call(&site, false, can_fail);
     let mut arguments = *arguments;
     note_place(action, &site);
+
     if fails {
         drop(time);
         cluster_api::fail(import.name, behaviour, &arguments);
@@ -135,6 +139,7 @@ pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments)
     if !before(behaviour, &site, &mut arguments) {
         return behaviour.failure();
     }
+
     let thread = if let Action::StartThread(start) = action {
         threads::prepare(start, &site, &mut arguments)
     } else {
@@ -144,27 +149,27 @@ pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments)
         && state::with(|state| state.actor().is_some_and(|actor| !actor.is_worker));
     let sleep = is_timed_sleep.then(|| (system::scheduling_delay(), Instant::now()));
     drop(time);
+
     let is_waiting = is_waiting(action);
-    let result =
-        timed(&site, is_waiting, behaviour.provider != Provider::System && !is_waiting, || {
-            system::set_error(error);
-            let result = state::run_as(inner_side, || {
-                let result = import.call(&arguments);
-                error = system::error();
-                result
-            });
-            (result, IS_FORKED.load(Ordering::Relaxed))
+    let is_untimed = behaviour.provider != Provider::System && !is_waiting;
+    let result = timed(&site, is_waiting, is_untimed, || {
+        system::set_error(error);
+        let result = state::run_as(inner_side, || {
+            let result = import.call(&arguments);
+            error = system::error();
+            result
         });
+        (result, IS_FORKED.load(Ordering::Relaxed))
+    });
+
     if !IS_FORKED.load(Ordering::Relaxed) {
         let _time = UntimedSection::from_now();
         if let Some((delay_before, began)) = sleep {
-            note_sleep(
-                &site,
-                began
-                    .elapsed()
-                    .saturating_sub(system::scheduling_delay().saturating_sub(delay_before)),
-            );
+            let elapsed = began.elapsed();
+            let delay = system::scheduling_delay().saturating_sub(delay_before);
+            note_sleep(&site, elapsed.saturating_sub(delay));
         }
+
         let made = behaviour.has_succeeded(result).then_some(result);
         if let Action::StartThread(start) = action {
             threads::on_started(start, thread, &site, &arguments, made);
@@ -172,12 +177,13 @@ pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments)
         after(behaviour, &site, &arguments, made, error);
         faults::after_call(&site);
     }
+
     system::set_error(error);
     result
 }
 
-/// Runs a call as the one that this thread is in. `run` also says whether it has returned in a
-/// forked process.
+/// Runs a call, and records it as this thread's current call. `run` returns the result, and whether
+/// it has returned in a forked process.
 pub(super) fn timed(
     site: &Arc<Site>,
     is_waiting: bool,
@@ -186,10 +192,11 @@ pub(super) fn timed(
 ) -> usize {
     let began = Instant::now();
     state::with(|state| {
-        state.actor().map(|actor| {
-            actor.call = Some(Call { site: Arc::clone(site), began, is_waiting, is_untimed })
-        })
+        if let Some(actor) = state.actor() {
+            actor.call = Some(Call { site: Arc::clone(site), began, is_waiting, is_untimed });
+        }
     });
+
     let (result, is_forked) = run();
     if !is_forked {
         let took = began.elapsed();
@@ -225,16 +232,17 @@ fn note_place(action: Action, site: &Arc<Site>) {
     state::with(|state| {
         let Some(actor) = state.actor() else { return };
         actor.last_site = Some(Arc::clone(site));
-        if !matches!(
+
+        let is_work = !matches!(
             action,
             Action::Release(_)
                 | Action::Lock(_)
                 | Action::Cluster(cluster_api::Action::SetLastError)
-        ) && site.function != "ClusWorkerCheckTerminate"
-        {
+        ) && site.function != "ClusWorkerCheckTerminate";
+        if is_work {
             actor.last_work = Some(Arc::clone(site));
         }
-        if action == Action::Sleep || is_waiting(action) && !matches!(action, Action::Lock(_)) {
+        if action == Action::Sleep || (is_waiting(action) && !matches!(action, Action::Lock(_))) {
             actor.shared_stack = None;
         }
     });
@@ -246,6 +254,7 @@ fn before(behaviour: Behaviour, site: &Arc<Site>, arguments: &mut Arguments) -> 
     if behaviour.provider != Provider::System {
         cluster_api::check_handle(site, arguments.get(0));
     }
+
     match behaviour.action {
         Action::Other | Action::Acquire(..) | Action::Wait | Action::StartThread(_) => {}
         Action::Release(kind) => return release(kind, site, id_of(kind, arguments.get(0))),
@@ -311,8 +320,8 @@ pub(super) fn acquire(kind: Kind, site: &Arc<Site>, value: usize) {
     state::with(|state| state.acquire(kind, id, site, identity));
 }
 
-/// Strikes it before the call, after which another thread may get the same number. Returns false if
-/// the call would do harm.
+/// Removes the ledger entry before the call, because afterwards another thread may get the same
+/// number. Returns false if the call would do harm.
 fn release(kind: Kind, site: &Arc<Site>, id: usize) -> bool {
     let report =
         |text: &str| state::report(Finding::error(Rule::InvalidHandle, text, site.stack.clone()));
@@ -323,6 +332,7 @@ fn release(kind: Kind, site: &Arc<Site>, id: usize) -> bool {
         let is_key_of_open = kind == Kind::Key && resources.any(|resource| resource.key == id);
         (state.ledger.entries.contains_key(&(kind, id)), is_key_of_open, is_watched_event)
     });
+
     if is_key_of_open {
         report("the key that Open was given is closed here; it belongs to the monitor");
     } else if is_watched_event {
@@ -336,16 +346,19 @@ fn release(kind: Kind, site: &Arc<Site>, id: usize) -> bool {
     } else if !is_held && kind == Kind::Stream && report_released(kind, id, site, "closed") {
         return false;
     }
+
     state::with(|state| state.release_at(kind, id, site));
     true
 }
 
-/// Reports it if the library has released this before. `verb` says what is done to it now.
+/// Reports a finding and returns true if the library has already released `id`. `verb` describes
+/// the current use.
 pub(super) fn report_released(kind: Kind, id: usize, site: &Site, verb: &str) -> bool {
     let earlier = state::with(|state| {
         state.ledger.released.get(&(kind, id)).map(|(site, ..)| Arc::clone(site))
     });
     let Some(earlier) = earlier else { return false };
+
     let text =
         format!("{} is {verb} here by {}, but was closed before", kind.noun(), site.function);
     state::report(

@@ -34,9 +34,9 @@ const NAMES: [&str; 14] = [
 /// Reference 01.3.
 const TIME_LIMIT: Duration = Duration::from_millis(300);
 const SATURATED_TIME_LIMIT: Duration = Duration::from_secs(2);
-/// A poll that writes to the log this often in a row does so always.
+/// A poll that writes to the log this many times in a row is assumed to do so always.
 const LOGGING_POLLS: u32 = 12;
-/// Stands in BytesReturned until the library sets it.
+/// The value of BytesReturned until the library sets it.
 const UNSET: u32 = 0xA5A5_A5A5;
 
 /// The function table that an entry point belongs to.
@@ -58,6 +58,7 @@ pub unsafe fn start_type(
 ) -> (u32, *mut CLRES_FUNCTION_TABLE) {
     const HEADER_BYTES: usize = 8;
     const STACK_BYTES: usize = 1 << 18;
+
     let _inside = state::enter_verifier();
     // SAFETY: the caller's promise.
     unsafe { system::attach(function) };
@@ -65,7 +66,9 @@ pub unsafe fn start_type(
     if code != ERROR_SUCCESS || table.is_null() {
         return (code, table);
     }
-    if (&raw const code as usize).wrapping_sub(table as usize) < STACK_BYTES {
+
+    let is_on_stack = (&raw const code as usize).wrapping_sub(table as usize) < STACK_BYTES;
+    if is_on_stack {
         let text = "Startup returns the address of a local variable as its function table";
         state::report(Finding::error(
             Rule::Startup,
@@ -74,6 +77,7 @@ pub unsafe fn start_type(
         ));
         return (code, std::ptr::null_mut());
     }
+
     // SAFETY: the caller's promise; a table of zeroes has no functions.
     unsafe {
         let copy: *mut CLRES_FUNCTION_TABLE = Box::into_raw(Box::new(std::mem::zeroed()));
@@ -85,6 +89,7 @@ pub unsafe fn start_type(
             2 | 3 => 12,
             _ => NAMES.len(),
         };
+
         let mut missing_controls = Vec::new();
         for (index, name) in NAMES
             .into_iter()
@@ -99,6 +104,7 @@ pub unsafe fn start_type(
             *copy.byte_add(HEADER_BYTES).cast::<usize>().add(index) =
                 imports::redirect(Import { name, original, effect, is_direct: true });
         }
+
         if !missing_controls.is_empty() {
             let names = missing_controls.join(" and ");
             let text = format!(
@@ -121,6 +127,7 @@ pub(super) fn call(import: &Import, table: Table, arguments: &Arguments) -> usiz
     if import.name == "Open" {
         return open(import, table, arguments);
     }
+
     let id = (table.address, arguments.get(0));
     let handle = state::with(|state| {
         state
@@ -129,6 +136,7 @@ pub(super) fn call(import: &Import, table: Table, arguments: &Arguments) -> usiz
             .find(|(_, resource)| resource.id == id)
             .map_or(0, |(handle, _)| *handle)
     });
+
     match import.name {
         "Online" => transition(import, handle, Phase::OnlinePending, arguments),
         "Offline" => transition(import, handle, Phase::OfflinePending, arguments),
@@ -136,7 +144,9 @@ pub(super) fn call(import: &Import, table: Table, arguments: &Arguments) -> usiz
         "Terminate" | "Close" => stop(import, handle, arguments),
         "Cancel" => {
             state::with(|state| {
-                state.resources.get_mut(&handle).map(|resource| resource.is_told_to_stop = true)
+                if let Some(resource) = state.resources.get_mut(&handle) {
+                    resource.is_told_to_stop = true;
+                }
             });
             enter(import, handle, arguments).0
         }
@@ -160,7 +170,8 @@ fn run<R>(
     function: usize,
     call: impl FnOnce() -> R,
 ) -> (R, Actor) {
-    let (system_id, stack_top) = (system::thread_id(), &raw const handle as usize);
+    let system_id = system::thread_id();
+    let stack_top = &raw const handle as usize;
     let (id, faults) = state::with(|state| {
         state.entry_points.entry(name).or_insert_with(|| state::function_stack(function, name));
         let attempt = state.resources.get(&handle).map_or(0, |resource| resource.attempt);
@@ -170,17 +181,19 @@ fn run<R>(
             attempt,
             ..Actor::new(handle, name, function)
         });
-        // LooksAlive is to be quick whatever has become of the application.
+        // LooksAlive must be quick even if the test has damaged the application.
         let is_timed =
             state.faults.armed.is_none_or(|fault| fault == Fault::Outside && name == "LooksAlive");
         (id, is_timed.then_some(state.faults.changes))
     });
+
     let _actor = state::switch(id, Side::Verifier);
     sanitizer::before_entry_point(handle);
     let delay_before = system::scheduling_delay();
     let result = state::run_as(Side::Library, call);
     sanitizer::before_return_to_monitor(handle);
     let actor = threads::remove_current().expect("only this thread removes its actor");
+
     let took = actor.began.elapsed().saturating_sub(actor.untimed);
     // Arbitration has a limit of its own, of many seconds.
     if took > TIME_LIMIT
@@ -192,6 +205,7 @@ fn run<R>(
         // itself.
         let long_sleep = actor.longest_sleep.as_ref().filter(|(slept, _)| *slept > TIME_LIMIT);
         let took = long_sleep.map_or(took, |(slept, _)| took.max(*slept));
+
         // The call may have waited for a thread or a program, whose own wait for a processor is not
         // known.
         let limit = if long_sleep.is_none() && is_machine_saturated() {
@@ -206,21 +220,21 @@ fn run<R>(
                 }
                 None => (String::new(), state::function_stack(function, name)),
             };
-            let finding = Finding::error(
+            let mut finding = Finding::error(
                 Rule::Slow,
                 format!("{name} took {} ms{call}", took.as_millis()),
                 stack,
             );
             let wait = state::with(|state| state.resources.get(&handle)?.last_wait.clone());
-            let wait = wait.filter(|(ended, _)| *ended > actor.began);
-            state::report_for(
-                handle,
-                wait.into_iter().fold(finding, |finding, (_, stack)| {
-                    finding.with("a thread that ended meanwhile was longest in", stack)
-                }),
-            );
+            if let Some((ended, stack)) = wait
+                && ended > actor.began
+            {
+                finding = finding.with("a thread that ended meanwhile was longest in", stack);
+            }
+            state::report_for(handle, finding);
         }
     }
+
     if !matches!(name, "Online" | "Offline") {
         state::with(|state| state.results.insert(name, actor.last_place()));
     }
@@ -237,7 +251,9 @@ fn is_machine_saturated() -> bool {
 }
 
 fn open(import: &Import, table: Table, arguments: &Arguments) -> usize {
-    let (name, key, handle) = (arguments.wide_text(0), arguments.get(1), arguments.get(2));
+    let name = arguments.wide_text(0);
+    let key = arguments.get(1);
+    let handle = arguments.get(2);
     // SAFETY: the monitor passes a text with a NUL.
     let guarded = unsafe {
         Argument::copy(
@@ -248,9 +264,11 @@ fn open(import: &Import, table: Table, arguments: &Arguments) -> usize {
     };
     let mut arguments = *arguments;
     arguments.0[0] = guarded.address;
+
     state::with(|state| state.resources.insert(handle, Resource::new(name, key)));
     let (resid, actor) = enter(import, handle, &arguments);
     let place = actor.last_place();
+
     let findings = state::with(|state| {
         let mut findings = resource::still_running(state, handle, "Open returns", &place);
         let id = (table.address, resid);
@@ -271,12 +289,16 @@ fn open(import: &Import, table: Table, arguments: &Arguments) -> usize {
                 state::function_stack(import.original, "Open"),
             ));
         }
+
         if let Some(resource) = state.resources.get_mut(&handle) {
             resource.id = id;
         }
         findings
     });
-    findings.into_iter().for_each(|finding| state::report_for(handle, finding));
+
+    for finding in findings {
+        state::report_for(handle, finding);
+    }
     resid
 }
 
@@ -287,10 +309,14 @@ fn transition(import: &Import, handle: usize, pending: Phase, arguments: &Argume
     }
     state::with(|state| {
         state.results.insert(import.name, state::function_stack(import.original, import.name));
-        state.resources.get_mut(&handle).map(|resource| resource.begin(pending))
+        if let Some(resource) = state.resources.get_mut(&handle) {
+            resource.begin(pending);
+        }
     });
+
     let (result, actor) = enter(import, handle, arguments);
     let event: usize = if pending == Phase::OnlinePending { arguments.read(1) } else { 0 };
+
     let findings = state::with(|state| {
         let resource = state.resources.get_mut(&handle)?;
         resource.is_in_transition_call = false;
@@ -300,6 +326,7 @@ fn transition(import: &Import, handle: usize, pending: Phase, arguments: &Argume
         if result as u32 == ERROR_IO_PENDING || resource.phase != pending || resource.is_preempted {
             return None;
         }
+
         let phase = match (result as u32, pending) {
             (ERROR_SUCCESS, Phase::OnlinePending) => Phase::Online,
             (ERROR_SUCCESS, _) => Phase::Stopped("Offline has returned"),
@@ -311,7 +338,10 @@ fn transition(import: &Import, handle: usize, pending: Phase, arguments: &Argume
             resource::still_running(state, handle, "Offline returns 0", &actor.last_place())
         })
     });
-    findings.into_iter().flatten().for_each(|finding| state::report_for(handle, finding));
+
+    for finding in findings.unwrap_or_default() {
+        state::report_for(handle, finding);
+    }
     resource::check_abandoned(handle);
     result
 }
@@ -324,18 +354,20 @@ fn stop(import: &Import, handle: usize, arguments: &Arguments) -> usize {
         resource.is_preempted |= resource.is_in_transition_call;
         Some((resource.attempt, resource.is_in_transition_call))
     });
+
     let (result, _) = enter(import, handle, arguments);
     state::with(|state| {
         let Some(resource) = state.resources.get_mut(&handle) else { return };
         resource.stops -= 1;
         if overlapped == Some((resource.attempt, false)) {
-            (resource.phase, resource.is_preempted) =
-                (Phase::Stopped("Terminate has returned"), false);
+            resource.phase = Phase::Stopped("Terminate has returned");
+            resource.is_preempted = false;
         }
         if import.name == "Close" {
             state.resources.remove(&handle);
         }
     });
+
     if import.name == "Close" {
         lab::after_close(handle);
     }
@@ -344,6 +376,7 @@ fn stop(import: &Import, handle: usize, arguments: &Arguments) -> usize {
 
 fn poll(import: &Import, handle: usize, arguments: &Arguments) -> usize {
     let (result, actor) = enter(import, handle, arguments);
+    let is_healthy = result as u32 != 0;
     let is_started_here = |state: &State| {
         let mut running = state.in_service().into_iter();
         running.find(|(kind, _, entry)| {
@@ -352,9 +385,11 @@ fn poll(import: &Import, handle: usize, arguments: &Arguments) -> usize {
                 && entry.site.stack.entry_point == import.name
         })
     };
+
     let finding = state::with(|state| {
-        if let Some((_, _, entry)) =
-            is_started_here(state).filter(|_| result as u32 != 0 && state.faults.armed.is_some())
+        if let Some((_, _, entry)) = is_started_here(state)
+            && is_healthy
+            && state.faults.armed.is_some()
         {
             let text = format!(
                 "{} starts a process here and leaves it running; leave restarts to the cluster",
@@ -362,10 +397,10 @@ fn poll(import: &Import, handle: usize, arguments: &Arguments) -> usize {
             );
             return Some(Finding::error(Rule::Health, text, entry.site.stack.clone()));
         }
-        let count = &mut state.resources.get_mut(&handle)?.logging_polls
-            [usize::from(import.name == "IsAlive")];
-        *count =
-            if actor.log_lines > 0 && result as u32 != 0 { count.saturating_add(1) } else { 0 };
+
+        let [looks_alive, is_alive] = &mut state.resources.get_mut(&handle)?.logging_polls;
+        let count = if import.name == "IsAlive" { is_alive } else { looks_alive };
+        *count = if actor.log_lines > 0 && is_healthy { count.saturating_add(1) } else { 0 };
         let text = format!(
             "{} writes to the cluster log here at every poll of a healthy resource",
             import.name
@@ -373,7 +408,10 @@ fn poll(import: &Import, handle: usize, arguments: &Arguments) -> usize {
         (*count == LOGGING_POLLS)
             .then(|| Finding::error(Rule::Log, text, actor.last_log.clone().unwrap_or_default()))
     });
-    finding.into_iter().for_each(|finding| state::report_for(handle, finding));
+
+    if let Some(finding) = finding {
+        state::report_for(handle, finding);
+    }
     lab::after_poll(handle);
     result
 }
@@ -382,19 +420,23 @@ fn control(import: &Import, handle: usize, original: &Arguments) -> usize {
     const INPUT: usize = 2;
     const OUTPUT: usize = 4;
     const RETURNED: usize = 6;
-    let (input_bytes, output_bytes) =
-        (original.get(INPUT + 1) as u32 as usize, original.get(OUTPUT + 1) as u32 as usize);
+
+    let input_bytes = original.get(INPUT + 1) as u32 as usize;
+    let output_bytes = original.get(OUTPUT + 1) as u32 as usize;
     // SAFETY: the monitor passes a buffer of this size, or NULL.
     let input = unsafe { Argument::copy(original.get(INPUT), input_bytes, "the input buffer") };
     let output = Argument::blank(original.get(OUTPUT), output_bytes, "the output buffer");
     let mut arguments = *original;
-    (arguments.0[INPUT], arguments.0[OUTPUT]) = (input.address, output.address);
+    arguments.0[INPUT] = input.address;
+    arguments.0[OUTPUT] = output.address;
     arguments.write(RETURNED, UNSET);
+
     let (result, actor) = enter(import, handle, &arguments);
     let is_set = arguments.read::<u32>(RETURNED) != UNSET;
     if !is_set {
         arguments.write(RETURNED, 0_u32);
     }
+
     let mut written: &[u8] = &[];
     if output.is_copy {
         // SAFETY: a live block of this size, and the monitor's buffer of the same.
@@ -404,6 +446,7 @@ fn control(import: &Import, handle: usize, original: &Arguments) -> usize {
                 .copy_from_nonoverlapping(written.as_ptr(), output_bytes);
         }
     }
+
     let returned = written.get(..arguments.read::<u32>(RETURNED) as usize).unwrap_or_default();
     let problem = match result as u32 {
         ERROR_MORE_DATA if !is_set => {
@@ -421,6 +464,7 @@ fn control(import: &Import, handle: usize, original: &Arguments) -> usize {
         }),
         _ => None,
     };
+
     if let Some(problem) = problem {
         let code = original.get(1) as u32;
         let code = wolfden_api::codes::control::name(code)

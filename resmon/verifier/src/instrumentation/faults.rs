@@ -12,7 +12,7 @@ use crate::protocol::{Fault, Point, Recording, SiteId, Stack};
 const WAIT_BEFORE_RELEASE: Duration = Duration::from_millis(2);
 const HOLD_INTERVAL: Duration = Duration::from_micros(500);
 const MAX_RECORDED: usize = 4_096;
-/// How the names of the functions begin with which a library reaches a file or a socket.
+/// The name prefixes of the functions that access a file or a socket.
 const IO_FUNCTIONS: [&str; 30] = [
     "open",
     "creat",
@@ -50,29 +50,32 @@ const IO_FUNCTIONS: [&str; 30] = [
 pub(super) struct Faults {
     pub(super) armed: Option<Fault>,
     pub(super) has_fired: bool,
-    /// On which it has.
+    /// The thread on which the fault has fired.
     pub(super) thread: state::ActorId,
     pub(super) is_holding: bool,
     pub(super) held_at: Option<Stack>,
     /// With the number of changes at that time.
     hold_began: Option<(u64, Instant)>,
-    /// Counts arming and disarming, so that a call can tell whether a fault has overlapped it.
+    /// Counts arming and disarming, so that a call can detect whether a fault has overlapped it.
     pub(super) changes: u64,
     pub(super) recording: Option<(Recording, BTreeSet<SiteId>)>,
 }
 
 impl Faults {
     pub(super) fn arm(&mut self, fault: Option<Fault>) {
-        (self.armed, self.has_fired, self.thread) = (fault, false, 0);
+        self.armed = fault;
+        self.has_fired = false;
+        self.thread = 0;
         self.held_at = None;
         self.changes += 1;
     }
 
-    /// Whether this fault is armed and has not fired; it has afterwards.
+    /// Fires this fault if it is armed and has not fired yet. Returns whether it fired.
     pub(super) fn fire(&mut self, fault: Fault) -> bool {
         let fires = self.armed == Some(fault) && !self.has_fired;
         if fires {
-            (self.has_fired, self.thread) = (true, state::context().actor);
+            self.has_fired = true;
+            self.thread = state::context().actor;
         }
         fires
     }
@@ -95,7 +98,8 @@ pub(super) fn before_call(site: &Site, is_memory: bool, can_fail: bool) -> bool 
             && seen.len() < MAX_RECORDED
             && seen.insert(site.id)
         {
-            let (function, stack) = (site.function.to_owned(), site.stack.clone());
+            let function = site.function.to_owned();
+            let stack = site.stack.clone();
             recording.points.push(Point {
                 site: site.id,
                 function,
@@ -106,6 +110,7 @@ pub(super) fn before_call(site: &Site, is_memory: bool, can_fail: bool) -> bool 
                 can_fail,
             });
         }
+
         if let Some(Fault::HoldAtIo { call, is_after }) = state.faults.armed
             && IO_FUNCTIONS.iter().any(|name| site.function.starts_with(name))
         {
@@ -115,6 +120,7 @@ pub(super) fn before_call(site: &Site, is_memory: bool, can_fail: bool) -> bool 
                 Fault::Hold { site: site.id, is_after }
             });
         }
+
         let fails = can_fail && state.faults.fire(Fault::Fail(site.id));
         (begin_hold(state, site, false), fails)
     });
@@ -134,8 +140,8 @@ fn begin_hold(state: &mut State, site: &Site, is_after: bool) -> bool {
     let fires = state.faults.fire(Fault::Hold { site: site.id, is_after });
     if fires {
         state.faults.held_at = Some(site.stack.clone());
-        (state.faults.is_holding, state.faults.hold_began) =
-            (true, Some((state.faults.changes, Instant::now())));
+        state.faults.is_holding = true;
+        state.faults.hold_began = Some((state.faults.changes, Instant::now()));
     }
     fires
 }
@@ -154,6 +160,7 @@ fn hold() {
             .values()
             .any(|actor| actor.began > began && actor.call.as_ref().is_some_and(waits))
     };
+
     // Twice in a row: threads are looked at one after the other, and may wake each other meanwhile.
     let mut idle_looks = 0;
     while idle_looks < 2 && state::with(|state| state.faults.changes == changes) {
@@ -161,8 +168,11 @@ fn hold() {
         idle_looks =
             if state::with(is_awaited) && threads::are_idle() { idle_looks + 1 } else { 0 };
     }
+
     // Another thread may be held by now.
     state::with(|state| {
-        state.faults.is_holding &= state.faults.hold_began != Some((changes, began))
+        if state.faults.hold_began == Some((changes, began)) {
+            state.faults.is_holding = false;
+        }
     });
 }

@@ -46,7 +46,7 @@ struct Block {
     freed: Option<Option<Arc<Site>>>,
 }
 
-/// Whose a block is.
+/// The owner of a block.
 #[derive(Clone)]
 pub(super) enum Origin {
     Library(Arc<Site>),
@@ -69,9 +69,11 @@ pub(super) fn allocate(bytes: usize, alignment: usize, origin: Origin) -> Option
     {
         return None;
     }
+
     if START.load(Ordering::Relaxed) == 0 {
         START.store(system::reserve(ARENA_BYTES)?, Ordering::Relaxed);
     }
+
     let padded = bytes.next_multiple_of(alignment);
     let length = (padded + HEADER_BYTES).next_multiple_of(page);
     let first = START.load(Ordering::Relaxed) + arena.used;
@@ -79,6 +81,7 @@ pub(super) fn allocate(bytes: usize, alignment: usize, origin: Origin) -> Option
     if arena.used + length + page > ARENA_BYTES || !unsafe { system::commit(first, length) } {
         return None;
     }
+
     arena.used += length + page;
     let address = first + length - padded;
     // SAFETY: header and block lie within the pages that were just made writable.
@@ -119,13 +122,18 @@ pub(super) fn free(address: usize, site: Option<&Arc<Site>>) {
                 Some(_) => "memory is freed here for the second time".into(),
                 None => "an address that is not the beginning of a block is freed here".into(),
             };
-            let finding = Finding::error(Rule::MemoryError, text, stack());
-            return state::report(other.iter().fold(finding, with_history));
+            let mut finding = Finding::error(Rule::MemoryError, text, stack());
+            if let Some(block) = &other {
+                finding = with_history(finding, block);
+            }
+            state::report(finding);
+            return;
         }
     };
+
     let page = system::page_bytes();
-    let (first, end) =
-        ((address - HEADER_BYTES) / page * page, (address + block.bytes).next_multiple_of(page));
+    let first = (address - HEADER_BYTES) / page * page;
+    let end = (address + block.bytes).next_multiple_of(page);
     let is_intact = |from: usize, to: usize| {
         // SAFETY: within the pages of a live block, which the lock keeps so.
         unsafe { std::slice::from_raw_parts(from as *const u8, to - from) }
@@ -140,6 +148,7 @@ pub(super) fn free(address: usize, site: Option<&Arc<Site>>) {
         (false, _) => Some("before the beginning"),
         (true, false) => Some("beyond the end"),
     };
+
     // SAFETY: the pages of this block alone.
     unsafe { system::decommit(first, end - first) };
     arena.blocks.insert(address, Block { freed: Some(site.cloned()), ..block.clone() });
@@ -150,6 +159,7 @@ pub(super) fn free(address: usize, site: Option<&Arc<Site>>) {
         arena.blocks.remove(&oldest);
     }
     drop(arena);
+
     let Some(damage) = damage else { return };
     state::report(match &block.origin {
         Origin::Library(allocated) => {
@@ -188,16 +198,23 @@ pub(super) fn report_crash(cause: &str, address: Option<usize>, frames: &[usize]
             None => finding,
         }
     });
+
     state::report(finding);
     if !super::connection::is_connected() {
         std::thread::sleep(LAB_DELAY);
     }
 }
 
-/// Explains a fault at `address`, if that lies in or just behind a block.
+/// Explains a fault at `address`, if the address is inside or just past a block.
 fn explain(address: usize, stack: &Stack) -> Option<Finding> {
-    // Another thread may hold the lock for a moment, and this one for ever.
+    // Another thread may hold the lock briefly. If the crashed thread holds it, it is never
+    // released.
     const LOCK_TIMEOUT: Duration = Duration::from_secs(3);
+
+    if !contains(address) {
+        return None;
+    }
+
     let deadline = Instant::now() + LOCK_TIMEOUT;
     let wait_for_lock = || loop {
         match ARENA.try_lock() {
@@ -206,14 +223,16 @@ fn explain(address: usize, stack: &Stack) -> Option<Finding> {
             Err(_) => std::thread::sleep(Duration::from_millis(1)),
         }
     };
+
     let (start, block) = {
-        let arena = contains(address).then(wait_for_lock)??;
+        let arena = wait_for_lock()?;
         arena
             .blocks
             .range(..=address + HEADER_BYTES)
             .next_back()
             .map(|(start, block)| (*start, block.clone()))?
     };
+
     let text = match (&block.origin, block.freed.is_some()) {
         (Origin::Library(_), true) => "memory is used here after it was freed".to_owned(),
         (Origin::Argument(name), true) => {

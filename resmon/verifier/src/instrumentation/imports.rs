@@ -1,4 +1,4 @@
-//! The functions that stand in for redirected ones.
+//! The stand-ins: the functions that replace redirected functions.
 //!
 //! All have one signature, sixteen integers in and one out. On the 64-bit systems that are
 //! supported, such a function can stand in for any whose arguments are integers and pointers:
@@ -44,7 +44,9 @@ macro_rules! signature {
     ($($name:ident)*) => {
         type Function = unsafe extern "C-unwind" fn($($name: usize),*) -> usize;
 
-        unsafe extern "C-unwind" fn stand_in<const ROW: usize, const COLUMN: usize>($($name: usize),*) -> usize {
+        unsafe extern "C-unwind" fn stand_in<const ROW: usize, const COLUMN: usize>(
+            $($name: usize),*
+        ) -> usize {
             dispatch(ROW * COLUMNS + COLUMN, &Arguments([$($name),*]))
         }
 
@@ -54,7 +56,9 @@ macro_rules! signature {
                 let [$($name),*] = arguments.0;
                 // SAFETY: the caller of the stand-in has promised the arguments that the original
                 // needs.
-                super::system::call_original(|| unsafe { std::mem::transmute::<usize, Function>(self.original)($($name),*) })
+                super::system::call_original(|| unsafe {
+                    std::mem::transmute::<usize, Function>(self.original)($($name),*)
+                })
             }
         }
     };
@@ -63,23 +67,27 @@ signature!(a b c d e f g h i j k l m n o p);
 
 macro_rules! replacements {
     ($($row:literal)*) => {
-        [$(replacements!($row: 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31)),*]
+        [$(replacements!(
+            $row: 0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15
+            16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31
+        )),*]
     };
     ($row:literal: $($column:literal)*) => { [$(stand_in::<$row, $column> as Function),*] };
 }
 static STAND_INS: [[Function; COLUMNS]; ROWS] =
     replacements!(0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 19 20 21 22 23);
 
-/// The address of a function that stands in for `import`. That of the original if it is NULL or all
-/// are in use.
+/// Returns the address of a stand-in for `import`. Returns the original address if that is NULL, or
+/// if all stand-ins are in use.
 pub(super) fn redirect(import: Import) -> usize {
     let mut used = state::lock(&USED);
     let index =
         IMPORTS[..*used].iter().position(|known| known.get() == Some(&import)).unwrap_or(*used);
-    let Some(slot) = IMPORTS.get(index).filter(|_| import.original != 0) else {
+    if index >= IMPORTS.len() || import.original == 0 {
         return import.original;
-    };
-    slot.get_or_init(|| import);
+    }
+
+    IMPORTS[index].get_or_init(|| import);
     *used = (*used).max(index + 1);
     STAND_INS[index / COLUMNS][index % COLUMNS] as usize
 }

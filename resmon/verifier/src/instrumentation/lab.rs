@@ -9,7 +9,7 @@ use crate::growth::Growth;
 use crate::protocol::{Finding, Holding, LabFinding, Stack};
 use crate::symbols::Symbols;
 
-/// A site must grow in so many rounds in a row.
+/// A site must grow in this many consecutive rounds to count as a leak.
 const ROUNDS: u32 = 4;
 /// The first round of polls has this many; each later one as many as all before.
 const FIRST_POLLS: u64 = 4;
@@ -33,7 +33,10 @@ pub fn report_to(receiver: fn(LabFinding)) {
 /// Where the library is making the call that this thread is in. `None` unless it is instrumented,
 /// in a lab.
 pub fn caller_location() -> Option<String> {
-    RECEIVER.get().filter(|_| !connection::is_connected())?;
+    if RECEIVER.get().is_none() || connection::is_connected() {
+        return None;
+    }
+
     let _inside = state::enter_verifier();
     let stack = state::current_stack();
     if stack.offsets.is_empty() { None } else { locate(&stack) }
@@ -56,6 +59,7 @@ pub(super) fn report(resource: usize, finding: &Finding) {
         related.collect::<String>(),
         finding.rule.description().consequence
     );
+
     receiver(LabFinding {
         resource: resource.cast_signed(),
         rule: finding.rule,
@@ -69,7 +73,8 @@ pub(super) fn before_online(handle: usize) {
     check(handle, |state| {
         let now = state.holdings(|resource| resource == handle);
         let leaks = &mut state.resources.get_mut(&handle)?.leaks;
-        (leaks.polls, leaks.poll_count) = (None, 0);
+        leaks.polls = None;
+        leaks.poll_count = 0;
         end_round(&mut leaks.cycles, now, "Online")
     });
 }
@@ -96,10 +101,9 @@ pub(super) fn after_close(handle: usize) {
 
 fn check(handle: usize, look: impl FnOnce(&mut State) -> Option<Vec<Finding>>) {
     if !connection::is_connected() {
-        state::with(look)
-            .into_iter()
-            .flatten()
-            .for_each(|finding| state::report_for(handle, finding));
+        for finding in state::with(look).unwrap_or_default() {
+            state::report_for(handle, finding);
+        }
     }
 }
 

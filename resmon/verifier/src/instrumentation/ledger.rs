@@ -19,7 +19,8 @@ pub(super) struct Ledger {
     pub(super) entries: BTreeMap<(Kind, usize), Entry>,
     /// The files that the library has created, by path.
     pub(super) files: BTreeMap<String, Arc<Site>>,
-    /// Where the last process was started. Daemons, whose parents are gone, are put down to it.
+    /// Where the last process was started. Daemons, whose parents are gone, are attributed to this
+    /// place.
     pub(super) last_spawn: Option<Entry>,
     /// What was released lately and has not been acquired again: where, by whom and when.
     pub(super) released: BTreeMap<(Kind, usize), (Arc<Site>, ActorId, Instant)>,
@@ -90,13 +91,17 @@ impl State {
             if *kind == Kind::Listener || !is_included(entry.resource) {
                 continue;
             }
+
             let Site { id, function, stack, .. } = &*entry.site;
             let holding = by_site.entry((*id, *kind)).or_insert_with(|| {
-                let (function, stack) = ((*function).to_owned(), stack.clone());
+                let function = (*function).to_owned();
+                let stack = stack.clone();
                 Holding { site: *id, kind: *kind, function, stack, count: 0, bytes: 0 }
             });
             holding.count += 1;
-            holding.bytes += if *kind == Kind::Memory { entry.detail } else { 0 };
+            if *kind == Kind::Memory {
+                holding.bytes += entry.detail;
+            }
         }
         by_site.into_values().collect()
     }
@@ -125,14 +130,15 @@ impl State {
 
 pub(super) fn activity() -> Activity {
     let descendants = system::library_processes();
-    // Not under the lock of the state, on which a thread that makes calls all the time would be
-    // found sleeping.
+    // Sample the threads outside the state lock. Otherwise, a thread that makes calls all the time
+    // would be found sleeping on that lock.
     let system_ids: Vec<_> =
         state::with(|state| state.actors.values().map(|actor| actor.system_id).collect());
     let sleeps: BTreeMap<_, _> =
         system_ids.iter().filter_map(|id| Some((*id, system::sleeps_if_runnable(*id)?))).collect();
     let is_idle =
         threads::are_idle() && descendants.iter().all(|process| system::is_idle(*process, None));
+
     state::with(|state| {
         let mut active = state.in_service();
         let is_known = |id: usize| {
@@ -146,10 +152,12 @@ pub(super) fn activity() -> Activity {
                     .map(|id| (Kind::Process, id, Entry { resource: 0, ..entry.clone() })),
             );
         }
+
         let threads = state
             .entries_of(Kind::Thread)
             .filter(|(id, _)| state.actors.contains_key(&(*id as u64)));
         active.extend(threads.map(|(id, entry)| (Kind::Thread, id, entry.clone())));
+
         let running = active.into_iter().map(|(kind, id, entry)| Running {
             kind,
             id: id as u64,
@@ -161,6 +169,7 @@ pub(super) fn activity() -> Activity {
             stack: entry.site.stack.clone(),
             is_broken: entry.is_broken,
         });
+
         let files = state.ledger.files.iter().filter(|(path, _)| exists(path));
         let threads = state.actors.iter().map(|(id, actor)| ThreadState {
             is_worker: actor.is_worker,

@@ -155,7 +155,9 @@ pub(super) fn scheduling_delay() -> Duration {
 pub(super) fn sleeps_if_runnable(thread: u32) -> Option<u64> {
     let status = std::fs::read_to_string(format!("/proc/self/task/{thread}/status")).ok()?;
     let field = |name: &str| status.lines().find_map(|line| line.strip_prefix(name)).map(str::trim);
-    field("State:").filter(|state| state.starts_with('R'))?;
+    if !field("State:")?.starts_with('R') {
+        return None;
+    }
     field("voluntary_ctxt_switches:")?.parse().ok()
 }
 
@@ -168,13 +170,13 @@ pub(super) fn is_idle(process: usize, ignored: Option<u32>) -> bool {
     threads.filter(|thread| *thread != own && Some(*thread) != ignored).all(|thread| {
         let stat = std::fs::read_to_string(format!("/proc/{process}/task/{thread}/stat"))
             .unwrap_or_default();
-        // One that has just ended may have woken another.
+        // A thread that has just exited does not count as idle, because it may have woken another.
         stat.rsplit_once(") ").is_some_and(|(_, fields)| !fields.starts_with(['R', 'D']))
     })
 }
 
-/// Tells what a descriptor refers to from what the same number may refer to later; 0 for anything
-/// else.
+/// The inode behind a descriptor, which reveals a later reuse of the same number. 0 for other
+/// kinds.
 pub(super) fn identity(kind: Kind, id: usize) -> u64 {
     if matches!(kind, Kind::Descriptor | Kind::Listener) {
         status_of(id).map_or(0, |status| status.st_ino)

@@ -39,18 +39,19 @@ pub(super) fn before(operation: Operation, site: &Arc<Site>, lock: usize) {
         Operation::Try => None,
         Operation::Unlock => {
             let locks = &mut state.actor()?.locks;
-            let position = locks.iter().rposition(|(held, _)| *held == lock);
+            if let Some(position) = locks.iter().rposition(|(held, _)| *held == lock) {
+                locks.remove(position);
+                return None;
+            }
             let text = "a lock is released here that this thread does not hold";
-            position
-                .map(|position| locks.remove(position))
-                .is_none()
-                .then(|| Finding::error(Rule::Lock, text, site.stack.clone()))
+            Some(Finding::error(Rule::Lock, text, site.stack.clone()))
         }
         Operation::Reset => {
             let Locks { polled, reported, order } = &mut state.locks;
             polled.remove(&lock);
             reported.remove(&lock);
             order.retain(|(first, second), _| *first != lock && *second != lock);
+
             let (_, taken) = state
                 .actors
                 .values()
@@ -63,7 +64,10 @@ pub(super) fn before(operation: Operation, site: &Arc<Site>, lock: usize) {
             )
         }
     });
-    finding.into_iter().for_each(state::report);
+
+    if let Some(finding) = finding {
+        state::report(finding);
+    }
 }
 
 pub(super) fn after(operation: Operation, site: &Arc<Site>, lock: usize, has_succeeded: bool) {
@@ -75,6 +79,7 @@ pub(super) fn after(operation: Operation, site: &Arc<Site>, lock: usize, has_suc
     if !has_succeeded || !matches!(operation, Operation::Lock | Operation::Try) {
         return;
     }
+
     let finding = state::with(|state| {
         let actor = state.actor()?;
         actor.locks.push((lock, Arc::clone(site)));
@@ -87,7 +92,9 @@ pub(super) fn after(operation: Operation, site: &Arc<Site>, lock: usize, has_suc
         state.locks.polled.insert(lock, Arc::clone(site));
         state.locks.conflict(lock)
     });
-    finding.into_iter().for_each(state::report);
+    if let Some(finding) = finding {
+        state::report(finding);
+    }
 }
 
 /// This thread reports a status at `site`.
@@ -101,12 +108,16 @@ pub(super) fn on_status_report(site: &Site) {
             state.locks.conflict(lock)
         })
     });
-    finding.into_iter().for_each(state::report);
+    if let Some(finding) = finding {
+        state::report(finding);
+    }
 }
 
 impl Locks {
     fn conflict(&self, lock: usize) -> Option<Finding> {
-        let (polled, (taken, report)) = self.polled.get(&lock).zip(self.reported.get(&lock))?;
+        let polled = self.polled.get(&lock)?;
+        let (taken, report) = self.reported.get(&lock)?;
+
         let finding = Finding::error(
             Rule::CallbackUnderLock,
             "a status is reported here under a lock that a poll takes",
@@ -128,12 +139,14 @@ fn check_order(state: &mut State, site: &Arc<Site>, lock: usize) -> Option<Findi
     if held == lock || state.locks.order.len() >= MAX_REMEMBERED {
         return None;
     }
+
     state.locks.order.insert((held, lock), (Arc::clone(site), overlaps));
     let (other, _) = state
         .locks
         .order
         .get(&(lock, held))
         .filter(|(_, other_overlaps)| overlaps || *other_overlaps)?;
+
     let text = "two locks are taken here in one order and elsewhere in the other, so two threads \
         can deadlock";
     Some(

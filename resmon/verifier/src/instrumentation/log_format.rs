@@ -14,8 +14,8 @@ const FORMAT: usize = 2;
 /// A thread that writes more lines than this, at this rate or faster, floods the log.
 const FLOOD_LINES: u32 = 1_000;
 const FLOOD_TIME_PER_LINE: Duration = Duration::from_millis(10);
-/// So many printable bytes in a row are a text of bytes: in UTF-16 every other byte of Latin text
-/// is zero.
+/// This many printable bytes in a row indicate a narrow string: in UTF-16, every other byte of
+/// Latin text is zero.
 const NARROW_BYTES: usize = 6;
 
 /// What follows a percent sign.
@@ -23,7 +23,7 @@ const NARROW_BYTES: usize = 6;
 enum Directive {
     /// The insert with this number, from 1, and whether it is a text of UTF-16 units or of bytes.
     Insert { number: usize, is_wide: Option<bool> },
-    /// A conversion of printf, which FormatMessage prints as it stands.
+    /// A printf conversion, which FormatMessage prints literally.
     Printf(String),
 }
 
@@ -40,6 +40,7 @@ pub(super) fn check(site: &Site, arguments: &Arguments) -> bool {
         });
         (state.resources.contains_key(&handle), is_flood)
     });
+
     if is_flood {
         report(format!(
             "one thread has written more than {FLOOD_LINES} lines here, faster than 100 a second"
@@ -56,10 +57,12 @@ pub(super) fn check(site: &Site, arguments: &Arguments) -> bool {
             arguments.int(1)
         ));
     }
+
     if let Some(problem) = text_problem(arguments.get(FORMAT), true) {
         report(format!("the format of LogEvent here {problem}"));
         return false;
     }
+
     let mut is_safe = true;
     for directive in directives(&arguments.wide_text(FORMAT)) {
         match directive {
@@ -70,9 +73,9 @@ pub(super) fn check(site: &Site, arguments: &Arguments) -> bool {
             Directive::Insert { number, .. } if FORMAT + number >= ARGUMENTS => is_safe = false,
             Directive::Insert { number, is_wide } => {
                 let insert = arguments.get(FORMAT + number);
-                if let Some(problem) = is_wide
-                    .filter(|_| insert != 0)
-                    .and_then(|is_wide| text_problem(insert, is_wide))
+                if insert != 0
+                    && let Some(is_wide) = is_wide
+                    && let Some(problem) = text_problem(insert, is_wide)
                 {
                     report(format!("insert %{number} of LogEvent here {problem}"));
                     is_safe = false;
@@ -97,18 +100,20 @@ fn text_problem(address: usize, is_wide: bool) -> Option<&'static str> {
 }
 
 fn directives(format: &str) -> Vec<Directive> {
-    let (mut found, mut rest) = (Vec::new(), format);
+    let mut found = Vec::new();
+    let mut rest = format;
     while let Some((_, after)) = rest.split_once('%') {
         let digits = after.bytes().take(2).take_while(u8::is_ascii_digit).count();
         if after.starts_with('0') {
             break;
         }
+
         if let Ok(number) = after[..digits].parse::<usize>() {
             let specified =
                 after[digits..].strip_prefix('!').and_then(|inside| inside.split_once('!'));
             let (specification, tail) = specified.unwrap_or(("s", &after[digits..]));
             let is_narrow = specification.contains('h')
-                || specification.ends_with('S') && !specification.contains(['l', 'w']);
+                || (specification.ends_with('S') && !specification.contains(['l', 'w']));
             let is_wide = specification.ends_with(['s', 'S']).then_some(!is_narrow);
             found.push(Directive::Insert {
                 number: number + specification.matches('*').count(),
@@ -117,6 +122,7 @@ fn directives(format: &str) -> Vec<Directive> {
             rest = tail;
             continue;
         }
+
         let modifiers = after.bytes().take_while(|byte| b"lhwz".contains(byte)).count();
         if after[modifiers..].starts_with(['s', 'S', 'd', 'i', 'u', 'x', 'X', 'p']) {
             found.push(Directive::Printf(format!("%{}", &after[..=modifiers])));

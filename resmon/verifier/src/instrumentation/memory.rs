@@ -98,27 +98,34 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
     if !state::is_watched() || !is_for_library {
         return import.call(arguments);
     }
+
     let _inside = state::enter_verifier();
     let _time = UntimedSection::from_now();
     #[cfg(unix)]
     if style == Style::Indirect && system::is_called_from_later_module() {
         return import.call(arguments);
     }
+
+    let mut bytes = arguments.get(size);
     #[cfg_attr(windows, allow(unused_mut))]
-    let (mut bytes, mut alignment, mut is_zeroed, mut is_guarded, mut can_fail) = (
-        arguments.get(size),
-        ALIGNMENT,
-        false,
-        HAS_GUARD_PAGES.load(Ordering::Relaxed),
-        import.is_direct,
-    );
+    let mut alignment = ALIGNMENT;
+    let mut is_zeroed = false;
+    let mut is_guarded = HAS_GUARD_PAGES.load(Ordering::Relaxed);
+    #[cfg_attr(windows, allow(unused_mut))]
+    let mut can_fail = import.is_direct;
     match style {
         Style::Plain => {}
-        Style::Array => (bytes, is_zeroed) = (bytes.saturating_mul(arguments.get(0)), true),
+        Style::Array => {
+            bytes = bytes.saturating_mul(arguments.get(0));
+            is_zeroed = true;
+        }
         #[cfg(unix)]
         Style::Aligned => alignment = alignment.max(arguments.get(0)),
         #[cfg(unix)]
-        Style::AlignedInPlace => (alignment, can_fail) = (alignment.max(arguments.get(1)), false),
+        Style::AlignedInPlace => {
+            alignment = alignment.max(arguments.get(1));
+            can_fail = false;
+        }
         #[cfg(unix)]
         Style::Text => bytes = arguments.bytes(0).len() + 1,
         #[cfg(windows)]
@@ -128,9 +135,13 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
         #[cfg(unix)]
         Style::Infallible => can_fail = false,
         #[cfg(unix)]
-        Style::Indirect => (is_guarded, can_fail) = (false, false),
+        Style::Indirect => {
+            is_guarded = false;
+            can_fail = false;
+        }
         Style::HandedOut => is_guarded &= cfg!(unix),
     }
+
     let site = match style {
         Style::HandedOut => {
             state::with(|state| Some(Arc::clone(&state.actor()?.call.as_ref()?.site)))
@@ -143,9 +154,12 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
         system::set_error(system::OUT_OF_MEMORY);
         return 0;
     }
-    let guarded = is_guarded
-        .then(|| guard_pages::allocate(bytes, alignment, Origin::Library(Arc::clone(&site))))
-        .flatten();
+
+    let guarded = if is_guarded {
+        guard_pages::allocate(bytes, alignment, Origin::Library(Arc::clone(&site)))
+    } else {
+        None
+    };
     let mut result = guarded.unwrap_or_else(|| import.call(arguments));
     let block = match style {
         #[cfg(unix)]
@@ -166,6 +180,7 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
         }
         _ => std::mem::replace(&mut result, 0),
     };
+
     if guarded.is_some() && is_zeroed {
         // SAFETY: a new block of this size.
         unsafe { (block as *mut u8).write_bytes(0, bytes) };
@@ -173,6 +188,7 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
     if block != 0 {
         state::with(|state| state.acquire(Kind::Memory, block, &site, bytes as u64));
     }
+
     #[cfg(unix)]
     if style == Style::AlignedInPlace {
         return result;
@@ -182,11 +198,13 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
 
 fn reallocate(import: &Import, arguments: &Arguments, position: usize, bytes: usize) -> usize {
     let old = arguments.get(position);
-    let (is_watched, was_guarded) = (state::is_watched(), guard_pages::contains(old));
+    let is_watched = state::is_watched();
+    let was_guarded = guard_pages::contains(old);
     let is_own_call = is_watched && import.is_direct;
     if !was_guarded && !is_own_call && is_unnoticed() {
         return import.call(arguments);
     }
+
     let _inside = state::enter_verifier();
     let is_forked = IS_FORKED.load(Ordering::Relaxed);
     let site = is_own_call.then(|| state::current_site(import.name));
@@ -195,6 +213,7 @@ fn reallocate(import: &Import, arguments: &Arguments, position: usize, bytes: us
         system::set_error(system::OUT_OF_MEMORY);
         return 0;
     }
+
     let entry =
         if is_forked { None } else { state::with(|state| state.release(Kind::Memory, old)) };
     let owner = site.clone().or(entry.map(|entry| entry.site));
@@ -209,7 +228,7 @@ fn reallocate(import: &Import, arguments: &Arguments, position: usize, bytes: us
                 let kept = guard_pages::size(old).min(bytes);
                 (new as *mut u8).copy_from_nonoverlapping(old as *const u8, kept);
                 if cfg!(windows) {
-                    // HeapReAlloc may be asked to.
+                    // The caller of HeapReAlloc may have asked for zeroed memory.
                     ((new + kept) as *mut u8).write_bytes(0, bytes - kept);
                 }
             }
@@ -221,7 +240,10 @@ fn reallocate(import: &Import, arguments: &Arguments, position: usize, bytes: us
     } else {
         import.call(arguments)
     };
-    if let Some(owner) = owner.filter(|_| new != 0) {
+
+    if new != 0
+        && let Some(owner) = owner
+    {
         state::with(|state| state.acquire(Kind::Memory, new, &owner, bytes as u64));
     }
     new
@@ -229,28 +251,35 @@ fn reallocate(import: &Import, arguments: &Arguments, position: usize, bytes: us
 
 fn free(import: &Import, arguments: &Arguments, block: usize, success: usize) -> usize {
     let is_guarded = guard_pages::contains(block);
-    if block == 0 || !is_guarded && is_unnoticed() {
+    if block == 0 || (!is_guarded && is_unnoticed()) {
         return import.call(arguments);
     }
     if IS_FORKED.load(Ordering::Relaxed) {
         return success;
     }
+
     let is_watched = state::is_watched();
     let error = system::error();
     let _inside = state::enter_verifier();
     let _time = (is_watched && is_guarded).then(UntimedSection::from_now);
     let site: Option<Arc<Site>> =
         (is_watched && is_guarded).then(|| state::current_site(import.name));
+
     let entry = state::with(|state| state.release(Kind::Memory, block));
-    if let Some((entry, site)) = entry.zip(site.as_ref()).filter(|_| cfg!(unix)) {
+    if cfg!(unix)
+        && let Some(entry) = entry
+        && let Some(site) = &site
+    {
         check_allocator(import, &entry.site, site);
     }
+
     let result = if is_guarded {
         guard_pages::free(block, site.as_ref());
         success
     } else {
         import.call(arguments)
     };
+
     if let Some(site) = site.filter(|site| import.is_direct && !site.is_rust) {
         faults::before_call(&site, true, false);
         faults::after_call(&site);
@@ -277,6 +306,7 @@ fn check_allocator(import: &Import, allocated: &Site, freed: &Site) {
         }
         _ => return,
     };
+
     state::report(
         Finding::error(Rule::MemoryError, text, freed.stack.clone())
             .with("allocated", allocated.stack.clone()),

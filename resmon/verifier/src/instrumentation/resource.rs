@@ -15,8 +15,8 @@ use super::{connection, system};
 use crate::protocol::{Finding, Kind, Message, Stack};
 use crate::rules::Rule;
 
-/// A worker that sleeps this often and this long in the same place after Terminate was called does
-/// not look for it.
+/// A worker that sleeps this often and this long in the same place after Terminate was called is
+/// not checking for a stop request.
 const MAX_LATE_SLEEPS: u32 = 3;
 const MAX_LATE_TIME: Duration = Duration::from_millis(50);
 
@@ -54,8 +54,8 @@ pub(super) struct Resource {
     /// When a thread last ended, and the longest call that it had made.
     pub(super) last_wait: Option<(Instant, Stack)>,
     pub(super) event: usize,
-    /// How many polls in a row have found it sound and have written to the log; of LooksAlive and
-    /// of IsAlive.
+    /// How many consecutive polls have succeeded and written to the log, for LooksAlive and for
+    /// IsAlive.
     pub(super) logging_polls: [u32; 2],
     pub(super) leaks: Leaks,
 }
@@ -92,9 +92,12 @@ impl Resource {
     }
 
     pub(super) fn begin(&mut self, phase: Phase) {
-        (self.phase, self.checkpoint, self.is_in_transition_call) = (phase, None, true);
+        self.phase = phase;
+        self.checkpoint = None;
+        self.is_in_transition_call = true;
         self.is_preempted = self.stops > 0;
-        (self.is_told_to_stop, self.last_worker) = (false, None);
+        self.is_told_to_stop = false;
+        self.last_worker = None;
         self.attempt += 1;
         if phase == Phase::OnlinePending {
             self.event = 0;
@@ -126,6 +129,7 @@ impl Resource {
                 return Ok(());
             }
         };
+
         if report.event != 0 {
             self.event = report.event;
         }
@@ -136,11 +140,8 @@ impl Resource {
             (Phase::OfflinePending, _) if report.declines => Phase::Online,
             (Phase::OnlinePending, ClusterResourceOnlinePending)
             | (Phase::OfflinePending, ClusterResourceOfflinePending) => {
-                return match self
-                    .checkpoint
-                    .replace(report.checkpoint)
-                    .filter(|last| report.checkpoint <= *last)
-                {
+                let previous = self.checkpoint.replace(report.checkpoint);
+                return match previous.filter(|last| report.checkpoint <= *last) {
                     Some(last) => Err(format!(
                         "CheckPoint {} is reported here after {last}; only a greater one counts as \
                          progress",
@@ -194,6 +195,7 @@ pub(super) fn on_report(handle: usize, report: Report, site: &Site) {
                 resource; use the handle passed to Open, and only until Close";
             return if connection::is_connected() { error(text.into()) } else { Vec::new() };
         };
+
         let before = resource.phase;
         if resource.is_being_stopped() {
             return Vec::new();
@@ -201,21 +203,26 @@ pub(super) fn on_report(handle: usize, report: Report, site: &Site) {
         if let Err(text) = resource.accept(report, entry_point) {
             return error(text);
         }
+
         let after = resource.phase;
         if after != before {
             let call = if before == Phase::OfflinePending { "Offline" } else { "Online" };
-            let cause = last_work.filter(|_| after == Phase::Failed);
-            state.results.insert(
-                call,
-                cause.map_or_else(|| site.stack.clone(), |cause| cause.stack.clone()),
-            );
+            let place = match last_work {
+                Some(cause) if after == Phase::Failed => cause.stack.clone(),
+                _ => site.stack.clone(),
+            };
+            state.results.insert(call, place);
         }
+
         if after == before || !matches!(after, Phase::Stopped(_)) {
             return Vec::new();
         }
         still_running(state, handle, "Offline is reported", &site.stack)
     });
-    findings.into_iter().for_each(|finding| state::report_for(handle, finding));
+
+    for finding in findings {
+        state::report_for(handle, finding);
+    }
 }
 
 /// A finding for each process and listening socket of a resource. `when` happens at `place`.
@@ -256,7 +263,10 @@ pub(super) fn on_service_work(site: &Site, work: &str) {
             site.stack.clone(),
         ))
     });
-    finding.into_iter().for_each(state::report);
+
+    if let Some(finding) = finding {
+        state::report(finding);
+    }
 }
 
 pub(super) fn on_sleep(site: &Arc<Site>) {
@@ -265,13 +275,15 @@ pub(super) fn on_sleep(site: &Arc<Site>) {
         let resource = state
             .resource()
             .filter(|resource| resource.phase == Phase::OnlinePending && !resource.is_preempted)?;
-        let (attempt, is_stopping) = (resource.attempt, resource.stops > 0);
+        let attempt = resource.attempt;
+        let is_stopping = resource.stops > 0;
         let actor =
             state.actor().filter(|actor| actor.is_first_generation && actor.attempt == attempt)?;
         if !is_stopping || is_holding {
             actor.sleeps = Some((site.id, 0, Instant::now()));
             return None;
         }
+
         let (_, count, since) = actor.sleeps.as_mut().filter(|(place, ..)| *place == site.id)?;
         if *count == 0 {
             *since = Instant::now();
@@ -279,6 +291,7 @@ pub(super) fn on_sleep(site: &Arc<Site>) {
         *count += 1;
         Some(*count >= MAX_LATE_SLEEPS && since.elapsed() >= MAX_LATE_TIME)
     });
+
     if ignores_stop == Some(true) {
         let text = "the worker of Online keeps waiting here after Terminate was called";
         state::report(Finding::error(Rule::SlowStop, text, site.stack.clone()));
@@ -287,17 +300,15 @@ pub(super) fn on_sleep(site: &Arc<Site>) {
 
 pub(super) fn on_worker_ended(worker: &Actor) {
     state::with(|state| {
-        if let Some((resource, (_, site))) =
-            state.resources.get_mut(&worker.resource).zip(worker.longest_call.as_ref())
-        {
+        let Some(resource) = state.resources.get_mut(&worker.resource) else { return };
+        if let Some((_, site)) = &worker.longest_call {
             resource.last_wait = Some((Instant::now(), site.stack.clone()));
         }
+
         let is_of_transition = matches!(worker.entry_point, "Online" | "Offline");
-        let resource = state
-            .resources
-            .get_mut(&worker.resource)
-            .filter(|resource| is_of_transition && resource.attempt == worker.attempt);
-        resource.map(|resource| resource.last_worker = Some(worker.last_place()))
+        if is_of_transition && resource.attempt == worker.attempt {
+            resource.last_worker = Some(worker.last_place());
+        }
     });
     check_abandoned(worker.resource);
 }
@@ -315,11 +326,10 @@ pub(super) fn check_abandoned(handle: usize) {
             actor.is_worker
                 && (actor.resource == handle || !matches!(actor.entry_point, "Online" | "Offline"))
         };
-        resource
-            .last_worker
-            .clone()
-            .filter(|_| is_pending && !state.actors.values().any(can_report))
+        let is_abandoned = is_pending && !state.actors.values().any(can_report);
+        if is_abandoned { resource.last_worker.clone() } else { None }
     });
+
     if let Some(place) = place {
         let text = format!(
             "the worker of {} exits after this call without reporting an outcome",

@@ -1,5 +1,5 @@
-//! Tells ThreadSanitizer of the order that the monitor and ClusWorkerTerminate guarantee. It cannot
-//! see their locks.
+//! Informs ThreadSanitizer of the ordering that the monitor and ClusWorkerTerminate guarantee,
+//! because it cannot see their locks.
 
 use std::sync::OnceLock;
 
@@ -8,27 +8,31 @@ use super::system;
 
 const TOKENS: usize = 1 << 12;
 
+// Indexes into the functions that `annotate` looks up.
+const ACQUIRE: usize = 0;
+const RELEASE: usize = 1;
+
 /// ThreadSanitizer wants addresses of real memory. Two objects that share one only hide a race.
 static RESOURCES: [u64; TOKENS] = [0; TOKENS];
 static THREADS: [u64; TOKENS] = [0; TOKENS];
 
 /// An entry point of this resource begins. 0 stands for the type.
 pub(super) fn before_entry_point(resource: usize) {
-    annotate(0, &RESOURCES[0]);
-    annotate(0, &RESOURCES[resource / 8 % TOKENS]);
+    annotate(ACQUIRE, &RESOURCES[0]);
+    annotate(ACQUIRE, &RESOURCES[resource / 8 % TOKENS]);
 }
 
 /// An entry point has returned, or a worker reports.
 pub(super) fn before_return_to_monitor(resource: usize) {
-    annotate(1, &RESOURCES[resource / 8 % TOKENS]);
+    annotate(RELEASE, &RESOURCES[resource / 8 % TOKENS]);
 }
 
 pub(super) fn before_end_of_thread(actor: ActorId) {
-    annotate(1, &THREADS[actor as usize % TOKENS]);
+    annotate(RELEASE, &THREADS[actor as usize % TOKENS]);
 }
 
 pub(super) fn after_thread(actor: ActorId) {
-    annotate(0, &THREADS[actor as usize % TOKENS]);
+    annotate(ACQUIRE, &THREADS[actor as usize % TOKENS]);
 }
 
 fn annotate(function: usize, token: &u64) {

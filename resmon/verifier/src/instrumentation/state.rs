@@ -257,7 +257,9 @@ pub(super) fn with<R>(use_state: impl FnOnce(&mut State) -> R) -> R {
 pub(super) fn add_module(module: Module) -> bool {
     let mut modules = MODULES.write().unwrap_or_else(PoisonError::into_inner);
     let is_new = !modules.iter().any(|known| known.base == module.base);
-    modules.extend(is_new.then_some(module));
+    if is_new {
+        modules.push(module);
+    }
     is_new
 }
 
@@ -271,6 +273,7 @@ fn stack_of(addresses: &[usize], entry_point: &str) -> (Stack, bool) {
     let Some(module) = module else {
         return (Stack { entry_point: entry_point.into(), ..Stack::default() }, false);
     };
+
     let own = addresses.iter().filter(|address| module.addresses.contains(address));
     let offsets = own.map(|address| (address - module.base) as u64).collect();
     (
@@ -285,17 +288,18 @@ pub(super) fn function_stack(function: usize, entry_point: &str) -> Stack {
 }
 
 /// The stack of these addresses of this thread. A tail call leaves no frame; the actor's function
-/// stands in then.
+/// is used instead.
 pub(super) fn thread_stack(addresses: &[usize]) -> (Stack, bool) {
     let actor = with(|state| {
         state.actor().map(|actor| (actor.function, actor.entry_point, actor.origin.clone()))
     });
     let (function, entry_point, origin) = actor.unwrap_or_default();
+
     let found = stack_of(addresses, entry_point);
-    let mut found =
+    let (mut stack, is_rust) =
         if found.0.offsets.is_empty() { stack_of(&[function], entry_point) } else { found };
-    found.0.offsets.extend(origin);
-    found
+    stack.offsets.extend(origin);
+    (stack, is_rust)
 }
 
 pub(super) fn current_stack() -> Stack {
@@ -307,6 +311,7 @@ pub(super) fn current_stack() -> Stack {
 pub(super) fn current_site(function: &'static str) -> Arc<Site> {
     const FNV_BASIS: u64 = 0xCBF2_9CE4_8422_2325;
     const FNV_PRIME: u64 = 0x100_0000_01B3;
+
     let (stack, is_rust) = thread_stack(&system::backtrace());
     let words = stack
         .offsets
@@ -314,6 +319,7 @@ pub(super) fn current_site(function: &'static str) -> Arc<Site> {
         .copied()
         .chain(function.bytes().chain(stack.entry_point.bytes()).map(u64::from));
     let id = words.fold(FNV_BASIS, |hash, word| (hash ^ word).wrapping_mul(FNV_PRIME));
+
     with(|state| {
         Arc::clone(
             state

@@ -46,15 +46,21 @@ impl Start {
 
 /// Puts our routine in place of the library's. [`on_started`] must follow.
 pub(super) fn prepare(start: Start, site: &Arc<Site>, arguments: &mut Arguments) -> ActorId {
-    let (routine, parameter) = (arguments.get(start.routine()), arguments.get(start.routine() + 1));
+    let routine = arguments.get(start.routine());
+    let parameter = arguments.get(start.routine() + 1);
     let must_join = start == Start::Worker || system::is_joinable(arguments);
     let stack_bottom = &raw const routine as usize;
+
     let actor = state::with(|state| {
         let attempt = state.resource().map_or(0, |resource| resource.attempt);
-        let parent = state.actor().filter(|_| routine != 0)?;
+        if routine == 0 {
+            return None;
+        }
+        let parent = state.actor()?;
         if (stack_bottom..parent.stack_top).contains(&parameter) {
             parent.shared_stack = Some(Arc::clone(site));
         }
+
         let (is_first_generation, attempt) =
             if parent.is_worker { (false, parent.attempt) } else { (true, attempt) };
         let origin = if is_first_generation {
@@ -69,12 +75,16 @@ pub(super) fn prepare(start: Start, site: &Arc<Site>, arguments: &mut Arguments)
             attempt,
             ..Actor::new(parent.resource, parent.entry_point, routine)
         };
+
         let actor = state.add_actor(thread);
         state.acquire(Kind::Thread, actor as usize, site, 0);
-        state.threads.unjoined.extend(must_join.then_some(actor));
+        if must_join {
+            state.threads.unjoined.insert(actor);
+        }
         Some(actor)
     });
     let Some(actor) = actor else { return 0 };
+
     let beginning = Site {
         id: !site.id,
         function: "the beginning of the thread",
@@ -82,9 +92,9 @@ pub(super) fn prepare(start: Start, site: &Arc<Site>, arguments: &mut Arguments)
         is_rust: site.is_rust,
     };
     let launch = Box::into_raw(Box::new(Launch { actor, routine, parameter, beginning }));
-    arguments.0[start.routine()] =
-        if start == Start::Worker { run_worker as *const () } else { run_thread as *const () }
-            as usize;
+    let wrapper =
+        if start == Start::Worker { run_worker as *const () } else { run_thread as *const () };
+    arguments.0[start.routine()] = wrapper as usize;
     arguments.0[start.routine() + 1] = launch as usize;
     actor
 }
@@ -128,11 +138,12 @@ pub(super) fn is_current(handle: usize) -> bool {
     state::with(|state| state.threads.by_handle.get(&handle) == Some(&state::context().actor))
 }
 
-/// Whether all other threads of the monitor, but one that is held, wait for something that will not
-/// come by itself at once.
+/// Whether all other threads of the monitor, except a held thread, are waiting for something that
+/// is not about to happen by itself.
 pub(super) fn are_idle() -> bool {
     let (held, has_work) = state::with(|state| {
-        let held = state.actors.get(&state.faults.thread).filter(|_| state.faults.is_holding);
+        let held =
+            if state.faults.is_holding { state.actors.get(&state.faults.thread) } else { None };
         let has_work = |actor: &Actor| {
             actor.system_id == 0 || actor.call.as_ref().is_some_and(|call| call.is_untimed)
         };
@@ -149,7 +160,9 @@ pub(super) fn on_joined(handle: usize) {
         settle(state, actor);
         Some(actor)
     });
-    actor.into_iter().for_each(sanitizer::after_thread);
+    if let Some(actor) = actor {
+        sanitizer::after_thread(actor);
+    }
 }
 
 fn settle(state: &mut State, actor: ActorId) {
@@ -194,21 +207,27 @@ unsafe fn run(
             end_current();
         }
     }
+
     // SAFETY: the caller's promise.
     let Launch { actor, routine, parameter, beginning } = *unsafe { Box::from_raw(launch) };
     let _inside = state::switch(actor, Side::Verifier);
-    let (system_id, stack_top) = (system::thread_id(), &raw const actor as usize);
+    let system_id = system::thread_id();
+    let stack_top = &raw const actor as usize;
     state::with(|state| {
-        state.actor().map(|actor| (actor.system_id, actor.stack_top) = (system_id, stack_top))
+        if let Some(actor) = state.actor() {
+            actor.system_id = system_id;
+            actor.stack_top = stack_top;
+        }
     });
     register(handle, actor);
+
     faults::before_call(&beginning, false, false);
     drop(beginning);
     let _end = End;
     state::run_as(Side::Library, || call(routine, parameter))
 }
 
-/// The thread of the library that calls this ends.
+/// Records that the calling thread of the library is exiting.
 pub(super) fn end_current() {
     let _inside = state::enter_verifier();
     let id = state::context().actor;
@@ -226,6 +245,7 @@ pub(super) fn remove_current() -> Option<Actor> {
     } else {
         format!("{} returns", actor.entry_point)
     };
+
     for (_, site) in &actor.locks {
         let finding = Finding::error(
             Rule::Lock,
@@ -234,6 +254,7 @@ pub(super) fn remove_current() -> Option<Actor> {
         );
         state::report_for(actor.resource, finding.with("its last call", actor.last_place()));
     }
+
     if let Some(site) = &actor.shared_stack {
         let text = format!(
             "the thread started here is given the address of a local variable, which is gone when \

@@ -1,4 +1,4 @@
-//! Stands in for the instrumentation where imports cannot be redirected: everything passes
+//! Replaces the instrumentation where imports cannot be redirected: everything passes
 //! unchanged.
 
 use resapi_sys_mock::abi::{

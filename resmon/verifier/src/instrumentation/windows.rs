@@ -220,10 +220,8 @@ static NEXT_FILTER: AtomicUsize = AtomicUsize::new(0);
 
 fn install_crash_filter() {
     // SAFETY: the filter has the signature of one.
-    NEXT_FILTER.store(
-        unsafe { SetUnhandledExceptionFilter(on_exception as *const () as usize) },
-        Ordering::Relaxed,
-    );
+    let previous = unsafe { SetUnhandledExceptionFilter(on_exception as *const () as usize) };
+    NEXT_FILTER.store(previous, Ordering::Relaxed);
 }
 
 unsafe extern "system" fn on_exception(pointers: *const *const Exception) -> i32 {
@@ -233,15 +231,17 @@ unsafe extern "system" fn on_exception(pointers: *const *const Exception) -> i32
     let callers =
         backtrace().into_iter().filter(|frame| frame.wrapping_add(1) != exception.instruction);
     let frames: Vec<usize> = std::iter::once(exception.instruction).chain(callers).collect();
+
     let address = (exception.code == ACCESS_VIOLATION).then_some(exception.parameters[1]);
     let cause = address.map_or_else(
         || format!("the exception {:#010X}", exception.code),
         |_| "an access violation".into(),
     );
-    // What Wine lacks is no mistake of the library; the monitor names the function.
+    // A function that Wine lacks is not the library's fault; the monitor names the function.
     if exception.code != WINE_STUB {
         guard_pages::report_crash(&cause, address, &frames);
     }
+
     match NEXT_FILTER.load(Ordering::Relaxed) {
         0 => 0,
         // SAFETY: the filter that was installed before.

@@ -1,4 +1,4 @@
-//! Functions and lines from a PDB file. Inlined functions are not told apart.
+//! Functions and lines from a PDB file. Inlined functions are not distinguished.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -21,8 +21,10 @@ impl ProgramDatabase {
 
     fn parse(file: File) -> pdb::Result<ProgramDatabase> {
         let mut pdb = PDB::open(file)?;
-        let (addresses, strings, information) =
-            (pdb.address_map()?, pdb.string_table()?, pdb.debug_information()?);
+        let addresses = pdb.address_map()?;
+        let strings = pdb.string_table()?;
+        let information = pdb.debug_information()?;
+
         let mut database = ProgramDatabase { functions: BTreeMap::new(), lines: BTreeMap::new() };
         let mut modules = information.modules()?;
         while let Some(module) = modules.next()? {
@@ -38,6 +40,7 @@ impl ProgramDatabase {
                     );
                 }
             }
+
             let program = module.line_program()?;
             let mut lines = program.lines();
             while let Some(line) = lines.next()? {

@@ -129,6 +129,7 @@ fn text(arguments: &Arguments, position: usize) -> String {
 pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arguments) -> bool {
     let shared =
         |text: String| state::report(Finding::error(Rule::SharedProcess, text, site.stack.clone()));
+
     match action {
         Action::Open { path, mode, .. } => {
             let creates = match mode {
@@ -139,6 +140,7 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
             };
             let file = Path::new(std::ffi::OsStr::from_bytes(arguments.bytes(path)));
             IS_NEW.set(creates && !file.exists());
+
             effects::note_path(&text(arguments, path), site, false);
             if creates && !file.starts_with("/dev") {
                 resource::on_service_work(site, "writes a file");
@@ -165,11 +167,8 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
             ));
         }
         Action::Kill { is_group } => {
-            return check_kill(
-                site,
-                if is_group { arguments.int(0).wrapping_neg() } else { arguments.int(0) },
-                arguments.int(1),
-            );
+            let target = if is_group { arguments.int(0).wrapping_neg() } else { arguments.int(0) };
+            return check_kill(site, target, arguments.int(1));
         }
         Action::HandleSignal if arguments.get(1) != 0 && arguments.int(0) != libc::SIGPIPE => {
             shared(format!(
@@ -212,6 +211,7 @@ pub(in super::super) fn after(
         }
         return;
     };
+
     match action {
         Action::Open { path, kind, .. } => {
             effects::acquire(kind, site, result);
@@ -272,11 +272,12 @@ fn note_address(site: &Arc<Site>, arguments: &Arguments) {
     }
 }
 
-/// Returns false if the signal would hit the monitor or strangers.
+/// Returns false if the signal would hit the monitor or an unrelated process.
 fn check_kill(site: &Site, target: i32, signal: i32) -> bool {
     if signal == 0 {
         return true;
     }
+
     if matches!(target, 0 | -1) || target.unsigned_abs() == std::process::id() {
         let whom = if target == -1 { "every process of the account" } else { "the monitor itself" };
         let text = format!(
@@ -286,6 +287,7 @@ fn check_kill(site: &Site, target: i32, signal: i32) -> bool {
         state::report(Finding::error(Rule::SharedProcess, text, site.stack.clone()));
         return false;
     }
+
     if processes::is_unrelated(target.unsigned_abs()) {
         let text = format!(
             "{} here sends signal {signal} to an unrelated process; the verifier has blocked it",
@@ -294,6 +296,7 @@ fn check_kill(site: &Site, target: i32, signal: i32) -> bool {
         state::report(Finding::error(Rule::Bystander, text, site.stack.clone()));
         return false;
     }
+
     let reaped = state::with(|state| {
         let began = state.actor()?.began;
         let (reaped, reaper, when) =

@@ -1,4 +1,4 @@
-//! Reports a fatal signal with the library's stack, and then lets it end the monitor.
+//! Reports a fatal signal with the library's stack, and then lets the signal kill the monitor.
 
 use std::ffi::c_void;
 use std::sync::atomic::Ordering;
@@ -17,7 +17,7 @@ const SIGNALS: [(i32, &str); 5] = [
     ),
 ];
 /// The handler takes locks that the crashed thread may hold. After this many seconds the monitor
-/// ends without a report.
+/// is killed without a report.
 const REPORT_TIMEOUT_S: u32 = 4;
 
 pub(super) fn install() {
@@ -44,6 +44,7 @@ unsafe extern "C" fn on_signal(signal: i32, info: *mut libc::siginfo_t, context:
             let instruction = registers.gregs[libc::REG_RIP as usize] as usize;
             #[cfg(target_arch = "aarch64")]
             let instruction = registers.pc as usize;
+
             let frames = super::backtrace();
             // The frames of this handler come first, and then the instruction as if it were a
             // return address.
@@ -53,6 +54,7 @@ unsafe extern "C" fn on_signal(signal: i32, info: *mut libc::siginfo_t, context:
                 .map_or(0, |position| position + 1);
             let addresses: Vec<usize> =
                 std::iter::once(instruction).chain(frames[callers..].iter().copied()).collect();
+
             let cause = SIGNALS
                 .iter()
                 .find(|(known, _)| *known == signal)

@@ -53,10 +53,12 @@ pub(in super::super) unsafe fn attach(address: usize) {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     let _turn = state::lock(&ONE_AT_A_TIME);
     prepare_process();
+
     let modules = loaded_modules();
     let Some(library) = modules.iter().find(|module| module.addresses().contains(&address)) else {
         return;
     };
+
     let path = match library.path.to_string_lossy() {
         path if path.is_empty() => {
             std::env::current_exe().unwrap_or_default().display().to_string()
@@ -73,9 +75,11 @@ pub(in super::super) unsafe fn attach(address: usize) {
     }) {
         return;
     }
+
     *state::lock(&KNOWN_MODULES) = modules.iter().map(Loaded::addresses).collect();
     let cluster_api: Vec<_> =
         modules.iter().filter(|module| module.is_cluster_api()).map(Loaded::addresses).collect();
+
     // The library comes last: before it gets a guarded block, everybody must be able to free one.
     for module in modules.iter().filter(|module| module.base != library.base) {
         // The monitor frees nothing of a library's.
@@ -84,7 +88,10 @@ pub(in super::super) unsafe fn attach(address: usize) {
         }
     }
     library.redirect(true, |slot, original| {
-        let name = slot.name.to_str().ok().filter(|_| !slot.is_defined_here)?;
+        if slot.is_defined_here {
+            return None;
+        }
+        let name = slot.name.to_str().ok()?;
         if cluster_api.iter().any(|addresses| addresses.contains(&original)) {
             return (!name.starts_with("Wolfden") && name != "GetLastError")
                 .then(|| Effect::Call(cluster_api::behaviour(name)));
@@ -105,12 +112,14 @@ fn prepare_process() {
     extern "C" fn in_child() {
         IS_FORKED.store(true, Ordering::Relaxed);
     }
+
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
-        // The first one loads the unwinder.
+        // The first backtrace loads the unwinder.
         super::backtrace();
         // SAFETY: the handler only stores a flag.
         unsafe { libc::pthread_atfork(None, None, Some(in_child)) };
+
         let has_sanitizer =
             [c"__asan_init", c"__tsan_init"].into_iter().any(|name| find_symbol(name) != 0);
         HAS_GUARD_PAGES.store(!has_sanitizer, Ordering::Relaxed);
@@ -127,11 +136,12 @@ fn indirect_effect(module: &Loaded, slot: &Slot) -> Option<Effect> {
         "free" | "realloc" | "malloc_usable_size" => functions::effect(name),
         "aligned_alloc" if module.is_cluster_api() => allocate(1, Style::HandedOut),
         "malloc" if !module.is_cluster_api() => allocate(0, Style::Indirect),
-        _ if module.is_named("libstdc++") || module.is_named("libc++") => functions::effect(name).filter(|effect| {
-            // Its locks are its own affair.
-            !slot.is_defined_here
-                && matches!(effect, Effect::Call(behaviour) if !matches!(behaviour.action, effects::Action::Lock(_)))
-        }),
+        _ if module.is_named("libstdc++") || module.is_named("libc++") => {
+            let Effect::Call(behaviour) = functions::effect(name)? else { return None };
+            // The C++ runtime's internal locks are not checked.
+            let is_lock = matches!(behaviour.action, effects::Action::Lock(_));
+            (!slot.is_defined_here && !is_lock).then_some(Effect::Call(behaviour))
+        }
         _ => None,
     }
 }
@@ -152,6 +162,7 @@ fn loaded_modules() -> Vec<Loaded> {
         }
         0
     }
+
     let mut modules = Vec::new();
     // SAFETY: the callback takes this list.
     unsafe { libc::dl_iterate_phdr(Some(add), (&raw mut modules).cast()) };
@@ -187,6 +198,7 @@ impl Loaded {
         let entries = unsafe {
             std::slice::from_raw_parts(dynamic.start as *const [usize; 2], dynamic.len() / 16)
         };
+
         let value = |tag: u32| {
             entries
                 .iter()
@@ -197,13 +209,15 @@ impl Loaded {
         // The loader has made the addresses absolute, unless the segment is read-only.
         let address =
             |tag| if value(tag) < self.base { self.base + value(tag) } else { value(tag) };
-        let (symbols, names) =
-            (address(elf::DT_SYMTAB) as *const Elf64_Sym, address(elf::DT_STRTAB));
+        let symbols = address(elf::DT_SYMTAB) as *const Elf64_Sym;
+        let names = address(elf::DT_STRTAB);
+
         let mut slots = Vec::new();
         for (table, size) in [(elf::DT_JMPREL, elf::DT_PLTRELSZ), (elf::DT_RELA, elf::DT_RELASZ)] {
             if value(size) == 0 {
                 continue;
             }
+
             // SAFETY: a table of offsets, types with symbols, and addends, which the loader has
             // read too.
             let relocations = unsafe {
@@ -212,7 +226,7 @@ impl Loaded {
             for [offset, info, _] in
                 relocations.iter().filter(|[_, info, _]| SLOT_TYPES.contains(&(*info as u32)))
             {
-                // SAFETY: the relocation names a symbol, and that a text.
+                // SAFETY: the relocation refers to a symbol, and the symbol to its name.
                 let (symbol, name) = unsafe {
                     let symbol = &*symbols.add(info >> 32);
                     (symbol, CStr::from_ptr((names + symbol.st_name as usize) as *const _))
@@ -229,7 +243,8 @@ impl Loaded {
 
     /// `effect_of` gets a slot and the function that it leads to.
     fn redirect(&self, is_direct: bool, effect_of: impl Fn(&Slot, usize) -> Option<Effect>) {
-        let (page_bytes, addresses) = (page_bytes(), self.addresses());
+        let page_bytes = page_bytes();
+        let addresses = self.addresses();
         for slot in
             self.slots().into_iter().filter(|slot| is_direct || effect_of(slot, 0).is_some())
         {
@@ -244,9 +259,11 @@ impl Loaded {
             } else {
                 self.resolve(if slot.name == c"vfork" { c"fork" } else { slot.name })
             };
-            let Some(effect) = effect_of(&slot, original).filter(|_| original != 0) else {
+            let Some(effect) = effect_of(&slot, original) else { continue };
+            if original == 0 {
                 continue;
-            };
+            }
+
             // A library that was loaded before another was instrumented has been treated as a
             // bystander.
             let original =
@@ -260,6 +277,7 @@ impl Loaded {
             if !is_direct && imports::is_stand_in(current) {
                 continue;
             }
+
             let page = slot.address / page_bytes * page_bytes;
             let is_protected = self
                 .segments(libc::PT_GNU_RELRO)

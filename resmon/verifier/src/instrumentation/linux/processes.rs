@@ -23,12 +23,13 @@ pub(in super::super) fn is_running(pid: usize, _identity: u64) -> bool {
     supervisor::is_running(pid as u32)
 }
 
-/// One that was killed does not count as running in the first place.
+/// Always false: on Linux, a killed process already counts as not running.
 pub(in super::super) fn is_ending(_identity: u64) -> bool {
     false
 }
 
-/// All that run, daemons too. Only under test: the monitor's parent is then its supervisor.
+/// All running processes of the library, including daemons. Known only under test, when the
+/// monitor's parent is its supervisor.
 pub(in super::super) fn library_processes() -> Vec<usize> {
     let all = if connection::is_connected() {
         supervisor::descendants(std::os::unix::process::parent_id())
@@ -71,10 +72,11 @@ pub(in super::super) fn signal_processes(signal: Signal, is_target: impl Fn(u32)
 /// Whether a process is known to be outside the test. Servers overwrite their environment, so
 /// ancestors count too.
 pub(super) fn is_unrelated(pid: u32) -> bool {
-    let Some(folder) = std::env::var_os(TEST_DIR_VARIABLE).filter(|_| connection::is_connected())
-    else {
+    let Some(folder) = std::env::var_os(TEST_DIR_VARIABLE) else { return false };
+    if !connection::is_connected() {
         return false;
-    };
+    }
+
     let mut ancestor = pid;
     while ancestor != 0 {
         if has_variable(ancestor.cast_signed(), TEST_DIR_VARIABLE, &[folder.as_encoded_bytes()]) {
@@ -94,7 +96,10 @@ fn parent_of(pid: u32) -> Option<u32> {
 /// Returns when the signal has taken effect. Until then the library would find a killed process
 /// running, and could still end a frozen one with SIGTERM.
 fn deliver(targets: &[usize], signal: Signal) {
-    targets.iter().for_each(|pid| send(*pid, signal));
+    for pid in targets {
+        send(*pid, signal);
+    }
+
     let states: &[char] = match signal {
         Signal::Kill => &['Z', 'X'],
         Signal::Freeze => &['T', 't', 'Z', 'X'],
@@ -104,6 +109,7 @@ fn deliver(targets: &[usize], signal: Signal) {
         let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
         stat.rsplit_once(") ").is_none_or(|(_, fields)| fields.starts_with(states))
     };
+
     let deadline = Instant::now() + DELIVERY_TIMEOUT;
     while !targets.iter().all(has_arrived) && Instant::now() < deadline {
         std::thread::sleep(POLL_INTERVAL);
@@ -138,6 +144,7 @@ pub(super) fn on_started(site: &Arc<Site>, pid: u32) {
         _ => None,
     });
     let Some(signal) = signal else { return };
+
     signal_new_process(site, pid, signal);
     // The test goes on as soon as it sees this.
     state::with(|state| state.faults.fire(Fault::NewProcess(signal)));
@@ -150,7 +157,10 @@ fn signal_new_process(site: &Site, pid: u32, signal: Signal) {
             std::iter::once(pid).chain(supervisor::descendants(pid)).map(|pid| pid as usize);
         let programs: Vec<usize> = family.filter(|pid| !is_own_program(*pid)).collect();
         if !programs.is_empty() {
-            return programs.into_iter().for_each(|pid| send(pid, signal));
+            for pid in programs {
+                send(pid, signal);
+            }
+            return;
         }
         if Instant::now() >= deadline {
             if !is_guard(pid as usize) {

@@ -111,7 +111,7 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
     match action {
         Action::Open { is_wide, .. } | Action::Path { is_wide } => {
             let path = text(arguments, 0, is_wide);
-            // A look at a pipe would connect to it.
+            // Checking whether a pipe exists would connect to it.
             IS_NEW.set(
                 matches!(action, Action::Open { .. })
                     && !path.starts_with(r"\\.\")
@@ -119,11 +119,10 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
             );
             effects::note_path(&path, site, false);
         }
-        Action::Address => effects::note_path(
-            &u16::from_be(arguments.read::<[u16; 2]>(1)[1]).to_string(),
-            site,
-            false,
-        ),
+        Action::Address => {
+            let [_family, port] = arguments.read::<[u16; 2]>(1);
+            effects::note_path(&u16::from_be(port).to_string(), site, false);
+        }
         Action::Listen => resource::on_service_work(site, "opens a listening socket"),
         Action::Spawn { is_wide, first } => {
             effects::note_path(&text(arguments, first + 1, is_wide), site, false);
@@ -161,9 +160,9 @@ pub(in super::super) fn after(
         Action::Listen => effects::acquire(Kind::Listener, site, arguments.get(0)),
         Action::Spawn { first, .. } => {
             let [process, thread, ids] = arguments.read::<[usize; 3]>(first + 9);
-            [process, thread]
-                .into_iter()
-                .for_each(|handle| effects::acquire(Kind::Handle, site, handle));
+            effects::acquire(Kind::Handle, site, process);
+            effects::acquire(Kind::Handle, site, thread);
+
             let own = OpenProcess(PROCESS_ALL_ACCESS, 0, ids as u32);
             state::with(|state| {
                 state.acquire(Kind::Process, ids as u32 as usize, site, own as u64);

@@ -60,7 +60,9 @@ pub(in super::super) unsafe fn attach(address: usize) {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     static ONCE: Once = Once::new();
     let _turn = state::lock(&ONE_AT_A_TIME);
-    let (mut base, mut path) = (0, [0; 1_024]);
+
+    let mut base = 0;
+    let mut path = [0; 1_024];
     // SAFETY: room for a handle, and for that many units.
     let length = unsafe {
         if GetModuleHandleExA(FROM_ADDRESS, address, &raw mut base) == 0 {
@@ -68,7 +70,9 @@ pub(in super::super) unsafe fn attach(address: usize) {
         }
         GetModuleFileNameW(base, path.as_mut_ptr(), path.len() as u32)
     };
-    let (image, path) = (Image(base), String::from_utf16_lossy(&path[..length as usize]));
+
+    let image = Image(base);
+    let path = String::from_utf16_lossy(&path[..length as usize]);
     if !state::add_module(Module {
         path,
         base,
@@ -77,6 +81,7 @@ pub(in super::super) unsafe fn attach(address: usize) {
     }) {
         return;
     }
+
     ONCE.call_once(|| {
         super::install_crash_filter();
         // SAFETY: texts with NULs. The monitor never unloads these two.
@@ -96,6 +101,7 @@ pub(in super::super) unsafe fn attach(address: usize) {
             }
         }
     });
+
     let slots = image.slots();
     // These free or resize the DLL's blocks behind our back.
     let shares_heap = |slot: &Slot| {
@@ -104,6 +110,7 @@ pub(in super::super) unsafe fn attach(address: usize) {
     };
     let has_own_heap = !slots.iter().any(shares_heap);
     HAS_GUARD_PAGES.fetch_and(has_own_heap, Ordering::Relaxed);
+
     for slot in slots {
         let is_cluster_api = matches!(slot.dll.as_str(), "clusapi.dll" | "resutils.dll")
             && !slot.name.starts_with("Wolfden");
@@ -159,14 +166,15 @@ impl Image {
 
     fn slots(self) -> Vec<Slot> {
         let directory = self.header(IMPORT_DIRECTORY);
+        if directory == 0 {
+            return Vec::new();
+        }
+
         let descriptors = (directory..)
             .step_by(20)
             .map(|offset| self.read::<[u32; 5]>(offset).map(|field| field as usize));
         let mut slots = Vec::new();
-        for [names, _, _, dll, addresses] in descriptors
-            .take(if directory == 0 { 0 } else { usize::MAX })
-            .take_while(|fields| fields[3] != 0)
-        {
+        for [names, _, _, dll, addresses] in descriptors.take_while(|fields| fields[3] != 0) {
             let dll = self.text(dll).to_lowercase();
             let entries = (0..)
                 .map(|index| (index, self.read::<usize>(names + 8 * index)))
