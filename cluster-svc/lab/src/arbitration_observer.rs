@@ -1,8 +1,8 @@
-//! Watches what the quorum resource's Arbitrate promises, whatever its library is written in.
+//! Checks the guarantees of the quorum resource's Arbitrate, whatever the library's language.
 //!
 //! The nodes and the lab write what happens to one file ([`wolfden_node::arbitration_record`]).
-//! [`Observer`] judges that history by three invariants, and the lab reports what is broken as an
-//! event:
+//! [`Observer`] checks that history against three invariants, and the lab reports each violation as
+//! an event:
 //!
 //! - `one_owner`: no two running nodes own the device. A node owns it from Arbitrate's success
 //!   until it releases it or its library reports the loss. An owner that was frozen cannot know,
@@ -26,8 +26,8 @@ use super::print_line;
 
 /// How long after a freeze or a cut storage path a node still counts as affected by it.
 const RECOVERY_MS: u64 = 5_000;
-/// An Arbitrate that is broken off after this share of QuorumArbitrationTimeMax has run into that
-/// limit, which counts from a little before the call.
+/// An Arbitrate that is cancelled after this share of QuorumArbitrationTimeMax has timed out. The
+/// limit is measured from a little before the call.
 const TIMED_OUT_PERCENT: u64 = 90;
 
 /// What the observer has to say about a quorum resource.
@@ -48,7 +48,7 @@ pub(super) struct RecordReader {
 }
 
 impl RecordReader {
-    /// Begins an empty file. Call it before any node starts.
+    /// Creates an empty file. Call this before any node starts.
     pub(super) fn create(lab: &LabState) -> io::Result<RecordReader> {
         let path = arbitration_record::path(&lab.directory.join("shared"));
         private_files::write(&path, "")?;
@@ -59,7 +59,7 @@ impl RecordReader {
         })
     }
 
-    /// Judges the records that are new, and reports the findings as events of the lab.
+    /// Checks the new records, and reports the findings as lab events.
     pub(super) fn report_new(&mut self, lab: &LabState) {
         let now_ms = lab_clock::system_ms();
         while self.file.read_until(b'\n', &mut self.line).is_ok() && self.line.ends_with(b"\n") {
@@ -68,6 +68,7 @@ impl RecordReader {
             }
         }
         self.observer.check_owners(now_ms);
+
         for Finding { invariant, resource, text } in self.observer.findings.drain(..) {
             let (level, text) = match invariant {
                 Some(name) => {
@@ -91,7 +92,7 @@ impl LabState {
     }
 }
 
-/// A pure judge of records, which it is given in their order.
+/// Checks records, in order, against the invariants. It does no I/O.
 #[derive(Debug, Default)]
 struct Observer {
     /// By the id of their resource.
@@ -135,11 +136,13 @@ impl Observer {
     fn observe(&mut self, record: ArbitrationRecord) {
         let ArbitrationRecord { at_ms, node, event } = record;
         self.check_owners(at_ms);
+
         let until_ms = |is_active| if is_active { u64::MAX } else { at_ms + RECOVERY_MS };
         match event {
             ArbitrationEvent::Called { resource, name, limit_ms } => {
                 let device = self.devices.entry(resource).or_default();
-                (device.name, device.limit_ms) = (name, limit_ms);
+                device.name = name;
+                device.limit_ms = limit_ms;
                 device
                     .challenges
                     .insert(node, Challenge { since_ms: at_ms, losers: BTreeMap::new() });
@@ -154,19 +157,19 @@ impl Observer {
                 self.on_not_won(&resource, &node, at_ms, None)
             }
             ArbitrationEvent::Lost { resource } => {
-                self.devices
-                    .get_mut(&resource)
-                    .into_iter()
-                    .for_each(|device| device.on_lost(&node));
+                if let Some(device) = self.devices.get_mut(&resource) {
+                    device.on_lost(&node);
+                }
             }
             ArbitrationEvent::MonitorExited { resource } => {
-                self.devices
-                    .get_mut(&resource)
-                    .into_iter()
-                    .for_each(|device| device.on_death(&node, at_ms));
+                if let Some(device) = self.devices.get_mut(&resource) {
+                    device.on_death(&node, at_ms);
+                }
             }
             ArbitrationEvent::ServiceExited => {
-                self.devices.values_mut().for_each(|device| device.on_death(&node, at_ms));
+                for device in self.devices.values_mut() {
+                    device.on_death(&node, at_ms);
+                }
                 self.faults.entry(node).or_default().frozen_until_ms = 0;
             }
             ArbitrationEvent::Frozen(is_frozen) => {
@@ -176,6 +179,7 @@ impl Observer {
                 self.faults.entry(node).or_default().cut_until_ms = until_ms(is_cut);
             }
         }
+
         self.check_owners(at_ms);
     }
 
@@ -185,16 +189,18 @@ impl Observer {
             .is_none_or(|faults| faults.frozen_until_ms.max(faults.cut_until_ms) <= since_ms)
     }
 
-    /// `owner_keeps`
+    /// Checks `owner_keeps`.
     fn on_won(&mut self, resource: &str, node: String, at_ms: u64) {
         let Some(device) = self.devices.get_mut(resource) else { return };
-        // The monitor releases what an Arbitrate wins after it was broken off.
+        // If an Arbitrate succeeds after it was cancelled, the monitor releases the device.
         let Some(Challenge { since_ms, mut losers }) = device.challenges.remove(&node) else {
             return;
         };
+
         losers.extend(device.owners.clone());
         device.owners.entry(node.clone()).or_insert(at_ms);
         device.dead_owner = None;
+
         let name = device.name.clone();
         for (owner, owned_since_ms) in losers {
             if owner != node && self.is_healthy_since(&owner, since_ms.max(owned_since_ms)) {
@@ -211,13 +217,14 @@ impl Observer {
         }
     }
 
-    /// `device_is_won`. Without a `code`, the node has given up by itself.
+    /// Checks `device_is_won`. Without a `code`, the node has given up by itself.
     fn on_not_won(&mut self, resource: &str, node: &str, at_ms: u64, code: Option<u32>) {
         let Some(device) = self.devices.get_mut(resource) else { return };
         device.owners.remove(node);
         let Some(Challenge { since_ms, .. }) = device.challenges.remove(node) else { return };
         let is_healthy = self.is_healthy_since(node, since_ms);
         let Some(device) = self.devices.get_mut(resource) else { return };
+
         let is_timed_out =
             at_ms.saturating_sub(since_ms) * 100 >= device.limit_ms * TIMED_OUT_PERCENT;
         let is_refused = code.is_some() && device.challenges.is_empty() && device.owners.is_empty();
@@ -243,7 +250,7 @@ impl Observer {
         }
     }
 
-    /// `one_owner`
+    /// Checks `one_owner`.
     fn check_owners(&mut self, now_ms: u64) {
         for device in self.devices.values_mut() {
             let running_since = |(node, since_ms): (&String, &u64)| {
@@ -257,6 +264,7 @@ impl Observer {
                 device.owners.values().fold(now_ms, |latest, since_ms| latest.max(*since_ms));
             running.retain(|(since_ms, _)| *since_ms <= now_ms);
             running.sort();
+
             let (invariant, text) = match (running.as_slice(), device.overlap_since_ms) {
                 ([(_, first), (since_ms, second), ..], None) => {
                     device.overlap_since_ms = Some(*since_ms);

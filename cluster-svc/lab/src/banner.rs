@@ -33,6 +33,7 @@ pub(super) fn program_name() -> String {
     if found.as_ref() == Some(&program) {
         return "cluster".to_owned();
     }
+
     let relative = std::env::current_dir()
         .ok()
         .and_then(|folder| Some(Path::new(".").join(program.strip_prefix(folder).ok()?)));
@@ -51,6 +52,7 @@ pub(super) fn open_in_browser(
     if let Some(link) = authenticator.create_owner_link() {
         return open::that_detached(link);
     }
+
     let link = authenticator.create_link(&authenticator.dashboard_origin());
     let page = directory.join(REDIRECT_PAGE);
     wolfden_os::private_files::replace(

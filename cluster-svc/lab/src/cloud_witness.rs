@@ -50,13 +50,16 @@ pub(super) async fn put(
                 return ApiError::from(Refusal::new(win32::ERROR_NOT_READY, text)).into_response();
             }
         };
-        (request.endpoint, request.access_key) = (Some(LAB_ENDPOINT.to_owned()), Some(key));
+        request.endpoint = Some(LAB_ENDPOINT.to_owned());
+        request.access_key = Some(key);
         if lab.options.profile.effective_timing() == Timing::Lab {
             request.arbitration_delay_ms.get_or_insert(LAB_DELAY_MS);
         }
+
         body = serde_json::to_vec(&request).expect("text and numbers are JSON").into();
         parts.headers.remove(header::CONTENT_LENGTH);
     }
+
     proxy::forward(State(lab), Request::from_parts(parts, Body::from(body))).await
 }
 
@@ -66,10 +69,13 @@ fn start(lab: &LabState) -> io::Result<String> {
     if let Some(key) = running.as_ref() {
         return Ok(key.clone());
     }
+
     let server = WitnessServer::open(&lab.directory.join(FOLDER))?;
-    let (key, listener) = (server.key().to_owned(), std::net::TcpListener::bind(("127.0.0.1", 0))?);
+    let key = server.key().to_owned();
+    let listener = std::net::TcpListener::bind(("127.0.0.1", 0))?;
     let url = format!("http://{}", listener.local_addr()?);
     wolfden_os::private_files::replace(&lab.directory.join("shared").join(LAB_URL_FILE), url)?;
+
     server.spawn(listener)?;
     Ok(running.insert(key).clone())
 }

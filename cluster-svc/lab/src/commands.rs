@@ -75,7 +75,8 @@ async fn start_node(
         let lab = client.lab().await.map_err(faults::to_request_error)?;
         // A service that is still running retries the join by itself.
         let is_running = lab.node(&start.name).is_some_and(|node| !node.is_stopped());
-        if cleared.is_err() || (is_running && !start.force_quorum && !start.prevent_quorum) {
+        let has_quorum_switch = start.force_quorum || start.prevent_quorum;
+        if cleared.is_err() || (is_running && !has_quorum_switch) {
             return respond(cleared);
         }
     }

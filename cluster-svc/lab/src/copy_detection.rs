@@ -22,6 +22,7 @@ pub(super) fn fork_if_copied(directory: &Path, as_copy: bool) -> Result<Option<S
     let ProvenanceSummary { has_original, has_restored, copy_of } =
         fork_cluster::summarize_provenance(&nodes).map_err(unusable)?;
     let original_lab = copy_of.map(|node| node.parent().unwrap_or(&node).to_owned());
+
     let reason = match original_lab {
         Some(original) if !as_copy => {
             return Err(LabError::Copy {
@@ -39,6 +40,7 @@ pub(super) fn fork_if_copied(directory: &Path, as_copy: bool) -> Result<Option<S
         // A single restored node is rebuilt from the others.
         None => return Ok(None),
     };
+
     let source = fork_cluster::fork(&nodes).map_err(unusable)?;
     Ok(Some(format!(
         "{reason}. It is now a separate cluster, based on the store of {} (up to entry {})",

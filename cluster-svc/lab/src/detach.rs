@@ -2,10 +2,10 @@
 //!
 //! 1. The command starts itself again, and passes on what that process prints.
 //! 2. The lab leaves the terminal's session, and starts as usual.
-//! 3. When it is ready it prints a [`DetachedLab`], and turns its output to `lab.log`. So the
-//!    command's own pipes close.
+//! 3. When the lab is ready, it prints a [`DetachedLab`] and redirects its output to `lab.log`,
+//!    which closes the command's pipes.
 //!
-//! If the command is gone by then, nobody would know of the lab, so it ends.
+//! If the command is gone by then, nobody would know of the lab, so the lab exits.
 
 use std::io::{self, BufRead, BufReader, Write};
 use std::path::Path;
@@ -16,14 +16,14 @@ use wolfden_os::private_files;
 
 use super::error::LabError;
 
-/// What a detached lab prints once it is ready, in its folder.
+/// The file in a detached lab's folder that receives its output once the lab is ready.
 pub(super) const LOG_FILE: &str = "lab.log";
 
 /// A lab that runs in the background.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct DetachedLab {
-    /// Of its cluster.
+    /// The cluster's name.
     pub name: String,
     pub url: String,
     pub directory: String,
@@ -33,8 +33,8 @@ pub struct DetachedLab {
 }
 
 /// Runs `command`, which has to run a lab with
-/// [`LabOptions::is_detached`](crate::LabOptions::is_detached), until that is ready. Its lines go
-/// to `print`. `None`: it has ended instead, and said why on standard error.
+/// [`LabOptions::is_detached`](crate::LabOptions::is_detached), until the lab is ready. Its output
+/// goes to `print`. Returns `None` if the lab exits instead; the reason is on standard error.
 ///
 /// # Errors
 /// The command cannot be started.
@@ -44,17 +44,16 @@ pub fn start_detached(
 ) -> Result<Option<DetachedLab>, LabError> {
     let mut child =
         command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn().map_err(LabError::Detach)?;
-    for line in child
-        .stdout
-        .take()
-        .into_iter()
-        .flat_map(|output| BufReader::new(output).lines().map_while(Result::ok))
-    {
-        match serde_json::from_str(&line) {
-            Ok(lab) => return Ok(Some(lab)),
-            Err(_) => print(&line),
+
+    if let Some(output) = child.stdout.take() {
+        for line in BufReader::new(output).lines().map_while(Result::ok) {
+            match serde_json::from_str(&line) {
+                Ok(lab) => return Ok(Some(lab)),
+                Err(_) => print(&line),
+            }
         }
     }
+
     child.wait().map_err(LabError::Detach)?;
     Ok(None)
 }
@@ -69,6 +68,7 @@ pub(super) fn report_ready(lab: &DetachedLab, directory: &Path) -> Result<(), La
     let path = directory.join(LOG_FILE);
     let log = private_files::open_options().write(true).create(true).truncate(true).open(&path);
     let log = log.map_err(|error| LabError::Directory { path, error })?;
+
     let report = || -> io::Result<()> {
         rustix::stdio::dup2_stderr(&log)?;
         writeln!(io::stdout(), "{}", serde_json::to_string(lab)?)?;

@@ -1,8 +1,7 @@
 //! The file by which the `cluster` command finds a running lab: `wolfden/lab.json` in the user's
 //! state directory.
 //!
-//! It lists the labs, the newest first. Clients take the first address in it, or that of the lab
-//! with a name.
+//! It lists the labs, the newest first. Clients use the first lab unless they are given a name.
 
 use std::fs::File;
 use std::io;
@@ -29,12 +28,15 @@ pub fn running_labs() -> Vec<LabRecord> {
 /// Puts this lab first. A failure is not fatal: the address can also be given by an option or a
 /// variable.
 pub(super) fn announce(lab: &LabState) {
-    let (pid, url) = (std::process::id(), &lab.url);
+    let pid = std::process::id();
+    let url = &lab.url;
     let dir = lab.directory.display().to_string();
-    let (name, nodes) = (lab.cluster_name(), lab.member_names());
+    let name = lab.cluster_name();
+    let nodes = lab.member_names();
     let record = LabRecord { url: url.clone(), pid, start_time: start_time(pid), name, nodes, dir };
     let Some(path) = lab_file() else { return };
     lab.state().announced = Some(record.clone());
+
     let insert = |records: &mut Vec<LabRecord>| {
         records.retain(|other| other.pid != record.pid && other.url != record.url);
         records.insert(0, record);
@@ -55,10 +57,9 @@ pub(super) fn update(lab: &LabState) {
     if previous != record {
         lab.state().announced = Some(record.clone());
         edit_or_warn(|records| {
-            records
-                .iter_mut()
-                .filter(|other| other.pid == record.pid)
-                .for_each(|own| own.clone_from(&record));
+            for own in records.iter_mut().filter(|other| other.pid == record.pid) {
+                own.clone_from(&record);
+            }
         });
     }
 }
@@ -76,10 +77,9 @@ pub(super) fn withdraw(lab: &LabState) {
 /// answers to that name.
 pub(super) fn selector(lab: &LabState) -> String {
     let name = lab.cluster_name();
-    match running_labs().iter().any(|other| other.url != lab.url && other.has_name(&name)) {
-        true => lab.url.clone(),
-        false => name,
-    }
+    let is_ambiguous =
+        running_labs().iter().any(|other| other.url != lab.url && other.has_name(&name));
+    if is_ambiguous { lab.url.clone() } else { name }
 }
 
 fn start_time(pid: u32) -> Option<String> {
@@ -99,6 +99,7 @@ fn edit(path: &Path, change: impl FnOnce(&mut Vec<LabRecord>)) -> io::Result<()>
     // Labs that start or end together must not undo each other's changes.
     let lock = File::open(folder)?;
     flock(&lock, FlockOperation::LockExclusive)?;
+
     let mut records = running_labs();
     change(&mut records);
     if records.is_empty() {

@@ -1,5 +1,4 @@
-//! What a starting lab says about the Windows that it emulates, and about the times in which it
-//! departs from it.
+//! The startup message about the emulated Windows version, and how the lab's timing differs.
 
 use wolfden_api::WindowsVersion;
 use wolfden_api::rpc::Kind;
@@ -20,6 +19,7 @@ pub(super) fn describe(cluster: &ClusterView, requested: Profile) -> Vec<String>
     };
     let real_ms = default(SAME_SUBNET_DELAY) * default(SAME_SUBNET_THRESHOLD);
     let is_faster = cluster.detection_ms < real_ms;
+
     let mut lines = vec![match is_faster {
         true => format!(
             "It emulates {version}, but declares an unresponsive node down after {} ms instead of \
@@ -28,6 +28,7 @@ pub(super) fn describe(cluster: &ClusterView, requested: Profile) -> Vec<String>
         ),
         false => format!("It emulates {version}."),
     }];
+
     let has_other_version = requested.windows.is_some_and(|wanted| wanted != version);
     let has_other_timing =
         requested.timing.is_some_and(|wanted| (wanted == Timing::Lab) != is_faster);

@@ -18,7 +18,10 @@ pub enum LabError {
     NodeCount(u32),
     #[error(transparent)]
     NodeName(#[from] NameError),
-    #[error("--subnet names the node '{name}', but the lab's nodes are {}; add it with --node", .nodes.join(", "))]
+    #[error(
+        "--subnet names the node '{name}', but the lab's nodes are {}; add it with --node",
+        .nodes.join(", ")
+    )]
     UnknownSubnetNode { name: String, nodes: Vec<String> },
     #[error("a spare disk cannot be created: {0}")]
     Disk(String),
@@ -40,7 +43,10 @@ pub enum LabError {
          0.0.0.0 for all addresses"
     )]
     ListenAt { address: std::net::SocketAddr, error: io::Error },
-    #[error("{} is not empty and does not contain a lab; specify a new or empty folder with --dir", .0.display())]
+    #[error(
+        "{} is not empty and does not contain a lab; specify a new or empty folder with --dir",
+        .0.display()
+    )]
     NotALab(PathBuf),
     #[error(transparent)]
     OtherVersion(wolfden_node::store::identity::IdentityError),
@@ -108,7 +114,10 @@ pub enum NameError {
          does not start with a hyphen"
     )]
     Ambiguous(String),
-    #[error("the node folder {} is already used for something else; choose another name", .0.display())]
+    #[error(
+        "the node folder {} is already used for something else; choose another name",
+        .0.display()
+    )]
     FolderTaken(PathBuf),
 }
 

@@ -1,9 +1,9 @@
 //! `/stream` of the lab: the stream of a node, with the lab's part in each snapshot and its events
 //! among the notices.
 //!
-//! When the node goes away, another one takes over and the client notices nothing; missed notices
-//! are fetched by the id of the last notice. When no node answers, the last snapshot is resent,
-//! marked stale, so that the lab's buttons stay useful.
+//! When the node is unavailable, another one takes over and the client notices nothing; missed
+//! notices are fetched by the id of the last notice. When no node answers, the last snapshot is
+//! resent, marked stale, so that the lab's buttons stay useful.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 struct StreamClient {
     lab: Arc<LabState>,
     changed: watch::Receiver<u64>,
-    /// The node's stream, and whose it is.
+    /// The node's API address and its stream.
     upstream: Option<(String, EventStream)>,
     /// The id of the last notice, for resuming at another node.
     last_id: Option<String>,
@@ -51,11 +51,13 @@ pub(super) async fn subscribe(
 ) -> Sse<impl Stream<Item = Result<Event, Infallible>>> {
     let last_id =
         headers.get("last-event-id").and_then(|value| value.to_str().ok()).map(str::to_owned);
+
     let histories =
         stream::iter(query.history.then(|| lab.history.clone().updates(Arc::clone(&lab))))
             .flatten();
     let histories = histories
         .map(|json| Ok(Event::default().event("history").data(String::from_utf8_lossy(&json))));
+
     let client = StreamClient {
         changed: lab.changed(),
         last_lab_event: lab.last_event(),
@@ -69,6 +71,7 @@ pub(super) async fn subscribe(
         let event = client.next_event().await;
         Some((Ok(event), client))
     });
+
     Sse::new(stream::select(events, histories))
         .keep_alive(KeepAlive::new().interval(KEEP_ALIVE).text("still here"))
 }
@@ -79,6 +82,7 @@ impl StreamClient {
             if let Some(event) = self.queue.pop() {
                 return event;
             }
+
             if self.upstream.is_none() {
                 self.connect().await;
             }
@@ -91,6 +95,7 @@ impl StreamClient {
                 }
                 continue;
             };
+
             tokio::select! {
                 event = upstream.next_event() => match event {
                     Ok(Some(event)) => {
@@ -135,6 +140,7 @@ impl StreamClient {
             };
             candidates.first().is_some_and(is_quorate) && !is_quorate(current)
         };
+
         if best_is_quorate || !candidates.contains(current) {
             self.upstream = None;
         }
@@ -147,6 +153,7 @@ impl StreamClient {
             self.last_snapshot = Some(data);
             return self.snapshot();
         }
+
         let mut event = Event::default().event(kind).data(data);
         if let Some(id) = id {
             event = event.id(&id);
@@ -171,6 +178,7 @@ impl StreamClient {
             events.extend(Event::default().event("notice").json_data(&*view).ok());
         }
         events.extend(self.snapshot());
+
         events.reverse();
         events.append(&mut self.queue);
         self.queue = events;
@@ -183,10 +191,12 @@ impl StreamClient {
         let Some(mut snapshot) = parsed.filter(|snapshot| snapshot["Cluster"].is_object()) else {
             return false;
         };
+
         let cluster = &mut snapshot["Cluster"];
         if cluster["Stale"] == json!(true) && cluster["Quorate"] == json!(false) {
             return false;
         }
+
         cluster["Stale"] = json!(true);
         cluster["Quorate"] = json!(false);
         cluster["InGrace"] = json!(false);

@@ -65,17 +65,20 @@ pub async fn inject(
         }
         other => other.clone(),
     };
+
     let Some(calls) = calls(client, lab, fault) else {
         return Err(invalid(format!(
             "a lab cannot inject '{fault}'; simulate it with `cluster what-if {fault}`"
         )));
     };
+
     let requests = calls.into_iter().map(|call| call.wait_if(wait_s).into_future());
     // One node at a time would let dynamic quorum adjust in between, and a node that starts may
     // need the others for a quorum.
     if matches!(fault, Fault::Service { .. }) {
         return Ok(join_all(requests).await);
     }
+
     let mut responses = Vec::new();
     for request in requests {
         responses.push(request.await);
@@ -108,6 +111,7 @@ fn calls(client: &Client, lab: &LabView, fault: &Fault) -> Option<Vec<Call<LabVi
             let number =
                 (1..=lab.network_count).find(|number| NetworkLayout::name(*number) == network)?;
             let network = (lab.network_count > 1).then_some(number);
+
             let mut calls = Vec::new();
             for (a, b) in part.links(&all, cut) {
                 calls.push(client.lab_set_link(&LinkChange {
@@ -118,9 +122,10 @@ fn calls(client: &Client, lab: &LabView, fault: &Fault) -> Option<Vec<Call<LabVi
                     network,
                 }));
             }
+
             for node in &lab.nodes {
-                if part.includes_cable(&node.name, cut) && (cut || node.unplugged.contains(&number))
-                {
+                let needs_change = cut || node.unplugged.contains(&number);
+                if part.includes_cable(&node.name, cut) && needs_change {
                     calls.push(client.lab_set_cables(&CableChange {
                         node: node.name.clone(),
                         cut,
@@ -186,6 +191,7 @@ pub async fn find_unhealed(client: &Client) -> Result<Unhealed, rest::Error> {
         .filter(|resource| resource.state == ResourceState::Failed);
     let quarantined =
         client.nodes().await?.into_iter().filter(|node| node.status_information == "Quarantined");
+
     Ok(Unhealed {
         failed_resources: failed.map(|resource| resource.name).collect(),
         quarantined_nodes: quarantined.map(|node| node.name).collect(),

@@ -1,8 +1,8 @@
 //! `/history` of the lab: the records of all its nodes, and what only the lab knows: who was killed
 //! or frozen, what is cut.
 //!
-//! A node's records end with its process, so they are fetched just before the lab ends or freezes
-//! it, and while it stops.
+//! A node's records are lost with its process, so they are fetched just before the lab kills or
+//! freezes the node, and while the node stops.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -17,7 +17,7 @@ use wolfden_server::rest::history_collector::RecordSource;
 use wolfden_view::history::{Cuts, Fact, NodeRecords, Process, RecordCursor};
 
 use super::lab_state::LabState;
-use super::node_process::ServiceProcess;
+use super::node_process::{LabNode, ServiceProcess};
 
 /// How often the records are fetched while nobody asks, so that few are lost when a node crashes.
 const BACKGROUND_INTERVAL: Duration = Duration::from_secs(10);
@@ -69,7 +69,7 @@ impl LabState {
 
     /// Fetches the records of a node that is about to be killed or frozen.
     pub(super) async fn collect_last_records(&self, node: &str) {
-        // Without them, the history has what the other nodes know of it.
+        // After a timeout, the history still has what the other nodes know about this node.
         let _ =
             tokio::time::timeout(LAST_RECORDS_TIMEOUT, self.history.collect_from(self, node)).await;
     }
@@ -77,28 +77,21 @@ impl LabState {
 
 /// Fetches the records of a node until the service with this process id has exited.
 pub(super) async fn collect_until_exit(lab: Arc<LabState>, node: String, process_id: u32) {
-    while lab
-        .state()
-        .members
-        .get(&node)
-        .is_some_and(|member| member.process_id() == Some(process_id))
-    {
+    let is_running = |member: &LabNode| member.process_id() == Some(process_id);
+    while lab.state().members.get(&node).is_some_and(is_running) {
         lab.collect_last_records(&node).await;
         tokio::time::sleep(STOPPING_INTERVAL).await;
     }
 }
 
-/// Records when the resources of a frozen service stop, which that service cannot: when the
-/// watchdog kills its `monitors`.
+/// Records when the watchdog kills the `monitors` of a frozen service, which stops its resources.
+/// The frozen service cannot record this itself.
 pub(super) async fn record_fencing(lab: Arc<LabState>, node: String, monitors: Vec<i32>) {
-    while lab
-        .state()
-        .members
-        .get(&node)
-        .is_some_and(|member| matches!(member.process, ServiceProcess::Frozen(_)))
-    {
+    let is_frozen = |member: &LabNode| matches!(member.process, ServiceProcess::Frozen(_));
+    while lab.state().members.get(&node).is_some_and(is_frozen) {
         if !monitors.iter().copied().all(process_info::is_running) {
-            return lab.record_process(&node, Process::Frozen);
+            lab.record_process(&node, Process::Frozen);
+            return;
         }
         tokio::time::sleep(FENCING_INTERVAL).await;
     }
@@ -123,7 +116,8 @@ pub(super) async fn record_stalls(lab: Arc<LabState>) {
         if length_ms >= MIN_STALL_MS {
             lab.history.record(Fact::Stalled { length_ms });
         }
-        (last_system_ms, last_lab_ms) = (system_ms, lab_ms);
+        last_system_ms = system_ms;
+        last_lab_ms = lab_ms;
     }
 }
 

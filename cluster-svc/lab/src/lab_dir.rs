@@ -88,8 +88,7 @@ pub fn is_running(folder: &Path) -> bool {
 }
 
 impl LabDir {
-    /// Takes the folder, which is made when it is missing; waits for a lab that is just ending in
-    /// it.
+    /// Locks the folder, creating it if necessary. Waits for a lab that is shutting down there.
     ///
     /// # Errors
     /// [`LabError::AlreadyRunning`] when a lab runs there, and [`LabError::NotALab`] or
@@ -118,6 +117,7 @@ impl LabDir {
         if !is_new && !is_empty(&path).map_err(io_error)? && !is_lab(&path) {
             return Err(LabError::NotALab(path));
         }
+
         if private_files::prepare_user_dir(&path).map_err(io_error)? {
             // Other accounts pass through it to the disks.
             searchable_dirs::allow_search(&path).map_err(io_error)?;
@@ -129,6 +129,7 @@ impl LabDir {
             private_files::check_no_other_writer(&folder, &[])
                 .map_err(|error| LabError::Directory { path: folder.clone(), error })?;
         }
+
         let io_error = |error| LabError::Directory { path: path.clone(), error };
         let file = path.join(LOCK_FILE);
         let mut lock = private_files::open_options()
@@ -138,6 +139,7 @@ impl LabDir {
             .truncate(false)
             .open(file)
             .map_err(io_error)?;
+
         let mut polls_left = HOLDER_GRACE.as_millis() / POLL_INTERVAL.as_millis();
         let mut has_printed = false;
         loop {
@@ -146,6 +148,7 @@ impl LabDir {
                 Err(Errno::WOULDBLOCK | Errno::INTR) => {}
                 Err(errno) => return Err(io_error(errno.into())),
             }
+
             let holder = LockHolder::read(&mut lock).unwrap_or_default();
             match holder {
                 LockHolder { pid, is_ending: true, .. } if !has_printed => {
@@ -175,6 +178,7 @@ impl LabDir {
             is_created_by_lab,
             lock,
         };
+
         // This marks the folder as a lab before anything else is put there, so that a failed start
         // can be repeated.
         folder.write_holder("", false)?;
@@ -241,12 +245,13 @@ impl LabDir {
             } else {
                 std::fs::remove_file(&path)
             };
-            if let Some(error) =
-                removed.err().filter(|error| error.kind() != io::ErrorKind::NotFound)
+            if let Err(error) = removed
+                && error.kind() != io::ErrorKind::NotFound
             {
                 tracing::warn!("{} was not removed: {error}", path.display());
             }
         }
+
         if self.is_created_by_lab {
             // This fails if the user has put something there.
             let _ = std::fs::remove_dir(&self.path);

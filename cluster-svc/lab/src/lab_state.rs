@@ -41,7 +41,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// The shared state of a lab.
 pub(super) struct LabState {
     pub(super) options: LabOptions,
-    /// It grows with the lab. Nothing else is locked while it is.
+    /// Grows with the lab. No other lock is taken while this one is held.
     layout: Mutex<NetworkLayout>,
     /// Held while a node is added or removed, and while evictions are looked for.
     pub(super) membership_change: tokio::sync::Mutex<()>,
@@ -71,7 +71,7 @@ pub(super) struct LabState {
     state: Mutex<MutableState>,
     changed: watch::Sender<u64>,
     activity: Notify,
-    /// True: the services are to end, all together.
+    /// Set to true to stop all services together.
     pub(super) shutdown: watch::Sender<bool>,
     clock: Clock,
     /// Keeps the clock that the nodes share.
@@ -90,7 +90,7 @@ pub(super) struct MutableState {
     pub(super) sites: super::sites::Sites,
     /// The devices that no node can reach.
     pub(super) cut_devices: Vec<super::storage_faults::Device>,
-    /// What the history was last told to be cut.
+    /// The cuts that were last recorded in the history.
     pub(super) recorded_cuts: Cuts,
     events: VecDeque<(u64, Arc<NoticeView>)>,
     next_event: u64,
@@ -98,12 +98,12 @@ pub(super) struct MutableState {
     pub(super) checker: Option<super::library_check::CheckProcess>,
     /// The lab is shutting down: nothing is restarted.
     pub(super) is_stopping: bool,
-    /// What the nodes last said it is.
+    /// The name that the nodes last reported.
     pub(super) cluster_name: String,
     /// The index of the cluster's log at which the members were last compared with the cluster's
     /// nodes.
     pub(super) compared_index: u64,
-    /// What the file of running labs says about this one, while it is in there.
+    /// This lab's entry in the file of running labs, if it has one.
     pub(super) announced: Option<super::discovery::LabRecord>,
 }
 
@@ -139,6 +139,7 @@ impl MutableState {
                  those roles stop."
             )
         });
+
         let custom = self.cut_devices.iter().filter(|device| device.is_custom);
         let of_devices = custom.map(|device| {
             format!(
@@ -149,7 +150,7 @@ impl MutableState {
         of_cables.chain(of_devices).collect()
     }
 
-    /// What is kept of all nodes.
+    /// The persistent records of all nodes.
     pub(super) fn records(&self) -> Vec<NodeRecord> {
         let record = |(name, member): (&String, &LabNode)| NodeRecord {
             name: name.clone(),
@@ -169,22 +170,23 @@ impl LabState {
         let known = node_list::load(&folder.path)?;
         let records = node_list::extend(&known, &options, &folder.path)?;
         let layout = choose_layout(&options, &folder, &records, &known)?;
+
         let io_error = |error| LabError::Directory { path: folder.path.clone(), error };
         let token = Token::load_or_create(&folder.path).map_err(io_error)?;
         let service_command = match &options.service {
             Some(args) => args.clone(),
             None => {
-                let executable = wolfden_os::current_exe();
-                let executable = executable
-                    .map_err(|error| LabError::Directory { path: folder.path.clone(), error })?;
+                let executable = wolfden_os::current_exe().map_err(io_error)?;
                 vec![executable.into(), "service".into(), "run".into()]
             }
         };
+
         let client = token
             .client_builder()
             .pool_idle_timeout(POOL_IDLE_TIMEOUT)
             .build()
             .map_err(LabError::Client)?;
+
         let cluster_name =
             options.cluster_name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME).to_owned();
         let mut state = MutableState { next_event: 1, cluster_name, ..MutableState::default() };
@@ -193,6 +195,7 @@ impl LabState {
         for record in records {
             state.members.insert(record.name.clone(), LabNode::new(&folder.path, &record));
         }
+
         let addresses = Addresses::new(&folder.path.join("shared")).map_err(io_error)?;
         let clock = Clock::start();
         let clock_keeper = super::node_process::start_clock(&folder.path).map_err(io_error)?;
@@ -256,8 +259,8 @@ impl LabState {
             .collect()
     }
 
-    /// A node's name as the lab writes it; an unknown one as it is. Names are case-insensitive,
-    /// like all in the cluster.
+    /// The lab's spelling of a node name. An unknown name is returned unchanged. Like all names in
+    /// the cluster, node names are case-insensitive.
     pub(super) fn resolve_name(&self, name: &str) -> String {
         self.names()
             .into_iter()
@@ -339,6 +342,7 @@ impl LabState {
             change,
             ..Notice::new(self.clock.wall_time(), level, Component::Cs, format!("Lab: {text}"))
         };
+
         // Every cut and repair is announced, before the nodes are told of it.
         self.record_cuts();
         let view = Arc::new(NoticeView::new(&notice, "lab"));
@@ -370,7 +374,8 @@ impl LabState {
     pub(super) fn view(&self) -> LabView {
         let state = self.state();
         let mut shown = state.ordered_members();
-        // One that is starting is most likely about to join.
+
+        // An evicted node that is starting is most likely about to join.
         let is_outside = |member: &LabNode| {
             member.is_evicted && !matches!(member.process, ServiceProcess::Starting(_))
         };
@@ -379,6 +384,7 @@ impl LabState {
             .filter(|(_, member)| is_outside(member))
             .map(|&(name, _)| name.clone())
             .collect();
+
         shown.retain(|(_, member)| !member.is_evicted || member.process != ServiceProcess::Stopped);
         let nodes = shown.iter().map(|&(name, member)| LabNodeView {
             name: name.clone(),
@@ -392,6 +398,7 @@ impl LabState {
             trouble: member.failure.as_ref().map(NodeFailure::to_string),
             needs_rebuild: member.failure.as_ref().is_some_and(NodeFailure::is_data_error),
         });
+
         let names = || shown.iter().map(|&(name, _)| name);
         let pairs = names()
             .flat_map(|from| names().filter(move |to| *to != from).map(move |to| (from, to)));
@@ -406,6 +413,7 @@ impl LabState {
                 .map(|(network, ..)| *network)
                 .collect(),
         });
+
         let (sites, site_links) = super::sites::views(&state.sites);
         LabView {
             url: self.url.clone(),

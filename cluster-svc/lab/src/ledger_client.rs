@@ -20,7 +20,7 @@ use wolfden_view::rfc3339;
 use super::lab_state::LabState;
 
 const INTERVAL_MS: u32 = 50;
-/// How long a request may take. Only a frozen server lets it wait.
+/// How long a request may take. Only a frozen server makes a request wait.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// The ledger is read back after this many entries, and after each start of its server.
 const READ_BACK_ENTRIES: u64 = 10;
@@ -48,7 +48,7 @@ struct RequestLog {
     acknowledged: u64,
     failed: u64,
     last_acknowledgement: Option<Time>,
-    /// The end of each, and the node that acknowledged it.
+    /// When each request finished, and the node that acknowledged it.
     requests: VecDeque<(Time, Option<String>)>,
     outages: VecDeque<ClientOutage>,
     /// The entries before this sequence number were looked for in the ledger.
@@ -63,6 +63,7 @@ impl RequestLog {
             // The server has yet to start for the first time.
             return;
         };
+
         let is_interrupted = self.outages.back().is_some_and(|outage| outage.to.is_none());
         if node.is_none() && !is_interrupted {
             self.outages.push_back(ClientOutage {
@@ -74,15 +75,20 @@ impl RequestLog {
         }
         if let Some(outage) = self.outages.back_mut().filter(|outage| outage.to.is_none()) {
             outage.duration_ms = time.0.saturating_sub(last.0);
-            outage.failed += u64::from(node.is_none());
-            outage.to = node.as_ref().map(|_| rfc3339(time));
+            if node.is_some() {
+                outage.to = Some(rfc3339(time));
+            } else {
+                outage.failed += 1;
+            }
         }
+
         if node.is_some() {
             self.acknowledged += 1;
             self.last_acknowledgement = Some(time);
         } else {
             self.failed += 1;
         }
+
         self.requests.push_back((time, node));
         self.requests.drain(..self.requests.len().saturating_sub(MAX_REQUESTS));
         self.outages.drain(..self.outages.len().saturating_sub(MAX_OUTAGES));
@@ -112,8 +118,11 @@ impl ReadBack {
         {
             let count = &mut self.occurrences[entry.sequence as usize];
             *count = count.saturating_add(1);
-            self.found += u64::from(*count == 1);
-            self.duplicated += u64::from(*count == 2);
+            match *count {
+                1 => self.found += 1,
+                2 => self.duplicated += 1,
+                _ => {}
+            }
         }
     }
 }
@@ -141,7 +150,7 @@ impl LedgerClient {
         self.group.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The name stays as it is if no node tells in time.
+    /// Keeps the previous name if no node responds in time.
     async fn look_up_group(&self, lab: &LabState) {
         if self.group().1.is_some_and(|at| at.elapsed() < LOOKUP_INTERVAL) {
             return;
@@ -159,13 +168,12 @@ impl LedgerClient {
         let mut read_back = ReadBack::default();
         let mut ticks = tokio::time::interval(Duration::from_millis(INTERVAL_MS.into()));
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+
         loop {
             ticks.tick().await;
             let sequence = self.log().acknowledged;
-            let receipt = fetch::<LedgerReceipt>(
-                http.post(&self.url).json(&LedgerEntry { client, sequence }),
-            )
-            .await;
+            let request = http.post(&self.url).json(&LedgerEntry { client, sequence });
+            let receipt = fetch::<LedgerReceipt>(request).await;
             // Loopback has no cable to pull, so the lab drops the responses that an unplugged node
             // could not have sent.
             let receipt = receipt.filter(|receipt| {
@@ -173,6 +181,7 @@ impl LedgerClient {
             });
             self.log()
                 .record(clock.record_time(), receipt.as_ref().map(|receipt| receipt.node.clone()));
+
             let Some(LedgerReceipt { process_id, .. }) = receipt else { continue };
             if read_back.process_id != process_id {
                 read_back = ReadBack { process_id, ..ReadBack::default() };
@@ -181,9 +190,9 @@ impl LedgerClient {
             if read_back.position > 0 && acknowledged - self.log().verified < READ_BACK_ENTRIES {
                 continue;
             }
-            let page =
-                fetch::<LedgerPage>(http.get(&self.url).query(&[("from", read_back.position)]))
-                    .await;
+
+            let request = http.get(&self.url).query(&[("from", read_back.position)]);
+            let page = fetch::<LedgerPage>(request).await;
             let Some(page) = page.filter(|page| page.process_id == process_id) else { continue };
             read_back.add(&page.entries, client, acknowledged);
             if page.is_last {

@@ -18,7 +18,7 @@
 //! |---|---|
 //! | `lab_state` | the state of the lab: nodes, links, events |
 //! | `error` | why a lab or a node does not run |
-//! | `emulation` | tells the user which Windows is emulated, and where its times are departed from |
+//! | `emulation` | reports which Windows version is emulated, and how the timing differs |
 //! | `lab_dir` | one lab at a time in a folder |
 //! | `node_list` | the names and numbers of the nodes, kept in the folder |
 //! | `membership` | nodes that join a running lab, are evicted, and join again |
@@ -130,6 +130,7 @@ use print_line;
 pub fn run(options: LabOptions) -> ExitCode {
     startup::init_tracing();
     http::open_file_limit::raise_limit();
+
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
         Err(error) => {
@@ -137,6 +138,7 @@ pub fn run(options: LabOptions) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
+
     let result =
         wolfden_os::extras::with_orphan_reaper(|| runtime.block_on(run_until_signal(options)));
     runtime.shutdown_background();
@@ -153,21 +155,26 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
     if options.is_detached {
         detach::leave_session()?;
     }
+
     let listen_for = |kind| signal(kind).map_err(LabError::Signals);
-    let (mut interrupt, mut terminate) =
-        (listen_for(SignalKind::interrupt())?, listen_for(SignalKind::terminate())?);
+    let mut interrupt = listen_for(SignalKind::interrupt())?;
+    let mut terminate = listen_for(SignalKind::terminate())?;
     // The terminal was closed.
     let mut hang_up = listen_for(SignalKind::hangup())?;
+
     let lab = tokio::select! {
         lab = RunningLab::new(options) => lab?,
         _ = interrupt.recv() => return Ok(()),
         _ = terminate.recv() => return Ok(()),
         _ = hang_up.recv() => return Ok(()),
     };
+
     let mut end_request = lab.state.end_request.subscribe();
     let ready = tokio::select! {
         started = lab.start() => started,
-        () = lab.state.folder.wait_until_gone() => Err(LabError::FolderGone(lab.state.directory.clone())),
+        () = lab.state.folder.wait_until_gone() => {
+            Err(LabError::FolderGone(lab.state.directory.clone()))
+        }
         _ = interrupt.recv() => Ok(false),
         _ = terminate.recv() => Ok(false),
         _ = hang_up.recv() => Ok(false),
@@ -176,6 +183,7 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
         lab.abandon().await;
         return ready.map(drop);
     }
+
     if lab.state.options.announce {
         discovery::announce(&lab.state);
     }
@@ -189,10 +197,12 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
             () = lab.state.folder.wait_until_gone() => {}
         }
     }
+
     if lab.state.folder.is_gone() {
         lab.abandon().await;
         return Err(LabError::FolderGone(lab.state.directory.clone()));
     }
+
     print_line!("stopping ...");
     tokio::select! {
         () = lab.stop() => {}
@@ -202,7 +212,7 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
     reported
 }
 
-/// Creates the samples, and tells the user about the lab and how it ends.
+/// Creates the samples, and prints how to use and stop the lab.
 async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     // Create the samples before printing the dashboard link: whoever sees the link may kill a node
     // at once.
@@ -221,6 +231,7 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
             .unwrap_or_else(|error| vec![format!("The sample roles were not created: {error}")]),
         false => Vec::new(),
     };
+
     print_line!(
         "Wolfden is running a failover cluster on this computer: {}.",
         lab.state.member_names().join(", ")
@@ -228,8 +239,11 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     if let Ok(Ok(cluster)) =
         tokio::time::timeout(DESCRIBE_TIMEOUT, lab.state.rest.cluster().into_future()).await
     {
-        emulation::describe(&cluster, *profile).iter().for_each(|line| print_line!("{line}"));
+        for line in emulation::describe(&cluster, *profile) {
+            print_line!("{line}");
+        }
     }
+
     remarks.extend(wolfden_server::rest::dashboard_notice().map(str::to_owned));
     remarks.extend(lab.state.failure_messages());
     let stay_stopped = |name| {
@@ -245,6 +259,7 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
              `cluster rename`"
         ));
     }
+
     match third_party_clients
         .serve(lab.url().trim_start_matches("http://"), &lab.token().clone().into_watch())
     {
@@ -253,6 +268,7 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
         })),
         Err(error) => remarks.push(error.to_string()),
     }
+
     if let Some(address) =
         lab.state.options.exposure.listen.filter(|address| !address.is_loopback())
     {
@@ -261,20 +277,25 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
              networks."
         ));
     }
+
     if *open_browser
         && let Err(error) = banner::open_in_browser(&lab.state.directory, &lab.authenticator)
     {
         remarks.push(format!("Could not start a browser ({error}). Open the link manually."));
     }
-    remarks
-        .iter()
-        .chain(&banner::usage_hints(&lab.dashboard_url(), *has_samples))
-        .for_each(|line| print_line!("{line}"));
+
+    let hints = banner::usage_hints(&lab.dashboard_url(), *has_samples);
+    for line in remarks.iter().chain(&hints) {
+        print_line!("{line}");
+    }
+
     if !is_detached {
         print_line!("Press Ctrl-C to stop the cluster.");
         return Ok(());
     }
-    let (program, selector) = (banner::program_name(), discovery::selector(&lab.state));
+
+    let program = banner::program_name();
+    let selector = discovery::selector(&lab.state);
     print_line!(
         "The lab is running in the background. To stop it: {program} --cluster {selector} down"
     );
@@ -306,24 +327,27 @@ impl RunningLab {
         if let Some(message) = copy_detection::fork_if_copied(&folder.path, options.as_copy)? {
             print_line!("{message}");
         }
+
         let listeners = listen(options.port, &options.exposure).await?;
         let port = listeners[0].local_addr().map_err(LabError::Listen)?.port();
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let url = format!("http://{address}");
         folder.write_holder(&url, false)?;
+
         let state = Arc::new(LabState::new(options, folder, url.clone())?);
         let authority = CertificateAuthority::from_secret(&state.token.secret)
             .pem(&[address.ip()], Clock::start().wall_time());
         let path = state.directory.join(certificate_authority::FILE_NAME);
         wolfden_os::private_files::replace(&path, authority)
             .map_err(|error| LabError::Directory { path, error })?;
+
         let authenticator = routes::authenticator(&state, address.port());
         Ok(RunningLab { state, authenticator, listeners: Mutex::new(Some(listeners)), url })
     }
 
     /// Starts the nodes and the lab's server; returns when the nodes are members, or after a
     /// time-out. False when it was called before. After an error, or when it is aborted,
-    /// [`RunningLab::abandon`] ends what was started.
+    /// [`RunningLab::abandon`] kills what was started.
     ///
     /// # Errors
     /// [`LabError`].
@@ -332,6 +356,7 @@ impl RunningLab {
         else {
             return Ok(false);
         };
+
         let state = &self.state;
         let records = arbitration_observer::RecordReader::create(state)
             .map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;
@@ -340,8 +365,10 @@ impl RunningLab {
         tokio::spawn(async move { lab.addresses.serve().await });
         cloud_witness::resume(state)
             .map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;
+
         let named_members = node_process::named_members(state);
         node_process::start_all(state).await?;
+
         let routes = routes::routes(Arc::clone(state), &self.authenticator);
         let tls = api_tls::acceptor(state.token.clone().into_watch(), Ipv4Addr::LOCALHOST.into());
         let plain_http = if state.options.exposure.listen.is_some() {
@@ -364,6 +391,7 @@ impl RunningLab {
                 }
             });
         }
+
         let timeout =
             if state.options.is_detached { DETACHED_STARTUP_TIMEOUT } else { STARTUP_TIMEOUT };
         let all_up = async || {
@@ -381,6 +409,7 @@ impl RunningLab {
                 eprintln!("lab: {text}");
             }
         }
+
         tokio::spawn(history::collect_in_background(Arc::clone(state)));
         tokio::spawn(history::record_stalls(Arc::clone(state)));
         Ok(true)
@@ -440,6 +469,7 @@ async fn listen(port: u16, exposure: &Exposure) -> Result<Vec<TcpListener>, LabE
     if *exposure == Exposure::default() {
         return Ok(vec![listen_on_loopback(port).await?]);
     }
+
     // A proxy or a published port expects this port, so no other one will do.
     let bind = async |address| {
         TcpListener::bind(address).await.map_err(|error| LabError::ListenAt { address, error })
@@ -450,6 +480,7 @@ async fn listen(port: u16, exposure: &Exposure) -> Result<Vec<TcpListener>, LabE
     if host.is_unspecified() || host == localhost {
         return Ok(vec![exposed]);
     }
+
     let port = exposed.local_addr().map_err(LabError::Listen)?.port();
     Ok(vec![exposed, bind(SocketAddr::new(localhost, port)).await?])
 }

@@ -45,7 +45,7 @@ pub(super) struct CheckProcess {
 impl CheckProcess {
     pub(super) fn kill(&self) {
         if let Some(group) = to_pid(self.group) {
-            // It may have ended by itself.
+            // It may have exited already.
             let _ = kill_process_group(group, Signal::KILL);
         }
     }
@@ -87,6 +87,7 @@ fn respond(run: Result<CheckRun, Refusal>) -> Response {
         Ok(run) => run,
         Err(refusal) => return ApiError::from(refusal).into_response(),
     };
+
     let events = stream::unfold(Some(run), |run| async {
         let mut run = run?;
         let (kind, data) = run.next_event().await;
@@ -124,6 +125,7 @@ impl CheckRun {
                 format!("cannot start the lab executable: {error}"),
             )
         };
+
         let mut state = lab.state();
         if let Some(other) = &state.checker {
             let text = format!(
@@ -133,6 +135,7 @@ impl CheckRun {
             );
             return Err(Refusal::new(win32::ERROR_BUSY, text));
         }
+
         let mut child = Command::new(wolfden_os::current_exe().map_err(spawn_error)?)
             .args(args)
             .stdin(Stdio::null())
@@ -146,17 +149,20 @@ impl CheckRun {
             resource_type: resource_type.to_owned(),
             group: child.id().unwrap_or(0),
         });
-        let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
-        let (mut stdout, stderr) = stdout.zip(stderr).expect("both are piped");
+
+        let mut stdout = child.stdout.take().expect("both are piped");
+        let stderr = child.stderr.take().expect("both are piped");
         let report = tokio::spawn(async move {
             let mut text = Vec::new();
             // A truncated report fails to parse later.
             let _ = stdout.read_to_end(&mut text).await;
             String::from_utf8_lossy(&text).into_owned()
         });
+
         let progress = BufReader::new(stderr).lines();
-        let (lab, deadline, last_line) =
-            (Arc::clone(lab), Instant::now() + CHECK_TIMEOUT, String::new());
+        let lab = Arc::clone(lab);
+        let deadline = Instant::now() + CHECK_TIMEOUT;
+        let last_line = String::new();
         Ok(CheckRun { lab, child, progress, report, last_line, deadline })
     }
 
@@ -165,7 +171,11 @@ impl CheckRun {
         let line = tokio::select! {
             line = self.progress.next_line() => line,
             () = tokio::time::sleep_until(self.deadline) => {
-                let text = format!("The check was killed after {} s. Last output: {}", CHECK_TIMEOUT.as_secs(), self.last_line);
+                let text = format!(
+                    "The check was killed after {} s. Last output: {}",
+                    CHECK_TIMEOUT.as_secs(),
+                    self.last_line
+                );
                 return (FAILED, json!(text));
             }
         };
@@ -173,6 +183,7 @@ impl CheckRun {
             self.last_line.clone_from(&line);
             return (PROGRESS, json!(line));
         }
+
         let exit = self.child.wait().await;
         let report = (&mut self.report).await.unwrap_or_default();
         match serde_json::from_str::<Value>(&report) {
@@ -212,6 +223,7 @@ impl LabState {
         let types = types.ok_or_else(|| {
             Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, "No node in the lab is responding.")
         })?;
+
         let field = |entry: &Value, key: &str| entry[key].as_str().unwrap_or_default().to_owned();
         let resource_type =
             types.as_array().into_iter().flatten().find(|entry| same(&field(entry, "Name"), name));
@@ -220,6 +232,7 @@ impl LabState {
             Refusal::new(win32::ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND, text)
                 .with_fact("ResourceType", name)
         })?;
+
         if clusres::is_built_in_dll(&library) {
             let text = format!(
                 "'{name}' is part of Wolfden and has no library of its own; register a custom \

@@ -26,11 +26,13 @@ pub(super) async fn watch(lab: Arc<LabState>, name: String, service: u32) {
     let service_pid = service.cast_signed();
     let mut lost_at_ms = lab.clock_keeper.now_ms();
     let mut needs_fencing = true;
+
     loop {
         let current_service = lab.state().members.get(&name).and_then(LabNode::process_id);
         if current_service.is_some_and(|current| current != service) || lab.folder.is_gone() {
             return;
         }
+
         // These are listed first, so that they cannot include the monitors of a watchdog that
         // starts meanwhile.
         let resources = process_files::resource_processes(&run_dir);
@@ -58,6 +60,7 @@ pub(super) async fn watch(lab: Arc<LabState>, name: String, service: u32) {
                 lab.emit_warning(text, Some(&name));
             }
         }
+
         if current_service.is_none() {
             return;
         }

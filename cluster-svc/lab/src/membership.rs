@@ -26,7 +26,7 @@ use super::{discovery, networks, status_poll};
 /// How long nodes that are slow, or are electing a leader, may take to say who the members are.
 const MEMBERS_TIMEOUT: Duration = Duration::from_secs(20);
 const MEMBERS_RETRY_INTERVAL: Duration = Duration::from_millis(100);
-/// How long the end of the lab, or a start of its nodes, is held up to learn of evictions.
+/// How long the lab waits to learn of evictions before it stops, or before it starts its nodes.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Looks for evictions and changed sites, unless that was done at this index of the log or is being
@@ -37,6 +37,7 @@ pub(super) async fn follow(lab: Arc<LabState>, NewestNode { api, applied }: Newe
     if !is_compared && lab.find_evictions(&api).await {
         lab.state().compared_index = applied;
     }
+
     let are_sites_current =
         lab.state().sites.version().is_some_and(|version| version.applied == applied);
     if !are_sites_current {
@@ -61,15 +62,18 @@ impl LabState {
                 Refusal::new(win32::ERROR_CLUSTER_NODE_EXISTS, text).with_fact("Node", member)
             );
         }
+
         let name = match node_list::find(&records, &name) {
-            Some(record) => self
-                .add_former_node(record, &request.subnets)
-                .await
-                .map(|()| record.name.clone())?,
+            Some(record) => {
+                self.add_former_node(record, &request.subnets).await?;
+                record.name.clone()
+            }
             None => {
-                self.add_new_node(&records, name.clone(), &request.subnets).await.map(|()| name)?
+                self.add_new_node(&records, name.clone(), &request.subnets).await?;
+                name
             }
         };
+
         self.emit_process_change(
             Level::Information,
             format!("{name} has joined"),
@@ -80,8 +84,8 @@ impl LabState {
         Ok(name)
     }
 
-    /// Adds those of these nodes again that turn out to be evicted: the previous lab may have ended
-    /// before it learned of that.
+    /// Adds any of these nodes that turn out to be evicted. The previous lab may have stopped
+    /// before it learned of the eviction.
     pub(super) async fn readmit(self: &Arc<LabState>, nodes: Vec<String>) {
         for name in nodes {
             let request = NewNode { name: Some(name.clone()), subnets: Vec::new() };
@@ -111,6 +115,7 @@ impl LabState {
                 Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_NODES)
             );
         }
+
         let record = node_list::new_record(others, name, &self.directory)
             .map_err(|error| Refusal::new(win32::ERROR_INVALID_NAME, error.to_string()))?;
         let layout = networks::layout_with_node(&self.layout(), record.number, subnets)?;
@@ -118,13 +123,15 @@ impl LabState {
             networks::save_layout(&self.directory, &layout)
                 .map_err(|error| self.write_refusal(&error))?;
         }
-        // Until it has joined it counts as evicted: a lab that ends meanwhile does not start it
-        // again.
+
+        // The node counts as evicted until it has joined, so that it is not started again if the
+        // lab stops in the meantime.
         let record = NodeRecord { is_evicted: true, ..record };
         node_list::save(&self.directory, &[others, std::slice::from_ref(&record)].concat())
             .map_err(|error| self.write_refusal(&error))?;
         self.set_layout(layout);
         self.state().members.insert(record.name.clone(), LabNode::new(&self.directory, &record));
+
         let joined = self.join(&record.name).await;
         if joined.is_err() && !has_node(&self.directory.join(&record.name)) {
             self.forget(&record.name)?;
@@ -137,7 +144,8 @@ impl LabState {
         record: &NodeRecord,
         subnets: &[u8],
     ) -> Result<(), Refusal> {
-        let (name, layout) = (&record.name, self.layout());
+        let name = &record.name;
+        let layout = self.layout();
         let keeps_subnets = layout
             .with_node(record.number, subnets)
             .networks_of(record.number)
@@ -149,22 +157,26 @@ impl LabState {
             );
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Node", name));
         }
-        self.end_processes(name).await;
+
+        self.kill_and_keep_down(name).await;
         self.clear_faults(name)?;
         self.join(name).await
     }
 
-    /// Starts the service of a node that is no member, with an empty store.
+    /// Starts the service of a node that is not a member, with an empty store.
     async fn join(self: &Arc<LabState>, name: &str) -> Result<(), Refusal> {
         if let Some(member) = self.state().members.get_mut(name) {
             member.switches.rebuild = true;
         }
         if let Err(failure) = node_process::start(self, name).await {
-            self.end_processes(name).await;
+            self.kill_and_keep_down(name).await;
             return Err(invalid_state(name, format!("{name} did not join: {failure}")));
         }
+
         // The others know links and distances by its id, which may have been that of another node.
-        self.state().members.values_mut().for_each(|member| member.has_current_links = false);
+        for member in self.state().members.values_mut() {
+            member.has_current_links = false;
+        }
         self.finish_join(name).await;
         Ok(())
     }
@@ -186,6 +198,7 @@ impl LabState {
     pub(super) async fn remove_node(self: Arc<LabState>, name: String) -> Result<(), Refusal> {
         let _guard = self.membership_change.lock().await;
         self.require_state(&name, "known", |_| true)?;
+
         // Its store may be the only one that has the latest changes, unless the cluster confirms
         // that it has gone.
         if self.require_current_members().await?.iter().any(|member| names::same(member, &name)) {
@@ -194,7 +207,8 @@ impl LabState {
                 format!("{name} is a member; evict it first: cluster node evict {name} --wait"),
             ));
         }
-        self.end_processes(&name).await;
+
+        self.kill_and_keep_down(&name).await;
         self.clear_faults(&name)?;
         self.forget(&name)?;
         self.history.record(Fact::NodeDeleted { node: name.clone() });
@@ -202,7 +216,7 @@ impl LabState {
         Ok(())
     }
 
-    async fn end_processes(&self, name: &str) {
+    async fn kill_and_keep_down(&self, name: &str) {
         if let Some(member) = self.state().members.get_mut(name) {
             member.is_down_on_purpose = true;
             if !member.has_never_joined() {
@@ -238,8 +252,8 @@ impl LabState {
         Ok(())
     }
 
-    /// Learns of evictions since the last poll, if a node tells in time. Otherwise a later poll
-    /// does.
+    /// Detects evictions since the last poll. If no node responds in time, a later poll detects
+    /// them.
     pub(super) async fn refresh_evictions(&self) {
         let refresh = async {
             let Some(newest) = status_poll::poll_health(self).await else { return };
@@ -249,8 +263,8 @@ impl LabState {
         let _ = tokio::time::timeout(REFRESH_TIMEOUT, refresh).await;
     }
 
-    /// Compares the lab's nodes with those that the node at `api` knows; false if it could not
-    /// tell. The caller holds `membership_change`.
+    /// Compares the lab's nodes with those that the node at `api` knows. Returns false if the
+    /// members could not be read. The caller holds `membership_change`.
     async fn find_evictions(&self, api: &str) -> bool {
         let joined = self.joined_nodes();
         // A local read is cheap, and nearly always shows that nothing has changed.
@@ -266,12 +280,14 @@ impl LabState {
         // Before the read: a node that joins during it is not in its result.
         let joined = self.joined_nodes();
         let listed = self.cluster_members().await?;
-        for NodeRecord { name, is_evicted, .. } in self.changed_nodes(&joined, &listed) {
+
+        for NodeRecord { name, is_evicted: was_evicted, .. } in self.changed_nodes(&joined, &listed)
+        {
             if let Some(member) = self.state().members.get_mut(&name) {
-                member.is_evicted = !is_evicted;
+                member.is_evicted = !was_evicted;
             }
             self.save_nodes();
-            if !is_evicted {
+            if !was_evicted {
                 self.emit_info(
                     format!(
                         "{name} is no longer a member; to add it again, run `cluster lab add \
@@ -292,6 +308,7 @@ impl LabState {
             if let Some(members) = self.read_evictions().await {
                 return Ok(members);
             }
+
             let may_have_quorum = |node: &LabNode| {
                 node.api().is_some() && (node.health.is_quorate || !node.health.is_responsive)
             };

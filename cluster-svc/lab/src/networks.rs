@@ -56,6 +56,7 @@ pub(super) fn choose_layout(
         }
         Err(error) => return Err(io_error(error)),
     };
+
     let layout = match (options.subnets.is_empty(), stored.has_subnets()) {
         (true, false) => {
             return Ok(NetworkLayout::shared(
@@ -72,6 +73,7 @@ pub(super) fn choose_layout(
             )?
         }
     };
+
     if let Some(node) = nodes.iter().find(|node| layout.networks_of(node.number).next().is_none()) {
         return Err(LayoutError::NodeWithoutNetwork(node.number).into());
     }
@@ -81,6 +83,7 @@ pub(super) fn choose_layout(
     {
         return Err(LabError::OtherSubnets { path: folder.path.clone(), node: node.name.clone() });
     }
+
     if layout != stored {
         save_layout(&folder.path, &layout).map_err(io_error)?;
     }
@@ -117,6 +120,7 @@ pub(super) fn layout_with_node(
     {
         return Ok(extended);
     }
+
     let numbers: Vec<String> = known.iter().map(u8::to_string).collect();
     let text = match numbers.is_empty() {
         true => {
@@ -161,7 +165,10 @@ impl LabState {
     /// A node's networks with its address on each; none if the lab has only one network.
     pub(super) fn interfaces_of(&self, member: &LabNode) -> Vec<(u8, IpAddr)> {
         let layout = self.layout();
-        let networks = layout.networks_of(member.number).filter(|_| layout.has_several());
+        if !layout.has_several() {
+            return Vec::new();
+        }
+        let networks = layout.networks_of(member.number);
         networks.map(|network| (network, address_on(network, member))).collect()
     }
 
@@ -193,15 +200,17 @@ impl LabState {
             .members
             .get(name)
             .and_then(|node| Some((node.api()?.to_owned(), self.interfaces_of(node))));
-        let Some((api, interfaces)) = running.filter(|_| self.layout().has_subnets()) else {
+        let Some((api, interfaces)) = running else { return };
+        if !self.layout().has_subnets() {
             return;
-        };
+        }
+
         let is_reported = |listed: serde_json::Value| {
             interfaces.iter().all(|&(network, address)| {
                 let mut listed = listed.as_array().into_iter().flatten();
-                listed.any(|one| {
-                    one["Address"] == address.to_string()
-                        && one["Network"] == NetworkLayout::name(network)
+                listed.any(|interface| {
+                    interface["Address"] == address.to_string()
+                        && interface["Network"] == NetworkLayout::name(network)
                 })
             })
         };
@@ -211,6 +220,7 @@ impl LabState {
                 tokio::time::sleep(POLL_INTERVAL).await;
             }
         };
+
         if tokio::time::timeout(REPORT_TIMEOUT, reported).await.is_err() {
             self.emit_warning(
                 format!("{name} has not reported its addresses yet; see its log"),
@@ -230,6 +240,7 @@ impl LabState {
             return Err(Refusal::new(win32::ERROR_CLUSTER_NETWORK_NOT_FOUND, text)
                 .with_fact("Network", network));
         }
+
         let mut unplugged = self
             .state()
             .members
@@ -243,6 +254,7 @@ impl LabState {
                 unplugged.remove(cable);
             }
         }
+
         // A file share is reached through the network, a disk is not.
         let lost_share =
             if unplugged.len() == own.len() { self.share_witness().await } else { None };
@@ -251,6 +263,7 @@ impl LabState {
             member.lost_share = lost_share;
             member.has_current_links = false;
         }
+
         let cables = match network {
             Some(network) => format!("{name}'s cable to network {network} is"),
             None => format!("{name}'s cables are"),
@@ -259,6 +272,7 @@ impl LabState {
             format!("{cables} {}", if cut { "unplugged" } else { "plugged in" }),
             Some(name),
         );
+
         self.write_storage_links()?;
         self.push_links().await;
         Ok(())

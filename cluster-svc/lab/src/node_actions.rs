@@ -60,6 +60,7 @@ impl LabState {
         self.require_state(name, "stopped", |member| {
             member.process == ServiceProcess::Stopped || is_replaceable(member)
         })?;
+
         if switches.rebuild && !self.has_other_running(name) {
             return Err(invalid_state(
                 name,
@@ -69,12 +70,14 @@ impl LabState {
                 ),
             ));
         }
+
         self.collect_last_records(name).await;
         if let Some(member) = self.state().members.get_mut(name) {
             member.is_down_on_purpose = true;
             self.record_process(name, Process::Stopped);
         }
         self.kill_processes(name).await;
+
         if let Some(member) = self.state().members.get_mut(name) {
             member.restarts += 1;
             member.switches = switches;
@@ -85,6 +88,7 @@ impl LabState {
             invalid_state(name, format!("{name} did not start: {reason}"))
                 .with_fact(START_FAILURE_FACT, reason)
         })?;
+
         let switch_text: Vec<String> = switches.to_args().collect();
         let switch_text = if switch_text.is_empty() {
             String::new()
@@ -109,6 +113,7 @@ impl LabState {
                 member.process != ServiceProcess::Stopped
             })?;
         }
+
         // Freeze all first, so that no process can react to the death of another. Finding those
         // that are outside the services' process groups takes time.
         for (name, member) in
@@ -122,6 +127,7 @@ impl LabState {
         for (_, member) in self.state().members.iter().filter(|(name, _)| names.contains(name)) {
             member.processes().stop_if(|_| true);
         }
+
         for name in names {
             // Another node may win the quorum device before this process has noticed that the
             // service has exited.
@@ -143,12 +149,14 @@ impl LabState {
         self.require_state(name, "running or frozen", |member| {
             member.process != ServiceProcess::Stopped
         })?;
+
         if let Some(member) = self.state().members.get_mut(name) {
             member.is_down_on_purpose = true;
             member.is_killed = true;
             self.record_process(name, Process::Killed);
             member.signal_service(Signal::KILL);
         }
+
         let text = format!("the Cluster service on {name} was killed");
         self.emit_process_change(Level::Information, text, name, ProcessState::Ended);
         self.wait_until_stopped(&[name.to_owned()]).await;
@@ -161,6 +169,7 @@ impl LabState {
         self.require_state(name, "running", |member| {
             matches!(member.process, ServiceProcess::Running(_))
         })?;
+
         self.record_process(name, Process::ServiceFrozen);
         self.record_for_observer(name, ArbitrationEvent::Frozen(true));
         if let Some(member) = self.state().members.get_mut(name)
@@ -171,6 +180,7 @@ impl LabState {
             let monitors = process_files::resource_processes(&member.run_dir()).roots;
             tokio::spawn(history::record_fencing(Arc::clone(self), name.to_owned(), monitors));
         }
+
         let text = format!("the Cluster service on {name} was frozen");
         self.emit_process_change(Level::Information, text, name, ProcessState::Frozen);
         Ok(())
@@ -182,6 +192,7 @@ impl LabState {
             matches!(member.process, ServiceProcess::Running(_) | ServiceProcess::Starting(_))
         };
         self.require_state(name, "running", is_running)?;
+
         self.emit_info(format!("{name} is stopping gracefully"), Some(name));
         if let Some(process_id) = self.state().members.get(name).and_then(LabNode::process_id) {
             tokio::spawn(history::collect_until_exit(
@@ -200,6 +211,7 @@ impl LabState {
         self.require_state(name, "running", |member| {
             matches!(member.process, ServiceProcess::Running(_))
         })?;
+
         self.record_process(name, Process::Frozen);
         self.record_for_observer(name, ArbitrationEvent::Frozen(true));
         if let Some(member) = self.state().members.get_mut(name)
@@ -208,6 +220,7 @@ impl LabState {
             member.process = ServiceProcess::Frozen(id);
             member.freeze();
         }
+
         self.emit_process_change(
             Level::Information,
             format!("{name} was frozen: all its processes are suspended"),
@@ -222,6 +235,7 @@ impl LabState {
         self.require_state(name, "frozen", |member| {
             matches!(member.process, ServiceProcess::Frozen(_))
         })?;
+
         if let Some(member) = self.state().members.get_mut(name)
             && let Some(id) = member.process_id()
         {
@@ -232,6 +246,7 @@ impl LabState {
             member.has_current_links = false;
             member.sent_addresses.clear();
         }
+
         self.record_for_observer(name, ArbitrationEvent::Frozen(false));
         self.emit_process_change(
             Level::Information,
@@ -243,7 +258,7 @@ impl LabState {
         Ok(())
     }
 
-    /// Kills what is left of a node until nothing is.
+    /// Kills a node's processes until none is left.
     pub(super) async fn kill_processes(&self, name: &str) {
         let mut dying = BTreeSet::new();
         for _ in 0..MAX_KILL_ROUNDS {
@@ -254,8 +269,11 @@ impl LabState {
             dying.extend(processes.kill());
             dying.retain(|pid| process_info::start_time(*pid).is_some());
             if service == ServiceProcess::Stopped && dying.is_empty() {
-                processes.control_groups.iter().for_each(|group| cgroup::remove(group));
-                return self.mounts_of(name).clear();
+                for group in &processes.control_groups {
+                    cgroup::remove(group);
+                }
+                self.mounts_of(name).clear();
+                return;
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
@@ -290,6 +308,7 @@ impl LabState {
             .await;
         let still_stopping = self.stopping_nodes();
         self.start_stopped().await?;
+
         let Some(name) = still_stopping.first() else { return Ok(()) };
         let text = format!(
             "{name} is still stopping; repeat this command later, or run `cluster lab kill {name}` \
@@ -320,18 +339,16 @@ impl LabState {
     /// any progress. A frozen node cannot stop, and is killed first.
     pub(super) async fn stop_all(&self) {
         self.state().is_stopping = true;
+        let is_frozen = |member: &LabNode| matches!(member.process, ServiceProcess::Frozen(_));
         for name in self.names() {
-            if self
-                .state()
-                .members
-                .get(&name)
-                .is_some_and(|member| matches!(member.process, ServiceProcess::Frozen(_)))
-            {
+            if self.state().members.get(&name).is_some_and(is_frozen) {
                 self.kill_processes(&name).await;
             }
         }
+
         self.shutdown.send_replace(true);
-        let (mut last_progress, mut stalled) = ((usize::MAX, usize::MAX), 0);
+        let mut last_progress = (usize::MAX, usize::MAX);
+        let mut stalled = 0;
         for poll in 0_u32.. {
             let running = self
                 .state()
@@ -342,15 +359,18 @@ impl LabState {
             if running == 0 {
                 return;
             }
+
             if poll % POLLS_PER_QUERY == 0 {
                 let busy = self.busy_resources().await;
                 let progress = (running, busy.len());
                 stalled = if progress == last_progress { stalled + 1 } else { 0 };
                 last_progress = progress;
+
                 if stalled >= MAX_STALLED_QUERIES {
+                    let remaining = if busy.is_empty() { self.names() } else { busy };
                     print_line!(
                         "timed out waiting for shutdown; killing: {}",
-                        if busy.is_empty() { self.names() } else { busy }.join(", ")
+                        remaining.join(", ")
                     );
                     return;
                 }
@@ -378,10 +398,14 @@ impl LabState {
         {
             let mut state = self.state();
             state.is_stopping = true;
-            state.checker.take().iter().for_each(super::library_check::CheckProcess::kill);
+            if let Some(checker) = state.checker.take() {
+                checker.kill();
+            }
         }
+
         if self.folder.is_gone() {
-            return self.kill_without_process_files().await;
+            self.kill_without_process_files().await;
+            return;
         }
         for name in self.names() {
             self.kill_processes(&name).await;
@@ -405,13 +429,17 @@ impl LabState {
         };
         processes.control_groups =
             processes.stop_if(|_| true).into_iter().filter_map(cgroup::of_process).collect();
+
         for _ in 0..MAX_KILL_ROUNDS {
             if processes.kill().is_empty() {
                 break;
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
-        processes.control_groups.iter().for_each(|group| cgroup::remove(group));
+
+        for group in &processes.control_groups {
+            cgroup::remove(group);
+        }
     }
 
     /// The members that were asked to stop, and whose service still runs.
@@ -453,6 +481,7 @@ impl LabState {
                 Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, text).with_fact("Node", name)
             );
         };
+
         if is_in_state(member) {
             return Ok(());
         }

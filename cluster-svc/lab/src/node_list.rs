@@ -19,15 +19,15 @@ pub(super) const FILE_NAME: &str = "nodes.json";
 /// A node's number is the last byte of its addresses.
 const MAX_NUMBER: u32 = 254;
 
-/// What a lab keeps of a node.
+/// The persistent record of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct NodeRecord {
-    /// Also that of its folder.
+    /// Also the name of the node's folder.
     pub(super) name: String,
     /// Its place in the lab, from 1, which gives it its addresses. Unlike its id it outlasts an
     /// eviction.
     pub(super) number: u32,
-    /// The cluster does not have it any more.
+    /// The node is no longer a member of the cluster.
     pub(super) is_evicted: bool,
 }
 
@@ -91,23 +91,24 @@ pub(super) fn extend(
             records.push(new_record(&records, name.clone(), directory)?);
         }
     }
+
     // `--subnet n1,n2 --subnet n3,n4` alone makes four nodes.
     let unknown = options.subnets.iter().flatten().filter(|name| find(&records, name).is_none());
-    let implied = unknown
-        .filter_map(|name| node_number(name))
-        .max()
-        .filter(|_| options.node_names.is_empty());
-    let present = u32::try_from(records.len()).unwrap_or(u32::MAX);
-    let count = options.nodes.or(implied.map(u32::from)).unwrap_or(if present == 0 {
-        DEFAULT_NODES
+    let implied = if options.node_names.is_empty() {
+        unknown.filter_map(|name| node_number(name)).max()
     } else {
-        present
-    });
+        None
+    };
+
+    let present = u32::try_from(records.len()).unwrap_or(u32::MAX);
+    let default_count = if present == 0 { DEFAULT_NODES } else { present };
+    let count = options.nodes.or(implied.map(u32::from)).unwrap_or(default_count);
     if let Some(invalid) =
         [count, count.max(present)].into_iter().find(|count| !(1..=MAX_NODES).contains(count))
     {
         return Err(LabError::NodeCount(invalid));
     }
+
     for _ in present..count {
         let name = next_name(&records, &options.node_prefix);
         records.push(new_record(&records, name, directory)?);
@@ -115,7 +116,7 @@ pub(super) fn extend(
     Ok(records)
 }
 
-/// The node with this name, in any case.
+/// The node with this name, ignoring case.
 pub(super) fn find<'a>(records: &'a [NodeRecord], name: &str) -> Option<&'a NodeRecord> {
     records.iter().find(|record| names::same(&record.name, name))
 }
@@ -130,8 +131,9 @@ pub(super) fn new_record(
     if name.starts_with('-') || name.bytes().all(|byte| byte.is_ascii_digit()) {
         return Err(NameError::Ambiguous(name));
     }
+
     let folder = directory.join(&name);
-    // The lab will delete that folder one day.
+    // The lab may later delete the node's folder, so nothing else may be using that name.
     if folder.symlink_metadata().is_ok()
         || OWN_ENTRIES.iter().any(|entry| names::same(entry, &name))
     {
@@ -140,14 +142,15 @@ pub(super) fn new_record(
     Ok(NodeRecord { name, number: next_number(others), is_evicted: false })
 }
 
-/// The name of a further node: like that of the first if that ends in a number, else
-/// `default_prefix` and a number.
+/// The name of a new node. It follows the pattern of the first node's name if that ends in a
+/// number. Otherwise it is `default_prefix` and a number.
 pub(super) fn next_name(others: &[NodeRecord], default_prefix: &str) -> String {
     let first = others.first().map_or("", |record| record.name.as_str());
     let (prefix, digits) =
         first.split_at(first.trim_end_matches(|ch: char| ch.is_ascii_digit()).len());
     let prefix = if digits.is_empty() { default_prefix } else { prefix };
     let width = if digits.starts_with('0') { digits.len() } else { 0 };
+
     let mut names =
         (others.len() + 1..usize::MAX).map(|number| format!("{prefix}{number:0width$}"));
     names.find(|name| find(others, name).is_none()).unwrap_or_default()

@@ -54,7 +54,7 @@ pub(super) struct LabNode {
     pub(super) dir: PathBuf,
     /// As in [`NodeRecord`].
     pub(super) number: u32,
-    /// The cluster does not have it any more. It is started only on request.
+    /// The node is no longer a member of the cluster. It is started only on request.
     pub(super) is_evicted: bool,
     pub(super) process: ServiceProcess,
     /// The last ready line that its service printed.
@@ -71,13 +71,13 @@ pub(super) struct LabNode {
     pub(super) unplugged: BTreeSet<u8>,
     /// The witness, if that is reached through the network and all of the node's cables are pulled.
     pub(super) lost_share: Option<Device>,
-    /// What the observer of arbitrations was last told about the node's path to the witness.
+    /// The state of the node's path to the witness, as last reported to the arbitration observer.
     pub(super) is_witness_cut: bool,
     /// The node knows which of its links are cut, and which cables pulled.
     pub(super) has_current_links: bool,
     /// The peer addresses last sent to the node.
     pub(super) sent_addresses: BTreeMap<u32, String>,
-    /// Why it did not start, or ended by itself.
+    /// Why its service did not start, or exited by itself.
     pub(super) failure: Option<NodeFailure>,
     /// Switches for the next start only.
     pub(super) switches: StartSwitches,
@@ -127,7 +127,7 @@ impl LabNode {
         self.is_evicted && !has_node(&self.dir)
     }
 
-    /// Where its process files lie.
+    /// The folder of its process files.
     pub(super) fn run_dir(&self) -> PathBuf {
         self.dir.join("run")
     }
@@ -213,20 +213,17 @@ pub(super) fn to_pid(process_id: u32) -> Option<Pid> {
 pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
     let (names, returning) = nodes_to_start(lab);
     super::thread_limit::check(names.len() + returning.len())?;
+
     let rebuild_target = match &lab.options.rebuild {
         Rebuild::Never | Rebuild::Damaged => None,
         Rebuild::Node(wanted) => {
-            let found = wolfden_api::names::find(names.iter(), wanted, |name| name);
-            Some(
-                found
-                    .ok_or_else(|| LabError::UnknownNode {
-                        name: wanted.clone(),
-                        nodes: names.clone(),
-                    })?
-                    .clone(),
-            )
+            let Some(found) = wolfden_api::names::find(names.iter(), wanted, |name| name) else {
+                return Err(LabError::UnknownNode { name: wanted.clone(), nodes: names.clone() });
+            };
+            Some(found.clone())
         }
     };
+
     // Deal with the processes that a crashed lab has left behind.
     let run_dirs: Vec<PathBuf> = lab.state().members.values().map(LabNode::run_dir).collect();
     join_all(run_dirs.iter().map(|run_dir| fencing::terminate_orphan(run_dir))).await;
@@ -241,11 +238,11 @@ pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
         .filter_map(|(name, started)| Some((name, started.err()?)))
         .collect();
 
-    if !existing.is_empty()
-        && failed.len() + usize::from(rebuild_target.is_some()) == existing.len()
-    {
+    let not_started = failed.len() + usize::from(rebuild_target.is_some());
+    if !existing.is_empty() && not_started == existing.len() {
         return Err(LabError::NoNodeStarted { failures: failed });
     }
+
     let mut rebuilt: Vec<String> = rebuild_target.into_iter().collect();
     if lab.options.rebuild == Rebuild::Damaged {
         rebuilt.extend(
@@ -258,6 +255,7 @@ pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
             member.switches.rebuild = true;
         }
     }
+
     // One after the other, so that their ids follow their order. The first of a new cluster forms
     // it.
     let _guard = lab.membership_change.lock().await;
@@ -270,6 +268,7 @@ pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
             Err(failure) => failed.push((name, failure)),
         }
     }
+
     for (name, failure) in failed {
         lab.emit_warning(
             format!("{name} is not running: {}", failure.with_advice(&name)),
@@ -285,7 +284,9 @@ fn nodes_to_start(lab: &LabState) -> (Vec<String>, Vec<String>) {
     let is_named = |name: &String| {
         lab.options.node_names.iter().any(|named| wolfden_api::names::same(named, name))
     };
-    let (mut members, mut returning) = (Vec::new(), Vec::new());
+
+    let mut members = Vec::new();
+    let mut returning = Vec::new();
     let records = lab.state().records();
     for (position, NodeRecord { name, is_evicted, .. }) in records.into_iter().enumerate() {
         match (is_evicted, is_named(&name)) {
@@ -327,10 +328,12 @@ async fn try_start(lab: &Arc<LabState>, name: &str) -> Result<(), NodeFailure> {
     let mut child = spawn_service(lab, name)?;
     let process_id = child.id().ok_or(NodeFailure::ExitedAtOnce)?;
     let stdout = child.stdout.take().ok_or(NodeFailure::NoStdout)?;
+
     // From here on its exit is observed, whatever happens below.
     let (exit_tx, exit_rx) = oneshot::channel();
     tokio::spawn(supervise(Arc::clone(lab), name.to_owned(), child, process_id, exit_tx));
     lab.notify_watchers();
+
     let mut lines = BufReader::new(stdout).lines();
     let line = match tokio::time::timeout(READY_TIMEOUT, lines.next_line()).await {
         Ok(Ok(Some(line))) => line,
@@ -346,6 +349,7 @@ async fn try_start(lab: &Arc<LabState>, name: &str) -> Result<(), NodeFailure> {
     let ready: ReadyLine = serde_json::from_str(&line).map_err(|error| {
         NodeFailure::BadReadyLine { line: line.clone(), error: Arc::new(error) }
     })?;
+
     {
         let mut state = lab.state();
         let member = state.members.get_mut(name).ok_or(NodeFailure::UnknownNode)?;
@@ -355,6 +359,7 @@ async fn try_start(lab: &Arc<LabState>, name: &str) -> Result<(), NodeFailure> {
         member.ready = Some(ready);
     }
     lab.notify_watchers();
+
     tokio::spawn(super::lost_watchdog::watch(Arc::clone(lab), name.to_owned(), process_id));
     tokio::spawn(read_ready_lines(Arc::clone(lab), name.to_owned(), process_id, lines));
     Ok(())
@@ -386,6 +391,7 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
     if state.is_stopping {
         return Err(NodeFailure::LabStopping);
     }
+
     let options = service_args(lab, &state, name);
     let has_network_cuts = !state.network_cuts.is_empty();
     let has_site_links = state.sites.links().next().is_some();
@@ -393,10 +399,12 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
         path: lab.directory.join(name),
         error: Arc::new(error),
     })?;
+
     let member = state.members.get_mut(name).ok_or(NodeFailure::UnknownNode)?;
     if member.process != ServiceProcess::Stopped {
         return Err(NodeFailure::AlreadyRunning);
     }
+
     let folder = member.dir.join("log");
     let io_error = |error| NodeFailure::Io { path: folder.clone(), error: Arc::new(error) };
     private_files::create_dir(&member.dir)
@@ -409,11 +417,13 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
         .truncate(true)
         .open(folder.join("service.err"))
         .map_err(io_error)?;
+
     let (program, base_args) = lab.service_command.split_first().ok_or(NodeFailure::NoProgram)?;
     let paths = NodePaths::new(&lab.folder.temp_root, name);
     if let Err(error) = paths.reset_temp_dir() {
         tracing::warn!("{} was not emptied: {error}", paths.temp_dir().display());
     }
+
     let child = Command::new(program)
         .envs(paths.temp_variables())
         .args(base_args)
@@ -426,6 +436,7 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
         .process_group(0)
         .spawn()
         .map_err(|error| NodeFailure::Io { path: program.into(), error: Arc::new(error) })?;
+
     member.process = ServiceProcess::Starting(child.id().unwrap_or(0));
     member.is_down_on_purpose = false;
     member.is_killed = false;
@@ -451,6 +462,7 @@ fn service_args(lab: &LabState, state: &MutableState, name: &str) -> Vec<String>
     {
         args.extend(["--interface".into(), format!("{address}/16")]);
     }
+
     let switches = state.members.get(name).map(|member| member.switches).unwrap_or_default();
     if !has_node(&dir) || switches.rebuild {
         let mut others: Vec<&LabNode> = state
@@ -458,7 +470,7 @@ fn service_args(lab: &LabState, state: &MutableState, name: &str) -> Vec<String>
             .values()
             .filter(|member| member.dir != dir && !member.is_evicted)
             .collect();
-        // One that is frozen would use up the time of a whole attempt.
+        // A frozen sponsor would use up the time of a whole attempt.
         others.sort_by_key(|member| member.api().is_none());
         let sponsors: Vec<String> =
             others.iter().filter_map(|member| Some(member.ready.as_ref()?.peer.clone())).collect();
@@ -481,6 +493,7 @@ fn service_args(lab: &LabState, state: &MutableState, name: &str) -> Vec<String>
             args.extend(crate::options::profile_args(options.profile, state.members.len()));
         }
     }
+
     for (other, id) in
         state.members.iter().filter_map(|(other, member)| Some((other, state.id_of(member)?)))
     {
@@ -492,6 +505,7 @@ fn service_args(lab: &LabState, state: &MutableState, name: &str) -> Vec<String>
             (false, false) => {}
         }
     }
+
     args.extend(switches.to_args());
     args
 }
@@ -505,7 +519,7 @@ async fn supervise(
     process_id: u32,
     exit_tx: oneshot::Sender<bool>,
 ) {
-    // `wait` would close the input, which tells the service that the lab ends.
+    // `wait` would close the input, which the service takes to mean that the lab is stopping.
     let input = child.stdin.take();
     let mut shutdown = lab.shutdown.subscribe();
     let early_exit = tokio::select! {
@@ -517,26 +531,29 @@ async fn supervise(
         Some(exit) => exit,
         None => child.wait().await,
     };
+
     lab.record_for_observer(&name, ArbitrationEvent::ServiceExited);
     let is_clean_exit = exit.as_ref().is_ok_and(std::process::ExitStatus::success);
     let is_data_error =
         exit.as_ref().is_ok_and(|status| status.code() == Some(i32::from(EXIT_BAD_DATA)));
     // A service that exits by itself has printed why. After SIGKILL the error file may hold
     // anything.
-    let reason = exit
+    let has_printed_reason = exit
         .as_ref()
         .is_ok_and(|status| !status.success() && status.signal() != Some(Signal::KILL.as_raw()));
-    let reason = reason.then(|| read_exit_reason(&lab.directory.join(&name)));
+    let reason = has_printed_reason.then(|| read_exit_reason(&lab.directory.join(&name)));
+
     let (is_on_purpose, was_ready, run_dir) = {
         let mut state = lab.state();
-        let is_ending = state.is_stopping;
+        let is_stopping = state.is_stopping;
         let Some(member) = state.members.get_mut(&name) else { return };
         let was_ready = member.process != ServiceProcess::Starting(process_id);
         if member.process_id() == Some(process_id) {
             member.process = ServiceProcess::Stopped;
             member.health = Health::default();
         }
-        let is_on_purpose = member.is_down_on_purpose || member.is_evicted || is_ending;
+
+        let is_on_purpose = member.is_down_on_purpose || member.is_evicted || is_stopping;
         if !member.is_killed && !member.has_never_joined() {
             lab.record_process(
                 &name,
@@ -544,14 +561,16 @@ async fn supervise(
             );
         }
         member.is_down_on_purpose |= is_clean_exit || is_data_error;
-        if let Some(output) = reason.clone().filter(|_| !is_on_purpose) {
+        if !is_on_purpose && let Some(output) = reason.clone() {
             member.failure = Some(NodeFailure::Exited { output, is_data_error });
         }
         (is_on_purpose, was_ready, member.run_dir())
     };
+
     // There is no receiver if the service had become ready.
     let _ = exit_tx.send(is_data_error);
     lab.notify_watchers();
+
     if is_on_purpose {
         return;
     }
@@ -559,30 +578,35 @@ async fn supervise(
         let text = format!(
             "the Cluster service on {name} was stopped; start it with `cluster node start {name}`"
         );
-        return lab.emit_info(text, Some(&name));
+        lab.emit_info(text, Some(&name));
+        return;
     }
     // A data error during startup is reported by the caller that started the service.
     if is_data_error && !was_ready {
         return;
     }
+
     let status = exit.map_or_else(|error| error.to_string(), |status| status.to_string());
-    let restart_delay = lab.options.recover_after.filter(|_| !is_data_error);
+    let restart_delay = if is_data_error { None } else { lab.options.recover_after };
     let mut text = format!("the Cluster service on {name} exited ({status})");
-    text.extend(reason.as_ref().map(|reason| format!(": {reason}")));
-    text.extend(
-        restart_delay.map(|restart_delay| format!("; restarting in {} s", restart_delay.as_secs())),
-    );
+    if let Some(reason) = &reason {
+        text += &format!(": {reason}");
+    }
+    if let Some(restart_delay) = restart_delay {
+        text += &format!("; restarting in {} s", restart_delay.as_secs());
+    }
     if reason.is_some() && was_ready {
         print_line!("{text}");
     }
     lab.emit_process_change(Level::Warning, text, &name, ProcessState::Ended);
+
     let Some(restart_delay) = restart_delay else { return };
     tokio::time::sleep(restart_delay).await;
     {
         let mut state = lab.state();
-        let is_ending = state.is_stopping;
+        let is_stopping = state.is_stopping;
         let Some(member) = state.members.get_mut(&name) else { return };
-        if is_ending
+        if is_stopping
             || member.is_down_on_purpose
             || member.is_evicted
             || member.process != ServiceProcess::Stopped
@@ -591,6 +615,7 @@ async fn supervise(
         }
         member.restarts += 1;
     }
+
     // A frozen leftover process would block the new incarnation.
     process_files::node_processes(&run_dir).resume();
     match start_boxed(&lab, &name).await {
@@ -624,6 +649,7 @@ fn read_exit_reason(node_dir: &Path) -> String {
         let output = std::fs::read(&path).unwrap_or_default();
         String::from_utf8_lossy(&output).trim().trim_start_matches(ERROR_PREFIX).to_owned()
     });
+
     let mut tail = reason.len().saturating_sub(MAX_ERROR_OUTPUT_BYTES)..reason.len();
     match tail.find(|index| reason.is_char_boundary(*index)) {
         Some(start) => reason[start..].to_owned(),

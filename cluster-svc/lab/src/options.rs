@@ -23,7 +23,7 @@ const HEARTBEAT_SCALING_NODES: u32 = 16;
 pub(super) const DEFAULT_NODES: u32 = 3;
 /// The name of a new cluster, unless it is given one.
 pub const DEFAULT_CLUSTER_NAME: &str = "WOLFDEN";
-/// How long a service that ended unexpectedly stays down: what the service control manager is
+/// How long a service that exited unexpectedly stays down: what the service control manager is
 /// usually set to.
 const DEFAULT_RESTART_DELAY: Duration = Duration::from_secs(15);
 
@@ -140,7 +140,7 @@ impl Default for LabOptions {
 /// Which nodes get a new store at the start of a lab.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Rebuild {
-    /// None. One that is damaged stays down.
+    /// None. A damaged node stays down.
     #[default]
     Never,
     /// Those that are damaged.

@@ -41,19 +41,13 @@ fn resolve_sides(
     for side in &request.sides {
         let mut resolved = Vec::new();
         for name in side {
-            let Some(index) =
-                unassigned.iter().position(|candidate| wolfden_api::names::same(candidate, name))
-            else {
-                let text =
-                    match names.iter().any(|candidate| wolfden_api::names::same(candidate, name)) {
-                        true => {
-                            format!("{name} is listed more than once; list every node exactly once")
-                        }
-                        false => format!(
-                            "the lab has no node '{name}'; its nodes are {}",
-                            names.join(", ")
-                        ),
-                    };
+            let is_match = |candidate: &String| wolfden_api::names::same(candidate, name);
+            let Some(index) = unassigned.iter().copied().position(is_match) else {
+                let text = if names.iter().any(is_match) {
+                    format!("{name} is listed more than once; list every node exactly once")
+                } else {
+                    format!("the lab has no node '{name}'; its nodes are {}", names.join(", "))
+                };
                 return Err(
                     Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, text).with_fact("Node", name)
                 );
@@ -62,6 +56,7 @@ fn resolve_sides(
         }
         sides.push(resolved);
     }
+
     match unassigned.into_iter().find(|name| members.contains(name)) {
         None => Ok(sides),
         Some(missing) => {
@@ -77,6 +72,7 @@ impl LabState {
         if sides.len() <= 1 {
             self.plug_all_cables()?;
         }
+
         let side_of = |name: &String| sides.iter().position(|side| side.contains(name));
         {
             let mut state = self.state();
@@ -87,9 +83,12 @@ impl LabState {
             state.cuts = cuts.map(|(from, to)| (from.clone(), to.clone())).collect();
             state.network_cuts.clear();
             state.sites.repair_links();
-            state.members.values_mut().for_each(|member| member.has_current_links = false);
+            for member in state.members.values_mut() {
+                member.has_current_links = false;
+            }
         }
         self.write_storage_links()?;
+
         let labels: Vec<String> = sides.iter().map(|side| side.join(" ")).collect();
         match sides.len() {
             0 | 1 => self.emit_links_restored("all links were restored"),

@@ -79,7 +79,8 @@ impl LabState {
         self.ranked_apis_avoiding(None)
     }
 
-    /// The same. The node with this name or id comes after its equals, as evicted nodes do.
+    /// Like `ranked_apis`, but the node with this name or id comes last within its rank, as evicted
+    /// nodes do.
     fn ranked_apis_avoiding(&self, avoided: Option<&str>) -> Vec<String> {
         let state = self.state();
         let mut ranked: Vec<((u8, bool), String)> = state
@@ -98,6 +99,7 @@ impl LabState {
                 Some(((rank, is_avoided || member.is_evicted), member.api()?.to_owned()))
             })
             .collect();
+
         ranked.sort_by_key(|(rank, _)| *rank);
         ranked.into_iter().map(|(_, api)| api).collect()
     }
@@ -112,8 +114,10 @@ impl LabState {
                 .values()
                 .any(|member| member.api() == Some(api) && member.health.is_responsive)
         };
+
         if !is_responsive() {
-            return tokio::time::sleep(UNRESPONSIVE_TIMEOUT).await;
+            tokio::time::sleep(UNRESPONSIVE_TIMEOUT).await;
+            return;
         }
         while is_responsive() {
             if changed.changed().await.is_err() {
@@ -138,13 +142,19 @@ pub(super) async fn forward(State(lab): State<Arc<LabState>>, request: Request) 
         )
         .into_response();
     };
+
     let path = parts.uri.path_and_query().map_or("/", |path| path.as_str());
     let forwarded =
         ForwardedRequest { method: &parts.method, path, headers: &parts.headers, body: &body };
-    let (mut fallback, mut last_reason) = (None, String::new());
-    // A node does not live to see its own eviction, so it could not wait for it.
-    let to_evict =
-        parts.uri.path().strip_prefix("/api/v1/nodes/").filter(|_| parts.method == Method::DELETE);
+    // An evicted node stops before its eviction is complete, so it cannot wait for the result.
+    let to_evict = if parts.method == Method::DELETE {
+        parts.uri.path().strip_prefix("/api/v1/nodes/")
+    } else {
+        None
+    };
+
+    let mut fallback = None;
+    let mut last_reason = String::new();
     for api in lab.ranked_apis_avoiding(to_evict) {
         match forwarded.send_to(&lab, &api).await {
             ForwardOutcome::Final(response) => return response,
@@ -155,6 +165,7 @@ pub(super) async fn forward(State(lab): State<Arc<LabState>>, request: Request) 
             }
         }
     }
+
     fallback.unwrap_or_else(|| {
         let text = format!(
             "No node in the lab is responding{last_reason}. Nothing was changed. Start a node, for \
@@ -179,9 +190,12 @@ impl ForwardedRequest<'_> {
         if http::is_serving_reader() {
             request = request.header(http::READER_HEADER, "1");
         }
+
         let result = tokio::select! {
             result = request.send() => result,
-            () = lab.wait_until_unresponsive(api) => return self.interrupted(format!("; {api} stopped responding")),
+            () = lab.wait_until_unresponsive(api) => {
+                return self.interrupted(format!("; {api} stopped responding"));
+            }
         };
         let upstream = match result {
             Ok(upstream) => upstream,
@@ -190,6 +204,7 @@ impl ForwardedRequest<'_> {
             }
             Err(error) => return self.interrupted(format!("; {api} said: {error}")),
         };
+
         let status = upstream.status();
         let is_stale = upstream.headers().get(consistency::STATE_HEADER)
             == Some(&HeaderValue::from_static("stale"));
@@ -199,6 +214,7 @@ impl ForwardedRequest<'_> {
         {
             response = response.header(name, value);
         }
+
         let body = if self.method.is_safe() {
             Body::from_stream(upstream.bytes_stream())
         } else {
@@ -212,6 +228,7 @@ impl ForwardedRequest<'_> {
         };
         let response =
             response.body(body).unwrap_or_else(|_| StatusCode::BAD_GATEWAY.into_response());
+
         // 503 means that this particular node cannot serve the request.
         if is_stale || status == StatusCode::SERVICE_UNAVAILABLE {
             ForwardOutcome::Fallback(response)
@@ -230,7 +247,7 @@ impl ForwardedRequest<'_> {
     }
 }
 
-/// `/cluster`. A new name finds the lab as soon as the change is answered.
+/// `/cluster`. After a rename, clients can find the lab by its new name as soon as this responds.
 pub(super) async fn cluster(State(lab): State<Arc<LabState>>, request: Request) -> Response {
     let is_change = !request.method().is_safe();
     let response = forward(State(Arc::clone(&lab)), request).await;
@@ -250,6 +267,7 @@ pub(super) async fn stop(
 ) -> Response {
     // Afterwards, there may be no node left to ask.
     lab.refresh_sites().await;
+
     request.headers_mut().remove(header::ACCEPT_ENCODING);
     if let Ok(without_query) = request.uri().path().parse() {
         *request.uri_mut() = without_query;
@@ -258,11 +276,13 @@ pub(super) async fn stop(
     if !response.status().is_success() {
         return response;
     }
+
     let (parts, body) = response.into_parts();
     let bytes = to_bytes(body, MAX_RESPONSE_BYTES).await.unwrap_or_default();
     let Ok(mut accepted) = serde_json::from_slice::<Accepted>(&bytes) else {
         return Response::from_parts(parts, Body::from(bytes));
     };
+
     let names =
         accepted.node.as_ref().map_or_else(|| lab.member_names(), |node| vec![node.name.clone()]);
     // A node that has joined by hand is not the lab's.
@@ -271,7 +291,7 @@ pub(super) async fn stop(
             member.stopping_service = member.api().and(member.process_id());
         }
         match wait.until(lab.wait_until_stopped(&names)).await {
-            // The node as it was before would mislead.
+            // The response describes the node before it stopped, which would be misleading.
             Some(true) => {
                 accepted = Accepted { pending: false, note: None, node: None, ..accepted }
             }
@@ -279,6 +299,7 @@ pub(super) async fn stop(
             None => {}
         }
     }
+
     (parts.status, axum::Json(accepted)).into_response()
 }
 
@@ -289,6 +310,7 @@ pub(super) async fn events(state: State<Arc<LabState>>, mut request: Request) ->
     let query = request.uri().query().unwrap_or_default().to_owned();
     let lab = Arc::clone(&state.0);
     let response = forward(state, request).await;
+
     // A query by log position or by object does not concern the lab's events.
     let is_mergeable = |part: &str| {
         part.is_empty()
@@ -297,6 +319,7 @@ pub(super) async fn events(state: State<Arc<LabState>>, mut request: Request) ->
     if !response.status().is_success() || !query.split('&').all(is_mergeable) {
         return response;
     }
+
     let (mut parts, body) = response.into_parts();
     let Ok(bytes) = to_bytes(body, MAX_EVENTS_BYTES).await else {
         let text = "The connection to the node was lost during its response. Try again.";
@@ -304,16 +327,15 @@ pub(super) async fn events(state: State<Arc<LabState>>, mut request: Request) ->
         return ApiError::with_status(StatusCode::SERVICE_UNAVAILABLE, refusal).into_response();
     };
     parts.headers.remove(header::CONTENT_LENGTH);
+
     let limit =
         query.split('&').find_map(|part| part.strip_prefix("limit=")?.parse::<usize>().ok());
     let limit = limit.unwrap_or(DEFAULT_EVENTS);
     let min_level = query.split('&').find_map(|part| parse_level(part.strip_prefix("level=")?));
     // Parsed JSON takes several times the size of its text.
-    match large_responses::build(4 * bytes.len(), move || {
-        merge_lab_events(&lab, &bytes, limit, min_level)
-    })
-    .await
-    {
+    let estimated_bytes = 4 * bytes.len();
+    let merge = move || merge_lab_events(&lab, &bytes, limit, min_level);
+    match large_responses::build(estimated_bytes, merge).await {
         Ok(merged) => Response::from_parts(parts, Body::from(merged)),
         Err(busy) => ApiError::from(busy).into_response(),
     }
@@ -327,6 +349,7 @@ fn merge_lab_events(
     min_level: Option<Level>,
 ) -> Vec<u8> {
     let Ok(Value::Array(mut list)) = serde_json::from_slice(events) else { return events.to_vec() };
+
     // If the node's history is complete, include all lab events; otherwise only those within its
     // time range.
     let is_complete = list.len() < limit;
@@ -336,6 +359,7 @@ fn merge_lab_events(
         lab.events(0).into_iter().filter(|(_, event)| is_complete || event.time >= oldest);
     let lab_events = lab_events.filter(|(_, event)| parse_level(&event.level) >= min_level);
     list.extend(lab_events.filter_map(|(_, event)| serde_json::to_value(&*event).ok()));
+
     // Times are all of one form in UTC, so their text sorts as they do. Equal ones stay in order.
     list.sort_by(|a, b| a["Time"].as_str().cmp(&b["Time"].as_str()));
     let surplus = list.len().saturating_sub(limit);
@@ -354,6 +378,7 @@ pub(super) async fn simulation_state(
     if !response.status().is_success() {
         return response;
     }
+
     let (mut parts, body) = response.into_parts();
     let Ok(bytes) = to_bytes(body, MAX_STATE_BYTES).await else {
         let text = "The connection to the node was lost during its response. Try again.";
@@ -361,6 +386,7 @@ pub(super) async fn simulation_state(
         return ApiError::with_status(StatusCode::SERVICE_UNAVAILABLE, refusal).into_response();
     };
     parts.headers.remove(header::CONTENT_LENGTH);
+
     lab.refresh_sites().await;
     let estimated_bytes = 3 * bytes.len();
     let add_lab = move || {

@@ -36,14 +36,15 @@ use super::node_process::ServiceProcess;
 use super::storage_faults;
 use super::{event_stream, history, library_check, networks, partition, proxy, sites};
 
-/// The longest body that is taken in, in bytes: more than any node takes.
+/// The longest body that is accepted, in bytes: more than any node accepts.
 const MAX_BODY_BYTES: usize = 2 * MAX_IMPORT_BYTES;
 
 /// The authenticator of the lab's server. Read-only tokens are in the cluster registry, so it asks
 /// a node about them.
 pub(super) fn authenticator(lab: &Arc<LabState>, port: u16) -> Authenticator {
     let exposure = lab.options.exposure.clone();
-    let (token, lab) = (lab.token.clone(), Arc::clone(lab));
+    let token = lab.token.clone();
+    let lab = Arc::clone(lab);
     let check = move |digest| -> BoxFuture<'static, _> {
         Box::pin(check_read_only_token(Arc::clone(&lab), digest))
     };
@@ -192,7 +193,7 @@ async fn remove_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>)
     to_response(&lab, result)
 }
 
-/// Runs a change that must not be left half done when its client goes away.
+/// Runs a change that must not be left half done when its client disconnects.
 async fn run_to_end<T: Send + 'static>(change: impl Future<Output = T> + Send + 'static) -> T {
     tokio::spawn(change).await.unwrap_or_else(|error| std::panic::resume_unwind(error.into_panic()))
 }
@@ -206,7 +207,7 @@ async fn start_node(
     let names = [lab.resolve_name(&name)];
     let [name] = &names;
     let result = match StartSwitches::parse(&body) {
-        // It may run, to show what it does; but it would be waited for in vain.
+        // An evicted node may be started to show how it behaves, but it will never come up.
         Ok(switches)
             if wait.0.is_some()
                 && switches == StartSwitches::default()
@@ -360,23 +361,27 @@ impl LabState {
                 Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_FOUND, text).with_fact("Node", name)
             })
         };
-        let (from, to) = (require_node(&change.from)?, require_node(&change.to)?);
+        let from = require_node(&change.from)?;
+        let to = require_node(&change.to)?;
         if from == to {
             let text = format!("{from} has no link to itself; specify two nodes");
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Node", &from));
         }
+
         let layout = self.layout();
-        let networks = || layout.networks().filter(|_| layout.has_several());
-        if let Some(network) =
-            change.network.filter(|network| !networks().any(|other| other == *network))
+        let networks: Vec<u8> =
+            if layout.has_several() { layout.networks().collect() } else { Vec::new() };
+        if let Some(network) = change.network
+            && !networks.contains(&network)
         {
-            let text = match networks().last() {
+            let text = match networks.last() {
                 Some(last) => format!("the lab has no network {network}; use 1 to {last}"),
                 None => "the nodes of this lab share one network; cut the whole link".to_owned(),
             };
             return Err(Refusal::new(win32::ERROR_CLUSTER_NETWORK_NOT_FOUND, text)
                 .with_fact("Network", network));
         }
+
         let mut directions = vec![(from.clone(), to.clone())];
         if change.both_ways {
             directions.push((to.clone(), from.clone()));
@@ -401,6 +406,7 @@ impl LabState {
                 }
             }
         }
+
         let network =
             change.network.map_or(String::new(), |network| format!(" on network {network}"));
         let outcome = format!("{}{network}", if change.cut { "was cut" } else { "was restored" });
@@ -423,7 +429,9 @@ impl LabState {
             state.cut_devices.clear();
             state.network_cuts.clear();
             state.sites.repair_links();
-            state.members.values_mut().for_each(|member| member.has_current_links = false);
+            for member in state.members.values_mut() {
+                member.has_current_links = false;
+            }
             state
                 .members
                 .iter()
@@ -431,6 +439,7 @@ impl LabState {
                 .map(|(name, _)| name.clone())
                 .collect()
         };
+
         self.emit_links_restored(
             "the lab was reset: all links and storage paths are restored and all nodes are running",
         );
@@ -439,6 +448,7 @@ impl LabState {
         self.restore_site_power();
         self.write_storage_links()?;
         self.record_cuts();
+
         for name in frozen {
             self.thaw_node(&name).await?;
         }

@@ -50,7 +50,7 @@ const ONLINE_SECONDS: u32 = 15;
 /// For how long, and how often, a request is repeated that the cluster cannot take at the moment.
 const RETRY_TIME: Duration = Duration::from_secs(30);
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
-/// The refusals of something that is there already.
+/// The error codes for an object that already exists.
 const EXISTS_CODES: [u32; 2] = [win32::ERROR_OBJECT_ALREADY_EXISTS, win32::ERROR_OBJECT_IN_LIST];
 /// The group for disks that no other group uses; every cluster has it.
 const STORAGE: &str = "Available Storage";
@@ -95,6 +95,7 @@ pub(super) enum SampleError {
 pub(super) async fn create(lab: &Arc<LabState>) -> Result<Vec<String>, SampleError> {
     let existing = send(|| lab.rest.groups()).await?;
     let has_group = |name: &str| existing.iter().any(|group| group.name == name);
+
     let mut remarks = Vec::new();
     if !has_group("Web") {
         create_web_group(lab).await?;
@@ -113,31 +114,35 @@ pub(super) async fn create(lab: &Arc<LabState>) -> Result<Vec<String>, SampleErr
     if lab.layout().has_subnets() && !has_group("Listener") {
         create_listener_group(lab).await?;
     }
+
     create_core_group_set(lab).await?;
     // A real cluster locks a node out for two hours when it has dropped out three times, which
     // every demonstration does.
     let properties = Some([("QuarantineThreshold".to_owned(), 0.into())].into());
     let patch = ObjectPatch { name: None, properties };
     send(|| lab.rest.patch_object(Kind::Cluster, "", &patch)).await?;
+
     // The cluster works without a witness, and one can be set later.
-    remarks.extend(
-        create_disk_witness(lab)
-            .await
-            .err()
-            .map(|error| format!("The witness was not set up: {error}")),
-    );
+    if let Err(error) = create_disk_witness(lab).await {
+        remarks.push(format!("The witness was not set up: {error}"));
+    }
+
     if !has_group(LEDGER) {
         create_ledger_group(lab).await?;
     }
+
     let conflict = |resource: &str, address: SocketAddr| {
         format!(
             "{resource} is configured for {address}, which another demo is using. Stop that demo \
              or change --port in the resource's CommandLine, then restart this demo."
         )
     };
-    let taken =
-        server_address(lab, WEB_SERVER).await.filter(|address| !lab.addresses.hold(*address));
-    remarks.extend(taken.map(|address| conflict(WEB_SERVER, address)));
+    if let Some(address) = server_address(lab, WEB_SERVER).await
+        && !lab.addresses.hold(address)
+    {
+        remarks.push(conflict(WEB_SERVER, address));
+    }
+
     match server_address(lab, LEDGER_SERVER).await {
         Some(address) if lab.addresses.hold(address) => {
             let client = LedgerClient::spawn(
@@ -155,6 +160,7 @@ pub(super) async fn create(lab: &Arc<LabState>) -> Result<Vec<String>, SampleErr
              changed."
         )),
     }
+
     Ok(remarks)
 }
 
@@ -163,8 +169,10 @@ async fn create_ledger_group(lab: &LabState) -> Result<(), SampleError> {
     let mut disk = vec![("DiskPath", "ledger".into())];
     disk.extend(arbitration_interval(lab));
     create_resource(lab, LEDGER, "Ledger Disk", "Physical Disk", &disk).await?;
+
     let address = [("Address", LEDGER_ADDRESS.into()), ("SubnetMask", "255.0.0.0".into())];
     create_resource(lab, LEDGER, "Ledger IP", "IP Address", &address).await?;
+
     let server = [
         (
             "CommandLine",
@@ -202,13 +210,14 @@ async fn effective_address(lab: &LabState, configured: IpAddr) -> IpAddr {
 async fn server_command(lab: &LabState, server: &str, address: &str, port: u16) -> String {
     let host =
         effective_address(lab, address.parse().expect("the samples have valid addresses")).await;
-    let is_free =
+    let try_bind =
         |port| TcpListener::bind((host, port)).and_then(|listener| listener.local_addr()).ok();
     let candidates = std::iter::once(port).chain(std::iter::repeat_n(0, PORT_ATTEMPTS));
     let port = candidates
-        .filter_map(is_free)
+        .filter_map(try_bind)
         .find(|free| lab.addresses.hold(*free))
         .map_or(port, |free| free.port());
+
     let program = lab
         .service_command
         .first()
@@ -235,11 +244,13 @@ async fn create_web_group(lab: &LabState) -> Result<(), SampleError> {
     )
     .await?;
     create_resource(lab, "Web", "Network Name", "Network Name", &[("Name", "WEB".into())]).await?;
+
     let parameters = [
         ("CommandLine", command.into()),
         ("CurrentDirectory", lab.directory.display().to_string().into()),
     ];
     create_resource(lab, "Web", WEB_SERVER, "Generic Application", &parameters).await?;
+
     set_dependencies(lab, "Network Name", "[Web IP]").await?;
     set_dependencies(lab, WEB_SERVER, "[Network Name]").await?;
     bring_online(lab, "Web", 0).await?;
@@ -250,6 +261,7 @@ async fn create_script_group(lab: &LabState) -> Result<(), SampleError> {
     let path = lab.directory.join("shared").join(SCRIPT_NAME);
     write_script(&path).map_err(|error| SampleError::WriteScript { path: path.clone(), error })?;
     let path = path.display().to_string();
+
     create_group(lab, "Backup").await?;
     create_resource(
         lab,
@@ -266,10 +278,11 @@ async fn create_script_group(lab: &LabState) -> Result<(), SampleError> {
 /// Creates a role in the shape of an availability group's listener.
 async fn create_listener_group(lab: &LabState) -> Result<(), SampleError> {
     create_group(lab, "Listener").await?;
+
     let mut providers = Vec::new();
     for network in lab.layout().subnet_networks() {
-        let (name, address) =
-            (format!("Listener IP {network}"), format!("127.{network}.{LISTENER_HOST}"));
+        let name = format!("Listener IP {network}");
+        let address = format!("127.{network}.{LISTENER_HOST}");
         let parameters = [
             ("Address", address.into()),
             ("SubnetMask", "255.255.0.0".into()),
@@ -278,6 +291,7 @@ async fn create_listener_group(lab: &LabState) -> Result<(), SampleError> {
         create_resource(lab, "Listener", &name, "IP Address", &parameters).await?;
         providers.push(format!("[{name}]"));
     }
+
     create_resource(
         lab,
         "Listener",
@@ -306,11 +320,13 @@ async fn create_disk_witness(lab: &LabState) -> Result<(), SampleError> {
     if send(|| lab.rest.quorum()).await?.quorum_resource.is_some() {
         return Ok(());
     }
+
     if !send(|| lab.rest.resources()).await?.iter().any(|resource| resource.name == DISK) {
         let mut parameters = vec![("DiskPath", "witness".into())];
         parameters.extend(arbitration_interval(lab));
         create_resource(lab, STORAGE, DISK, "Physical Disk", &parameters).await?;
         send(|| lab.rest.online_resource(DISK, &Locks::default()).wait(ONLINE_SECONDS)).await?;
+
         let quorum = SetQuorum {
             quorum_type: Some("NodeAndDiskMajority".into()),
             quorum_resource: Some(DISK.into()),
@@ -328,6 +344,7 @@ async fn create_hello_group(lab: &LabState, library: &Path) -> Result<(), Sample
         ..NewType::default()
     };
     send_creation(|| lab.rest.register_resource_type("Hello", &registration)).await?;
+
     let path = lab.directory.join("shared").join("hello.txt").display().to_string();
     create_group(lab, "Reports").await?;
     create_resource(lab, "Reports", "Greeting", "Hello", &[("Path", path.as_str().into())]).await?;
@@ -346,6 +363,7 @@ pub fn find_built_library(name: &str) -> Option<PathBuf> {
         .skip(1)
         .take(2)
         .flat_map(|folder| [folder.to_owned(), folder.join("deps")]);
+
     let modified_time =
         |path: &PathBuf| path.metadata().and_then(|metadata| metadata.modified()).ok();
     folders
@@ -371,7 +389,7 @@ async fn send_creation<T: 'static>(request: impl Fn() -> rest::Call<T>) -> Resul
     }
 }
 
-/// Sends a request, and again while a busy machine keeps the nodes from agreeing.
+/// Sends a request, and retries while a busy machine keeps the nodes from agreeing.
 async fn send<T: 'static>(request: impl Fn() -> rest::Call<T>) -> Result<T, rest::Error> {
     let deadline = tokio::time::Instant::now() + RETRY_TIME;
     loop {
@@ -379,6 +397,7 @@ async fn send<T: 'static>(request: impl Fn() -> rest::Call<T>) -> Result<T, rest
             Ok(response) => return Ok(response),
             Err(error) => error,
         };
+
         let is_unknown =
             matches!(error, rest::Error::OutcomeUnknown { .. } | rest::Error::Interrupted { .. });
         if !(is_unknown || error.is_transient()) || tokio::time::Instant::now() >= deadline {

@@ -1,7 +1,7 @@
-//! The sites of a lab: where its nodes and its storage stand, the distance between them, and the
+//! The sites of a lab: where its nodes and its storage are, the distance between them, and the
 //! faults of a whole site.
 //!
-//! A node has one path to all disks and shares, so they all stand at one site. Each node delays and
+//! A node has one path to all disks and shares, so they are all at one site. Each node delays and
 //! drops the messages that it receives, and delays its accesses to storage. The nodes' sites are
 //! read from the cluster configuration. The storage's site and the links last until the lab stops.
 
@@ -96,9 +96,12 @@ impl LabState {
         }
         self.record_cuts();
         self.notify_watchers();
+
         let has_site_links = self.state().sites.links().next().is_some();
         if has_site_links {
-            self.state().members.values_mut().for_each(|member| member.has_current_links = false);
+            for member in self.state().members.values_mut() {
+                member.has_current_links = false;
+            }
             self.push_links().await;
         }
     }
@@ -112,7 +115,8 @@ impl LabState {
         match action {
             SiteAction::Place { nodes, witness } => self.place_at_site(site, &nodes, witness).await,
             SiteAction::Link { to, quality } => {
-                let (site, to) = (self.require_site(site)?, self.require_site(&to)?);
+                let site = self.require_site(site)?;
+                let to = self.require_site(&to)?;
                 quality.check().map_err(|error| {
                     Refusal::new(win32::ERROR_INVALID_PARAMETER, error.to_string())
                 })?;
@@ -157,6 +161,7 @@ impl LabState {
                  trailing spaces"
             ));
         }
+
         let site = match self.require_site(site).ok() {
             Some(known) => known,
             None if self.state().sites.sites().len() < MAX_SITES => site.to_owned(),
@@ -166,6 +171,7 @@ impl LabState {
                 ));
             }
         };
+
         let all = self.names();
         let resolve = |name: &String| {
             let text = format!("the lab has no node '{name}'; its nodes are {}", all.join(", "));
@@ -175,6 +181,7 @@ impl LabState {
             })
         };
         let mut placed: Vec<String> = nodes.iter().map(resolve).collect::<Result<_, _>>()?;
+
         let present = self.state().sites.nodes_at(&site);
         for node in &placed {
             // A node that is already there keeps its rack.
@@ -189,25 +196,28 @@ impl LabState {
                 Refusal::new(win32::ERROR_INVALID_STATE, text).with_fact("Node", node)
             })?;
         }
+
         self.state().sites.add_site(&site);
         self.refresh_sites().await;
         if witness {
             self.state().sites.place_device(&site, ());
             placed.push("the witness".to_owned());
         }
+
         let placed = if placed.is_empty() { "nothing new".to_owned() } else { placed.join(", ") };
         self.announce_sites(format!("at site {site}: {placed}")).await
     }
 
     async fn cut_site(&self, site: &str, other: Option<&str>, cut: bool) -> Result<(), Refusal> {
-        let (site, other) =
-            (self.require_site(site)?, other.map(|other| self.require_site(other)).transpose()?);
+        let site = self.require_site(site)?;
+        let other = other.map(|other| self.require_site(other)).transpose()?;
         if other.as_ref() == Some(&site) {
             let text = format!(
                 "site {site} has no link to itself; specify one site or two different sites"
             );
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Site", &site));
         }
+
         let all = self.names();
         {
             let mut state = self.state();
@@ -220,6 +230,7 @@ impl LabState {
                 }
             }
         }
+
         let beyond = other.map_or("everything else".to_owned(), |other| format!("site {other}"));
         let outcome = if cut { "was cut" } else { "was restored" };
         self.announce_sites(format!("the link between site {site} and {beyond} {outcome}")).await
@@ -235,7 +246,9 @@ impl LabState {
 
     /// Makes a change of the sites known to clients and to the nodes.
     async fn announce_sites(&self, text: String) -> Result<(), Refusal> {
-        self.state().members.values_mut().for_each(|member| member.has_current_links = false);
+        for member in self.state().members.values_mut() {
+            member.has_current_links = false;
+        }
         self.emit_info(text, None);
         self.write_storage_links()?;
         self.push_links().await;
@@ -247,10 +260,9 @@ impl LabState {
         let state = self.state();
         let mut nodes = state.sites.nodes_at(site);
         nodes.retain(|name| {
-            let member =
-                state.members.get(name).filter(|member| has_processes || !member.is_evicted);
-            member
-                .is_some_and(|member| (member.process != ServiceProcess::Stopped) == has_processes)
+            let Some(member) = state.members.get(name) else { return false };
+            let is_stopped = member.process == ServiceProcess::Stopped;
+            if has_processes { !is_stopped } else { is_stopped && !member.is_evicted }
         });
         nodes
     }

@@ -10,16 +10,17 @@ use super::error::LabError;
 use super::lab_state::LabState;
 use super::options::MAX_DISKS;
 
-/// How many a new lab has, unless it is told.
+/// The default number of disks in a new lab.
 const DEFAULT_DISKS: u32 = 3;
 
-/// Creates those of the first `count` that the lab in this folder lacks.
+/// Creates any of the first `count` disks that the lab in this folder lacks.
 pub(super) fn create(
     directory: &Path,
     count: Option<u32>,
     is_new_lab: bool,
 ) -> Result<(), LabError> {
-    for number in 1..=count.unwrap_or(if is_new_lab { DEFAULT_DISKS } else { 0 }).min(MAX_DISKS) {
+    let default_count = if is_new_lab { DEFAULT_DISKS } else { 0 };
+    for number in 1..=count.unwrap_or(default_count).min(MAX_DISKS) {
         clusres::create_numbered_disk(&directory.join("shared"), number)
             .map_err(|failure| LabError::Disk(failure.message))?;
     }
@@ -40,6 +41,7 @@ impl LabState {
                 Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_DISKS)
             );
         }
+
         let name = clusres::create_numbered_disk(&shared_dir, number)
             .map_err(|failure| Refusal::new(failure.code.get(), failure.message))?;
         self.emit_info(format!("the spare disk {name} was attached to all nodes"), None);

@@ -52,15 +52,17 @@ pub(super) async fn run(lab: Arc<LabState>, mut records: RecordReader) {
         discovery::update(&lab);
         lab.push_addresses().await;
         lab.push_links().await;
-        let (is_ending, is_starting) = {
+
+        let (is_stopping, is_starting) = {
             let state = lab.state();
             let is_starting =
                 |member: &LabNode| matches!(member.process, ServiceProcess::Starting(_));
             (state.is_stopping, state.members.values().any(is_starting))
         };
-        if is_ending {
+        if is_stopping {
             return;
         }
+
         tokio::time::sleep(if is_starting { FAST_INTERVAL } else { POLL_INTERVAL }).await;
         let pause = if idle_polls < POLLS_UNTIL_IDLE { Duration::ZERO } else { IDLE_DELAY };
         let is_used =
@@ -79,6 +81,7 @@ pub(super) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
             .filter_map(|(name, member)| Some((name.clone(), member.api()?.to_owned())))
             .collect()
     };
+
     let former_name = lab.cluster_name();
     let polls = targets.into_iter().map(|(name, api)| async move {
         // A local read, which the node answers at once.
@@ -87,6 +90,7 @@ pub(super) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
         (name, Health { is_responsive: cluster.is_some(), is_quorate }, cluster, api)
     });
     let results = join_all(polls).await;
+
     let newest = results.iter().filter_map(|(_, health, cluster, api)| {
         let cluster = cluster.as_ref()?;
         Some((
@@ -97,6 +101,7 @@ pub(super) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
         ))
     });
     let newest = newest.max();
+
     let mut has_changed = false;
     {
         let mut state = lab.state();
@@ -104,10 +109,14 @@ pub(super) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
             has_changed |= member.health != Health::default();
             member.health = Health::default();
         }
-        // A poll that has overtaken this one knows better.
-        if let Some((.., name)) = newest.as_ref().filter(|_| state.cluster_name == former_name) {
+
+        // If another poll has changed the name in the meantime, its result is more recent.
+        if state.cluster_name == former_name
+            && let Some((.., name)) = &newest
+        {
             state.cluster_name.clone_from(name);
         }
+
         for (name, health, ..) in results {
             if let Some(member) =
                 state.members.get_mut(&name).filter(|member| member.api().is_some())
@@ -117,11 +126,12 @@ pub(super) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
             }
         }
     }
+
     if has_changed {
         lab.notify_watchers();
     }
-    newest
-        .and_then(|(is_quorate, applied, api, _)| is_quorate.then_some(NewestNode { api, applied }))
+    let (is_quorate, applied, api, _) = newest?;
+    is_quorate.then_some(NewestNode { api, applied })
 }
 
 /// The APIs of the nodes that answer and have quorum.
@@ -152,6 +162,7 @@ pub(super) async fn wait_until_all_up(lab: &Arc<LabState>) {
                     .map(|(name, _)| name.clone())
                     .collect()
             };
+
             let is_up = |name: &String| {
                 let nodes = nodes.as_array().into_iter().flatten();
                 nodes
@@ -178,7 +189,8 @@ impl LabState {
         }
     }
 
-    /// It is asked itself: the others may still take its previous incarnation for a member.
+    /// Asks the node itself, because the others may still count its previous incarnation as a
+    /// member.
     async fn is_up(&self, name: &str) -> bool {
         let api = self
             .state()
@@ -209,6 +221,7 @@ impl LabState {
                 })
                 .collect()
             };
+
             let per_node = running()
                 .map(|(name, member, api)| (name, api, &member.sent_addresses, others(name)));
             let has_changed = |sent: &Addresses, current: &Addresses| {
@@ -219,13 +232,16 @@ impl LabState {
                 .map(|(name, api, _, current)| (name.clone(), api.to_owned(), current))
                 .collect()
         };
+
         let sent = outdated.into_iter().map(|(name, api, current)| async move {
             let request = self.client.post(self.token.url(&api, ADDRESSES_PATH));
             let response = request.timeout(PUSH_TIMEOUT).json(&current).send().await;
             (name, current, response.is_ok_and(|response| response.status().is_success()))
         });
         for (name, current, is_delivered) in join_all(sent).await {
-            if let Some(member) = self.state().members.get_mut(&name).filter(|_| is_delivered) {
+            if let Some(member) = self.state().members.get_mut(&name)
+                && is_delivered
+            {
                 member.sent_addresses = current;
             }
         }
@@ -246,10 +262,12 @@ impl LabState {
                     let is_cut_on = |network: u8, from: &str, to: &str| {
                         state.network_cuts.contains(&(network, from.to_owned(), to.to_owned()))
                     };
+
                     let cuts = others.filter_map(|(other, peer)| Some((other, state.id_of(peer)?)));
                     let cuts = cuts.flat_map(|(other, node)| {
                         let quality = Some(state.sites.quality_between(name, other));
-                        let (incoming, outgoing) = (is_cut(other, name), is_cut(name, other));
+                        let incoming = is_cut(other, name);
+                        let outgoing = is_cut(name, other);
                         let whole_link = CutRequest { node, incoming, outgoing, at: None, quality };
                         let network_cut = move |(network, address)| CutRequest {
                             node,
@@ -265,6 +283,7 @@ impl LabState {
                 })
                 .collect()
         };
+
         // All at the same time: a partition begins for all nodes at about the same moment.
         let pushes = outdated.iter().map(|(name, api, cuts, unplugged)| async move {
             let post =
@@ -277,8 +296,11 @@ impl LabState {
                 .all(|response| response.is_ok_and(|response| response.status().is_success()));
             (name, is_delivered)
         });
+
         for (name, is_delivered) in join_all(pushes).await {
-            if let Some(member) = self.state().members.get_mut(name).filter(|_| is_delivered) {
+            if let Some(member) = self.state().members.get_mut(name)
+                && is_delivered
+            {
                 member.has_current_links = true;
             }
         }

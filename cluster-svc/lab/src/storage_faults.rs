@@ -78,9 +78,10 @@ impl LabState {
         if storage.is_cut() == cut {
             return Ok(());
         }
+
         let path = run_dir.join(CUT_FILE);
         let marked = private_files::create_dir(&run_dir).and_then(|()| storage.set_cut(cut));
-        // Before the disks go, which takes time and makes resources fail.
+        // Record the cut before the disks are unmounted, which takes time and makes resources fail.
         self.record_cuts();
         marked.and_then(|()| self.mounts_of(name).set_cut(cut)).map_err(|error| {
             let text =
@@ -88,6 +89,7 @@ impl LabState {
             Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Node", name)
         })?;
         self.write_storage_links()?;
+
         let outcome = if cut {
             "was cut, so the node cannot reach any disk or share"
         } else {
@@ -110,6 +112,7 @@ impl LabState {
             Some(device) => device,
             None => self.find_device(resource).await?,
         };
+
         self.state().cut_devices.retain(|other| other.id != device.id);
         if cut {
             self.state().cut_devices.push(device.clone());
@@ -127,6 +130,7 @@ impl LabState {
         let view = self.rest.resource(resource).await.map_err(refusal)?;
         let is_witness =
             self.rest.quorum().await.map_err(refusal)?.quorum_resource.as_ref() == Some(&view.name);
+
         let is_custom = !DEVICE_TYPES.iter().any(|name| names::same(name, &view.resource_type));
         if is_custom && !is_witness {
             let text = format!("'{resource}' is neither a disk nor a witness");
@@ -166,7 +170,7 @@ impl LabState {
 }
 
 impl MutableState {
-    /// Tells a node's processes what lies between them and the storage.
+    /// Writes the state of a node's storage path, for the node's processes to read.
     pub(super) fn write_storage_link(&mut self, name: &str) -> std::io::Result<()> {
         let Some(member) = self.members.get_mut(name) else { return Ok(()) };
         let link = self.sites.path_to_device(&name.to_owned(), &());
@@ -174,6 +178,7 @@ impl MutableState {
         if !devices.is_empty() || link.is_none_or(|link| !link.is_ideal()) {
             private_files::create_dir(&member.run_dir())?;
         }
+
         let storage = StoragePath::for_node(&member.run_dir());
         storage.set_link(link)?;
         storage.set_cut_devices(devices.iter().map(|device| (&*device.id, &*device.name)))?;

@@ -26,6 +26,7 @@ pub(super) fn check(nodes: usize) -> Result<(), LabError> {
         counted.call_once(|| {});
         started
     });
+
     if available < needed {
         return Err(LabError::ThreadLimit { needed, available });
     }

@@ -162,6 +162,7 @@ pub(crate) fn live_records<R: DeserializeOwned>(
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         Err(error) => return Err(error),
     };
+
     let mut stems = Vec::new();
     for entry in entries {
         let name = entry?.file_name();
@@ -173,6 +174,7 @@ pub(crate) fn live_records<R: DeserializeOwned>(
         stems.extend(stem.filter(|stem| !stem.starts_with('.')).map(str::to_owned));
     }
     stems.sort();
+
     let mut records = Vec::new();
     for stem in stems {
         records.extend(live_record(&ClaimPath { folder: folder.to_owned(), stem, extension })?);

@@ -137,6 +137,7 @@ fn from_variables(lookup: impl Fn(&str) -> Option<OsString>) -> Result<NodeEnvir
             )
         })
     };
+
     let node = required(NODE_VARIABLE)?;
     let shared_dir = PathBuf::from(required(SHARED_DIR_VARIABLE)?);
     let run_dir = PathBuf::from(required(RUN_DIR_VARIABLE)?);
@@ -144,6 +145,7 @@ fn from_variables(lookup: impl Fn(&str) -> Option<OsString>) -> Result<NodeEnvir
         Some(guard) => PathBuf::from(guard),
         None => std::env::current_exe().map_err(Error::from)?,
     };
+
     Ok(NodeEnvironment {
         node: node.to_string_lossy().into_owned(),
         shared_dir,

@@ -4,8 +4,11 @@
 /// to the end.
 #[must_use]
 pub fn split(text: &str) -> Vec<String> {
-    let (mut args, mut current, mut is_quoted, mut in_argument) =
-        (Vec::new(), String::new(), false, false);
+    let mut args = Vec::new();
+    let mut current = String::new();
+    let mut is_quoted = false;
+    let mut in_argument = false;
+
     for ch in text.chars() {
         match ch {
             '"' => {
@@ -24,6 +27,7 @@ pub fn split(text: &str) -> Vec<String> {
             }
         }
     }
+
     if in_argument {
         args.push(current);
     }

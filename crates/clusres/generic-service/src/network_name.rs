@@ -33,6 +33,7 @@ pub fn find_provider_name(
         .map(|file| file.path())
         .collect();
     files.sort();
+
     let records =
         files.iter().filter(|file| file.extension().is_some_and(|extension| extension == "json"));
     let mut records = records

@@ -60,11 +60,13 @@ impl ResourceType for GenericService {
         let controller = Controller { context: Context::clone(cx), env: self.env, settings };
         let service = controller.service()?;
         controller.stop_if_running(&service, cx)?;
+
         let controller = cx.guard(controller, |controller| {
             controller.terminate();
             Ok(())
         })?;
         controller.start(&service)?;
+
         let mut checkpoint = None;
         loop {
             let status = controller.query_status(&service)?;
@@ -96,6 +98,7 @@ impl ResourceType for GenericService {
                 format!("the process of the service {} exited unexpectedly", controller.name());
             return Err(Error::new(win32::ERROR_PROCESS_ABORTED, text));
         }
+
         match controller.query_status(&controller.service()?)?.current_state {
             ServiceState::Running | ServiceState::StartPending => Ok(()),
             ServiceState::Stopped
@@ -158,6 +161,7 @@ impl Controller {
                 .query_status()
                 .is_ok_and(|status| status.current_state == ServiceState::Stopped),
         };
+
         let deadline = Instant::now() + TERMINATE_TIMEOUT;
         if !has_stopped() {
             // If the stop request fails, the process is killed below.
@@ -169,6 +173,7 @@ impl Controller {
         if has_stopped() {
             return;
         }
+
         let Some(process) = process.or_else(|| self.live_process(&service.query_status().ok()?))
         else {
             return;
@@ -188,6 +193,7 @@ impl Controller {
             .map_err(|error| {
             self.to_failure("cannot be opened: the service control manager does not answer", &error)
         })?;
+
         let access = ServiceAccess::QUERY_STATUS
             | ServiceAccess::QUERY_CONFIG
             | ServiceAccess::START
@@ -215,6 +221,7 @@ impl Controller {
         if status.current_state == ServiceState::Stopped {
             return Ok(());
         }
+
         // Wine still reports a service as running after its process was killed, but lets it be
         // started again.
         let Some(process) = self.live_process(&status) else {
@@ -223,6 +230,7 @@ impl Controller {
                 .info("the process of the service had exited unexpectedly; starting it again");
             return Ok(());
         };
+
         self.context
             .log()
             .info("the service is already running; stopping it so that the cluster can start it");
@@ -237,15 +245,18 @@ impl Controller {
             .query_config()
             .map_err(|error| self.to_failure("cannot be queried for its command line", &error))?;
         let configured = config.executable_path.to_string_lossy().into_owned();
+
         // A monitor that died during a start leaves its wrapper command in the configuration.
-        let unwrapped =
-            wrapper_command::parse_wrapped(&configured).map(|(_, original)| original.to_owned());
-        let original = unwrapped.clone().unwrap_or_else(|| configured.clone());
-        let name = self.settings.use_network_name.then(|| self.network_name());
-        let wanted = name.map_or_else(
-            || original.clone(),
-            |name| wrapper_command::wrap(&self.env.program, &name, &original),
-        );
+        let original = match wrapper_command::parse_wrapped(&configured) {
+            Some((_, original)) => original.to_owned(),
+            None => configured.clone(),
+        };
+        let wanted = if self.settings.use_network_name {
+            wrapper_command::wrap(&self.env.program, &self.network_name(), &original)
+        } else {
+            original.clone()
+        };
+
         if wanted != configured {
             self.set_command(&wanted)?;
         }
@@ -290,6 +301,7 @@ impl Controller {
             if process.has_exited() || status.current_state == ServiceState::Stopped {
                 return Ok(());
             }
+
             // A service that is still starting rejects the request, so it is repeated.
             if !is_requested {
                 match service.stop() {

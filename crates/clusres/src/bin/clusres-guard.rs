@@ -43,6 +43,7 @@ fn run(arguments: Vec<OsString>) -> i32 {
         eprintln!("{USAGE}");
         return clusres::process::process_guard::EXIT_USAGE;
     }
+
     let guard = match std::env::current_exe() {
         Ok(guard) => guard,
         Err(error) => {
@@ -59,6 +60,7 @@ fn run(arguments: Vec<OsString>) -> i32 {
         directory: None,
         environment: BTreeMap::new(),
     };
+
     let (exit_sender, exit_receiver) = mpsc::channel();
     // Closes when the thread that prints has reached the end of the output.
     let (output_sender, output_done) = mpsc::channel::<()>();
@@ -74,6 +76,7 @@ fn run(arguments: Vec<OsString>) -> i32 {
             let _ = exit_sender.send(exit);
         },
     );
+
     match started {
         Ok(application) => {
             let code = match exit_receiver.recv() {

@@ -49,8 +49,10 @@ impl AddressLease {
             cx.sleep(PROBE_INTERVAL)?;
             waited += PROBE_INTERVAL;
         }
+
         interface::add(subnet, &interface)?;
         announce(subnet.address, &interface);
+
         let (stop, stopped) = channel();
         let interface_name = interface.clone();
         let renew_loop = move || {

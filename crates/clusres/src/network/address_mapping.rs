@@ -1,9 +1,9 @@
 //! Address mapping, with which a lab accepts any address without privileges
 //! (docs/guides/built-in-types.md).
 //!
-//! The cluster keeps the configured address, and a loopback address stands in for it. The address
-//! resource shows that in its property MappedAddress, and the role's programs get it in place of
-//! the configured one.
+//! The cluster keeps the configured address, and a loopback address is used in its place. The
+//! address resource shows that in its property MappedAddress, and the role's programs get it in
+//! place of the configured one.
 //!
 //! Mapped addresses and DHCP leases are [reserved](super::address_reservations), so no two labs or
 //! roles share one.
@@ -23,7 +23,7 @@ use crate::resource_instance::Instance;
 const ADDRESS_VARIABLE: &str = "WOLFDEN_ADDRESS";
 const FIRST_DHCP_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 77, 100, 1);
 
-/// The loopback address that stands in for `configured` in a lab. 10.0.0.50 becomes 127.10.0.50,
+/// The loopback address that replaces `configured` in a lab. 10.0.0.50 becomes 127.10.0.50,
 /// and a loopback address stays as it is, unless that is taken. May block until the lab's process
 /// has replied.
 ///
@@ -33,7 +33,7 @@ pub fn map_to_loopback(shared_dir: &Path, configured: IpAddr) -> io::Result<IpAd
     let preferred = match configured {
         // IPv6 has no other loopback address.
         IpAddr::V6(_) => return Ok(Ipv6Addr::LOCALHOST.into()),
-        // This one belongs to the whole computer.
+        // 127.0.0.1 belongs to the whole computer.
         IpAddr::V4(Ipv4Addr::LOCALHOST) => return Ok(configured),
         IpAddr::V4(address) if address.is_loopback() => address,
         IpAddr::V4(address) => {
@@ -76,6 +76,7 @@ impl ProgramAddresses {
             // does not need it.
             return ProgramAddresses::default();
         }
+
         let online = claim_records::addresses(&env.shared_dir).unwrap_or_default();
         let direct = online
             .iter()
@@ -136,7 +137,8 @@ fn find_address(text: &str, address: &str) -> impl Iterator<Item = usize> {
         letter.is_alphanumeric() || "._-".contains(letter) || (is_ipv6 && letter == ':')
     };
     text.match_indices(address).map(|(start, _)| start).filter(move |start| {
-        let (before, after) = (&text[..*start], &text[start + address.len()..]);
+        let before = &text[..*start];
+        let after = &text[start + address.len()..];
         let is_in_path = before.ends_with('/') && !before.ends_with("//");
         !is_in_path && !before.ends_with(continues_word) && !after.starts_with(continues_word)
     })

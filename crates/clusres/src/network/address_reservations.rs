@@ -24,7 +24,7 @@ use wolfden_os::{atomic_files, private_files};
 
 use crate::environment::addresses_dir;
 
-/// The UDP port that stands for its whole address. Nothing is ever sent to it.
+/// Binding this UDP port reserves the whole address. Nothing is ever sent to it.
 const LOCK_PORT: u16 = 7820;
 /// Holds the port of 127.0.0.1 at which the lab confirms reservations.
 const LAB_PORT_FILE: &str = "lab.port";
@@ -117,6 +117,7 @@ pub(super) fn reserve(shared_dir: &Path, holder: &str, start: Ipv4Addr) -> io::R
             return Ok(candidate);
         }
     }
+
     let text = format!(
         "no loopback address after {start} is free; check that no other program uses UDP port \
          {LOCK_PORT}, or delete the files *{SUFFIX} in {}",

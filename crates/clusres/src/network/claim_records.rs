@@ -13,7 +13,7 @@ use crate::environment;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AddressRecord {
     pub address: String,
-    /// The loopback address that stands in for it, if any.
+    /// The loopback address that it is mapped to, if any.
     pub mapped_address: Option<String>,
     /// The hosting node.
     pub node: String,

@@ -69,7 +69,10 @@ pub(crate) fn add(subnet: Subnet, interface: &str) -> Result {
     ];
     // The claim already rules out duplicates, and the address would be unusable during duplicate
     // address detection.
-    args.extend(address.is_ipv6().then_some("nodad"));
+    if address.is_ipv6() {
+        args.push("nodad");
+    }
+
     check_output(Command::new("ip").args(args).output()).map_err(|error| {
         let code = win32::ERROR_ACCESS_DENIED;
         let remedy = remedy(address);
@@ -83,8 +86,8 @@ pub(crate) fn add(subnet: Subnet, interface: &str) -> Result {
 /// # Errors
 /// `ERROR_ACCESS_DENIED` with the command's error output.
 pub(crate) fn renew(subnet: Subnet, interface: &str) -> Result {
-    let (address, lifetime) =
-        (format!("{}/{}", subnet.address, subnet.prefix), LIFETIME_S.to_string());
+    let address = format!("{}/{}", subnet.address, subnet.prefix);
+    let lifetime = LIFETIME_S.to_string();
     let args = [
         "addr",
         "change",

@@ -56,6 +56,7 @@ impl ManagedAddress {
         } else {
             subnet.address
         };
+
         let mut record = record(instance, subnet.address, address);
         let claim = take_claim(instance, subnet, &record)?.release_on_drop(cx.log());
         let mut managed = ManagedAddress {
@@ -66,12 +67,14 @@ impl ManagedAddress {
             probe: None,
             lease: None,
         };
+
         if record.mapped_address.is_none() && !has_address(address)? {
             let interface = interface::choose_interface(subnet, interface)?;
             let lease = managed.lease.insert(AddressLease::acquire(subnet, interface, cx)?);
             record.interface = Some(lease.interface().to_owned());
             managed.claim.write(&record)?;
         }
+
         store_if_changed(cx, mapped_property, record.mapped_address.unwrap_or_default())?;
         if probe_port != 0 {
             let probe = ProbeListener::listen(address, probe_port).context(format_args!(
@@ -95,6 +98,7 @@ impl ManagedAddress {
                 "the claim to it was removed from the shared directory",
             ));
         }
+
         if !has_address(self.effective)? {
             return Err(Error::new(
                 win32::ERROR_NETWORK_NOT_AVAILABLE,
@@ -132,6 +136,7 @@ fn effective_address(instance: &Instance, configured: IpAddr) -> Result<IpAddr> 
         configured
     };
     let effective = loopback_fallback(preferred);
+
     let log = instance.context.log();
     if effective != configured {
         log.info(format_args!("{configured} is mapped to {effective} on this computer"));
@@ -163,6 +168,7 @@ fn take_claim(instance: &Instance, subnet: Subnet, record: &AddressRecord) -> Re
     {
         claim_files::revoke_if_frozen(&path, former.process_id);
     }
+
     let claim = match Claim::try_acquire(path, record)? {
         Ok(claim) => claim,
         Err(Some(other)) => {
@@ -178,6 +184,7 @@ fn take_claim(instance: &Instance, subnet: Subnet, record: &AddressRecord) -> Re
             ));
         }
     };
+
     // Remove the address that a killed monitor of this node added to an interface. It may have
     // expired already.
     if let Some(interface) = left_over

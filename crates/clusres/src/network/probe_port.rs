@@ -64,7 +64,9 @@ impl Drop for ProbeListener {
     fn drop(&mut self) {
         self.is_closed.store(true, Ordering::SeqCst);
         let woken = TcpStream::connect_timeout(&self.local_addr, WAKE_TIMEOUT);
-        if let (Ok(_), Some(thread)) = (woken, self.thread.take()) {
+        if woken.is_ok()
+            && let Some(thread) = self.thread.take()
+        {
             let _ = thread.join();
         }
     }

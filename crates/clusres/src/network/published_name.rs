@@ -52,6 +52,7 @@ impl PublishedName {
             )
         })?;
         let name = check_name(&name, &instance.env.node)?;
+
         let record = NameRecord {
             dns_name: settings.dns_name.unwrap_or_else(|| name.to_ascii_lowercase()),
             aliases: settings
@@ -68,6 +69,7 @@ impl PublishedName {
             process_id: std::process::id(),
             name,
         };
+
         let path = claim_records::name_path(&instance.env.shared_dir, &record.name);
         if let Some(former) = claim_files::last_record::<NameRecord>(&path)
             && instance.is_same_on_other_node(&former.resource_id, &former.node)
@@ -79,6 +81,7 @@ impl PublishedName {
             Ok(claim) => claim.release_on_drop(cx.log()),
             Err(other) => return Err(duplicate_failure(&record.name, other.as_ref())),
         };
+
         for &status in statuses {
             if cx.property(status)? != STATUS_REGISTERED
                 && let Err(failure) = cx.store(status, STATUS_REGISTERED)
@@ -102,6 +105,7 @@ impl PublishedName {
         if self.claim.is_intact() {
             return Ok(());
         }
+
         let text = format!(
             "{0} is no longer registered: it was removed from the shared directory; bring the \
              resource online again",
@@ -138,6 +142,7 @@ fn check_name(name: &str, node: &str) -> Result<String> {
             format!("the network name `{name}` is invalid; {advice}"),
         )
     })?;
+
     if wolfden_api::names::same(name, node) {
         let text = format!(
             "{name} is the name of this node; set the private property Name to another name"

@@ -47,6 +47,7 @@ impl Samba {
         if sibling.is_absolute() && sibling.as_os_str().len() <= MAX_PATH_BYTES {
             return Samba { folder: sibling };
         }
+
         let name = format!("smb-{}-{:016x}", rustix::process::getuid().as_raw(), hasher.finish());
         let folder = std::env::temp_dir().join(&name);
         // A lab node's temporary folder is as deep as its own directory.
@@ -75,9 +76,11 @@ impl Samba {
         port: u16,
         login_file: &Path,
     ) -> Result<Option<Vec<String>>> {
-        let (Some(smbd), Some(_)) = (find_program("smbd"), find_program("pdbedit")) else {
+        let Some(smbd) = find_program("smbd") else { return Ok(None) };
+        if find_program("pdbedit").is_none() {
             return Ok(None);
-        };
+        }
+
         self.remove();
         private_files::create_dir(&self.folder)?;
         private_files::write(
@@ -86,6 +89,7 @@ impl Samba {
         )?;
         private_files::write(&self.folder.join("shares.conf"), "")?;
         self.set_account(&load_or_create_login(login_file)?)?;
+
         let config_path = self.folder.join("smb.conf").display().to_string();
         let args = ["-F", "--debug-stdout", "--no-process-group", "-s", &config_path];
         Ok(Some([smbd.display().to_string()].into_iter().chain(args.map(str::to_owned)).collect()))
@@ -105,7 +109,7 @@ impl Samba {
         self.end_sessions()
     }
 
-    /// Ends the processes that serve clients: a session whose shares are only closed can connect
+    /// Stops the processes that serve clients: a session whose shares are only closed can connect
     /// them again without a password. Each process of this Samba has a socket named by its id, and
     /// the server replaces its own workers.
     fn end_sessions(&self) -> Result {
@@ -113,7 +117,7 @@ impl Samba {
         for socket in fs::read_dir(self.folder.join("msg.sock"))?.flatten() {
             let process = socket.file_name().to_string_lossy().into_owned();
             if process != server.trim() {
-                // It may have ended by itself.
+                // It may have exited already.
                 let _ = self.smbcontrol(&process, &["shutdown"]);
             }
         }
@@ -136,6 +140,7 @@ impl Samba {
             other => other.to_string(),
         };
         let interfaces: Vec<String> = addresses.iter().map(interface).collect();
+
         let mut text = format!(
             "[global]\nserver role = standalone server\nnetbios name = {name}\n\
              disable netbios = yes\nsmb ports = {port}\n\
@@ -144,6 +149,7 @@ impl Samba {
              rpc start on demand helpers = no\ncreate mask = 0600\ndirectory mask = 0700\n",
             interfaces.join(" ")
         );
+
         let folder = self.folder();
         for kind in
             ["pid directory", "lock directory", "state directory", "cache directory", "private dir"]
@@ -191,6 +197,7 @@ impl Samba {
         let lock = File::create(self.folder.join("shares.lock"))?;
         lock.lock()?;
         change()?;
+
         let files = fs::read_dir(&self.folder)?.flatten().map(|file| file.path());
         let mut shares: Vec<PathBuf> = files
             .filter(|path| path.extension().is_some_and(|extension| extension == "share"))
@@ -199,6 +206,7 @@ impl Samba {
         let combined = shares.iter().map(fs::read_to_string).collect::<io::Result<String>>()?;
         atomic_files::replace(&self.folder.join("shares.conf"), combined.as_bytes())?;
         drop(lock);
+
         self.smbcontrol("smbd", &["reload-config"])
     }
 
@@ -228,6 +236,7 @@ fn run_with_input(mut command: Command, input: &str) -> Result {
     if let Some(mut stdin) = child.stdin.take() {
         stdin.write_all(input.as_bytes())?;
     }
+
     let output = child.wait_with_output()?;
     if output.status.success() {
         return Ok(());
@@ -273,6 +282,7 @@ fn load_or_create_login(path: &Path) -> Result<(String, String)> {
         let password = hex::encode(wolfden_os::random::bytes::<PASSWORD_BYTES>());
         atomic_files::publish_new(path, login_text(&user_name(), &password).as_bytes())?;
     }
+
     let text = fs::read_to_string(path)?;
     let value = |name: &str| {
         let mut lines = text.lines().filter_map(|line| line.split_once('='));

@@ -36,6 +36,7 @@ impl Subnet {
                 .with_event(events::RES_IPADDR_INVALID_SUBNET, &[])
             })?,
         };
+
         // Networks of one or two addresses have no broadcast address (RFC 3021).
         if prefix < 31 && address.to_bits().trailing_ones() >= 32 - prefix {
             return Err(invalid_address(
@@ -88,8 +89,8 @@ fn parse_address(text: &str) -> Result<Ipv4Addr> {
     built_in_values::ipv4_address(text).map_err(|advice| invalid_address(text, advice))
 }
 
-/// Parses the output of `ip -o addr show` (`2: eth0    inet 10.0.0.7/24 brd ...`) into interface name, address and
-/// prefix length.
+/// Parses the output of `ip -o addr show` into interface name, address and prefix length. A line
+/// looks like `2: eth0    inet 10.0.0.7/24 brd ...`.
 fn parse_interfaces(listing: &str) -> impl Iterator<Item = (&str, IpAddr, u32)> {
     listing.lines().filter_map(|line| {
         let mut fields = line.split_whitespace();

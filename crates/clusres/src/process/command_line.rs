@@ -19,6 +19,7 @@ pub(crate) fn split(text: &str, lookup: impl Fn(&str) -> Option<String>) -> Resu
             ),
         )
     })?;
+
     if args.first().is_none_or(|program| program.is_empty()) {
         return Err(Error::new(
             win32::ERROR_BAD_ARGUMENTS,
@@ -48,6 +49,7 @@ pub(crate) fn expand(text: &str, lookup: impl Fn(&str) -> Option<String>) -> Str
             }
         }
     }
+
     result.push_str(rest);
     result
 }

@@ -65,9 +65,9 @@ pub struct LaunchOptions {
 /// How a program exited.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProgramExit {
-    /// It ended by itself with this exit code.
+    /// It exited by itself with this exit code.
     Exited(i32),
-    /// This signal ended it.
+    /// This signal killed it.
     Signalled(i32),
     /// Its guard was killed; the program was killed with it.
     GuardLost,
@@ -135,10 +135,12 @@ impl Application {
                 ),
             ));
         }
+
         let marker = (!launch.spares_daemons).then(|| unique_marker(launch));
         let mut guard = spawn_guard(launch, marker.as_deref())?;
-        let (commands, reports, output) =
-            (guard.stdin.take(), guard.stdout.take(), guard.stderr.take());
+        let commands = guard.stdin.take();
+        let reports = guard.stdout.take();
+        let output = guard.stderr.take();
         let shared = Arc::new(Shared {
             phase: Mutex::new(Phase::Starting),
             changed: Condvar::new(),
@@ -146,7 +148,8 @@ impl Application {
             commands: Mutex::new(commands),
             marker,
         });
-        // From here on dropping `application` ends the guard and with it the program.
+
+        // From here on, dropping `application` stops the guard, which kills the program.
         let mut application = Application { shared: Arc::clone(&shared), reader: None };
         if let Some(output) = output {
             spawn_reader("output", move || forward_lines(output, on_line))?;
@@ -156,6 +159,7 @@ impl Application {
                 shared.read_reports(BufReader::new(reports), on_end)
             })?);
         }
+
         if let Err(failure) = application.wait_for_start(launch, should_continue) {
             application.abandon();
             return Err(failure);
@@ -186,6 +190,7 @@ impl Application {
                 }
                 Phase::Starting => {}
             }
+
             let remaining = deadline.saturating_duration_since(Instant::now());
             if remaining.is_zero() {
                 return Err(Error::new(
@@ -196,6 +201,7 @@ impl Application {
             if !should_continue() {
                 return Err(Error::cancelled());
             }
+
             let pause = remaining.min(START_POLL_INTERVAL);
             phase = self
                 .shared
@@ -206,7 +212,7 @@ impl Application {
         }
     }
 
-    /// Ends a guard that has not reported the start. It may have started the program anyway, and
+    /// Stops a guard that has not reported the start. It may have started the program anyway, and
     /// then only the guard knows what to kill, so its input is closed first and it is killed only
     /// if it does not exit.
     fn abandon(&self) {
@@ -242,9 +248,9 @@ impl Application {
 
     /// Waits up to `timeout` for the program to exit.
     pub fn wait(&self, timeout: Duration) -> Option<ProgramExit> {
-        match self.wait_while(timeout, |phase| {
-            !matches!(phase, Phase::OrphansRunning(_) | Phase::Ended(_))
-        }) {
+        let is_pending =
+            |phase: &Phase| !matches!(phase, Phase::OrphansRunning(_) | Phase::Ended(_));
+        match self.wait_while(timeout, is_pending) {
             Phase::OrphansRunning(exit) | Phase::Ended(exit) => Some(exit),
             Phase::Starting | Phase::Running(_) | Phase::StartFailed(_) => None,
         }
@@ -291,10 +297,13 @@ impl Application {
 impl Drop for Application {
     fn drop(&mut self) {
         self.shared.commands().take();
-        // `on_end` may hold the resource's registry key, which must not outlive Close. A panic has
-        // been printed.
+
+        // `on_end` may hold the resource's registry key, which must not outlive Close.
         let has_ended = matches!(*self.shared.phase(), Phase::Ended(_) | Phase::StartFailed(_));
-        let _ = self.reader.take().filter(|_| has_ended).map(thread::JoinHandle::join);
+        if has_ended && let Some(reader) = self.reader.take() {
+            // If the thread panicked, the panic has already been printed.
+            let _ = reader.join();
+        }
     }
 }
 
@@ -349,14 +358,18 @@ impl Shared {
 
     /// Reads the guard's reports and updates the phase, until the guard exits.
     fn read_reports(&self, reports: impl BufRead, on_end: impl FnOnce(ProgramExit)) {
-        let (mut exit, mut on_end) = (None, Some(on_end));
-        let mut notify_exit = |exit| on_end.take().into_iter().for_each(|on_end| on_end(exit));
+        let mut exit = None;
+        let mut on_end = Some(on_end);
+        let mut notify_exit = |exit| {
+            if let Some(on_end) = on_end.take() {
+                on_end(exit);
+            }
+        };
+
         for line in reports.lines().map_while(Result::ok) {
             let mut fields = line.splitn(3, ' ');
-            let (verb, number) = (
-                fields.next().unwrap_or(""),
-                fields.next().and_then(|field| field.parse::<i32>().ok()),
-            );
+            let verb = fields.next().unwrap_or("");
+            let number = fields.next().and_then(|field| field.parse::<i32>().ok());
             match (verb, number) {
                 ("started", Some(group)) if group > 1 => {
                     if let Some(group) = Pid::from_raw(group) {
@@ -378,7 +391,8 @@ impl Shared {
                 _ => {}
             }
         }
-        // The guard has closed its output, so it is ending or dead.
+
+        // The guard has closed its output, so it is exiting or dead.
         if exit.is_none() {
             self.kill_directly();
         }
@@ -386,6 +400,7 @@ impl Shared {
         if guard_status.is_ok_and(|status| status.signal().is_some()) {
             self.kill_strays();
         }
+
         if !matches!(*self.phase(), Phase::StartFailed(_)) {
             let exit = exit.unwrap_or(ProgramExit::GuardLost);
             self.set_phase(Phase::Ended(exit));
@@ -406,6 +421,7 @@ fn spawn_guard(launch: &LaunchOptions, marker: Option<&str>) -> Result<Child> {
     // it close-on-exec would keep the pipe open and hide this monitor's death from the guard.
     static SPAWN_LOCK: Mutex<()> = Mutex::new(());
     let _lock = SPAWN_LOCK.lock().unwrap_or_else(PoisonError::into_inner);
+
     let mut command = Command::new(&launch.guard);
     command
         .arg("guard")
@@ -426,6 +442,7 @@ fn spawn_guard(launch: &LaunchOptions, marker: Option<&str>) -> Result<Child> {
     if let Some(directory) = &launch.directory {
         command.current_dir(directory);
     }
+
     command.spawn().map_err(|error| {
         let failure = Error::from(error);
         Error::new(
@@ -466,6 +483,7 @@ fn forward_lines(output: impl Read, on_line: impl Fn(&str)) {
             Ok(0) | Err(_) => return,
             Ok(_) => {}
         }
+
         let text = String::from_utf8_lossy(&line);
         let text = text.trim_end_matches(['\n', '\r']);
         if !text.is_empty() {

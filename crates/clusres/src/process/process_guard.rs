@@ -48,15 +48,15 @@ pub const EXIT_USAGE: i32 = 64;
 /// The exit code of a guard that could not start the program (as in a shell).
 pub const EXIT_NOT_STARTED: i32 = 126;
 
-/// A guard whose program was ended by a signal exits with this plus the signal's number (as in a
+/// A guard whose program was killed by a signal exits with this plus the signal's number (as in a
 /// shell).
 pub const EXIT_SIGNAL_BASE: i32 = 128;
 
-/// Interval between rounds of killing, once everything has to end.
+/// Interval between rounds of killing, once the monitor is gone.
 const KILL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// Runs a guard until its application exits. Returns the application's exit code, or 128 + the
-/// signal that ended it. `arguments` are those after `guard`.
+/// signal that killed it. `arguments` are those after `guard`.
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> i32 {
     resapi::ffi::reset_signals();
     let options = match GuardOptions::parse(arguments) {
@@ -70,6 +70,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> i32 {
             return EXIT_USAGE;
         }
     };
+
     match GuardedProgram::start(&options) {
         Ok(guarded) => guarded.supervise(),
         Err(error) => {
@@ -108,8 +109,11 @@ enum UsageError {
 impl GuardOptions {
     fn parse(arguments: impl IntoIterator<Item = OsString>) -> Result<GuardOptions, UsageError> {
         let mut arguments = arguments.into_iter();
-        let (mut pid_file, mut keeps_orphans, mut spares_daemons) = (None, false, false);
+        let mut pid_file = None;
+        let mut keeps_orphans = false;
+        let mut spares_daemons = false;
         let mut account = String::new();
+
         while let Some(argument) = arguments.next() {
             if argument == "--pid-file" {
                 pid_file =
@@ -171,6 +175,7 @@ impl GuardedProgram {
             extras::set_private_hostname(&network_name);
         }
         let is_subreaper = !options.spares_daemons && extras::adopt_orphans();
+
         let mut command = wolfden_os::programs::command(Path::new(&options.command[0]));
         resapi::ffi::run_as(&mut command, &options.account)
             .map_err(|failure| io::Error::other(failure.message))?;
@@ -181,6 +186,7 @@ impl GuardedProgram {
             .process_group(0)
             .spawn()?;
         let program = Pid::from_child(&child);
+
         let target = Arc::new(Mutex::new(SignalTarget::Program(program)));
         let orphans = if is_subreaper {
             Orphans::Children
@@ -196,6 +202,7 @@ impl GuardedProgram {
             orphans,
             target,
         };
+
         if let Err(error) = write_pid_file(&guarded.pid_file, program) {
             send_signal(&guarded.target, Signal::KILL);
             guarded.reap_program();
@@ -218,17 +225,20 @@ impl GuardedProgram {
         if listener.is_err() {
             send_signal(&self.target, Signal::KILL);
         }
+
         let status = self.reap_program();
         if !self.keeps_orphans {
             self.kill_orphans();
         }
         remove_pid_file(&self.pid_file);
+
         let (verb, number, code) =
             match (status.exit_status(), status.terminating_signal().unwrap_or(0)) {
                 (Some(code), _) => ("exited", code, code),
                 (None, signal) => ("signalled", signal, EXIT_SIGNAL_BASE + signal),
             };
         report(&format!("{verb} {number}"));
+
         if self.keeps_orphans {
             self.wait_for_orphans();
         }
@@ -257,6 +267,7 @@ impl GuardedProgram {
                 // An adopted orphan; or the program after all, if it exited just now.
                 wait(WaitOptions::NOHANG)
             };
+
             match reaped {
                 Ok(Some((program, status))) if program == self.program => {
                     *target = SignalTarget::Orphans(self.orphans);

@@ -52,7 +52,7 @@ pub struct RunningProgram {
 
 struct Running {
     application: Application,
-    /// Set before the program is ended on purpose, so that its end is not taken for a failure.
+    /// Set before the program is stopped on purpose, so that its exit is not reported as a failure.
     is_stopping: Arc<AtomicBool>,
 }
 
@@ -98,9 +98,11 @@ impl Program {
                 "a process of the {noun} that an earlier monitor left behind was killed"
             ));
         }
+
         self.check_devices(launch)?;
         let launch = &self.with_mount_dir(launch);
         let running = self.spawn(launch, cx).map_err(with_context)?;
+
         let log = cx.log();
         let running = cx.guard(running, move |running| {
             running.is_stopping.store(true, Ordering::SeqCst);
@@ -112,6 +114,7 @@ impl Program {
             }
             Ok(())
         })?;
+
         match running.application.wait(Duration::ZERO) {
             Some(exit) => Err(Error::new(
                 win32::ERROR_PROCESS_ABORTED,
@@ -121,14 +124,15 @@ impl Program {
         }
     }
 
-    /// A device's own path exists on every node. Refuses it unless its disk is online here, and
-    /// warns of it otherwise.
+    /// Checks for paths that bypass a disk's mount point, because a device's own path exists on
+    /// every node. Logs a warning if the disk is online here, and fails otherwise.
     fn check_devices(&self, launch: &LaunchOptions) -> Result {
         let mut texts = launch.command.clone();
         texts.extend(
             launch.directory.iter().map(|directory| directory.to_string_lossy().into_owned()),
         );
         texts.extend(launch.environment.values().cloned());
+
         let mounts = self.instance.env.mounts();
         for text in texts {
             if let Some(device) = mounts.device_named_in(&text)? {
@@ -163,11 +167,13 @@ impl Program {
 
     fn spawn(&self, launch: &LaunchOptions, cx: &Worker) -> Result<Running> {
         let is_stopping = Arc::new(AtomicBool::new(false));
-        let (noun, exit_event) = (self.noun, self.exit_event);
+        let noun = self.noun;
+        let exit_event = self.exit_event;
         let notice = self.instance.context.failure_notice();
         let last_line = Arc::new(Mutex::new(String::new()));
         // Nothing is sent: the sender is dropped when the output ends.
         let (output_open, output_closed) = mpsc::channel::<()>();
+
         let on_line = {
             let last_line = Arc::clone(&last_line);
             let output_log = Arc::clone(&self.output_log);
@@ -179,17 +185,19 @@ impl Program {
                 }
             }
         };
+
         let on_end = {
             let is_stopping = Arc::clone(&is_stopping);
             move |exit| {
                 if is_stopping.load(Ordering::SeqCst) {
                     return;
                 }
+
                 let event = exit_event
                     .map(|id| format!(" {}", FailureEvent::new(id, &[])))
                     .unwrap_or_default();
                 let mut text = format!("the {noun} {exit}");
-                // A program that gives up has usually said why.
+                // A program that fails has usually printed the reason.
                 if matches!(exit, ProgramExit::Exited(code) if code != 0) {
                     let _ = output_closed.recv_timeout(LAST_OUTPUT_TIMEOUT);
                     let line = last_line.lock().unwrap_or_else(PoisonError::into_inner);
@@ -197,11 +205,13 @@ impl Program {
                         text = format!("{text}; its last output: {line}");
                     }
                 }
+
                 if !is_stopping.load(Ordering::SeqCst) {
                     notice.fire(format_args!("{text}{event}"));
                 }
             }
         };
+
         let application = Application::start(launch, || !cx.is_cancelled(), on_line, on_end)?;
         if let Some(group) = application.process_group() {
             self.instance.context.log().info(format_args!("the {noun} runs as process {group}"));
@@ -233,18 +243,17 @@ impl RunningProgram {
         let RunningProgram { running, noun } = self;
         running.is_stopping.store(true, Ordering::SeqCst);
         running.application.stop();
+
         let started = Instant::now();
         while started.elapsed() < timeout {
-            if running
-                .application
-                .wait(CHECKPOINT_INTERVAL.min(timeout.saturating_sub(started.elapsed())))
-                .is_some()
-            {
+            let remaining = timeout.saturating_sub(started.elapsed());
+            if running.application.wait(CHECKPOINT_INTERVAL.min(remaining)).is_some() {
                 running.dismiss();
                 return Ok(());
             }
             cx.checkpoint()?;
         }
+
         let timeout_ms = timeout.as_millis();
         cx.log().warning(format_args!(
             "the {noun} did not exit within {timeout_ms} ms of SIGTERM; killing it"

@@ -34,13 +34,13 @@ pub(crate) struct ServiceUnit {
 pub(crate) fn find_unit(shared_dir: &Path, name: &str) -> Option<PathBuf> {
     let files =
         fs::read_dir(environment::services_dir(shared_dir)).ok()?.flatten().map(|file| file.path());
-    files.filter(|path| path.extension().is_some_and(|extension| extension == EXTENSION)).find(
-        |path| {
-            path.file_stem()
-                .and_then(|stem| stem.to_str())
-                .is_some_and(|stem| wolfden_api::names::same(stem, name))
-        },
-    )
+    let mut units =
+        files.filter(|path| path.extension().is_some_and(|extension| extension == EXTENSION));
+    units.find(|path| {
+        path.file_stem()
+            .and_then(|stem| stem.to_str())
+            .is_some_and(|stem| wolfden_api::names::same(stem, name))
+    })
 }
 
 /// Parses a unit file.
@@ -61,6 +61,7 @@ pub(crate) fn parse_unit(text: &str) -> Result<ServiceUnit> {
         if !is_service_section {
             continue;
         }
+
         let invalid = |reason: &str| {
             Error::new(win32::ERROR_INVALID_PARAMETER, format!("`{line}`: {reason}"))
         };
@@ -84,6 +85,7 @@ pub(crate) fn parse_unit(text: &str) -> Result<ServiceUnit> {
             _ => service.ignored_keys.push(key.to_owned()),
         }
     }
+
     if service.command.is_empty() {
         let text =
             "there is no `ExecStart=` under `[Service]`; set it to the service's command line";

@@ -21,9 +21,9 @@ static SERVICE: OnceLock<ServiceQuery> = OnceLock::new();
 /// What the resource type asks for.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum ReservationRequest {
-    /// Answered with the present version.
+    /// Returns the current version.
     Read,
-    /// Answered with nothing, and not written, unless this is the successor of the present version.
+    /// Writes this version if it is the successor of the current one. Otherwise returns nothing.
     Write(ReservationVersion),
 }
 
@@ -53,6 +53,7 @@ pub(crate) fn access(
     };
     let malformed =
         |error: serde_json::Error| Error::new(win32::ERROR_INVALID_DATA, error.to_string());
+
     let service = SERVICE.get().ok_or_else(no_service)?;
     let output =
         service(resource, ACCESS_RESERVATION, serde_json::to_vec(request).map_err(malformed)?)?;

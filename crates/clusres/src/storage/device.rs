@@ -97,6 +97,7 @@ impl StoragePath {
                 link.draw_round_trip_ms(&mut wolfden_os::random::u64),
             ));
         }
+
         if self.is_device_cut() {
             return Err(Error::new(
                 win32::ERROR_NOT_READY,
@@ -106,6 +107,7 @@ impl StoragePath {
         if !self.is_cut() {
             return Ok(());
         }
+
         let text = format!(
             "the storage path of this node is cut; remove {} to restore it",
             self.marker.display()
@@ -187,6 +189,7 @@ impl DiskSelector {
             let name = disk_info::find_name(shared_dir, |disk| disk.signature == *signature);
             return Ok(name.unwrap_or_else(|| format!("{signature:08x}")));
         }
+
         let not_found = |text: String| Error::new(win32::ERROR_FILE_NOT_FOUND, text);
         if id.is_empty() {
             return Err(not_found(
@@ -236,6 +239,7 @@ pub fn share_folder(shared_dir: &Path, share_path: &str, resource_id: &str) -> R
         );
         Error::new(win32::ERROR_BAD_NETPATH, text)
     })?;
+
     let folder = folder.join(environment::encode_file_name(resource_id));
     private_files::create_dir(&folder)?;
     Ok(folder)

@@ -62,6 +62,7 @@ impl DiskInfo {
         let disk = || Disk::read(&self.shared_dir, &all_disks(&self.shared_dir), &self.folder);
         let info =
             |is_extended| build_values(&disk().info_values(self.letter, FILE_SYSTEM, is_extended));
+
         Ok(match code {
             control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO => Control::Done(info(false)),
             control::CLUSCTL_RESOURCE_STORAGE_GET_DISK_INFO_EX => Control::Done(info(true)),
@@ -110,11 +111,13 @@ impl DiskInfo {
             let (start, rest) = path.split_at_checked(drive.len())?;
             start.eq_ignore_ascii_case(drive).then(|| rest.replace('\\', "/"))
         };
+
         if let Some(rest) = on_drive(&identity.device_name(self.letter))
             .or_else(|| on_drive(&identity.volume_name()))
         {
             return Some(self.folder.join(rest.trim_start_matches('/')));
         }
+
         // Under Wine, drive Z: is the file system of the host.
         let host_path = PathBuf::from(on_drive("Z:").unwrap_or_else(|| path.to_owned()));
         Some(self.folder.join(host_path.strip_prefix(&self.mount_point).ok()?))
@@ -179,7 +182,7 @@ pub struct Disk {
     pub folder: PathBuf,
     /// Its path on whichever node owns it.
     pub volume: PathBuf,
-    /// Of its file system; 0 if it is not known.
+    /// The size of its file system; 0 if unknown.
     pub total_bytes: u64,
     pub free_bytes: u64,
 }
@@ -208,6 +211,7 @@ impl Disk {
         let number = self.number.unwrap_or(0);
         let raw_value = |syntax, data| Value::Other { syntax, data };
         let dword = |syntax, number: u32| raw_value(syntax, number.to_le_bytes().to_vec());
+
         let mut partition = encode_partition_info(&self.identity, letter, file_system);
         let mut values = vec![
             dword(syntax::DISK_SIGNATURE, self.identity.signature),
@@ -215,6 +219,7 @@ impl Disk {
             dword(syntax::SCSI_ADDRESS, number << 24),
             dword(syntax::DISK_NUMBER, number),
         ];
+
         if is_extended {
             partition
                 .extend([self.total_bytes.to_le_bytes(), self.free_bytes.to_le_bytes()].concat());
@@ -239,6 +244,7 @@ pub fn list_disks(shared_dir: &Path, used: &[PathBuf]) -> Vec<Disk> {
     let is_disk = |folder: &&PathBuf| {
         used.contains(folder) || !used.iter().any(|disk| disk.starts_with(folder))
     };
+
     numbered
         .iter()
         .filter(is_disk)

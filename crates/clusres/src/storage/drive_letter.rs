@@ -27,9 +27,11 @@ const PREFIX_DRIVES: &str = "wine/dosdevices";
 /// `ERROR_INVALID_PARAMETER` for anything else, and for the reserved letters.
 pub(crate) fn parse_letter(text: &str) -> Result<Option<char>> {
     let text = text.trim();
-    let letter =
-        (!text.is_empty()).then(|| wolfden_api::built_in_values::drive_letter(text)).transpose();
-    letter.map_err(|advice| {
+    if text.is_empty() {
+        return Ok(None);
+    }
+
+    wolfden_api::built_in_values::drive_letter(text).map(Some).map_err(|advice| {
         Error::new(
             win32::ERROR_INVALID_PARAMETER,
             format!("the property Drive is `{text}`; {advice}"),

@@ -26,13 +26,13 @@ use crate::storage::open_files::{self, Scope};
 /// start have it.
 pub const MOUNT_DIR_VARIABLE: &str = "WOLFDEN_MOUNT_DIR";
 
-/// What stands before the name of a node in the folder that keeps its links while its storage path
-/// is cut. No node's own folder begins with a dot.
+/// Prefixed to a node's name to form the folder that keeps its links while its storage path is cut.
+/// No node's own folder begins with a dot.
 const CUT_PREFIX: &str = ".cut-";
 /// Beside the folders of the nodes: for each Physical Disk, a link to the device that it mounted
 /// last.
 const DEVICES_DIR: &str = ".devices";
-/// The way from a link in any of these folders to the shared directory.
+/// The relative path from a link in any of these folders to the shared directory.
 const LINK_TO_SHARED_DIR: &str = "../..";
 
 /// The mount points of one node.
@@ -81,10 +81,12 @@ impl NodeMounts {
     /// # Errors
     /// `ERROR_ALREADY_EXISTS` if another disk has the same mount point; file system errors.
     pub(crate) fn mount(&self, device: &Path) -> Result<Vec<i32>> {
-        let (name, target) = (self.name_of(device), self.link_target(device));
+        let name = self.name_of(device);
+        let target = self.link_target(device);
         let former_owners =
             self.other_nodes().into_iter().filter(|node| node.has_link(&name, &target));
         let killed = former_owners.flat_map(|node| node.remove(&name, Scope::All)).collect();
+
         self.allow_other_accounts(device)?;
         let link = self.folder().join(&name);
         if let Ok(existing) = fs::read_link(&link)
@@ -98,19 +100,21 @@ impl NodeMounts {
             );
             return Err(Error::new(win32::ERROR_ALREADY_EXISTS, text));
         }
+
         self.paths()
             .mount(&name, &target)
             .context(format_args!("the mount point {} cannot be made", link.display()))?;
         Ok(killed)
     }
 
-    /// Renames what a program has created in the place of a mount point while the disk was away, as
-    /// `mkdir -p` does. Returns its new path.
+    /// Renames what a program has created in the place of a mount point while the disk was
+    /// unmounted, as `mkdir -p` does. Returns its new path.
     pub(crate) fn move_obstacle(&self, device: &Path) -> io::Result<Option<PathBuf>> {
         let path = self.mount_point(device);
         if path.is_symlink() || !path.exists() {
             return Ok(None);
         }
+
         let mut candidates = (1..=u32::MAX)
             .map(|number| self.folder().join(format!("{}.stray{number}", self.name_of(device))));
         let Some(moved) = candidates.find(|candidate| !candidate.exists()) else { return Ok(None) };
@@ -145,8 +149,8 @@ impl NodeMounts {
         }
     }
 
-    /// Takes all mount points away and kills the programs that use them, or gives the mount points
-    /// back. The disks stay online until their reservations are lost.
+    /// Removes all mount points and kills the programs that use them, or restores the mount points.
+    /// The disks stay online until their reservations are lost.
     ///
     /// # Errors
     /// File system errors.
@@ -156,21 +160,23 @@ impl NodeMounts {
         } else {
             (self.cut_folder(), self.folder())
         };
+
         for link in links_in(&from) {
-            let (Some(name), device) = (link.file_name(), link.canonicalize()) else { continue };
+            let Some(name) = link.file_name() else { continue };
+            let device = link.canonicalize();
             searchable_dirs::create(&to, SEARCHABLE_MODE)?;
             match fs::rename(&link, to.join(name)) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
                 Ok(()) | Err(_) => {}
             }
-            if let (true, Ok(device)) = (cut, device) {
+            if cut && let Ok(device) = device {
                 open_files::kill_users(&device, &self.folder(), Scope::Guarded);
             }
         }
         Ok(())
     }
 
-    /// Tells all nodes that a folder is the device of a resource.
+    /// Records, for all nodes, that a folder is the device of a resource.
     pub(crate) fn register_device(&self, resource: &str, device: &Path) -> io::Result<()> {
         private_files::create_dir(&self.devices_dir())?;
         self.unregister_device(resource);
@@ -182,7 +188,7 @@ impl NodeMounts {
 
     /// Makes the device of a resource an ordinary folder again.
     pub(crate) fn unregister_device(&self, resource: &str) {
-        // One that was never mounted has no link.
+        // A device that was never mounted has no link.
         let _ = fs::remove_file(self.devices_dir().join(environment::encode_file_name(resource)));
     }
 
@@ -198,6 +204,7 @@ impl NodeMounts {
             Ok(path) => self.shared_dir.join(path),
             Err(_) => target,
         });
+
         // A device may hold the whole shared directory, and so every mount point.
         let text = text.replace(&*self.folder().to_string_lossy(), MOUNT_DIR_VARIABLE);
         let named = devices.map(|device| device.components().collect::<PathBuf>());
@@ -223,20 +230,17 @@ impl NodeMounts {
         let path: PathBuf = path.components().collect();
         let device = self.device_named_in(&path.to_string_lossy())?;
         let mounted = device.and_then(|device| {
-            Some(
-                self.mount_point(&device)
-                    .components()
-                    .chain(path.strip_prefix(&device).ok()?.components())
-                    .collect(),
-            )
+            let relative = path.strip_prefix(&device).ok()?;
+            Some(self.mount_point(&device).components().chain(relative.components()).collect())
         });
         Ok(mounted.unwrap_or(path))
     }
 
     fn remove(&self, name: &str, scope: Scope) -> Vec<i32> {
-        let (link, cut_link) = (self.folder().join(name), self.cut_folder().join(name));
+        let link = self.folder().join(name);
+        let cut_link = self.cut_folder().join(name);
         let device = link.canonicalize().or_else(|_| cut_link.canonicalize());
-        // In this order a link is found even if a cut or its end moves it meanwhile.
+        // This order finds the link even if `set_cut` moves it meanwhile, in either direction.
         for path in [&cut_link, &link, &cut_link] {
             let _ = fs::remove_file(path);
         }
@@ -275,8 +279,8 @@ impl NodeMounts {
             .map_or_else(|_| device.to_owned(), |path| Path::new(LINK_TO_SHARED_DIR).join(path))
     }
 
-    /// Creates the folder, and opens the way to it and to the device as far as that lies in the
-    /// shared directory.
+    /// Creates the folder of mount points. Lets other accounts traverse the paths to that folder
+    /// and to the device, within the shared directory.
     fn allow_other_accounts(&self, device: &Path) -> io::Result<()> {
         let folder = self.folder();
         searchable_dirs::create(&folder, SEARCHABLE_MODE)?;

@@ -2,7 +2,7 @@
 //! files open on it.
 //!
 //! Only processes that the cluster started are considered, never a user's shell. They are found on
-//! Linux, and on this computer only; on another one the lease ends them.
+//! Linux, and on this computer only. On another computer, the lease stops them.
 
 use std::collections::BTreeSet;
 use std::os::unix::ffi::OsStrExt;
@@ -37,9 +37,11 @@ pub(super) fn kill_users(device: &Path, mount_dir: &Path, scope: Scope) -> Vec<i
     if super::shared_volumes::mounted_devices(mount_dir).iter().any(|mounted| mounted == device) {
         return Vec::new();
     }
+
     let reservation = device.join(reservation_store::FOLDER);
     let is_on_disk = |file: &Path| file.starts_with(device) && !file.starts_with(&reservation);
-    let (mut killed, started) = (BTreeSet::new(), Instant::now());
+    let mut killed = BTreeSet::new();
+    let started = Instant::now();
     let is_user = |pid| process_info::files_in_use(pid).iter().any(|file| is_on_disk(file));
     // A killed process is found again until it has closed its files.
     loop {
@@ -48,6 +50,7 @@ pub(super) fn kill_users(device: &Path, mount_dir: &Path, scope: Scope) -> Vec<i
         if scope == Scope::All {
             candidates.variable = Some((MOUNT_DIR_VARIABLE, vec![mount_dir.into()]));
         }
+
         // A guard shares the working directory of its program, and has to outlive it.
         let users = candidates.kill_if(|pid| !guards.contains(&pid) && is_user(pid));
         if users.is_empty() || started.elapsed() >= KILL_TIMEOUT {

@@ -5,8 +5,8 @@
 //! way to stop. Used by the Physical Disk and the File Share Witness. `acquire` blocks; every other
 //! method may be called meanwhile, and `release` cancels it.
 //!
-//! In maintenance mode the owner outlasts a disk that is away, and reserves one again that has come
-//! back without a reservation. A reservation that another node has taken is lost all the same.
+//! In maintenance mode the owner keeps a disk that is unavailable, and reserves it again if it
+//! comes back without a reservation. A reservation that another node has taken is still lost.
 
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::thread;
@@ -33,7 +33,7 @@ pub(crate) type OnLost = Box<dyn Fn(&str) + Send>;
 /// Receives a message about each arbitration step, for the resource's log.
 pub(crate) type LogFn = Box<dyn Fn(&str) + Send + Sync>;
 
-/// Tells whether the disk is in maintenance mode now.
+/// Returns whether the disk is in maintenance mode now.
 pub(crate) type MaintenanceCheck = Box<dyn Fn() -> bool + Send + Sync>;
 
 /// One resource instance's claim to one disk.
@@ -59,7 +59,7 @@ struct State {
     releases: u64,
     tenure_count: u64,
     tenure: Option<Tenure>,
-    /// The defending threads that may still run; that of a released tenure ends by itself.
+    /// The defending threads that may still run. The thread of a released tenure exits by itself.
     defenders: Vec<thread::JoinHandle<()>>,
 }
 
@@ -88,7 +88,7 @@ impl Ownership {
         Ownership { shared: Arc::new(shared), acquiring: Mutex::new(()) }
     }
 
-    /// Lets the owner outlast an absent disk whenever `check` returns true.
+    /// Lets the owner keep an unavailable disk whenever `check` returns true.
     pub(crate) fn with_maintenance_check(self, check: MaintenanceCheck) -> Ownership {
         self.shared.maintenance_check.get_or_init(|| check);
         self
@@ -125,16 +125,18 @@ impl Ownership {
             }
             state.releases
         };
+
         let result = self.challenge(store, timing, on_lost, releases, should_continue);
         let took_ms = self.shared.now_ms() - started_ms;
-        self.shared.emit_log(&match &result {
+        let message = match &result {
             Ok(()) => format!(
                 "arbitration won after {took_ms} ms; the reservation is defended every {} ms from \
                  now on",
                 timing.interval_ms
             ),
             Err(failure) => format!("arbitration lost after {took_ms} ms: {}", failure.message),
-        });
+        };
+        self.shared.emit_log(&message);
         result
     }
 
@@ -149,6 +151,7 @@ impl Ownership {
         let mut challenge = Challenge::new(self.shared.contender.clone(), timing);
         let mut races = 0;
         let mut is_watching = false;
+
         loop {
             let version = store.read()?;
             let now_ms = self.shared.now_ms();
@@ -168,6 +171,7 @@ impl Ownership {
                             releases,
                         );
                     }
+
                     races += 1;
                     if races > MAX_WRITE_ATTEMPTS {
                         return Err(Error::new(
@@ -177,7 +181,7 @@ impl Ownership {
                     }
                 }
                 ChallengeStep::Wait(ms) => {
-                    if let Some(holder) = holder.filter(|_| !is_watching) {
+                    if !is_watching && let Some(holder) = holder {
                         is_watching = true;
                         self.shared.emit_log(&format!(
                             "{} {} holds the reservation and promises to defend it every {} ms; \
@@ -200,6 +204,7 @@ impl Ownership {
                     ));
                 }
             }
+
             if self.shared.state().releases != releases || !should_continue() {
                 return Err(Error::new(
                     win32::ERROR_OPERATION_ABORTED,
@@ -223,6 +228,7 @@ impl Ownership {
             state.tenure = Some(Tenure { id: tenure_id, store: store.clone(), defence, on_lost });
             tenure_id
         };
+
         let shared = Arc::clone(&self.shared);
         let defender =
             thread::Builder::new().name("defence".into()).stack_size(DEFENDER_STACK_BYTES);
@@ -237,6 +243,7 @@ impl Ownership {
                 return Err(Error::from(error));
             }
         }
+
         if self.shared.state().releases != releases {
             // `release` was called while the record was being written, so release what was just
             // won.
@@ -279,6 +286,7 @@ impl Ownership {
         if record.is_held_by(&self.shared.contender) {
             return Ok(());
         }
+
         match record.holder {
             Some(holder) => Err(Error::new(
                 win32::ERROR_QUORUM_OWNER_ALIVE,
@@ -303,11 +311,13 @@ impl Ownership {
             state.tenure.take()
         };
         self.shared.changed.notify_all();
+
         // A defence that has begun would otherwise write to the disk after the resource is offline.
         drop(self.shared.defending.lock());
         let Some(tenure) = tenure.filter(|tenure| tenure.store.is_disk_present()) else {
             return Ok(());
         };
+
         for _ in 0..MAX_WRITE_ATTEMPTS {
             let version = tenure.store.read()?;
             let mut record = version.record;
@@ -328,6 +338,7 @@ impl Ownership {
 impl Drop for Ownership {
     fn drop(&mut self) {
         let _ = self.release();
+
         // After Close nothing may log or call back. A defender whose `on_lost` drops this cannot
         // wait for itself.
         let defenders = std::mem::take(&mut self.shared.state().defenders);
@@ -400,8 +411,8 @@ impl Shared {
         let mut failed_at_ms: Option<u64> = None;
         let mut is_first = true;
         while self.wait_until_due(tenure_id, failed_at_ms) {
-            // What a defence has read during maintenance is no loss, even if maintenance ends
-            // before it is judged.
+            // A defence that begins during maintenance follows the maintenance rules, even if
+            // maintenance ends before its result is evaluated.
             let began_in_maintenance = self.is_in_maintenance();
             let is_in_maintenance = || began_in_maintenance || self.is_in_maintenance();
             match self.defend_once(tenure_id, is_in_maintenance) {
@@ -414,7 +425,10 @@ impl Shared {
                     failed_at_ms = None;
                 }
                 DefenceResult::TenureEnded => return,
-                DefenceResult::Lost(text) => return self.report_loss(tenure_id, &text),
+                DefenceResult::Lost(text) => {
+                    self.report_loss(tenure_id, &text);
+                    return;
+                }
                 DefenceResult::Failed(failure) => {
                     let now_ms = self.now_ms();
                     let lost = self
@@ -423,11 +437,11 @@ impl Shared {
                         .as_ref()
                         .is_some_and(|tenure| tenure.defence.is_lost(now_ms));
                     if lost && !is_in_maintenance() {
-                        return self.report_loss(
-                            tenure_id,
-                            &format!("it could not be defended in time: {}", failure.message),
-                        );
+                        let text = format!("it could not be defended in time: {}", failure.message);
+                        self.report_loss(tenure_id, &text);
+                        return;
                     }
+
                     if failed_at_ms.is_none() {
                         self.emit_log(&format!(
                             "renewing the reservation failed and will be retried: {}",
@@ -455,6 +469,7 @@ impl Shared {
             if remaining_ms == 0 {
                 return true;
             }
+
             state = self
                 .changed
                 .wait_timeout(state, Duration::from_millis(remaining_ms))
@@ -473,6 +488,7 @@ impl Shared {
                     Some(tenure) => (tenure.store.clone(), tenure.defence.interval_ms()),
                     None => return DefenceResult::TenureEnded,
                 };
+
             let version = match store.read() {
                 Ok(version) => version,
                 Err(failure) => return DefenceResult::Failed(failure),
@@ -484,6 +500,7 @@ impl Shared {
                     .reserve(&self.contender, interval_ms)
                     .expect("it is registered, and nobody holds the reservation");
             }
+
             if record.defend(&self.contender).is_err() {
                 let text = match &record.holder {
                     Some(holder) => format!("node {} has taken the reservation", holder.node),
@@ -491,6 +508,7 @@ impl Shared {
                 };
                 return DefenceResult::Lost(text);
             }
+
             match store.write(version.serial, &record) {
                 Ok(true) => {
                     if let Some(tenure) =

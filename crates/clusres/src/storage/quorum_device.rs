@@ -156,14 +156,16 @@ impl QuorumDevice {
     }
 
     fn on_lost(&self) -> OnLost {
-        let (listeners, log, loss_message) =
-            (Arc::clone(&self.listeners), self.log, self.loss_message);
+        let listeners = Arc::clone(&self.listeners);
+        let log = self.log;
+        let loss_message = self.loss_message;
         let event = self.loss_event.as_ref().map(|event| format!(" {event}")).unwrap_or_default();
         Box::new(move |cause| {
             let text = format!("{loss_message}: {cause}{event}");
             log.severe(&text);
             let Listeners { resource, service, unmount, .. } =
                 std::mem::take(&mut *listeners.lock().unwrap_or_else(PoisonError::into_inner));
+
             // Notify the Cluster service first: it has to stop everything on this node.
             if let Some(service) = service {
                 service.report();

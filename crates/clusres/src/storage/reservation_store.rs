@@ -91,6 +91,7 @@ impl ReservationStore {
                 cloud_reservation::access(resource, &ReservationRequest::Read)?.unwrap_or_default();
             return Ok(VersionedRecord { serial: version.serial, record: version.record });
         }
+
         for _ in 0..MAX_READ_ATTEMPTS {
             let Some(serial) = self.serials()?.into_iter().max() else {
                 return Ok(VersionedRecord { serial: 0, record: Reservation::default() });
@@ -101,6 +102,7 @@ impl ReservationStore {
                 Err(error) => return Err(Error::from(error)),
             }
         }
+
         Err(Error::from(io::Error::other(format!(
             "{} changes faster than it can be read",
             self.folder.display()
@@ -111,12 +113,14 @@ impl ReservationStore {
     /// since; read again.
     ///
     /// # Errors
-    /// File system errors, and `ERROR_NOT_READY` while the storage path is cut or the disk is away.
+    /// File system errors, and `ERROR_NOT_READY` while the storage path is cut or the disk is
+    /// missing.
     pub(crate) fn write(&self, serial: u64, record: &Reservation) -> Result<bool> {
         self.check_storage_path()?;
         if !self.is_disk_present() {
             return Err(Error::new(win32::ERROR_NOT_READY, "the disk is not there"));
         }
+
         let next = serial.saturating_add(1);
         if let Some(resource) = &self.cloud_witness {
             let request = ReservationRequest::Write(ReservationVersion {
@@ -125,6 +129,7 @@ impl ReservationStore {
             });
             return Ok(cloud_reservation::access(resource, &request)?.is_some());
         }
+
         wolfden_os::private_files::create_dir(&self.folder)?;
         let text = serde_json::to_vec_pretty(record).map_err(io::Error::from)?;
         // Other nodes need to see the record, but it need not survive a power failure. A slow flush
@@ -132,12 +137,14 @@ impl ReservationStore {
         if !atomic_files::publish_new_without_sync(&self.path(next), &text)? {
             return Ok(false);
         }
+
         let serials = self.serials()?;
         // This process may have been frozen for so long that its serial number was used and removed
         // again.
         if serials.iter().max() != Some(&next) {
             return Ok(false);
         }
+
         for old in serials.into_iter().filter(|old| old.saturating_add(VERSIONS_KEPT) < next) {
             let _ = fs::remove_file(self.path(old));
         }
@@ -154,6 +161,7 @@ impl ReservationStore {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
             Err(error) => return Err(error),
         };
+
         let mut serials = Vec::new();
         for entry in entries {
             let name = entry?.file_name();
@@ -175,6 +183,7 @@ impl ReservationStore {
             // SCSI disk.
             return Ok(Reservation::default());
         }
+
         serde_json::from_slice(&text).map_err(|error| {
             let message = format!(
                 "the reservation {} is damaged ({error}); remove this file if no node uses the \

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use wolfden_os::{private_files, searchable_dirs};
 
 /// The mode of a new disk, as of any new file system: every account may enter it, and its owner
-/// gives folders away.
+/// assigns folders to other accounts.
 const DISK_MODE: u32 = 0o755;
 
 /// Why a folder cannot be used.
@@ -43,6 +43,7 @@ fn open_with_mode(base: &Path, text: &str, mode: u32) -> Result<PathBuf, FolderE
         searchable_dirs::create(&path, mode).map_err(FolderError::Io)?;
         return Ok(path);
     }
+
     // Listing it also proves that it may be read.
     fs::read_dir(path).map_err(FolderError::Io)?;
     Ok(path.to_owned())

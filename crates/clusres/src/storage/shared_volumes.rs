@@ -74,20 +74,23 @@ impl VolumeLinks {
     /// Makes the links match `volumes`.
     ///
     /// # Errors
-    /// Those of the file system.
+    /// File system errors.
     pub fn update(mut self, volumes: &Volumes) -> io::Result<()> {
         for (name, device) in volumes {
             let link = self.root.join(folder_name(name));
             let target = device
                 .as_ref()
                 .map_or_else(|| PathBuf::from(UNAVAILABLE), |device| self.link_target(device));
-            if self
-                .targets
-                .remove(&link)
-                .is_some_and(|found| found.is_none_or(|found| found == target))
-            {
+            let needs_update = match self.targets.remove(&link) {
+                Some(Some(found)) => found != target,
+                // The link disappeared while the folder was read, perhaps because it was renamed.
+                Some(None) => false,
+                None => true,
+            };
+            if !needs_update {
                 continue;
             }
+
             if !link.is_symlink() && link.exists() {
                 // A program has created it before the volume existed.
                 fs::rename(
@@ -97,6 +100,7 @@ impl VolumeLinks {
             }
             replace_link(&link, &target)?;
         }
+
         NodeMounts::remove_links(self.targets.into_keys().collect());
         Ok(())
     }
@@ -123,16 +127,16 @@ impl VolumeLinks {
 /// volume that it loses.
 ///
 /// # Errors
-/// Those of the file system.
+/// File system errors.
 pub fn mount(links: VolumeLinks, node: &str, volumes: &Volumes) -> io::Result<()> {
     update_node(links, node, volumes, Scope::Guarded)
 }
 
-/// Takes all volumes from a node that may be unable to give them up itself. No process of it keeps
-/// a file open on one.
+/// Unmounts all volumes on a node that may be unable to do so itself. Kills the node's processes
+/// that have files open on them.
 ///
 /// # Errors
-/// Those of the file system.
+/// File system errors.
 pub fn fence(shared_dir: &Path, node: &str, volumes: &Volumes) -> io::Result<()> {
     let links = VolumeLinks::of_node(shared_dir, node);
     update_node(links, node, &volumes.keys().map(|name| (name.clone(), None)).collect(), Scope::All)

@@ -1,5 +1,4 @@
-//! The signature by which a disk is recognized, as Windows does it by the one in its partition
-//! table.
+//! The signature that identifies a disk, like the one that Windows keeps in the partition table.
 //!
 //! A folder of the same name on another machine, or the empty mount point of a file system that is
 //! not mounted, must not pass for the disk: an application would begin again from nothing. So the
@@ -44,6 +43,7 @@ pub(crate) fn read_or_create(disk: &Path) -> Result<String> {
     if let Some(signature) = read(disk)? {
         return Ok(signature);
     }
+
     // If another node has been faster, its signature counts.
     atomic_files::publish_new(
         &disk.join(FILE),
@@ -52,22 +52,21 @@ pub(crate) fn read_or_create(disk: &Path) -> Result<String> {
     read(disk)?.ok_or_else(|| io::Error::from(io::ErrorKind::NotFound).into())
 }
 
-/// Checks that `found`, the signature on `disk`, is the one that the resource knows, if it knows
-/// one.
+/// Checks that `found`, the signature on `disk`, matches the resource's recorded signature, if any.
 ///
 /// # Errors
-/// `ERROR_FILE_NOT_FOUND` with advice; those of the registry.
+/// `ERROR_FILE_NOT_FOUND` with advice; registry errors.
 pub(crate) fn check(
     instance: &Instance,
     location: &str,
     disk: &Path,
     found: Option<&str>,
 ) -> Result {
-    let Some(expected) =
-        recorded(&instance.context, location)?.filter(|expected| Some(expected.as_str()) != found)
-    else {
+    let Some(expected) = recorded(&instance.context, location)? else { return Ok(()) };
+    if found == Some(expected.as_str()) {
         return Ok(());
-    };
+    }
+
     let found = found.map_or("no signature".to_owned(), |found| format!("the signature {found}"));
     let text = format!(
         "the disk of {} was not found: its signature is {expected}, but on {} the folder {} has \
@@ -84,12 +83,14 @@ pub(crate) fn check(
 /// Makes the disk with this signature the resource's own.
 ///
 /// # Errors
-/// Those of the registry.
+/// Registry errors.
 pub(crate) fn record(context: &Context, location: &str, signature: &str) -> Result {
     let former = recorded(context, location)?;
-    let Some(key) = context.resource_key().filter(|_| former.as_deref() != Some(signature)) else {
+    let Some(key) = context.resource_key() else { return Ok(()) };
+    if former.as_deref() == Some(signature) {
         return Ok(());
-    };
+    }
+
     key.set_value(
         DEVICE_SIGNATURE,
         &Value::MultiSz(vec![signature.to_owned(), location.to_owned()]),
@@ -102,8 +103,8 @@ pub(crate) fn record(context: &Context, location: &str, signature: &str) -> Resu
     Ok(())
 }
 
-/// The signature that the resource knows. It knows none once an administrator has pointed it to
-/// another disk.
+/// The resource's recorded signature. There is none once an administrator has pointed the resource
+/// to another disk.
 fn recorded(context: &Context, location: &str) -> Result<Option<String>> {
     let Some(key) = context.resource_key() else { return Ok(None) };
     let Some(Value::MultiSz(parts)) = key.value(DEVICE_SIGNATURE)? else { return Ok(None) };

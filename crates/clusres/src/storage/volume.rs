@@ -13,8 +13,8 @@ use crate::resource_instance::Instance;
 use crate::storage::disk_info::DiskIdentity;
 use crate::storage::drive_letter;
 
-/// The extension of the file in the run directory that names the mount point, for the monitor after
-/// one that crashed.
+/// The extension of the file in the run directory that names the mount point, so that the next
+/// monitor can remove it after a crash.
 const RECORD_EXTENSION: &str = "mount";
 
 /// The volume of a disk, mounted or not.
@@ -59,9 +59,12 @@ impl Volume {
                 "the disk was lost before it could be mounted",
             ));
         }
+
         let Instance { context, env, .. } = &self.instance;
-        let (mounts, log) = (env.mounts(), context.log());
-        let (name, mount_point) = (mounts.name_of(device), mounts.mount_point(device));
+        let mounts = env.mounts();
+        let log = context.log();
+        let name = mounts.name_of(device);
+        let mount_point = mounts.mount_point(device);
         if let Some(moved) = mounts.move_obstacle(device)? {
             log.warning(format_args!(
                 "a program wrote to {} while the disk was not online here; the files were moved to \
@@ -70,26 +73,31 @@ impl Volume {
                 moved.display()
             ));
         }
+
         let killed = mounts.mount(device)?;
         if !killed.is_empty() {
             log.warning(format_args!(
                 "processes {killed:?} of the former owner still used the disk and were killed"
             ));
         }
+
         let identity = DiskIdentity::of_folder(&env.shared_dir, device);
         let mut drives = vec![identity.device_name(None)];
         if letter.is_some() {
             drives.push(identity.device_name(letter));
         }
-        if mounted.replace(Mounted { name: name.clone(), drives: drives.clone() }).is_some() {
+        let previous = mounted.replace(Mounted { name: name.clone(), drives: drives.clone() });
+        if previous.is_some() {
             return Ok(());
         }
+
         private_files::create_dir(&env.run_dir)?;
         private_files::write(&self.instance.run_file(RECORD_EXTENSION), name)?;
         mounts.register_device(self.instance.file_key(), device)?;
         for drive in &drives {
             drive_letter::mount(&env.run_dir, drive, &mount_point)?;
         }
+
         log.info(format_args!("the disk is mounted at {}", mount_point.display()));
         if let Some(folder) =
             [&mount_point, device].into_iter().find_map(searchable_dirs::private_ancestor)
@@ -106,6 +114,7 @@ impl Volume {
     pub(crate) fn unmount(&self) {
         let mut mounted = self.lock();
         let Some(Mounted { name, drives }) = mounted.take() else { return };
+
         let Instance { context, env, .. } = &self.instance;
         for drive in &drives {
             drive_letter::unmount(&env.run_dir, drive, &env.mounts().folder().join(&name));
@@ -113,6 +122,7 @@ impl Volume {
         let killed = env.mounts().unmount(&name);
         // A record that stays names a mount point that is not there.
         let _ = fs::remove_file(self.instance.run_file(RECORD_EXTENSION));
+
         if !killed.is_empty() {
             context.log().warning(format_args!(
                 "processes {killed:?} still used the disk when it was unmounted, and were killed; \

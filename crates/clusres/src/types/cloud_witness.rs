@@ -27,7 +27,7 @@ pub struct Settings {
     _primary_key: String,
     #[property(read_only)]
     _primary_token: String,
-    // Wolfden extension, as of the File Share Witness.
+    // Wolfden extension, as for the File Share Witness.
     #[property(default = 6_000, range = 1..=CloudWitness::MAX_DELAY_MS)]
     arbitration_delay_ms: u32,
 }

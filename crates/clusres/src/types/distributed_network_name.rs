@@ -105,6 +105,7 @@ impl DistributedNetworkName {
         if presence.as_ref().is_some_and(Claim::is_intact) {
             return Ok(());
         }
+
         let ClaimPath { folder, .. } = self.claim_path("");
         let member: Member = (env.node.clone(), environment::service_host());
         wolfden_os::private_files::create_dir(&folder)?;
@@ -129,6 +130,7 @@ impl DistributedNetworkName {
             overrides.iter().filter_map(|line| line.split_once('=')).collect();
         let members: Vec<Member> =
             claim_files::live_records(&self.claim_path("").folder, EXTENSION)?;
+
         let mut addresses = Vec::new();
         for (node, default_address) in members {
             let entry =

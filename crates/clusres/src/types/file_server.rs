@@ -92,6 +92,7 @@ impl ResourceType for FileServer {
             samba.remove();
             Ok(())
         })?;
+
         let name = self
             .provider_name()
             .context("the file server cannot start")
@@ -105,6 +106,7 @@ impl ResourceType for FileServer {
             ));
         };
         let endpoint = SocketAddr::new(*first, choose_port(settings.port, *first));
+
         let command = self.samba.prepare(
             &name.name,
             &addresses,
@@ -118,6 +120,7 @@ impl ResourceType for FileServer {
                  checked. Install smbd (package samba) and bring the resource online again",
             );
         }
+
         let record = FileServerRecord {
             name: name.name,
             endpoint: program.is_some().then_some(endpoint),
@@ -125,11 +128,8 @@ impl ResourceType for FileServer {
             resource: self.instance.name().to_owned(),
             resource_id: self.instance.id.clone(),
         };
-        let Ok(claim) = Claim::try_acquire(
-            claim_path(&self.instance.env.run_dir, self.instance.file_key()),
-            &record,
-        )?
-        else {
+        let path = claim_path(&self.instance.env.run_dir, self.instance.file_key());
+        let Ok(claim) = Claim::try_acquire(path, &record)? else {
             return Err(Error::new(
                 win32::ERROR_BUSY,
                 "another process on this node already runs this file server",
@@ -162,7 +162,8 @@ impl FileServer {
     /// The record of the Network Name that this file server depends on, which must be online on
     /// this node.
     fn provider_name(&self) -> Result<NameRecord> {
-        let (references, env) = (self.instance.providers(), &self.instance.env);
+        let references = self.instance.providers();
+        let env = &self.instance.env;
         let mut names = claim_records::names(&env.shared_dir)?.into_iter();
         let is_provider = |record: &NameRecord| {
             record.node == env.node
@@ -190,6 +191,7 @@ impl FileServer {
             );
             return Err(Error::new(failure.code, text));
         }
+
         let program =
             self.program.start(&self.program.launch_options(command), cx, |failure| failure)?;
         let started = Instant::now();

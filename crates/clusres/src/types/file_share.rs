@@ -89,11 +89,13 @@ impl ResourceType for FileShare {
         let ActiveShare { name, folder, server } = &**share;
         let readable = std::fs::read_dir(folder).map(drop).map_err(Error::from);
         self.instance.env.storage_path().check().and(readable).map_err(|failure| {
-            let (folder, code) = (folder.display(), failure.code);
+            let folder = folder.display();
+            let code = failure.code;
             let text = format!("the share {name} cannot be read: {}", failure.message);
             Error::new(code, text)
                 .with_event(events::RES_SMB_SHARE_NOT_FOUND, &[&name, &folder, &code])
         })?;
+
         if server.as_ref().is_some_and(|server| !server.has_share(name)) {
             let code = win32::ERROR_PATH_NOT_FOUND;
             let text = format!("the share {name} no longer exists");
@@ -115,6 +117,7 @@ impl FileShare {
         let log = context.log();
         let name = check_name(&settings.share_name)?;
         env.storage_path().check()?;
+
         let path = &self.instance.expand_mount_dir(&settings.path);
         // First, so that nothing is created on a disk that another node owns.
         let folder = env.mounts().resolve(&env.disks_dir().join(path))?;
@@ -125,6 +128,7 @@ impl FileShare {
             );
             Error::new(win32::ERROR_PATH_NOT_FOUND, text)
         })?;
+
         let server = file_server::find_provider(&self.instance)?;
         let served =
             server.as_ref().and_then(|server| server.endpoint.map(|endpoint| (server, endpoint)));
@@ -137,6 +141,7 @@ impl FileShare {
             log.warning(format_args!("{} is checked and not served: {reason}", folder.display()));
             return Ok(ActiveShare { name, folder, server: None });
         };
+
         let samba = Samba::from_folder(&server.folder);
         samba.add_share(&name, &Self::config_sections(settings, &name, &folder)?)?;
         let login = samba::login_file(&env.run_dir);
@@ -162,6 +167,7 @@ impl FileShare {
             NO_LIMIT => {}
             max_users => text.push_str(&format!("max connections = {max_users}\n")),
         }
+
         if settings.share_sub_dirs {
             let is_hidden = settings.hide_sub_dir_shares;
             for entry in std::fs::read_dir(folder)?.flatten().filter(|entry| entry.path().is_dir())

@@ -67,14 +67,13 @@ impl ResourceType for FileShareWitness {
 
     fn online(&self, settings: Settings, cx: &Worker) -> Result {
         // Windows arbitrates before Online, so a share that is unreachable or taken fails there.
-        let with_context = |failure: Error| match failure.code {
-            code if code == win32::ERROR_NOT_READY
-                || code == win32::ERROR_RESOURCE_NOT_AVAILABLE =>
-            {
+        let with_context = |failure: Error| match failure.code.get() {
+            win32::ERROR_NOT_READY | win32::ERROR_RESOURCE_NOT_AVAILABLE => {
                 self.event_failure("failed to arbitrate", EVENT_ARBITRATION_FAILED, failure)
             }
             _ => self.event_failure("failed to come online", EVENT_ONLINE_FAILED, failure),
         };
+
         let folder = self.folder().map_err(with_context)?;
         let store = self.reservation_store(&folder);
         self.device.online(&store, settings.timing(), cx).map_err(with_context)?;
@@ -87,6 +86,7 @@ impl ResourceType for FileShareWitness {
         };
         let folder = self.folder().map_err(with_context)?;
         self.device.check(&self.reservation_store(&folder)).map_err(with_context)?;
+
         match self.lock().as_ref().map(LockedFile::is_in_place) {
             Some(Ok(true)) => Ok(()),
             Some(Ok(false)) => Err(with_context(Error::new(
@@ -149,6 +149,7 @@ impl FileShareWitness {
         if lock.is_some() {
             return Ok(());
         }
+
         let path = folder.join(WITNESS_LOG);
         let locked = match LockedFile::try_lock(&path)? {
             Some(locked) => locked,
@@ -162,6 +163,7 @@ impl FileShareWitness {
                 })?
             }
         };
+
         locked.write(format!("owner {}\n", self.instance.env.node).as_bytes())?;
         *lock = Some(locked);
         Ok(())

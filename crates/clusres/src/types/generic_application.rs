@@ -85,15 +85,18 @@ impl GenericApplication {
             environment
                 .extend(NETWORK_NAME_VARIABLES.map(|variable| (variable.to_owned(), name.clone())));
         }
+
         let addresses = ProgramAddresses::read(&self.instance);
         addresses.apply_to(&mut environment);
+
         // The folder of the mount points is filled in after the line is split, since its path may
         // have spaces.
         let inherited =
-            |name: &str| std::env::var(name).ok().filter(|_| name != MOUNT_DIR_VARIABLE);
+            |name: &str| if name == MOUNT_DIR_VARIABLE { None } else { std::env::var(name).ok() };
         let lookup = |name: &str| environment.get(name).cloned().or_else(|| inherited(name));
         let mut command =
             command_line::split(&addresses.translate(&settings.command_line), lookup)?;
+
         let is_windows_program =
             command_line::is_windows_program(&self.instance.expand_mount_dir(&command[0]));
         if is_windows_program {
@@ -102,6 +105,7 @@ impl GenericApplication {
             let run_dir = self.instance.env.run_dir.display().to_string();
             command.splice(0..0, [guard, "wine".into(), "run".into(), run_dir]);
         }
+
         let directory = command_line::expand(&settings.current_directory, lookup);
         Ok(LaunchOptions {
             // One of the program's daemons may be the Wine server, which other programs share.

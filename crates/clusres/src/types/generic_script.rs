@@ -156,13 +156,17 @@ impl ResourceType for GenericScript {
             (state.hung_in.take(), state.is_open)
         };
         self.call_terminate(hung_in, is_open);
+
         // Unload the script and kill what it has left running, whatever the result.
         let State { engine, background, .. } = std::mem::take(&mut *self.state());
         if let Some(engine) = engine {
             engine.application.kill_and_wait(KILL_TIMEOUT);
         }
+
         let was_running = background.iter().any(|script| script.has_orphans());
-        background.iter().for_each(|script| script.kill());
+        for script in &background {
+            script.kill();
+        }
         if !background.iter().all(|script| script.kill_and_wait(KILL_TIMEOUT)) {
             cx.log().error(KILL_FAILED_MESSAGE);
         } else if was_running {
@@ -184,6 +188,7 @@ impl GenericScript {
         if !has_run {
             return;
         }
+
         // PendingTimeout is not read here: Terminate is also called when the Cluster service hangs.
         let timeout = TERMINATE_TIMEOUT;
         let started = Instant::now();
@@ -204,17 +209,22 @@ impl GenericScript {
         if background.iter().any(is_still_running) {
             self.instance.context.log().info("stopping the background processes of the script");
         }
-        background.iter().for_each(|script| script.stop());
+
+        for script in &background {
+            script.stop();
+        }
         let kill_all = |background: &Vec<Arc<Application>>| {
-            background.iter().for_each(|script| script.kill());
+            for script in background {
+                script.kill();
+            }
             Ok(())
         };
         let _interrupter = self.instance.context.guard(background.clone(), kill_all)?;
+
         let started = Instant::now();
+        let remaining = || BACKGROUND_STOP_TIMEOUT.saturating_sub(started.elapsed());
         for script in &background {
-            while !script.wait_for_all(
-                CHECKPOINT_INTERVAL.min(BACKGROUND_STOP_TIMEOUT.saturating_sub(started.elapsed())),
-            ) {
+            while !script.wait_for_all(CHECKPOINT_INTERVAL.min(remaining())) {
                 if !should_continue() {
                     return Err(Error::cancelled());
                 }
@@ -231,6 +241,7 @@ impl GenericScript {
                 }
             }
         }
+
         self.state().background.clear();
         Ok(())
     }
@@ -248,15 +259,18 @@ impl GenericScript {
         if script_engine::needs_engine(&settings.script_filepath) {
             return self.call_in_engine(&settings.script_filepath, entry, timeout, should_continue);
         }
+
         let launch = self.launch_options(&settings, entry)?;
         process_identity::kill_left_over(&launch.pid_file);
         let script = self.start(entry, &launch)?;
+
         let interrupter = self.kill_on_terminate(&script)?;
         let exit = wait_for_script(&script, timeout, should_continue);
         if !matches!(exit, WaitResult::Stopped) {
             interrupter.dismiss();
         }
         self.adopt_background_processes(&script);
+
         match exit {
             WaitResult::Ended(ProgramExit::Exited(0)) => Ok(()),
             WaitResult::Ended(exit) => Err(Error::new(
@@ -287,8 +301,8 @@ impl GenericScript {
     ) -> Result {
         let deadline = Instant::now() + timeout;
         let interrupter;
-        let loaded = self.state().engine.take();
-        let loaded = match loaded {
+        let running_engine = self.state().engine.take();
+        let loaded = match running_engine {
             Some(engine) => {
                 interrupter = self.kill_on_terminate(&engine.application)?;
                 Ok((engine, FunctionResult::Done))
@@ -308,7 +322,8 @@ impl GenericScript {
                 loaded.map_err(|error| (application, error))
             }
         };
-        let called = loaded.and_then(|(mut engine, loaded)| match loaded {
+
+        let called = loaded.and_then(|(mut engine, load_result)| match load_result {
             FunctionResult::Done | FunctionResult::Missing => {
                 let result =
                     engine.call(Some(entry.name()), &self.instance, deadline, &mut should_continue);
@@ -321,6 +336,7 @@ impl GenericScript {
             }
         });
         interrupter.dismiss();
+
         match called {
             Ok((engine, result)) => {
                 if entry != ScriptEntryPoint::Close && engine.application.is_running() {
@@ -351,7 +367,6 @@ impl GenericScript {
             self.last_output_line.lock().unwrap_or_else(PoisonError::into_inner).clone();
         match error {
             EngineError::Stopped => Error::cancelled(),
-
             EngineError::TimedOut => {
                 self.state().hung_in = Some(entry);
                 self.timeout_failure(entry, timeout)
@@ -409,6 +424,7 @@ impl GenericScript {
             line.clone_into(&mut last_output.lock().unwrap_or_else(PoisonError::into_inner));
             log.info(line);
         };
+
         let script = Application::start(launch, || true, on_line, |_| {}).map_err(|failure| {
             let message = format!(
                 "the script {} cannot be started for {}: {}",
@@ -444,6 +460,7 @@ impl GenericScript {
                 ),
             ));
         }
+
         Ok(LaunchOptions {
             guard: self.instance.env.guard.clone(),
             pid_file: self.instance.run_file("script.pgid"),
@@ -467,6 +484,7 @@ impl GenericScript {
                 variable_names(name).map(|variable| (variable, value.clone()))
             })
             .collect();
+
         self.state().addresses.apply_to(&mut environment);
         environment.insert("RESOURCE_NAME".into(), self.instance.name().to_owned());
         environment

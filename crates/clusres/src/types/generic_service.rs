@@ -62,7 +62,9 @@ impl ResourceType for GenericService {
     fn online(&self, settings: Settings, cx: &Worker) -> Result<RunningProgram> {
         let launch = self.launch_options(&settings)?;
         self.program.start(&launch, cx, |failure| {
-            let (name, program, code) = (&settings.service_name, &launch.command[0], failure.code);
+            let name = &settings.service_name;
+            let program = &launch.command[0];
+            let code = failure.code;
             let text =
                 format!("the service {name} could not be started: {program}: {}", failure.message);
             Error::new(code, text).with_event(events::RES_GENSVC_START_FAILED, &[&code])
@@ -80,7 +82,8 @@ impl ResourceType for GenericService {
 
 impl GenericService {
     fn launch_options(&self, settings: &Settings) -> Result<LaunchOptions> {
-        let (name, shared_dir) = (&settings.service_name, &self.instance.env.shared_dir);
+        let name = &settings.service_name;
+        let shared_dir = &self.instance.env.shared_dir;
         let open_failure = |code: u32, reason: String| {
             Error::new(code, format!("the service {name} could not be opened: {reason}"))
                 .with_event(events::RES_GENSVC_OPEN_FAILED, &[&code])
@@ -94,6 +97,7 @@ impl GenericService {
             );
             open_failure(win32::ERROR_SERVICE_DOES_NOT_EXIST, reason)
         })?;
+
         let with_context = |failure: Error| {
             open_failure(failure.code.get(), format!("{}: {}", file.display(), failure.message))
         };
@@ -115,6 +119,7 @@ impl GenericService {
         }
         let addresses = ProgramAddresses::read(&self.instance);
         addresses.apply_to(&mut environment);
+
         let full_line = format!("{} {}", service.command, settings.startup_parameters);
         let command = command_line::split(&addresses.translate(&full_line), |_| None)
             .map_err(with_context)?;

@@ -85,8 +85,8 @@ impl ResourceType for IpAddress {
 
     fn online(&self, settings: Settings, cx: &Worker) -> Result<ManagedAddress> {
         let is_emulated = self.instance.env.is_lab && settings.interface.is_empty();
-        let subnet = if is_emulated && (settings.enable_dhcp || settings.address.trim().is_empty())
-        {
+        let wants_lease = settings.enable_dhcp || settings.address.trim().is_empty();
+        let subnet = if is_emulated && wants_lease {
             self.obtain_lease(cx)?
         } else if settings.enable_dhcp {
             return Err(Error::new(
@@ -100,6 +100,7 @@ impl ResourceType for IpAddress {
         } else {
             Subnet::parse(&settings.address, &settings.subnet_mask)?
         };
+
         ManagedAddress::acquire(
             &self.instance,
             subnet,

@@ -92,6 +92,7 @@ impl LocalQuorum {
             })?
             .join(environment::encode_file_name(self.instance.file_key()));
         wolfden_os::private_files::create_dir(&folder)?;
+
         let file = folder.join(NODE_FILE);
         if !file.exists() {
             atomic_files::publish_new(&file, env.node.as_bytes())?;

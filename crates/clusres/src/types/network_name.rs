@@ -119,6 +119,7 @@ impl NetworkName {
             .collect();
         // Several addresses may be mapped to 127.0.0.1.
         provided.dedup();
+
         if provided.is_empty() {
             return Err(Error::new(
                 win32::ERROR_DEPENDENCY_NOT_FOUND,

@@ -12,8 +12,8 @@
 //! A node takes only the folder that has the disk's signature (see [`crate::storage::signature`]).
 //! A disk that hangs fails, and its resource can still be stopped and moved.
 //!
-//! In maintenance mode (reference 05.5) the disk stays online while its folder is away. The private
-//! property holds the mode, and the control codes set and read it.
+//! In maintenance mode (reference 05.5) the disk stays online while its folder is unavailable. The
+//! private property holds the mode, and the control codes set and read it.
 
 use std::fs;
 use std::io;
@@ -140,25 +140,25 @@ impl ResourceType for PhysicalDisk {
     fn online(&self, settings: Settings, cx: &Worker) -> Result {
         let disk = self.disk_folder()?;
         let folder = disk.clone();
-        signature::check(
-            &self.instance,
-            &settings.location(),
-            &disk,
-            self.access(move || signature::read(&folder))?.as_deref(),
-        )?;
+        let found = self.access(move || signature::read(&folder))?;
+        signature::check(&self.instance, &settings.location(), &disk, found.as_deref())?;
+
         self.device
             .set_maintenance(MaintenanceMode::read(&self.instance.context) != MaintenanceMode::Off);
         let volume = Arc::clone(&self.volume);
         self.device.unmount_on_loss(move || volume.unmount());
         self.device.online(&self.reservation_store()?, settings.timing(), cx)?;
+
         if let Err(error) = fs::read_dir(&disk) {
             self.device.release_or_warn();
             let failure = Error::from(error);
-            let (disk, code) = (disk.display(), failure.code);
+            let disk = disk.display();
+            let code = failure.code;
             let message = format!("the volume {disk} cannot be accessed: {}", failure.message);
             return Err(Error::new(failure.code, message)
                 .with_event(events::RES_DISK_MOUNT_FAILED, &[&code]));
         }
+
         if MaintenanceMode::read(&self.instance.context).is_mounted()
             && let Err(failure) = self.mount(&disk)
         {
@@ -172,8 +172,10 @@ impl ResourceType for PhysicalDisk {
         if self.device.is_in_maintenance() {
             return Ok(());
         }
-        let (device, volume, store) =
-            (Arc::clone(&self.device), Arc::clone(&self.volume), self.reservation_store()?);
+
+        let device = Arc::clone(&self.device);
+        let volume = Arc::clone(&self.volume);
+        let store = self.reservation_store()?;
         self.access(move || device.check(&store).and_then(|()| volume.check()))
     }
 
@@ -220,8 +222,8 @@ impl ResourceType for PhysicalDisk {
                 .check_maintenance_is_possible(is_online)
                 .map(|()| Control::Done(MaintenanceMode::read(&self.instance.context).to_info())),
             CLUSCTL_RESOURCE_DELETE => {
-                let (mounts, key) =
-                    (self.instance.env.mounts(), self.instance.file_key().to_owned());
+                let mounts = self.instance.env.mounts();
+                let key = self.instance.file_key().to_owned();
                 // Storage that hangs does not keep the resource from being deleted.
                 let _ = self.calls.call_anyway(IO_TIMEOUT, move || mounts.unregister_device(&key));
                 Ok(Control::Default)
@@ -275,14 +277,17 @@ impl PhysicalDisk {
     }
 
     /// Brings reservation and volume of an online disk in line with the mode that was just stored.
-    /// A disk that is still away when the mode ends fails at its next defence or health check.
+    /// A disk that is still unavailable when the mode ends fails at its next defence or health
+    /// check.
     fn apply_maintenance_mode(&self) {
         if self.device.is_quorum_resource() {
             return;
         }
+
         let context = &self.instance.context;
         let mode = MaintenanceMode::read(context);
         context.log().info(format_args!("the maintenance mode is {mode:?} now"));
+
         // Maintenance lasts until the disk is reserved and mounted again: a defence or health check
         // in between would find no reservation on a disk that has only just come back.
         if mode != MaintenanceMode::Off {
@@ -322,7 +327,8 @@ impl PhysicalDisk {
     /// The folder that backs the disk.
     fn disk_folder(&self) -> Result<PathBuf> {
         let env = &self.instance.env;
-        let (shared_dir, selector) = (env.shared_dir.clone(), self.settings()?.selector());
+        let shared_dir = env.shared_dir.clone();
+        let selector = self.settings()?.selector();
         let find = move || device::disk_folder(&shared_dir, &selector);
         let result = self.instance.storage_path().check().and_then(|()| self.access(find));
         result.map_err(|failure| {
@@ -338,11 +344,8 @@ impl PhysicalDisk {
         let settings = self.settings()?;
         let letter = drive_letter::parse_letter(&settings.drive)?;
         let folder = disk.to_owned();
-        signature::record(
-            &self.instance.context,
-            &settings.location(),
-            &self.access(move || signature::read_or_create(&folder))?,
-        )?;
+        let found = self.access(move || signature::read_or_create(&folder))?;
+        signature::record(&self.instance.context, &settings.location(), &found)?;
         self.volume.mount(disk, letter, || self.device.is_held())
     }
 
@@ -354,10 +357,11 @@ impl PhysicalDisk {
         self.calls.call(IO_TIMEOUT, access).map_err(|error| self.access_failure(error))?
     }
 
-    /// Unmounts the volume and calls `release`. On a disk that hangs both finish when it answers
-    /// again, and until then it does not come online here; its reservation runs out meanwhile.
+    /// Unmounts the volume and calls `release`. If the disk hangs, both finish once it responds
+    /// again. Until then the disk cannot come online here, and its reservation expires.
     fn give_up<T: Send + 'static>(&self, release: fn(&QuorumDevice) -> T) -> Result<T> {
-        let (device, volume) = (Arc::clone(&self.device), Arc::clone(&self.volume));
+        let device = Arc::clone(&self.device);
+        let volume = Arc::clone(&self.volume);
         let give_up = move || {
             volume.unmount();
             release(&device)
@@ -373,7 +377,9 @@ impl PhysicalDisk {
         if error.kind() != io::ErrorKind::TimedOut {
             return error.into();
         }
-        let (node, seconds) = (&self.instance.env.node, IO_TIMEOUT.as_secs());
+
+        let node = &self.instance.env.node;
+        let seconds = IO_TIMEOUT.as_secs();
         let text = format!(
             "the disk hangs on {node}: no answer within {seconds} s; check its file server and the \
              network"

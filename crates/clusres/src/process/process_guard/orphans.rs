@@ -83,14 +83,11 @@ impl Orphans {
                 }
             }
             Orphans::Children => {
+                let own_pid = getpid().as_raw_nonzero().get();
                 // Not rustix's `getpgrp`, which cannot return the 0 that it may get in a PID
                 // namespace.
-                let own_group = process_info::process_group(getpid().as_raw_nonzero().get())
-                    .and_then(Pid::from_raw);
-                for child in process_info::children(getpid().as_raw_nonzero().get())
-                    .into_iter()
-                    .filter_map(Pid::from_raw)
-                {
+                let own_group = process_info::process_group(own_pid).and_then(Pid::from_raw);
+                for child in process_info::children(own_pid).into_iter().filter_map(Pid::from_raw) {
                     // The child may have exited, but it has not been reaped, so its pid has not
                     // been reused.
                     let _ = match getpgid(Some(child)) {

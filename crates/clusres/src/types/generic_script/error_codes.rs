@@ -54,7 +54,7 @@ pub(super) fn describe_error(text: &str, code: &str) -> String {
     }
 }
 
-/// What is said of an entry point that returned `value`. The cluster takes a number for an error
+/// The message for an entry point that returned `value`. The cluster treats a number as an error
 /// code.
 pub(super) fn describe_returned(value: &str) -> String {
     let code = value.parse().ok().or_else(|| value.parse().ok().map(i32::cast_unsigned));

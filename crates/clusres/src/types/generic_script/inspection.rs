@@ -26,7 +26,7 @@ pub struct ScriptUse {
     pub line: u32,
     /// `object`, `program`, `function`, `method`, `WMI class` or `WMI namespace`.
     pub kind: String,
-    /// As the script spells it; of a program that was found, its file name.
+    /// As the script spells it. For a program that was found, this is its file name.
     pub name: String,
     /// Whether a new node has it.
     pub availability: Availability,
@@ -35,9 +35,9 @@ pub struct ScriptUse {
 /// Whether a new node has something that a script uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Availability {
-    /// It has.
+    /// The node has it.
     Present,
-    /// It has not.
+    /// The node does not have it.
     Missing,
     /// Wine has a program of that name which does not do the work.
     Stub,
@@ -45,12 +45,12 @@ pub enum Availability {
     OwnProgram,
     /// The object `WScript`, which no cluster offers.
     NotInClusters,
-    /// It shows only when the script runs.
+    /// This can be determined only by running the script.
     Unknown,
 }
 
 impl ScriptInspection {
-    /// The Windows program that inspects, and the option that stands before the script's Windows
+    /// The Windows program that inspects, and the option that precedes the script's Windows
     /// path.
     pub const COMMAND: [&str; 2] = [SCRIPT_HOST, "--inspect"];
 
@@ -63,15 +63,18 @@ impl ScriptInspection {
     /// Reads the output of [`Self::COMMAND`]. `None` if it is incomplete.
     #[must_use]
     pub fn parse(output: &str) -> Option<ScriptInspection> {
-        let (mut inspection, mut seen, mut defined) =
-            (ScriptInspection::default(), BTreeSet::new(), BTreeSet::new());
+        let mut inspection = ScriptInspection::default();
+        let mut seen = BTreeSet::new();
+        let mut defined = BTreeSet::new();
+
         for fields in output.lines().map(split_fields) {
             match fields.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
                 ["uses", line, kind, name, state]
                     if seen.insert(format!("{kind} {name} {state}").to_lowercase()) =>
                 {
-                    let (kind, name, availability) =
-                        ((*kind).to_owned(), (*name).to_owned(), availability(state));
+                    let kind = (*kind).to_owned();
+                    let name = (*name).to_owned();
+                    let availability = availability(state);
                     inspection.uses.push(ScriptUse {
                         line: line.parse().ok()?,
                         kind,

@@ -79,9 +79,9 @@ pub(super) struct ScriptEngine {
     pub(super) application: Arc<Application>,
     connection: TcpStream,
     read_buffer: Vec<u8>,
-    /// What the script has lacked, and no entry point has failed for yet: one sentence each.
+    /// Missing dependencies that have not failed an entry point yet, one sentence each.
     missing: Vec<String>,
-    /// What it has lacked and was tolerated; each is logged once.
+    /// Missing dependencies that were tolerated. Each is logged once.
     tolerated: BTreeSet<String>,
 }
 
@@ -112,6 +112,7 @@ impl HostListener {
         } else {
             script.to_owned()
         };
+
         Ok(LaunchOptions {
             guard: instance.env.guard.clone(),
             pid_file: instance.run_file("script.pgid"),
@@ -145,7 +146,9 @@ impl HostListener {
             let mut received = vec![0; hello.len()];
             connection.read_exact(&mut received).ok().filter(|()| received == hello)
         };
-        let (mut last_poll, mut error) = (Instant::now(), EngineError::TimedOut);
+
+        let mut last_poll = Instant::now();
+        let mut error = EngineError::TimedOut;
         let keep_waiting = |is_pending: bool| {
             if !is_pending && application.wait(Duration::ZERO).is_some() {
                 error = EngineError::Disconnected;
@@ -160,6 +163,7 @@ impl HostListener {
             }
             Instant::now() < deadline
         };
+
         let accepted = blocking::accept_one(&self.listener, authenticate, keep_waiting);
         let (connection, ()) = accepted.map_err(|_| EngineError::Disconnected)?.ok_or(error)?;
         connection.set_read_timeout(Some(POLL_INTERVAL)).map_err(|_| EngineError::Disconnected)?;
@@ -186,6 +190,7 @@ impl ScriptEngine {
         if let Some(function) = function {
             self.send_line(&format!("call\t{function}"))?;
         }
+
         let result = loop {
             let fields = split_fields(&self.read_line(deadline, should_continue)?);
             let response = match fields.iter().map(String::as_str).collect::<Vec<_>>().as_slice() {
@@ -202,13 +207,17 @@ impl ScriptEngine {
             };
             self.send_line(&response)?;
         };
+
         Ok(self.fail_for_missing(function, result))
     }
 
     fn note_missing(&mut self, instance: &Instance, text: &str) {
         let setting =
             parameters_key(instance).and_then(|key| key.value(TOLERATE_PROPERTY)).ok().flatten();
-        if setting.is_some_and(|value| !["", "0"].contains(&value_to_text(&value).as_str())) {
+        let is_tolerated =
+            setting.is_some_and(|value| !["", "0"].contains(&value_to_text(&value).as_str()));
+
+        if is_tolerated {
             if self.tolerated.len() < MAX_MISSING && self.tolerated.insert(text.to_owned()) {
                 instance.context.log().warning(format_args!(
                     "{text}; the script continues because of {TOLERATE_PROPERTY}"
@@ -231,15 +240,18 @@ impl ScriptEngine {
         if self.missing.is_empty() {
             return result;
         }
+
         let (named, others) = self.missing.split_at(self.missing.len().min(MAX_MISSING_IN_FAILURE));
         let mut missing = named.join("; ");
         if !others.is_empty() {
             missing = format!("{missing}; the cluster log has {} more", others.len());
         }
+
         // A failed LooksAlive only leads to IsAlive, which has to fail too.
         if function != Some("LooksAlive") {
             self.missing.clear();
         }
+
         FunctionResult::Failed(match result {
             FunctionResult::Failed(text) if text.contains(&missing) => text,
             FunctionResult::Failed(text) => format!("{missing}; {text}"),
@@ -269,6 +281,7 @@ impl ScriptEngine {
             if self.read_buffer.len() > MAX_LINE_BYTES {
                 return Err(EngineError::Disconnected);
             }
+
             let mut chunk = [0; 4096];
             match self.connection.read(&mut chunk) {
                 Ok(0) => return Err(EngineError::Disconnected),
@@ -276,6 +289,7 @@ impl ScriptEngine {
                 Err(error) if is_retryable(&error) => {}
                 Err(_) => return Err(EngineError::Disconnected),
             }
+
             if Instant::now() >= deadline {
                 return Err(EngineError::TimedOut);
             }
@@ -295,16 +309,20 @@ fn handle_resource_request(instance: &Instance, request: &[&str]) -> Result<Stri
     let ok = || Ok("ok".to_owned());
     match request {
         ["log", text] => {
-            text.lines().for_each(|line| instance.context.log().info(line));
+            for line in text.lines() {
+                instance.context.log().info(line);
+            }
             ok()
         }
         ["event", level, text] => {
             let log = instance.context.log();
-            text.lines().for_each(|line| match *level {
-                "error" => log.error(line),
-                "warning" => log.warning(line),
-                _ => log.info(line),
-            });
+            for line in text.lines() {
+                match *level {
+                    "error" => log.error(line),
+                    "warning" => log.warning(line),
+                    _ => log.info(line),
+                }
+            }
             ok()
         }
         ["get", name] if wolfden_api::names::same(name, "Name") => {
@@ -380,12 +398,16 @@ fn unescape(field: &str) -> String {
     let mut text = String::with_capacity(field.len());
     let mut chars = field.chars();
     while let Some(ch) = chars.next() {
-        text.push(match (ch, if ch == '\\' { chars.next() } else { None }) {
-            ('\\', Some('t')) => '\t',
-            ('\\', Some('n')) => '\n',
-            ('\\', Some('r')) => '\r',
-            ('\\', Some(other)) => other,
-            (literal, _) => literal,
+        if ch != '\\' {
+            text.push(ch);
+            continue;
+        }
+        text.push(match chars.next() {
+            Some('t') => '\t',
+            Some('n') => '\n',
+            Some('r') => '\r',
+            Some(other) => other,
+            None => ch,
         });
     }
     text
