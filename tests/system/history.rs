@@ -75,7 +75,7 @@ fn is_online(history: &History, role: &str) -> bool {
 }
 
 fn is_well(history: &History) -> bool {
-    history.headlines.last().is_some_and(|headline| headline.severity == HeadlineSeverity::Well)
+    history.headlines.last().is_some_and(|headline| headline.severity == HeadlineSeverity::Healthy)
 }
 
 fn node_states(history: &History, node: &str, since: u64) -> Vec<NodeStatus> {
@@ -443,7 +443,10 @@ fn degraded_cluster_is_not_reported_healthy() {
         let history =
             wait_for_history(&lab, |history| history.headlines.last().is_some_and(is_told));
         let mut told = history.headlines.iter().filter(|headline| is_told(headline));
-        assert!(told.all(|headline| headline.severity != HeadlineSeverity::Well), "{history:#?}");
+        assert!(
+            told.all(|headline| headline.severity != HeadlineSeverity::Healthy),
+            "{history:#?}"
+        );
         cli_text(&test_dir, repair);
     };
     check(&["node", "pause", "n3"], "n3 is paused.", &["node", "resume", "n3"]);

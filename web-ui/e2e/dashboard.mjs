@@ -501,7 +501,7 @@ await steps.step('a storage path is cut and repaired', async () => {
   await expect(`node-${name}`, /storage cut/i);
   await expect('state', new RegExp(`${name}.* storage`));
   check(
-    (await byTestId('state').getAttribute('data-severity')) !== 'Well',
+    (await byTestId('state').getAttribute('data-severity')) !== 'Healthy',
     'the headline is green',
   );
   await byTestId(`node-menu-${name}`).click();

@@ -107,7 +107,7 @@ const roleLanes = owners.map((Node, i) => ({
   Outages: [],
 }));
 const incidents = [];
-const headlines = firstSpan({ Severity: 'Well', Title: 'Healthy', Text: [] });
+const headlines = firstSpan({ Severity: 'Healthy', Title: 'Healthy', Text: [] });
 function beginIncident(Kind, Title) {
   const From = Date.now();
   const Steps = [
@@ -234,7 +234,7 @@ const failedOver = (async () => {
   isDown = true;
   beginIncident('Cut', 'A rack was cut off');
   for (let i = 40; i < 48; i++) nodeLanes[i].Spans.push({ From: Date.now(), State: 'NoQuorum' });
-  for (const i of [...owners.keys()].filter(isCut)) changeRole(i, 'Away', 2);
+  for (const i of [...owners.keys()].filter(isCut)) changeRole(i, 'Unavailable', 2);
   for (let i = 40; i < 48; i++)
     broadcast('notice', {
       ...notice(

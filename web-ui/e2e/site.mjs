@@ -82,7 +82,7 @@ await steps.step(
   async () => {
     await page.goto(url);
     await ledgerIsOn('n1');
-    await page.locator('[data-testid="state"][data-severity="Well"]').waitFor();
+    await page.locator('[data-testid="state"][data-severity="Healthy"]').waitFor();
     await savePicture(page, 'front-page-healthy');
     await press('Kill n1');
     await sees('headline', /n1 is down.*back/s);

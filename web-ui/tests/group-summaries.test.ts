@@ -13,7 +13,7 @@ const failover = (name: string, from: string, to: string, downAt: number, upAt: 
     name,
     [
       [0, 'Online', from],
-      [downAt, 'Away', from],
+      [downAt, 'Unavailable', from],
       [upAt, 'Online', to],
     ],
     [[downAt, upAt]],
@@ -39,7 +39,7 @@ describe('summarizeGroups', () => {
     ]));
   test('the map shows each role as it was at the time', () =>
     expect(lanes.map((lane) => classifyRole(lane, INCIDENT, 12_500)).join(' ')).toBe(
-      'affected away affected unaffected offline affected away',
+      'affected unavailable affected unaffected offline affected unavailable',
     ));
   test('sorts members by recovery time', () => {
     const moved = summaries.find((summary) => summary.key === 'moved')?.members ?? [];

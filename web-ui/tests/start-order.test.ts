@@ -9,14 +9,19 @@ const lane = (...states: RoleStatus[]) =>
 test.each<[string, RoleStatus[], number, [number, number | null] | undefined]>([
   [
     'the later of two starts',
-    ['Starting', 'Online', 'Away', 'Starting', 'Online'],
+    ['Starting', 'Online', 'Unavailable', 'Starting', 'Online'],
     Infinity,
     [300, 400],
   ],
-  ['a start in progress at the time shown', ['Away', 'Starting', 'Online'], 150, [100, null]],
+  [
+    'a start in progress at the time shown',
+    ['Unavailable', 'Starting', 'Online'],
+    150,
+    [100, null],
+  ],
   [
     'not a start that failed',
-    ['Starting', 'Online', 'Away', 'Starting', 'Failed'],
+    ['Starting', 'Online', 'Unavailable', 'Starting', 'Failed'],
     Infinity,
     [0, 100],
   ],

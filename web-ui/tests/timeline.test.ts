@@ -92,7 +92,7 @@ describe('lanes', () => {
     'Web',
     [
       [0, 'Online', 'n1'],
-      [10_000, 'Away', 'n1'],
+      [10_000, 'Unavailable', 'n1'],
       [11_200, 'Starting', 'n2'],
       [19_300, 'Online', 'n2'],
     ],
@@ -121,7 +121,7 @@ describe('lanes', () => {
       'Web',
       [
         [0, 'Online', 'n1'],
-        [0, 'Away', 'n1'],
+        [0, 'Unavailable', 'n1'],
       ],
       [[0, null]],
     );
@@ -147,7 +147,7 @@ describe('lanes', () => {
   test('look-ups give nothing before the first span, and the last span for the present', () => {
     expect([-1, 10_000, Infinity].map((time) => spanAt(web.Spans, time)?.State)).toEqual([
       undefined,
-      'Away',
+      'Unavailable',
       'Online',
     ]);
     expect([9999, 10_000, 19_300].map((time) => outageAt(web, time)?.From)).toEqual([

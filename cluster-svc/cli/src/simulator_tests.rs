@@ -435,10 +435,10 @@ fn compare_final_state(history: &History, runner: &mut SimRunner) -> Vec<Result<
             RoleStatus::Unreachable => &["Online", "Pending"],
             RoleStatus::Failed => &["Failed"],
             // The cluster may not have missed the owner yet.
-            RoleStatus::Away | RoleStatus::Unknown if !is_on_member => {
+            RoleStatus::Unavailable | RoleStatus::Unknown if !is_on_member => {
                 &["Online", "Offline", "Failed", "Pending"]
             }
-            RoleStatus::Away => &["Offline", "Failed", "Pending"],
+            RoleStatus::Unavailable => &["Offline", "Failed", "Pending"],
             RoleStatus::Unknown | RoleStatus::Deleted => &[],
         };
         let agrees = match told {
@@ -496,7 +496,7 @@ fn example_histories_end_in_the_final_simulated_state() {
         RoleStatus::Online,
         RoleStatus::Offline,
         RoleStatus::Starting,
-        RoleStatus::Away,
+        RoleStatus::Unavailable,
         RoleStatus::Failed,
     ];
     assert!(roles.is_superset(&of_roles.into()), "{roles:?}");

@@ -8,7 +8,7 @@ use wolfden_analysis::report::{RunnerKind, ScenarioRun, html, junit, scenarios, 
 use wolfden_sim::invariants::Violation;
 use wolfden_sim::{Outcome, Settings, scenario};
 use wolfden_view::history::NodeStatus::{Down, Frozen, Joining, NoQuorum, Paused, Up};
-use wolfden_view::history::RoleStatus::{Away, Online, Starting};
+use wolfden_view::history::RoleStatus::{Online, Starting, Unavailable};
 
 /// A small scenario with a fault, an event, a refused request, a wrong expectation and a log that
 /// differs.
@@ -129,7 +129,7 @@ fn history_lanes_track_nodes_and_groups() {
     let web = run.history.role("Web").expect("it has a lane");
     let places: Vec<_> =
         web.spans.iter().map(|span| (span.state, span.node.as_deref().unwrap_or("-"))).collect();
-    assert_eq!(places, [(Online, "n1"), (Away, "n1"), (Starting, "n2"), (Online, "n2")]);
+    assert_eq!(places, [(Online, "n1"), (Unavailable, "n1"), (Starting, "n2"), (Online, "n2")]);
     assert_eq!(web.spans[1].from, run.began);
     // The fence takes a further fifth of a second.
     assert!((950..1_220).contains(&(web.spans[2].from - run.began)), "{web:?}");

@@ -82,7 +82,7 @@ impl LinkQuality {
 
     /// How long one message takes, in ms; `None`: it is lost. `random` gives uniform numbers, and
     /// is not called for a link without jitter and loss.
-    pub fn draw_delay_ms(self, random: &mut impl FnMut() -> u64) -> Option<u64> {
+    pub fn random_delay_ms(self, random: &mut impl FnMut() -> u64) -> Option<u64> {
         if self.loss_ppm > 0 && random() % u64::from(MILLION) < u64::from(self.loss_ppm) {
             return None;
         }
@@ -94,10 +94,11 @@ impl LinkQuality {
 
     /// How long a request and its response take over TCP, in ms. A loss fails nothing: it costs a
     /// retransmission.
-    pub fn draw_round_trip_ms(self, random: &mut impl FnMut() -> u64) -> u64 {
+    pub fn random_round_trip_ms(self, random: &mut impl FnMut() -> u64) -> u64 {
         let mut waited_ms = 0;
         for attempt in 0..MAX_RETRANSMISSIONS {
-            if let Some((there, back)) = self.draw_delay_ms(random).zip(self.draw_delay_ms(random))
+            if let Some((there, back)) =
+                self.random_delay_ms(random).zip(self.random_delay_ms(random))
             {
                 return waited_ms + there + back;
             }
@@ -192,7 +193,7 @@ mod tests {
         let check = |draws: &[u64], expected_ms: u64| {
             let mut draws = draws.iter().copied();
             assert_eq!(
-                quality.draw_round_trip_ms(&mut || draws.next().expect("enough draws")),
+                quality.random_round_trip_ms(&mut || draws.next().expect("enough draws")),
                 expected_ms
             );
         };

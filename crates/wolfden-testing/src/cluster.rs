@@ -126,7 +126,7 @@ impl Cluster {
     /// How much real time resource code may take before virtual time advances anyway; 5 s by
     /// default. Raise it if `online` starts something large; lower it if a call is meant to hang.
     #[must_use]
-    pub fn patience(self, duration: Duration) -> Cluster {
+    pub fn real_time_limit(self, duration: Duration) -> Cluster {
         self.host.borrow_mut().real_time_limit = duration;
         self
     }
@@ -308,7 +308,7 @@ impl Cluster {
     /// Moves a group to a node.
     #[track_caller]
     pub fn move_group(&mut self, group: &str, node: &str) {
-        self.play(&format!("move {group:?} to {node}"));
+        self.run(&format!("move {group:?} to {node}"));
     }
 
     /// Sends a control code to a resource on its owner node, and does not wait for the answer.
@@ -386,37 +386,37 @@ impl Cluster {
     /// notice after ten seconds, as in a real cluster.
     #[track_caller]
     pub fn kill(&mut self, node: &str) {
-        self.play(&format!("kill {node}"));
+        self.run(&format!("kill {node}"));
     }
 
     /// Restarts a node's Cluster service.
     #[track_caller]
     pub fn start(&mut self, node: &str) {
-        self.play(&format!("start {node}"));
+        self.run(&format!("start {node}"));
     }
 
     /// Freezes the Cluster service of a node; its resources are terminated when its lease expires.
     #[track_caller]
     pub fn freeze(&mut self, node: &str) {
-        self.play(&format!("freeze service of {node}"));
+        self.run(&format!("freeze service of {node}"));
     }
 
     /// Resumes a node that was frozen.
     #[track_caller]
     pub fn thaw(&mut self, node: &str) {
-        self.play(&format!("thaw {node}"));
+        self.run(&format!("thaw {node}"));
     }
 
     /// Cuts the link between two nodes.
     #[track_caller]
     pub fn cut(&mut self, first: &str, second: &str) {
-        self.play(&format!("cut {first} {second}"));
+        self.run(&format!("cut {first} {second}"));
     }
 
     /// Restores all links that were cut.
     #[track_caller]
     pub fn restore(&mut self) {
-        self.play("restore all");
+        self.run("restore all");
     }
 
     /// Injects a fault into every later call of an entry point of a resource, on all nodes.
@@ -453,7 +453,7 @@ impl Cluster {
     /// Runs any scenario line that is valid after `begin`, such as `pause n1 drain`,
     /// `until event 1135 at n1`, `fault Lamp Online fail 5 on n2` or `Lamp crashes`.
     #[track_caller]
-    pub fn play(&mut self, line: &str) {
+    pub fn run(&mut self, line: &str) {
         self.prepare_quorum_line(line);
         let kind = match parse_line(line, self.runner.names()) {
             Ok(kind) => kind,

@@ -73,8 +73,8 @@
 //! whether or not it was flushed to the disk.
 //!
 //! Virtual time stops while resource code runs, and advances while it sleeps in `Worker::sleep`;
-//! `std::thread::sleep` takes real time ([`Cluster::patience`]). A crash fails the test, and so
-//! does a call that can deadlock a real cluster, in any entry point and on any thread
+//! `std::thread::sleep` takes real time ([`Cluster::real_time_limit`]). A crash fails the test, and
+//! so does a call that can deadlock a real cluster, in any entry point and on any thread
 //! ([`Cluster::allow_call`]). When the cluster is dropped, its resources are terminated and closed.
 //!
 //! For types in C, C++ and other languages, use [`Cluster::with_library`], or a [scenario] and the

@@ -150,7 +150,7 @@ impl Cluster {
                 .as_ref()
                 .is_some_and(|witness| witness.host.is_some())
         });
-        self.play("until settled within 600s");
+        self.run("until settled within 600s");
     }
 
     /// Gives a resource a simulated device, on which the witness keeps its log, unless it has one.

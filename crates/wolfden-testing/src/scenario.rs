@@ -43,7 +43,7 @@ const OPEN_TIME: Millis = Millis(100);
 /// How a scenario is run.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// See [`Cluster::patience`].
+    /// See [`Cluster::real_time_limit`].
     pub real_time_limit: Duration,
     /// See [`Cluster::allow_call`].
     pub allowed_calls: Vec<String>,
@@ -52,7 +52,7 @@ pub struct Options {
 }
 
 /// Runs the text of a scenario file with these types, and compares the log if the file has one.
-/// `real_time_limit` is that of [`Cluster::patience`].
+/// `real_time_limit` is that of [`Cluster::real_time_limit`].
 #[must_use]
 pub fn run(text: &str, libraries: &[Library], real_time_limit: Duration) -> Report {
     run_with(
@@ -65,7 +65,7 @@ pub fn run(text: &str, libraries: &[Library], real_time_limit: Duration) -> Repo
 /// Runs a scenario with additional options. The log of a storm is not compared.
 #[must_use]
 pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report {
-    let mut cluster = Cluster::unformed().patience(options.real_time_limit);
+    let mut cluster = Cluster::unformed().real_time_limit(options.real_time_limit);
     cluster.host.borrow_mut().libraries = libraries.to_vec();
     cluster.host.borrow_mut().allowed_calls.clone_from(&options.allowed_calls);
 

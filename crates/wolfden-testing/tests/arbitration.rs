@@ -380,7 +380,7 @@ fn an_own_type_is_the_witness_of_a_test_and_of_its_storms() {
     };
     let mut cluster = with_witness("");
     cluster.kill("n1");
-    cluster.play("until witness on n2");
+    cluster.run("until witness on n2");
     assert!(cluster.has_logged("n2 returns 0 from Arbitrate"), "{}", cluster.log());
     with_witness("").storm(1);
     let failure = failure_of(|| {

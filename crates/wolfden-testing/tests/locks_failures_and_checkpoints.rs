@@ -22,7 +22,7 @@ fn cluster_with_online_resource(name: &str) -> Cluster {
 fn group_with_a_locked_resource_cannot_be_moved() {
     let mut cluster = cluster_with_online_resource("locks");
     cluster
-        .play(&format!("expect refused {ERROR_CLUSTER_RESOURCE_LOCKED_STATUS}: move Group to n2"));
+        .run(&format!("expect refused {ERROR_CLUSTER_RESOURCE_LOCKED_STATUS}: move Group to n2"));
 }
 
 #[test]
@@ -45,7 +45,7 @@ fn registry_checkpoint_travels_and_overwrites_offline_changes() {
     let text = format!("Windows Registry Editor Version 5.00\r\n\r\n{key}");
     std::fs::write(cluster.local_registry("n1"), &text).expect("writable");
     cluster.move_group("Group", "n2");
-    cluster.play("until keeps-properties is Online on n2");
+    cluster.run("until keeps-properties is Online on n2");
     let restored =
         std::fs::read_to_string(cluster.local_registry("n2")).expect("restored before Online");
     assert!(restored.contains(key), "{restored}");

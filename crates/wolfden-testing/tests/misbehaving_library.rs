@@ -103,8 +103,9 @@ const INVALID_TYPES: &[(&str, &str)] = &[
 
 /// Runs one of [`CASES`], and describes what went wrong, if anything did.
 fn check_misbehaviour(name: &str, trigger: Trigger, fragments: &[&str]) -> Option<String> {
-    let mut cluster =
-        Cluster::new(1).with_library("Misbehave", misbehave_library()).patience(REAL_TIME_LIMIT);
+    let mut cluster = Cluster::new(1)
+        .with_library("Misbehave", misbehave_library())
+        .real_time_limit(REAL_TIME_LIMIT);
     for call in [
         "OnlineClusterResource",
         "MoveClusterGroup",
@@ -135,7 +136,7 @@ fn check_misbehaviour(name: &str, trigger: Trigger, fragments: &[&str]) -> Optio
     match trigger {
         Trigger::Reopen | Trigger::Online | Trigger::Poll => {}
         Trigger::Offline => cluster.start_offline(name),
-        Trigger::Terminate => cluster.play(&format!("offline {name} force")),
+        Trigger::Terminate => cluster.run(&format!("offline {name} force")),
         Trigger::Delete => {
             cluster.offline(name);
             cluster.delete(name);
@@ -190,12 +191,13 @@ fn library_with_an_invalid_function_table_is_refused() {
 fn a_wrong_command_line_is_refused() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_wolfden-test"));
     let output = command
-        .args(["--library", "x.so", "--type", "X", "--patience", "abc", "x.scenario"])
+        .args(["--library", "x.so", "--type", "X", "--real-time-limit", "abc", "x.scenario"])
         .output();
     let output = output.expect("it was built");
     let printed = String::from_utf8_lossy(&output.stderr);
     assert!(
-        output.status.code() == Some(2) && printed.contains("invalid value 'abc' for '--patience"),
+        output.status.code() == Some(2)
+            && printed.contains("invalid value 'abc' for '--real-time-limit"),
         "{output:?}"
     );
 }

@@ -77,7 +77,7 @@ impl ResourceType for RegistryWriter {
 
 #[test]
 fn real_time_limit_restarts_after_each_virtual_sleep() {
-    let mut cluster = Cluster::new(1).with::<RegistryWriter>().patience(STEP_DURATION * 10);
+    let mut cluster = Cluster::new(1).with::<RegistryWriter>().real_time_limit(STEP_DURATION * 10);
     cluster.resource("C", "Registry Writer", "Group C");
     cluster.set("C", "Steps", 15);
     cluster.online("C");

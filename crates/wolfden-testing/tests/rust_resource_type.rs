@@ -105,7 +105,7 @@ fn resource_fails_over_when_its_node_dies() {
         assert_ne!(cluster.owner("S"), owner);
         assert!(path.exists());
         cluster.start(&owner);
-        cluster.play("until settled");
+        cluster.run("until settled");
     }
     let onlines: Vec<String> = cluster
         .calls("S")
@@ -174,7 +174,7 @@ fn resource_fails_over_from_a_frozen_node() {
     });
     assert!(path.exists());
     cluster.thaw("n1");
-    cluster.play("until settled");
+    cluster.run("until settled");
     assert!(path.exists() && cluster.state("S") == "Online", "{}", cluster.log());
 }
 

@@ -120,7 +120,7 @@ fn power_failure_calls_nothing_and_ends_sockets_locks_and_daemons() {
     assert!(TcpStream::connect(server).is_ok() && disk.join("marker").exists());
 
     let (second, calls) = (daemon(), cluster.calls("S").len());
-    cluster.play("kill monitor of S");
+    cluster.run("kill monitor of S");
     assert!(!is_alive(second));
     assert!(
         cluster.calls("S")[calls..].first().is_none_or(|call| call.entry == "Open"),
@@ -137,7 +137,7 @@ fn power_failure_calls_nothing_and_ends_sockets_locks_and_daemons() {
 fn stale_marker_keeps_a_careless_type_from_failing_over() {
     let (mut cluster, ..) = role(3, &["TrustsMarker"]);
     cluster.move_group("Role", "n2");
-    cluster.play("until S is Online on n2");
+    cluster.run("until S is Online on n2");
     cluster.kill("n2");
     cluster.until_failed("S");
     assert!(cluster.has_logged("the marker says that a server runs"), "{}", cluster.log());
@@ -150,7 +150,7 @@ fn path_that_a_disk_names_exists_only_on_its_owner() {
     let on_n1 = named_path();
     assert!(on_n1.join("marker").exists());
     cluster.move_group("Role", "n2");
-    cluster.play("until S is Online on n2");
+    cluster.run("until S is Online on n2");
     let on_n2 = named_path();
     assert!(on_n2.join("marker").exists() && fs::create_dir_all(on_n1.join("data")).is_err());
     cluster.offline("Disk");
@@ -160,7 +160,7 @@ fn path_that_a_disk_names_exists_only_on_its_owner() {
 #[test]
 fn role_leaves_a_node_that_has_lost_its_storage() {
     let (mut cluster, disk, _) = role(3, &[]);
-    cluster.play("cut storage of n1");
+    cluster.run("cut storage of n1");
     cluster.until("the path of the disk is still there", |_| !disk.exists());
     cluster.until("the role has not moved", |cluster| {
         cluster.owner("S") != "n1" && cluster.state("S") == "Online"
@@ -178,15 +178,15 @@ fn one_of_two_nodes_goes_on_only_with_a_witness() {
         }];
     for add_witness in witnesses {
         let (mut cluster, ..) = role(2, &[]);
-        cluster.play("dynamic quorum off");
+        cluster.run("dynamic quorum off");
         add_witness(&mut cluster);
         cluster.kill("n1");
         cluster.until_online("S");
         assert_eq!(cluster.owner("S"), "n2");
     }
     let (mut cluster, _, server) = role(2, &[]);
-    cluster.play("dynamic quorum off");
-    cluster.play("until settled");
+    cluster.run("dynamic quorum off");
+    cluster.run("until settled");
     cluster.kill("n1");
     cluster.pass(Duration::from_secs(300));
     assert!(TcpStream::connect(server).is_err(), "{}", cluster.log());
@@ -207,7 +207,7 @@ fn arbitrate_of_the_type_under_test_decides_who_has_the_witness() {
     cluster.pass(Duration::from_secs(120));
     assert!(!is_called(&cluster, "Online"), "{}", cluster.log());
     cluster.repair("Q");
-    cluster.play("until Q is Online on n2 within 1200s");
+    cluster.run("until Q is Online on n2 within 1200s");
 }
 
 #[test]
@@ -215,11 +215,11 @@ fn quorum_line_can_name_the_type_under_test() {
     let mut cluster = Cluster::new(2).with_library("Quorum", quorum_library());
     cluster.resource("Q", "Quorum", "Cluster Group");
     cluster.online("Q");
-    cluster.play("quorum node and disk Q");
-    cluster.play("until votes n1 n2 witness");
-    cluster.play("until settled within 600s");
+    cluster.run("quorum node and disk Q");
+    cluster.run("until votes n1 n2 witness");
+    cluster.run("until settled within 600s");
     cluster.kill("n1");
-    cluster.play("until witness on n2 within 1200s");
+    cluster.run("until witness on n2 within 1200s");
 }
 
 #[test]
@@ -297,7 +297,7 @@ fn temporary_folder_belongs_to_a_node_and_lasts_until_it_boots() {
         || PathBuf::from(fs::read_to_string(disk.join("temp")).expect("online has written it"));
     let file = temp_dir().join("scratch");
     fs::write(&file, "").expect("the folder exists");
-    cluster.play("kill monitor of S");
+    cluster.run("kill monitor of S");
     cluster.pass(Duration::from_secs(30));
     cluster.until_online("S");
     assert!(file.exists());

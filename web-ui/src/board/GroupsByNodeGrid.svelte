@@ -32,7 +32,7 @@
   });
 
   const CELL_CLASSES: Record<RoleKind, string> = {
-    away: 'fail',
+    unavailable: 'fail',
     unknown: 'unknown',
     affected: 'recently-moved',
     offline: 'off',
@@ -43,7 +43,7 @@
     ['all', 'all roles', cells.length, ''],
     ['affected', 'recovered', count('affected'), CELL_CLASSES.affected],
     ['offline', 'offline', count('offline'), CELL_CLASSES.offline],
-    ['away', 'unavailable or failed', count('away'), CELL_CLASSES.away],
+    ['unavailable', 'unavailable or failed', count('unavailable'), CELL_CLASSES.unavailable],
     ['unknown', 'unknown', count('unknown'), CELL_CLASSES.unknown],
   ]);
 

@@ -54,7 +54,7 @@
 
     const damage = client === null ? null : describeDamage(client);
     const fromHistory = timeline.headline;
-    if (damage === null && fromHistory?.Severity === 'Well' && faulty.length > 0)
+    if (damage === null && fromHistory?.Severity === 'Healthy' && faulty.length > 0)
       return {
         ...fromHistory,
         Severity: 'Warning',
@@ -63,7 +63,7 @@
     if (damage === null || fromHistory === undefined) return fromHistory;
 
     const title =
-      fromHistory.Severity === 'Well' ? '' : `${fromHistory.Title.replace(/\.?$/, '.')} `;
+      fromHistory.Severity === 'Healthy' ? '' : `${fromHistory.Title.replace(/\.?$/, '.')} `;
     return {
       ...fromHistory,
       Severity: 'Alarm',

@@ -27,7 +27,7 @@ export interface GroupSummary {
   members: SummaryMember[];
 }
 /** How the map shows a role. `affected`: it had an outage in the incident, and is back. */
-export type RoleKind = 'away' | 'unknown' | 'affected' | 'offline' | 'unaffected';
+export type RoleKind = 'unavailable' | 'unknown' | 'affected' | 'offline' | 'unaffected';
 
 const stateAt = (lane: RoleLane, time: number) => spanAt(lane.Spans, time)?.State ?? 'Unknown';
 const outagesIn = (lane: RoleLane, incident: Incident | undefined, time: number): Outage[] =>
@@ -40,7 +40,7 @@ export function classifyRole(
 ): RoleKind {
   const state = stateAt(lane, time);
   if (state === 'Unknown') return 'unknown';
-  if (ROLE_STYLES[state].isBad || outageAt(lane, time) !== undefined) return 'away';
+  if (ROLE_STYLES[state].isBad || outageAt(lane, time) !== undefined) return 'unavailable';
   if (state === 'Offline' || state === 'Empty') return 'offline';
   return outagesIn(lane, incident, time).length > 0 ? 'affected' : 'unaffected';
 }
@@ -103,7 +103,7 @@ function summarize(
   const states = members.map((member) => stateAt(member.lane, time));
   const mostUrgentFirst = [
     'Failed',
-    'Away',
+    'Unavailable',
     'Unreachable',
     'Unknown',
     'Starting',

@@ -151,7 +151,7 @@
           rx="5"
           transform="rotate(45 {WITNESS_POSITION.x} {WITNESS_POSITION.y})"
           class="witness"
-          class:away={!witness.Healthy}
+          class:unavailable={!witness.Healthy}
         />
         <text x={WITNESS_POSITION.x} y={WITNESS_POSITION.y} class="small-text">
           {witness.Kind === 'Cloud' ? 'cloud' : witness.Kind === 'FileShare' ? 'share' : 'disk'}
@@ -272,7 +272,7 @@
     stroke-width: 2;
     pointer-events: none;
   }
-  .witness.away {
+  .witness.unavailable {
     stroke: var(--line-strong);
     stroke-dasharray: 4 4;
   }

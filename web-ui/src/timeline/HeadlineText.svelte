@@ -3,7 +3,7 @@
   import type { Headline } from './history';
 
   const SIGNS: Record<Headline['Severity'], { class: string; icon: string }> = {
-    Well: { class: '', icon: 'check' },
+    Healthy: { class: '', icon: 'check' },
     Warning: { class: 'warn', icon: 'warning' },
     Alarm: { class: 'alarm', icon: 'bolt' },
     QuorumLost: { class: 'grey', icon: 'pause' },

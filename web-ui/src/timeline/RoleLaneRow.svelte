@@ -25,10 +25,10 @@
   const span = $derived(spanAt(lane.Spans, view.at));
   const status = $derived(view.isUnknown ? 'Unknown' : (span?.State ?? 'Unknown'));
   const style = $derived.by(() => {
-    if (status === 'Away' && view.quorum?.State === 'Lost')
+    if (status === 'Unavailable' && view.quorum?.State === 'Lost')
       return { ...ROLE_STYLES.Unknown, icon: 'minus', label: 'Last owner' };
     if ((span?.AlsoOn.length ?? 0) > 0 && !view.isUnknown)
-      return { ...ROLE_STYLES.Away, icon: 'warning', label: 'Twice' };
+      return { ...ROLE_STYLES.Unavailable, icon: 'warning', label: 'Twice' };
     return ROLE_STYLES[status];
   });
 
@@ -87,7 +87,7 @@
       <span
         class="group-token {style.token}"
         class:extra={i > 0}
-        style="--at: {view.nodeNames.indexOf(name)}; {style.token === 'away'
+        style="--at: {view.nodeNames.indexOf(name)}; {style.token === 'unavailable'
           ? ''
           : view.colour(name)}"
         data-testid={i === 0 ? `token-${lane.Name}` : undefined}

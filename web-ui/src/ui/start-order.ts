@@ -21,7 +21,7 @@ export function latestStart(spans: readonly RoleSpan[], at: number): Start | und
       return { from: span.From, to: null, node };
     if ((span.State !== 'Online' && span.State !== 'Partial') || before === undefined) continue;
     if (before.State === 'Starting') return { from: before.From, to: span.From, node };
-    if (['Away', 'Failed', 'Offline'].includes(before.State))
+    if (['Unavailable', 'Failed', 'Offline'].includes(before.State))
       return { from: span.From, to: span.From, node };
   }
   return undefined;

@@ -33,7 +33,7 @@ impl<T: Send + 'static> DelayLine<T> {
 
     /// Sends a message over a link of this quality. Never waits.
     pub(crate) fn send(&self, message: T, quality: LinkQuality) {
-        if let Some(delay_ms) = quality.draw_delay_ms(&mut wolfden_os::random::u64) {
+        if let Some(delay_ms) = quality.random_delay_ms(&mut wolfden_os::random::u64) {
             // A sleep counts from its creation, so the delays of consecutive messages do not add
             // up.
             let arrival = tokio::time::sleep(Duration::from_millis(delay_ms));

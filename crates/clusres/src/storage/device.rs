@@ -94,7 +94,7 @@ impl StoragePath {
                 Error::new(win32::ERROR_NOT_READY, "the site of the device is out of reach")
             })?;
             std::thread::sleep(Duration::from_millis(
-                link.draw_round_trip_ms(&mut wolfden_os::random::u64),
+                link.random_round_trip_ms(&mut wolfden_os::random::u64),
             ));
         }
 

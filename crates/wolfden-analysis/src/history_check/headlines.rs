@@ -44,7 +44,7 @@ fn is_complete(headline: &Headline, text: &str, moment: &Moment) -> bool {
     let mentions = |word| headline.title.contains(word) || text.contains(word);
     let has_trouble = has(Service::Down) || has(Service::Frozen);
     let is_severity_true = match headline.severity {
-        HeadlineSeverity::Well => is_healthy(moment),
+        HeadlineSeverity::Healthy => is_healthy(moment),
         HeadlineSeverity::Warning => moment.has_quorum() && !has_trouble,
         HeadlineSeverity::Alarm => moment.nodes.iter().any(|node| node.has_lease_or_grace),
         HeadlineSeverity::QuorumLost => !moment.has_quorum(),

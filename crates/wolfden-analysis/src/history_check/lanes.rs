@@ -147,7 +147,7 @@ fn is_role_true(span: &RoleSpan, role: Option<&Role>, moment: &Moment) -> bool {
         RoleStatus::Stopping => !role.is_fully_online_on(node),
         RoleStatus::Unreachable => moment.cuts.iter().any(|cut| cut.starts_with("cable")),
         RoleStatus::Starting => moment.is_starting(role, node),
-        RoleStatus::Away | RoleStatus::Failed => is_idle && role.is_wanted(),
+        RoleStatus::Unavailable | RoleStatus::Failed => is_idle && role.is_wanted(),
         RoleStatus::Offline => is_idle && !role.is_wanted(),
         RoleStatus::Empty => role.resources.is_empty(),
         RoleStatus::Deleted => false,

@@ -223,7 +223,7 @@ fn roles_on_a_paused_node_are_away_although_the_witness_starts() {
     );
     assert_eq!(
         role_states(&history, "Cluster Group").last(),
-        Some(&RoleStatus::Away),
+        Some(&RoleStatus::Unavailable),
         "{}",
         describe(&history)
     );
@@ -516,7 +516,8 @@ fn fault_at_the_very_beginning_is_reported_like_any_other() {
     let Run { history, .. } = play("kill n2\nafter 10s");
     assert_eq!(headline(&history, 0).title, "n2 is down. Hello is unavailable.");
     assert_eq!(node_states(&history, "n2"), [NodeStatus::Up, NodeStatus::Down]);
-    let states = [RoleStatus::Online, RoleStatus::Away, RoleStatus::Starting, RoleStatus::Online];
+    let states =
+        [RoleStatus::Online, RoleStatus::Unavailable, RoleStatus::Starting, RoleStatus::Online];
     assert_eq!(role_states(&history, "Hello"), states);
     assert_eq!(titles(&history), ["n2 was killed"]);
 }

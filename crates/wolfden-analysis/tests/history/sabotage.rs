@@ -146,7 +146,7 @@ fn reader_that_draws_wrong_lanes_is_caught() {
     assert_history_caught("role lane", |history| {
         let spans = history.roles.iter_mut().flat_map(|lane| &mut lane.spans);
         spans
-            .filter(|span| span.state == RoleStatus::Away)
+            .filter(|span| span.state == RoleStatus::Unavailable)
             .for_each(|span| span.state = RoleStatus::Offline);
     });
     assert_history_caught("node lane", |history| {

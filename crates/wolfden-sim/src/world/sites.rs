@@ -61,7 +61,7 @@ impl World {
     pub(super) fn random_link_delay(&mut self, from: NodeId, to: NodeId) -> Option<Millis> {
         self.sites
             .quality_between(&from, &to)
-            .draw_delay_ms(&mut || self.random.distances.next_u64())
+            .random_delay_ms(&mut || self.random.distances.next_u64())
             .map(Millis)
     }
 
@@ -73,6 +73,6 @@ impl World {
     /// What distance adds to one access to a device: a round trip.
     pub fn random_device_delay(&mut self, node: NodeId, resource: Guid) -> Millis {
         let path = self.sites.path_to_device(&node, &resource).unwrap_or_default();
-        Millis(path.draw_round_trip_ms(&mut || self.random.distances.next_u64()))
+        Millis(path.random_round_trip_ms(&mut || self.random.distances.next_u64()))
     }
 }

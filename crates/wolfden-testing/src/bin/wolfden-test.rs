@@ -21,7 +21,7 @@ struct Options {
     #[arg(long = "type", value_name = "TYPE", required = true)]
     types: Vec<String>,
     /// How much real time an entry point may take before the cluster continues without it
-    #[arg(long = "patience", value_name = "MS", default_value_t = 5_000)]
+    #[arg(long = "real-time-limit", value_name = "MS", default_value_t = 5_000)]
     real_time_limit_ms: u64,
     /// Log this forbidden call instead of failing the scenario; may be repeated
     #[arg(long = "allow-call", value_name = "FUNCTION")]

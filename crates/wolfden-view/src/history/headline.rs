@@ -93,7 +93,7 @@ impl HistoryState {
                     vec![source],
                 )
             }
-            HeadlineSeverity::Well => {
+            HeadlineSeverity::Healthy => {
                 HeadlineContent::new(HeadlineSeverity::Warning, vec![sentence], vec![source])
             }
             HeadlineSeverity::Warning
@@ -116,7 +116,7 @@ impl HistoryState {
         general.extend(of_nodes);
         general.extend(self.link_problems());
         let severity = match general.iter().chain(&of_roles).map(|(_, is_alarm)| *is_alarm).max() {
-            None => HeadlineSeverity::Well,
+            None => HeadlineSeverity::Healthy,
             Some(false) => HeadlineSeverity::Warning,
             Some(true) => HeadlineSeverity::Alarm,
         };
@@ -340,7 +340,7 @@ impl HistoryState {
 
     fn describe_paused_owners(&self) -> Option<Text> {
         let mut owners =
-            self.with_status(RoleStatus::Away).filter_map(|id| self.roles.get(id)?.node());
+            self.with_status(RoleStatus::Unavailable).filter_map(|id| self.roles.get(id)?.node());
         let is_paused = |name: &String| {
             self.nodes.get(name).and_then(NodeTrack::status) == Some(NodeStatus::Paused)
         };
@@ -351,7 +351,7 @@ impl HistoryState {
 
     fn describe_roles_without_host(&self) -> Option<Text> {
         let ids = self
-            .with_status(RoleStatus::Away)
+            .with_status(RoleStatus::Unavailable)
             .filter(|id| self.roles.get(*id).is_some_and(RoleTrack::has_no_host));
         self.about(ids, "*No node can host {}.*", "*No node can host {}.*")
     }
@@ -416,7 +416,7 @@ impl HistoryState {
 
     fn role_problems(&self) -> Vec<Problem> {
         let has_outage = |id: &&Guid| self.counts.with_outage.contains(id);
-        let away = || self.with_status(RoleStatus::Away);
+        let away = || self.with_status(RoleStatus::Unavailable);
         let starting = || self.with_status(RoleStatus::Starting);
         let stopping = || self.with_status(RoleStatus::Stopping);
         let unavailable = || away().chain(starting()).chain(stopping()).filter(has_outage);
@@ -565,7 +565,7 @@ impl HistoryState {
             RoleStatus::Stopping,
             RoleStatus::Unreachable,
             RoleStatus::Starting,
-            RoleStatus::Away,
+            RoleStatus::Unavailable,
             RoleStatus::Failed,
             RoleStatus::Unknown,
         ];

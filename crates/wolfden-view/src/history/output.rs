@@ -150,7 +150,7 @@ pub enum RoleStatus {
     /// Its resources are being started. It does not serve yet.
     Starting,
     /// It should be online and is not.
-    Away,
+    Unavailable,
     /// The same, and the policy has left a resource failed.
     Failed,
     /// Offline as wanted.
@@ -409,7 +409,7 @@ pub struct Headline {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 pub enum HeadlineSeverity {
     /// Nothing is degraded.
-    Well,
+    Healthy,
     /// Something is degraded, but no node is lost and no role has an outage.
     Warning,
     /// A node is lost, or a role has an outage or runs twice.

@@ -327,7 +327,7 @@ fn idle_status<'a>(
     } else if resources.any(|resource| resource.is_wanted && resource.is_left_failed) {
         RoleStatus::Failed
     } else {
-        RoleStatus::Away
+        RoleStatus::Unavailable
     }
 }
 
@@ -852,9 +852,10 @@ impl HistoryState {
         is_wanted: bool,
     ) {
         let is_out = match after.status {
-            RoleStatus::Starting | RoleStatus::Away | RoleStatus::Failed | RoleStatus::Unknown => {
-                true
-            }
+            RoleStatus::Starting
+            | RoleStatus::Unavailable
+            | RoleStatus::Failed
+            | RoleStatus::Unknown => true,
             RoleStatus::Stopping | RoleStatus::Unreachable => {
                 is_wanted || track.open_outage().is_some()
             }

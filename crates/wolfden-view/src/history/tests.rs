@@ -239,7 +239,11 @@ fn resource_that_hangs_when_the_lease_ends_is_no_further_fault() {
         let spans: Vec<_> = lane.spans.iter().map(|span| (span.from - START, span.state)).collect();
         assert_eq!(
             spans,
-            [(0, RoleStatus::Online), (2_000, RoleStatus::Stopping), (3_500, RoleStatus::Away)]
+            [
+                (0, RoleStatus::Online),
+                (2_000, RoleStatus::Stopping),
+                (3_500, RoleStatus::Unavailable)
+            ]
         );
         assert_eq!((lane.outages[0].to, lane.outages[0].incident), (None, 1));
     }
