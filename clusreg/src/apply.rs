@@ -17,7 +17,7 @@ use crate::{limits, name};
 /// One change made by a batch. Listed in execution order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
-    /// The key, from the root, each name as it was created.
+    /// The key's path from the root, in the letter case with which each key was created.
     pub path: String,
     pub kind: ChangeKind,
 }
@@ -29,7 +29,7 @@ pub enum ChangeKind {
     /// The key is gone. Keys of a deleted tree are listed one by one, children first; their values
     /// are not listed.
     KeyDeleted,
-    /// A value was set, perhaps to what it was before.
+    /// A value was set. The new data may equal the old data.
     ValueSet {
         /// The name as it was created.
         name: String,
@@ -79,6 +79,7 @@ fn check_size(batch: &Batch) -> Result<(), Error> {
 /// The state of a batch while it is applied.
 struct BatchRun<'a> {
     hive: &'a mut Hive,
+    /// The hive to restore if a command fails.
     before: Hive,
     at: FileTime,
     base: String,

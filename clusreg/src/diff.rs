@@ -46,10 +46,10 @@ fn keys_eq_since(left: &Node, right: &Node, earlier: [&Node; 2]) -> bool {
         && *last_write == right.last_write
         && values.eq_since(&right.values, earlier.map(|node| &node.values))
         && keys.eq_since_by(&right.keys, earlier.map(|node| &node.keys), |left, right, earlier| {
-            match earlier {
-                Some(earlier) => left.0 == right.0 && keys_eq_since(left.1, right.1, earlier),
-                None => left == right,
-            }
+            let Some(earlier) = earlier else { return left == right };
+            let (left_name, left_subkey) = left;
+            let (right_name, right_subkey) = right;
+            left_name == right_name && keys_eq_since(left_subkey, right_subkey, earlier)
         })
 }
 

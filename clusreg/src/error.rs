@@ -1,15 +1,15 @@
-//! Why the registry refuses something.
+//! Registry errors.
 //!
-//! A refusal carries its facts, the Win32 code a program on Windows would see, and a message that
-//! says what to do. Nothing has changed when one is returned.
+//! Each error has the Win32 code that a program on Windows would see, and a message that says what
+//! to do. The hive is unchanged when an error is returned.
 
 use wolfden_api::codes::win32;
 use wolfden_api::registry::Comparison;
 
 use crate::limits;
 
-/// A refusal by the registry. Comparable, so that tests and replicas can check that they refuse
-/// alike.
+/// A refusal by the registry. Errors can be compared, to check that all replicas return the same
+/// error.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {

@@ -26,7 +26,7 @@ pub struct Hive {
     bytes: usize,
 }
 
-/// One key with its values and subkeys, both ordered by folded name.
+/// One key with its values and subkeys, both ordered by case-folded name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Node {
     pub(crate) name: Arc<str>,
@@ -140,7 +140,8 @@ impl Hive {
         path.split(name::SEPARATOR).try_fold(&*self.root, |node, name| node.subkey(name))
     }
 
-    /// The path with each name as its key was created, when the key exists.
+    /// The path in the letter case with which each key was created, or `None` if the key does not
+    /// exist.
     pub(crate) fn canonical_path(&self, names: &[&str]) -> Option<String> {
         let mut node = &*self.root;
         let mut path = String::with_capacity(names.iter().map(|name| name.len() + 1).sum());
@@ -163,10 +164,10 @@ impl Hive {
         at: FileTime,
         created: &mut Vec<String>,
     ) -> Result<String, Error> {
-        let existing = (0..=names.len())
+        let deepest_existing_key = (0..=names.len())
             .rev()
             .find_map(|depth| Some((depth, self.canonical_path(&names[..depth])?)));
-        let (depth, mut path) = existing.unwrap_or_default();
+        let (depth, mut path) = deepest_existing_key.unwrap_or_default();
         let missing = &names[depth..];
         if missing.is_empty() {
             return Ok(path);
@@ -217,6 +218,7 @@ impl Hive {
         name: &str,
         at: FileTime,
     ) -> Option<Arc<str>> {
+        // Check first, because `node_mut` copies the shared keys on the path.
         self.node(path)?.value(name)?;
         let node = self.node_mut(path).ok()?;
         let named = node.values.remove(names::fold(name).as_str())?;

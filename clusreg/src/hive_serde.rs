@@ -69,6 +69,7 @@ fn hive_from_keys(keys: Vec<KeyIn>) -> Result<Hive, KeyListError> {
 
     for (index, KeyIn(depth, name, last_write, values)) in keys.into_iter().enumerate() {
         let depth = depth as usize;
+        // Only the first key is the root, and no key may skip a level.
         if (index == 0) != (depth == 0) || depth > stack.len() {
             return Err(KeyListError::BadDepth { index, depth });
         }

@@ -16,7 +16,7 @@ use crate::limits;
 /// Separates the names of a path.
 pub(crate) const SEPARATOR: char = '\\';
 
-/// The folded form as the tree keeps it: the very same allocation when the name is folded already.
+/// Case-folds a name for use as a map key. Reuses the allocation if the name is already folded.
 pub(crate) fn fold_shared(name: &Arc<str>) -> Arc<str> {
     with_folded(name, |folded| if *folded == **name { Arc::clone(name) } else { folded.into() })
 }

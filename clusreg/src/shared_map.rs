@@ -17,16 +17,16 @@ use std::sync::atomic::Ordering::Relaxed;
 use serde::ser::SerializeMap;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// The most entries of a chunk; one with more is split.
+/// A chunk is split when it exceeds this number of entries.
 const MAX_CHUNK_LEN: usize = 32;
 
 /// An ordered map that is cheap to copy.
 pub struct SharedMap<K, V> {
-    /// None of them is empty.
+    /// No chunk is empty.
     chunks: Arc<Vec<Chunk<K, V>>>,
     len: u32,
-    /// Where the last key was found: most lookups are for the same key again. Any value is
-    /// harmless.
+    /// The position of the last lookup, as `chunk * MAX_CHUNK_LEN + offset`. Most lookups are for
+    /// the same key again. A stale hint is harmless.
     hint: AtomicU32,
 }
 
@@ -72,8 +72,8 @@ impl<K, V> SharedMap<K, V> {
         let ends_before =
             |chunk: &Chunk<K, V>| chunk.last().is_some_and(|(last, _)| order(last).is_lt());
         // A key greater than all stored keys belongs to the last chunk.
-        let Some((_, others)) = self.chunks.split_last() else { return Err((0, 0)) };
-        let chunk_index = others.partition_point(ends_before);
+        let Some((_, all_but_last)) = self.chunks.split_last() else { return Err((0, 0)) };
+        let chunk_index = all_but_last.partition_point(ends_before);
         let chunk = &self.chunks[chunk_index];
         let found = chunk.binary_search_by(|(entry_key, _)| order(entry_key));
         found.map(|offset| (chunk_index, offset)).map_err(|offset| (chunk_index, offset))
@@ -205,6 +205,7 @@ impl<K, V> SharedMap<K, V> {
             let new_entries = new.current_chunk();
             let order = match (old_entries.first(), new_entries.first()) {
                 (None, None) => break,
+                // Skip a run of shared chunks.
                 _ if std::ptr::eq(old_entries, new_entries) => {
                     let same = old
                         .remaining_chunks
@@ -216,6 +217,7 @@ impl<K, V> SharedMap<K, V> {
                     new = Iter { entries: &[], remaining_chunks: &new.remaining_chunks[same..] };
                     continue;
                 }
+                // A chunk that was copied still shares its unchanged values. Skip those too.
                 (Some((_, old_item)), Some((_, new_item))) if Arc::ptr_eq(old_item, new_item) => {
                     let same = old_entries
                         .iter()
@@ -231,6 +233,7 @@ impl<K, V> SharedMap<K, V> {
                 (None, Some(_)) => Ordering::Greater,
             };
 
+            // As in a merge, advance the side with the smaller key, or both if the keys are equal.
             let old_item = if order.is_le() { old.next().map(|(_, value)| value) } else { None };
             let new_item = if order.is_ge() { new.next().map(|(_, value)| value) } else { None };
             pairs.push((old_item, new_item));

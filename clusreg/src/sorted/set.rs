@@ -85,7 +85,7 @@ impl<T: Ord> VecSet<T> {
     }
 }
 
-/// It is read as a sorted slice.
+/// A set can be read as a sorted slice.
 impl<T> std::ops::Deref for VecSet<T> {
     type Target = [T];
 

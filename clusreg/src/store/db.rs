@@ -1,4 +1,4 @@
-//! Named trees of keys and bytes on sled 0.34.7, with the care that it needs
+//! Named key-value trees on sled 0.34.7, with workarounds for sled's limitations
 //! (docs/internals/witness.md, "sled facts").
 //!
 //! - All trees share one sled tree, told apart by a prefix: one batch is then atomic over all of
@@ -27,8 +27,8 @@ use super::{
     CACHE_BYTES, MAX_RECORD_BYTES, MAX_RECORD_KEY_BYTES, MAX_TREE_NAME_BYTES, StoreError, checksum,
 };
 
-/// Longest piece of a record that is kept in one piece, in bytes. sled keeps up to 17 pieces in a
-/// page, and puts a page beyond 128 KiB into a file of its own.
+/// A record longer than this is split into chunks of this size. sled keeps up to 17 values in a
+/// page, and moves a page beyond 128 KiB into a separate file.
 const CHUNK_BYTES: usize = 3 << 10;
 
 /// How long closing a store waits for sled to let go of its file.
@@ -39,8 +39,8 @@ const GARBAGE_COLLECTION_ROUNDS: usize = 1_000;
 
 /// The file of sled that holds the records.
 const SLED_FILE: &str = "db";
-/// The file in which sled keeps its settings. It never syncs it, and takes a damaged one for a
-/// damaged store.
+/// sled's settings file. sled never syncs this file, but treats the whole store as damaged if the
+/// file is damaged.
 const SLED_SETTINGS: &str = "conf";
 /// The folder in which sled puts pages that are too large for its file.
 const SLED_PAGES: &str = "blobs";
@@ -52,15 +52,15 @@ const FORMAT: &str = "wolfden store 1\n";
 /// Holds the number of writes that were flushed, and a checksum.
 const FLUSH_COUNT_FILE: &str = "store.flushed";
 
-/// First byte of a sled key: the head of a record, a chunk of one, the marker, or the number of
-/// writes.
+/// The first byte of a sled key identifies the kind of entry: a record's head (its main entry), a
+/// chunk of a long record, the marker, or the number of writes.
 const HEAD: u8 = 0;
 const CHUNK: u8 = 1;
 const MARKER_KEY: [u8; 1] = [2];
 const COUNT_KEY: [u8; 1] = [3];
 
-/// First byte of a head: the record follows, or its length and checksum do and the record is in
-/// chunks.
+/// The first byte of a head. `INLINE` is followed by the record itself. `CHUNKED` is followed by
+/// the length and checksum of a record that is stored in chunks.
 const INLINE: u8 = 0;
 const CHUNKED: u8 = 1;
 
@@ -107,7 +107,7 @@ struct Inner {
     sled: Option<sled::Db>,
     /// Our own handle on sled's file, for syncing.
     file: File,
-    /// Held while records are written or flushed, by one at a time.
+    /// Locked while records are written or flushed, so that there is only one writer at a time.
     progress: Mutex<Progress>,
 }
 
@@ -359,6 +359,7 @@ impl Db {
         Ok(value)
     }
 
+    /// Takes the writer's lock. Fails if an earlier write has stopped the store.
     fn lock_progress(&self) -> Result<MutexGuard<'_, Progress>, StoreError> {
         let progress = self.inner.progress.lock().unwrap_or_else(PoisonError::into_inner);
         match &progress.failure {

@@ -128,7 +128,7 @@ pub(crate) struct Scope(Mutex<ScopeState>);
 
 #[derive(Debug, Default)]
 struct ScopeState {
-    /// Its stop is requested between [`Scope::cancel`] and [`Scope::reopen`].
+    /// This task has a stop request from [`Scope::cancel`] until [`Scope::reopen`] replaces it.
     task: Arc<Task>,
     cleanups: Vec<Weak<Cleanup>>,
 }
@@ -144,7 +144,8 @@ impl Scope {
         Ok(())
     }
 
-    /// Carries the cancellation of calls that have no worker.
+    /// The task through which Terminate interrupts calls that have no worker, such as health
+    /// checks.
     pub(crate) fn task(&self) -> Arc<Task> {
         Arc::clone(&self.lock().task)
     }

@@ -1,5 +1,4 @@
-//! What a running resource can tell a monitor of version 2: locked mode and embedded failure
-//! (reference 01.4).
+//! Locked mode and embedded failures, which need version 2 of the Resource API (reference 01.4).
 
 use wolfden_api::codes::win32::ERROR_SUCCESS;
 

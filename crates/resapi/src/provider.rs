@@ -27,7 +27,7 @@ const MAX_PARTITIONS: u32 = 4;
 /// listed.
 #[derive(Clone, Debug)]
 pub struct Provider {
-    /// The key of the resource that asks.
+    /// The dependent resource's registry key, through which the cluster is queried.
     key: RegistryKey,
     id: String,
     summary: ResourceSummary,
@@ -42,6 +42,7 @@ impl Context {
         Ok(self.describe()?.summary.node)
     }
 
+    /// Queries the cluster about this resource itself.
     fn describe(&self) -> Result<Provider> {
         let no_cluster =
             || Error::new(ERROR_NOT_READY, "this host does not provide the Cluster API");

@@ -1,5 +1,5 @@
-//! A resource's dependencies, read from its key, and how they are matched in the cluster's tables.
-//! For the built-in types: others use [`crate::Worker::providers`], which also works in a real
+//! Reads a resource's *providers* (the resources that it depends on) from its registry key. This is
+//! for the built-in types. Other types use [`crate::Worker::providers`], which also works in a real
 //! cluster.
 //!
 //! The key of a resource holds `DependencyExpression`, such as `([id] or [id]) and [id]` (reference

@@ -112,7 +112,8 @@ impl RegistryKey {
     ) -> Result<Vec<u8>, u32> {
         #[cfg(windows)]
         if self.handle.host.table().QueryCluster.is_none() {
-            // The name in the key follows a renaming.
+            // Read the name from the registry, because the resource may have been renamed since
+            // Open.
             let name = match (resource, self.value("Name").map_err(|failure| failure.code.get())?) {
                 ("", Some(Value::Sz(name))) => name,
                 _ => resource.to_owned(),

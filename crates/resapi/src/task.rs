@@ -22,7 +22,9 @@ pub(crate) struct Task {
 #[derive(Debug, Default)]
 struct TaskState {
     is_stop_requested: bool,
+    /// Set by [`Task::cancel`].
     is_cancelled: bool,
+    /// Set by [`Task::abandon`].
     is_terminated: bool,
     is_finished: bool,
     checkpoint: u32,
@@ -59,7 +61,8 @@ impl Task {
         Ok(())
     }
 
-    /// Ends [`Task::join`]. Work that has no thread of its own calls this itself.
+    /// Wakes the callers of [`Task::join`]. Work that was not started with [`Task::spawn`] must
+    /// call this itself.
     pub(crate) fn mark_finished(&self) {
         let mut state = self.lock();
         state.is_finished = true;

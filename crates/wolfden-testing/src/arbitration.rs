@@ -24,8 +24,8 @@ pub use wolfden_sim::arbitration::{
 
 use crate::library::{Library, Source};
 
-/// A quorum-capable type with its properties. It has the methods `test`, `limits`, `consequence`
-/// and `run` of its target.
+/// A quorum-capable type with its properties. The methods `test`, `limits`, `consequence` and `run`
+/// are available through `Deref`.
 #[derive(Clone, Debug)]
 pub struct Algorithm(simulator::Algorithm);
 

@@ -231,7 +231,9 @@ impl Cluster {
         value: Value,
     ) -> Result<Result<(), u32>, StepError> {
         let list = property_list::build([(name, value)]);
-        Ok(match self.try_control(resource, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list)?.0 {
+        let (status, _) =
+            self.try_control(resource, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list)?;
+        Ok(match status {
             ERROR_SUCCESS | ERROR_RESOURCE_PROPERTIES_STORED => Ok(()),
             code => Err(code),
         })
@@ -447,7 +449,7 @@ impl Cluster {
             entry.name(),
             if once { ", once" } else { "" }
         ));
-        self.host.borrow_mut().set_fault(id, &self.all_nodes(), entry.name(), (fault, once));
+        self.host.borrow_mut().set_fault(id, &self.all_nodes(), entry.name(), fault, once);
     }
 
     /// Runs any scenario line that is valid after `begin`, such as `pause n1 drain`,
@@ -465,7 +467,8 @@ impl Cluster {
         );
 
         let steps = vec![Step { line: 1, text: line.to_owned(), kind }];
-        let failures = run_script(&Script { steps, ..Script::default() }, &mut LibraryRunner(self));
+        let failures =
+            run_script(&Script { steps, ..Script::default() }, &mut LibraryRunner::new(self));
         if let Some(failure) = failures.first() {
             self.fail(&failure.text);
         }
@@ -482,7 +485,7 @@ impl Cluster {
     #[track_caller]
     pub fn pass(&mut self, duration: Duration) {
         let span = Millis(u64::try_from(duration.as_millis()).unwrap_or(u64::MAX));
-        if let Err(error) = LibraryRunner(self).advance(Moment::After(span)) {
+        if let Err(error) = LibraryRunner::new(self).advance(Moment::After(span)) {
             self.fail(error);
         }
     }
@@ -551,7 +554,7 @@ impl Cluster {
             }
 
             let interval = Millis(MIN_POLL_INTERVAL.0.max(elapsed.0 / POLL_BACKOFF_DIVISOR));
-            LibraryRunner(self).advance(Moment::After(interval))?;
+            LibraryRunner::new(self).advance(Moment::After(interval))?;
         }
     }
 
@@ -642,7 +645,7 @@ impl Cluster {
 
     // ---- internals ----
 
-    /// A cluster whose nodes have yet to be set up; [`Cluster::attach_host`] follows that.
+    /// A cluster without nodes. Call [`Cluster::attach_host`] after setting them up.
     pub(crate) fn unformed() -> Cluster {
         Cluster {
             runner: SimRunner::default(),
@@ -659,16 +662,16 @@ impl Cluster {
     /// The id of the resource with this name, if a library runs it.
     pub(crate) fn hosted_id(&self, resource: &str) -> Option<Guid> {
         let world = self.runner.world_ref()?;
-        Some(world.newest_state()?.find_resource(resource)?.id)
-            .filter(|id| world.hosted().contains(id))
+        let id = world.newest_state()?.find_resource(resource)?.id;
+        world.hosted().contains(&id).then_some(id)
     }
 
     pub(crate) fn all_nodes(&self) -> Vec<NodeId> {
         self.runner.world_ref().iter().flat_map(|world| world.machines().keys().copied()).collect()
     }
 
-    /// Terminates and closes all resources. That, too, may crash or make a forbidden call. Also
-    /// fails for an invariant of arbitration that was broken and not expected.
+    /// Terminates and closes all resources. Fails if a library crashes or makes a forbidden call
+    /// while doing so, or if an arbitration invariant was violated unexpectedly.
     pub(crate) fn shut_down(&mut self) -> Result<(), StepError> {
         if std::mem::replace(&mut self.is_shut_down, true) {
             return Ok(());

@@ -39,7 +39,7 @@ pub(crate) fn new_address() -> IpAddr {
     const HOSTS: u32 = 250;
     let count = COUNT.fetch_add(1, Ordering::Relaxed);
     let [.., high, low] = std::process::id().wrapping_add(count / HOSTS).to_be_bytes();
-    // Labs have their addresses in the lower half.
+    // The high bit keeps the address out of the lower half of 127.0.0.0/8, which labs use.
     wolfden_os::network::loopback_fallback(IpAddr::from([
         127,
         high | 0x80,
@@ -66,7 +66,8 @@ impl Disks {
         std::fs::create_dir_all(self.contents(id))
             .expect("a test needs a writable temporary directory");
         self.mounts.insert(id, BTreeSet::new());
-        // This leaves the volume dangling, so that nothing can be created in its place.
+        // Mounting and unmounting leaves a dangling link, so that nothing can be created in its
+        // place.
         self.set_mounted(id, node, true);
         self.set_mounted(id, node, false);
     }
@@ -109,9 +110,16 @@ impl Disks {
         self.dir.join(disk_name(id))
     }
 
-    /// With `true`, mounts the disks that have come online; with `false`, unmounts those that no
-    /// longer are.
-    pub(crate) fn update(&mut self, world: &World, is_mounting: bool) {
+    pub(crate) fn mount_online_disks(&mut self, world: &World) {
+        self.update(world, true);
+    }
+
+    pub(crate) fn unmount_offline_disks(&mut self, world: &World) {
+        self.update(world, false);
+    }
+
+    /// Makes either the mounts or the unmounts that are needed to match the simulation.
+    fn update(&mut self, world: &World, is_mounting: bool) {
         let is_online = |id: Guid, node: NodeId| {
             world
                 .machines()

@@ -34,13 +34,13 @@ use crate::monitor_process::MonitorProcess;
 use crate::monitor_process::protocol::{Input, Report, Setup};
 use crate::providers::{self, Disks};
 
-/// How often a monitor that is silent in its turn is checked for life. Its connection may outlive
-/// it in a forked child.
+/// How often to check whether a silent monitor has exited. Waiting for its connection to close is
+/// not enough, because a forked child may keep the connection open.
 const LIVENESS_INTERVAL: Duration = Duration::from_millis(500);
-/// A monitor outlives Close, as a real one does, so that a thread that was left running shows. This
-/// many are kept.
+/// How many monitors are kept running after Close. Like a real monitor, they stay alive, which
+/// exposes threads that the library has left running.
 const MAX_CLOSED_MONITORS: usize = 16;
-/// What every type is asked once, as by any tool that lists resource types.
+/// The control codes that are sent once to every type, as a tool that lists resource types would.
 const TYPE_QUERIES: [u32; 2] =
     [CLUSCTL_RESOURCE_TYPE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO];
 
@@ -61,8 +61,12 @@ pub(crate) struct LogLine {
     pub(crate) text: String,
 }
 
-/// A node and a resource.
-type Key = (NodeId, Guid);
+/// Identifies a [`HostedResource`].
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Key {
+    node: NodeId,
+    resource: Guid,
+}
 
 /// A resource on a node.
 struct HostedResource {
@@ -91,7 +95,7 @@ struct PendingWrite {
 
 /// Hosts all real resources of a test cluster.
 pub(crate) struct ResourceHost {
-    /// Before `dir`, so that the processes end before their files are removed.
+    /// Declared before `dir`, so that the processes are killed before their files are removed.
     hosted: BTreeMap<Key, HostedResource>,
     dir: ScratchDir,
     report_sender: Sender<(u64, Option<Report>)>,
@@ -103,7 +107,8 @@ pub(crate) struct ResourceHost {
     /// The incarnation of each node for which its temporary folder was last emptied.
     boots: BTreeMap<NodeId, u64>,
     pending_writes: Vec<PendingWrite>,
-    /// The control codes that were sent for a dependent, each with that resource and its request.
+    /// Control codes that were forwarded to a provider, each with the dependent that asked and its
+    /// original request id.
     pending_queries: BTreeMap<RequestId, (Key, RequestId)>,
     faults: InjectedFaults,
     /// The last serial number of a process or a request.
@@ -163,7 +168,7 @@ impl ResourceHost {
     /// The process in which a resource is open on a node.
     pub(crate) fn process_id(&self, node: NodeId, resource: Guid) -> Option<u32> {
         self.hosted
-            .get(&(node, resource))
+            .get(&Key { node, resource })
             .filter(|hosted| !hosted.is_closed)
             .map(|hosted| hosted.process.id())
     }
@@ -173,14 +178,15 @@ impl ResourceHost {
         std::mem::take(&mut self.errors).into_iter().next().map_or(Ok(()), Err)
     }
 
-    /// Injects a fault into an entry point of a resource on these nodes; with `true`, into the next
-    /// call on any of them.
+    /// Injects a fault into an entry point of a resource on these nodes. With `is_once`, only the
+    /// next call on any of them is affected.
     pub(crate) fn set_fault(
         &mut self,
         resource: Guid,
         nodes: &[NodeId],
         entry: &'static str,
-        (fault, is_once): (Fault, bool),
+        fault: Fault,
+        is_once: bool,
     ) {
         let points: Vec<InjectionPoint> =
             nodes.iter().map(|node| (*node, resource, entry)).collect();
@@ -198,7 +204,7 @@ impl ResourceHost {
     /// Sends the current faults at these points to the monitors.
     fn send_faults(&mut self, points: &[InjectionPoint]) {
         for &(node, resource, entry) in points {
-            if let Some(hosted) = self.hosted.get_mut(&(node, resource)) {
+            if let Some(hosted) = self.hosted.get_mut(&Key { node, resource }) {
                 let fault = self.faults.at((node, resource, entry));
                 hosted.process.push(Input::SetFault { entry: entry.to_owned(), fault });
             }
@@ -216,7 +222,7 @@ impl ResourceHost {
     ) -> Option<RequestId> {
         let request = RequestId(self.next_number());
         let message = ToMonitor::Control { request, resource, code, input: input.to_vec() };
-        self.find_open((node, resource))?.process.push_message(message);
+        self.find_open(Key { node, resource })?.process.push_message(message);
         Some(request)
     }
 
@@ -246,8 +252,10 @@ impl ResourceHost {
         self.control_responses.remove(&request)
     }
 
+    /// Delivers the engines' calls and runs the monitors until all are idle. Returns when the next
+    /// turn is due.
     fn run_turn(&mut self, world: &mut World) -> Option<Time> {
-        self.disks.update(world, true);
+        self.disks.mount_online_disks(world);
         while let Ok((serial, report)) = self.reports.try_recv() {
             self.handle_report(world, serial, report);
         }
@@ -272,7 +280,7 @@ impl ResourceHost {
             }
         }
 
-        self.disks.update(world, false);
+        self.disks.unmount_offline_disks(world);
         self.limit_closed_monitors();
 
         let soon = world.now().0 + 1;
@@ -289,7 +297,7 @@ impl ResourceHost {
     fn dispatch_call(&mut self, world: &mut World, call: HostedCall) {
         let HostedCall { node, resource, monitor, generation, entry, arguments } = call;
         let EntryPoint::Open(spec) = entry else {
-            let Some(hosted) = self.find_open((node, resource)) else { return };
+            let Some(hosted) = self.find_open(Key { node, resource }) else { return };
             hosted.is_closing |= entry == EntryPoint::Close;
             hosted.process.push_message(ToMonitor::Call { resource, generation, entry, arguments });
             return;
@@ -305,7 +313,7 @@ impl ResourceHost {
             return;
         };
 
-        self.stop_monitor((node, resource));
+        self.stop_monitor(Key { node, resource });
         let incarnation = world.machines().get(&node).map_or(0, |machine| machine.incarnation);
         if self.boots.insert(node, incarnation) != Some(incarnation) {
             let paths = NodePaths::new(&self.subdir("shared"), &node_name(world, node));
@@ -335,12 +343,11 @@ impl ResourceHost {
             is_closed: false,
             has_lost_lease: false,
         };
-        self.hosted.insert((node, resource), hosted);
+        self.hosted.insert(Key { node, resource }, hosted);
         self.send_faults(&self.faults.points(resource, &[node]));
     }
 
-    /// Asks the type of a resource that has just been opened [`TYPE_QUERIES`], unless it has been
-    /// asked.
+    /// Sends [`TYPE_QUERIES`] to a type, the first time that one of its resources is opened.
     fn query_type(&mut self, type_name: &str) {
         if self.queried_types.insert(type_name.to_owned()) {
             for code in TYPE_QUERIES {
@@ -374,14 +381,14 @@ impl ResourceHost {
 
     /// Waits for the next report of any monitor, and handles it.
     fn receive(&mut self, world: &mut World) {
-        let received = self.reports.recv_timeout(LIVENESS_INTERVAL).ok().or_else(|| {
-            self.hosted
-                .values()
-                .find(|hosted| hosted.process.has_ended())
-                .map(|hosted| (hosted.serial, None))
-        });
-        if let Some((serial, report)) = received {
+        if let Ok((serial, report)) = self.reports.recv_timeout(LIVENESS_INTERVAL) {
             self.handle_report(world, serial, report);
+            return;
+        }
+
+        let exited = self.hosted.values().find(|hosted| hosted.process.has_ended());
+        if let Some(serial) = exited.map(|hosted| hosted.serial) {
+            self.handle_report(world, serial, None);
         }
     }
 
@@ -392,7 +399,7 @@ impl ResourceHost {
         let mut killed = Vec::new();
         let mut stopped = Vec::new();
         for (key, hosted) in &mut self.hosted {
-            let machine = world.machines().get(&key.0);
+            let machine = world.machines().get(&key.node);
             let Some(machine) = machine.filter(|machine| machine.engine.is_some()) else {
                 let is_orderly =
                     machine.is_none_or(|machine| machine.stopped || machine.rejoining.is_some());
@@ -404,7 +411,7 @@ impl ResourceHost {
                 continue;
             };
 
-            let simulated = machine.instances.get(&key.1);
+            let simulated = machine.instances.get(&key.resource);
             let has_lost_lease =
                 machine.frozen && simulated.is_some_and(|instance| !instance.is_running);
             if has_lost_lease && !hosted.has_lost_lease {

@@ -105,7 +105,7 @@ impl Cluster {
         if let Err(error) = witness.load(&loader) {
             self.fail(wolfden_sim::scenario::SimError::from(error));
         }
-        if let Err(error) = LibraryRunner(self).setup(&Setup::CustomWitness(witness)) {
+        if let Err(error) = LibraryRunner::new(self).setup(&Setup::CustomWitness(witness)) {
             self.fail(error);
         }
     }
@@ -161,8 +161,8 @@ impl Cluster {
         }
     }
 
-    /// Registers the type of a disk or an address before its first resource. False for any other
-    /// type.
+    /// Registers the simulated disk or address type if necessary. Returns whether `type_name` is
+    /// such a type.
     pub(crate) fn ensure_provider_type(&mut self, type_name: &str) -> Result<bool, StepError> {
         if !providers::is_provider_type(type_name)
             || self.host.borrow().library(type_name).is_some()

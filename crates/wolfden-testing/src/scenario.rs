@@ -71,10 +71,12 @@ pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report 
 
     let mut report =
         scenario::run_with(text, Some(crate::arbitration::loader(libraries.to_vec())), |_| {
-            LibraryRunner(&mut cluster)
+            LibraryRunner::new(&mut cluster)
         });
 
-    let last_line = scenario::golden::split(text).0.lines().count().max(1);
+    let (script_text, _) = scenario::golden::split(text);
+    let last_line = script_text.lines().count().max(1);
+    // Only a `by hand` scenario has a sequence diagram. It has no cluster to run a storm on.
     if let Some(seed) = options.storm_seed
         && report.verdict == Verdict::Passed
         && report.sequence.is_none()
@@ -82,7 +84,7 @@ pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report 
         let error = storm::run(&mut cluster, seed, &mut |_| {}).err();
         let failures =
             error.map(|error| Failure::at(last_line, error.to_string())).into_iter().collect();
-        report = Report::from_runner(failures, &LibraryRunner(&mut cluster));
+        report = Report::from_runner(failures, &LibraryRunner::new(&mut cluster));
     }
 
     if let Err(error) = cluster.shut_down() {
@@ -93,26 +95,33 @@ pub fn run_with(text: &str, libraries: &[Library], options: &Options) -> Report 
 }
 
 /// The simulator's runner, plus the steps that concern a library.
-pub(crate) struct LibraryRunner<'a>(pub(crate) &'a mut Cluster);
+pub(crate) struct LibraryRunner<'a> {
+    cluster: &'a mut Cluster,
+}
 
-impl LibraryRunner<'_> {
+impl<'a> LibraryRunner<'a> {
+    pub(crate) fn new(cluster: &'a mut Cluster) -> LibraryRunner<'a> {
+        LibraryRunner { cluster }
+    }
+
     /// Runs a step in the simulator, and adds what the libraries logged meanwhile. A crash or a
-    /// forbidden call comes first among errors, being the likely cause of another.
+    /// forbidden call is reported in preference to the step's own error, which it has probably
+    /// caused.
     fn simulate<R>(
         &mut self,
         step: impl FnOnce(&mut SimRunner) -> Result<R, SimError>,
     ) -> Result<R, StepError> {
-        let result = step(&mut self.0.runner);
-        self.0.flush_log_lines();
-        self.0.host.borrow_mut().check()?;
+        let result = step(&mut self.cluster.runner);
+        self.cluster.flush_log_lines();
+        self.cluster.host.borrow_mut().check()?;
         Ok(result?)
     }
 
     /// Replaces the placeholders in a path, or in the value of a private property.
     fn expand(&self, text: &str) -> Result<String, StepError> {
-        let host = self.0.host.borrow();
+        let host = self.cluster.host.borrow();
         let mut text = text.replace(DIR_PLACEHOLDER, &host.subdir("files").display().to_string());
-        for resource in self.0.cluster_state().resources.values() {
+        for resource in self.cluster.cluster_state().resources.values() {
             let id = resource.id;
             let name = &resource.config.name;
             if host.disks.contains(id) {
@@ -120,7 +129,7 @@ impl LibraryRunner<'_> {
                     &format!("{{disk:{name}}}"),
                     &host.disks.path(id).display().to_string(),
                 );
-            } else if let Some(address) = self.0.address_of(id) {
+            } else if let Some(address) = self.cluster.address_of(id) {
                 text = text.replace(&format!("{{address:{name}}}"), &address);
             }
         }
@@ -151,9 +160,9 @@ impl LibraryRunner<'_> {
     /// The nodes that a fault names; all of them if it names none.
     fn affected_nodes(&self, names: &[String]) -> Result<Vec<NodeId>, SimError> {
         if names.is_empty() {
-            return Ok(self.0.all_nodes());
+            return Ok(self.cluster.all_nodes());
         }
-        names.iter().map(|name| self.0.runner.find_node(name)).collect()
+        names.iter().map(|name| self.cluster.runner.find_node(name)).collect()
     }
 
     /// Sets private properties through the library, as a client would. The inner error is its
@@ -167,13 +176,13 @@ impl LibraryRunner<'_> {
             // A scenario does not state the type of a property, so a numeric value is tried as a
             // number first.
             if let Ok(number) = text.parse()
-                && self.0.set_private(resource, name, Value::Dword(number))?.is_ok()
+                && self.cluster.set_private(resource, name, Value::Dword(number))?.is_ok()
             {
                 continue;
             }
 
             let value = Value::Sz(self.expand(text)?);
-            if let Err(code) = self.0.set_private(resource, name, value)? {
+            if let Err(code) = self.cluster.set_private(resource, name, value)? {
                 let refusal = Refusal::new(
                     code,
                     format!("The library of '{resource}' does not accept this {name}."),
@@ -190,23 +199,23 @@ impl Runner for LibraryRunner<'_> {
 
     fn setup(&mut self, step: &Setup) -> Result<(), StepError> {
         if let Setup::Resource { name, type_name: Some(type_name), .. } = step
-            && self.0.host.borrow().library(type_name).is_none()
+            && self.cluster.host.borrow().library(type_name).is_none()
         {
-            if !self.0.ensure_provider_type(type_name)? {
+            if !self.cluster.ensure_provider_type(type_name)? {
                 return Err(StepError::NoLibrary { type_name: type_name.clone() });
             }
             self.simulate(|runner| runner.setup(step))?;
-            self.0.configure_provider(name, type_name)?;
+            self.cluster.configure_provider(name, type_name)?;
             // The simulator takes the resource over once a node has opened it.
             return self.advance(Moment::After(OPEN_TIME));
         }
 
         self.simulate(|runner| runner.setup(step))?;
         if matches!(step, Setup::Nodes { .. }) {
-            self.0.attach_host();
-            let libraries = self.0.host.borrow().libraries.clone();
+            self.cluster.attach_host();
+            let libraries = self.cluster.host.borrow().libraries.clone();
             for library in &libraries {
-                self.0.create_type(library.type_name(), &library.spec.dll_name)?;
+                self.cluster.create_type(library.type_name(), &library.spec.dll_name)?;
             }
         }
         Ok(())
@@ -229,9 +238,9 @@ impl Runner for LibraryRunner<'_> {
             _,
             ObjectChange::Params(Assign { name: resource, values }),
         )) = operation.single_command()
-            && self.0.hosted_id(resource).is_some()
+            && self.cluster.hosted_id(resource).is_some()
         {
-            self.0.log_action(text);
+            self.cluster.log_action(text);
             return self.set_private(resource, &assignments::to_pairs(values));
         }
         self.simulate(|runner| runner.execute(operation, text))
@@ -239,35 +248,36 @@ impl Runner for LibraryRunner<'_> {
 
     fn inject_fault(&mut self, fault: &fault::Fault, text: &str) -> Result<(), StepError> {
         if let fault::Fault::EntryPoint { resource, entry, fault, once, nodes } = fault
-            && let Some(id) = self.0.hosted_id(resource)
+            && let Some(id) = self.cluster.hosted_id(resource)
         {
-            self.0.host.borrow_mut().set_fault(
+            self.cluster.host.borrow_mut().set_fault(
                 id,
                 &self.affected_nodes(nodes)?,
                 entry,
-                (*fault, *once),
+                *fault,
+                *once,
             );
         } else if let fault::Fault::SetBehaviour { resource, behaviour, nodes } = fault
-            && let Some(id) = self.0.hosted_id(resource)
+            && let Some(id) = self.cluster.hosted_id(resource)
         {
             let nodes = self.affected_nodes(nodes)?;
-            let mut host = self.0.host.borrow_mut();
+            let mut host = self.cluster.host.borrow_mut();
             match behaviour {
                 Behaviour::Works => host.clear_faults(id, &nodes),
                 Behaviour::HangsInCheck(check) => {
-                    host.set_fault(id, &nodes, check.entry_point(), (Fault::Hang, false))
+                    host.set_fault(id, &nodes, check.entry_point(), Fault::Hang, false)
                 }
                 _ => return Err(StepError::NotSimulated { resource: resource.clone() }),
             }
         } else {
             self.simulate(|runner| runner.inject_fault(fault, text))?;
             // Reap now, before the next line can restart a node that has lost power.
-            let host = std::rc::Rc::clone(&self.0.host);
-            host.borrow_mut().reap_dead_monitors(self.0.world());
+            let host = std::rc::Rc::clone(&self.cluster.host);
+            host.borrow_mut().reap_dead_monitors(self.cluster.world());
             return Ok(());
         }
 
-        self.0.log_action(text);
+        self.cluster.log_action(text);
         Ok(())
     }
 
@@ -283,17 +293,17 @@ impl Runner for LibraryRunner<'_> {
         if let Condition::File { path } = condition {
             return self.check_file(path, true);
         }
-        Ok(self.0.runner.check(condition)?)
+        Ok(self.cluster.runner.check(condition)?)
     }
 
     fn check_not(&mut self, condition: &Condition) -> Result<(), StepError> {
         if let Condition::File { path } = condition {
             return self.check_file(path, false);
         }
-        Ok(self.0.runner.check_not(condition)?)
+        Ok(self.cluster.runner.check_not(condition)?)
     }
 
     fn entries(&self) -> &[Entry] {
-        self.0.runner.entries()
+        self.cluster.runner.entries()
     }
 }

@@ -1,8 +1,9 @@
 //! Storms: faults and requests generated from a seed, for the cluster and the resources of a test.
 //!
-//! Each is a line of a scenario, so a storm that fails is printed as one. The simulator checks its
-//! invariants after every step, and crashes and forbidden calls count as ever. Afterwards
-//! everything is restored, and what was online must come online again and pass its health checks.
+//! Each action is a scenario line, so a storm that fails is printed as a scenario. The simulator
+//! checks its invariants after every step, and crashes and forbidden calls fail the test as usual.
+//! Afterwards everything is restored, and what was online must come online again and pass its
+//! health checks.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -188,6 +189,8 @@ impl Storm<'_> {
         let is_any_stopping = self.cluster.cluster_state().nodes.values().any(|node| node.leaving);
         let has_spare = nodes.len() > 2 && !is_any_stopping;
 
+        // The width of each range is its weight. A choice that does not apply falls through to a
+        // later arm.
         let line = match (self.rng.between(0, 19), target) {
             (0..=9, _) if !down.is_empty() => format!("start {}", self.pick(&down)),
             (0..=9, _) if !frozen.is_empty() => format!("thaw {}", self.pick(&frozen)),
@@ -237,7 +240,7 @@ impl Storm<'_> {
     fn restore(&mut self) -> Result<(), StepError> {
         self.run_line("heal")?;
         if self.cluster.world().has_custom_witness() {
-            // Until the faults that wait for a device call of the owner are over.
+            // Wait until the faults queued for the owner's next device calls are over.
             self.run_line(&format!("after {}ms", 4 * MAX_LONG_PAUSE_MS))?;
         }
         for (resource, _) in self.targets.clone() {
@@ -267,7 +270,7 @@ impl Storm<'_> {
             }
             for resource in resources {
                 let resource = self.cluster.resource_id(resource).into();
-                // A refusal shows in the state.
+                // A refusal can be ignored, because the resource's state is checked below.
                 let _ = self
                     .cluster
                     .runner
@@ -300,7 +303,7 @@ impl Storm<'_> {
 
     fn settle(&mut self) -> Result<(), StepError> {
         self.script.push(format!("until settled within {}s", WITHIN.as_secs()));
-        LibraryRunner(self.cluster).wait(&Condition::Settled, Millis(WITHIN.as_secs() * 1_000))
+        LibraryRunner::new(self.cluster).wait(&Condition::Settled, Millis(WITHIN.as_secs() * 1_000))
     }
 
     /// Runs a line. One that the cluster refuses, or that does not apply at this moment, becomes a
@@ -309,8 +312,8 @@ impl Storm<'_> {
         let step = parse_line(line, self.cluster.runner.names());
         self.script.push(line.to_owned());
 
-        let mut runner = LibraryRunner(self.cluster);
-        let is_done = match step {
+        let mut runner = LibraryRunner::new(self.cluster);
+        let took_effect = match step {
             Ok(StepKind::Advance(pause @ Moment::After(_))) => {
                 runner.advance(pause).map(|()| true)?
             }
@@ -324,7 +327,7 @@ impl Storm<'_> {
             other => unreachable!("a storm makes no line like {line:?}: {other:?}"),
         };
 
-        if !is_done && let Some(last) = self.script.last_mut() {
+        if !took_effect && let Some(last) = self.script.last_mut() {
             last.insert_str(0, "# without effect: ");
         }
         Ok(())

@@ -164,6 +164,7 @@ fn expand_enum(item: ItemEnum) -> Result<TokenStream> {
     let variants: Vec<&Ident> = item.variants.iter().map(|variant| &variant.ident).collect();
     let names: Vec<String> =
         variants.iter().map(|variant| kebab_case(&variant.unraw().to_string())).collect();
+    // An enum with explicit discriminants is stored as a number, and any other enum as a name.
     let (format, arms) = if item.variants.iter().any(|variant| variant.discriminant.is_some()) {
         (
             quote!(NamedNumbers(&[#((Self::#variants as u32, #names)),*])),

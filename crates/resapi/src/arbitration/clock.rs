@@ -1,4 +1,4 @@
-//! The node's monotonic clock, and waits that end when the code that waits is told to stop.
+//! The node's monotonic clock, and sleeps that a stop request interrupts.
 
 use std::cell::RefCell;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};

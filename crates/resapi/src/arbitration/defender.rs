@@ -1,4 +1,5 @@
-//! The defender: the one thread that a resource may have for keeping its device.
+//! The *defender*: a background thread with which a resource keeps ownership of its quorum device,
+//! for example by renewing a reservation. A resource has at most one active defender.
 
 use std::sync::{Arc, MutexGuard, PoisonError};
 
@@ -37,7 +38,8 @@ impl Context {
     pub fn start_defender(&self, defend: impl FnOnce() -> Result + Send + 'static) -> Result {
         self.stop_defender();
 
-        // Locked throughout: a Release either is seen here, or finds the new defender.
+        // Hold the lock until the defender is registered, so that a concurrent Release is either
+        // seen here or finds the new defender.
         let mut defence = self.defence();
         if current_worker().is_some_and(|caller| caller.is_stop_requested()) {
             return Err(Error::cancelled());
@@ -100,6 +102,7 @@ impl Context {
         let outcome = interruptible(worker, || catch_panic("the defender", defend))
             .and_then(|outcome| outcome);
         let was_stopped = worker.is_stop_requested();
+        // This makes `is_defending` return false from now on.
         worker.request_stop();
         if was_stopped {
             return;

@@ -60,7 +60,7 @@ impl Device {
     /// Replaces the text of a record. Fails with 87 beyond 256 records or 4,096 bytes.
     #[track_caller]
     pub fn write(&self, record: &str, text: &str) -> Result {
-        self.is_done(DeviceRequest::Write { record: record.to_owned(), text: text.to_owned() })
+        self.execute(DeviceRequest::Write { record: record.to_owned(), text: text.to_owned() })
             .map(drop)
     }
 
@@ -70,31 +70,31 @@ impl Device {
         let record = record.to_owned();
         let expected = expected.to_owned();
         let text = text.to_owned();
-        self.is_done(DeviceRequest::CompareAndSwap { record, expected, text })
+        self.execute(DeviceRequest::CompareAndSwap { record, expected, text })
     }
 
     /// Takes or confirms the reservation; false if another node has it.
     #[track_caller]
     pub fn reserve(&self) -> Result<bool> {
-        self.is_done(DeviceRequest::Reserve)
+        self.execute(DeviceRequest::Reserve)
     }
 
     /// Gives up the reservation; false if this node did not have it.
     #[track_caller]
     pub fn release(&self) -> Result<bool> {
-        self.is_done(DeviceRequest::Release)
+        self.execute(DeviceRequest::Release)
     }
 
     /// Clears the reservation, whoever has it. The holder is not notified.
     #[track_caller]
     pub fn reset(&self) -> Result {
-        self.is_done(DeviceRequest::Reset).map(drop)
+        self.execute(DeviceRequest::Reset).map(drop)
     }
 
     /// Takes the reservation from the node `holder`; false if a third node has it.
     #[track_caller]
     pub fn preempt(&self, holder: &str) -> Result<bool> {
-        self.is_done(DeviceRequest::Preempt { holder: holder.to_owned() })
+        self.execute(DeviceRequest::Preempt { holder: holder.to_owned() })
     }
 
     /// The node that has the reservation.
@@ -106,13 +106,13 @@ impl Device {
     /// Takes or confirms the lock; false if another connection has it.
     #[track_caller]
     pub fn lock(&self) -> Result<bool> {
-        self.is_done(DeviceRequest::Lock)
+        self.execute(DeviceRequest::Lock)
     }
 
     /// Gives up the lock; false if this connection did not have it.
     #[track_caller]
     pub fn unlock(&self) -> Result<bool> {
-        self.is_done(DeviceRequest::Unlock)
+        self.execute(DeviceRequest::Unlock)
     }
 
     /// Acquires the lease, starting when the request arrives. Returns false if another connection
@@ -120,20 +120,20 @@ impl Device {
     #[track_caller]
     pub fn acquire_lease(&self, duration: Duration) -> Result<bool> {
         let duration_ms = u64::try_from(duration.as_millis()).unwrap_or(u64::MAX);
-        self.is_done(DeviceRequest::AcquireLease { duration_ms })
+        self.execute(DeviceRequest::AcquireLease { duration_ms })
     }
 
     /// Renews the lease, even if it has expired. Returns false if another connection has acquired
     /// it since.
     #[track_caller]
     pub fn renew_lease(&self) -> Result<bool> {
-        self.is_done(DeviceRequest::RenewLease)
+        self.execute(DeviceRequest::RenewLease)
     }
 
     /// Gives up the lease; false if this connection was not the last holder.
     #[track_caller]
     pub fn release_lease(&self) -> Result<bool> {
-        self.is_done(DeviceRequest::ReleaseLease)
+        self.execute(DeviceRequest::ReleaseLease)
     }
 
     #[track_caller]
@@ -143,8 +143,9 @@ impl Device {
         Ok(text)
     }
 
+    /// Sends a request, and returns whether the device accepted it.
     #[track_caller]
-    fn is_done(&self, request: DeviceRequest) -> Result<bool> {
+    fn execute(&self, request: DeviceRequest) -> Result<bool> {
         match self.request(request)? {
             DeviceAnswer::Done => Ok(true),
             DeviceAnswer::Refused => Ok(false),

@@ -35,8 +35,8 @@ pub(super) struct FolderDevice {
     initiator: Initiator,
     /// The node's own directory, in which a lab marks its storage path as cut.
     run_dir: PathBuf,
-    /// A request has found the path cut, which has ended the connection's lock. Locked throughout a
-    /// request.
+    /// Whether a request has found the storage path cut, which releases this connection's device
+    /// lock. The mutex is held throughout each request.
     was_cut: Mutex<bool>,
     _locked_file: File,
 }
@@ -125,8 +125,8 @@ impl FolderDevice {
     /// Whether the process of another connection is still running and can reach the device.
     fn is_connected(&self, other: &Initiator) -> io::Result<bool> {
         let opened = fs::read_to_string(connection_file(&self.folder, other.connection, "path"))
-            .and_then(|marker| {
-                Ok((marker, File::open(connection_file(&self.folder, other.connection, "lock"))?))
+            .and_then(|run_dir| {
+                Ok((run_dir, File::open(connection_file(&self.folder, other.connection, "lock"))?))
             });
         let (run_dir, file) = match opened {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
@@ -207,6 +207,8 @@ impl Drop for FolderDevice {
     }
 }
 
+/// The path of one of a connection's files. `lock` is locked while the connection is open, `path`
+/// contains its node's run directory, and `draft` holds a version that is about to be published.
 fn connection_file(folder: &Path, connection: u64, kind: &str) -> PathBuf {
     folder.join(format!("connection-{connection}.{kind}"))
 }

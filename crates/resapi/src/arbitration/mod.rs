@@ -23,7 +23,7 @@ pub(crate) struct Arbitration {
     /// `None` in real time.
     pub(crate) scheduler: Option<Arc<scheduler::Scheduler>>,
     defence: Mutex<defender::Defence>,
-    /// Made by the first request.
+    /// The connection to the device, which the first request opens.
     connection: Mutex<Option<Arc<dyn real_device::DeviceBackend>>>,
 }
 

@@ -40,6 +40,7 @@ thread_local! {
 #[derive(Debug)]
 pub(crate) struct Scheduler {
     pub(crate) initiator: Initiator,
+    /// Whether turns are timed, to detect code that blocks in real time ([`Report::Blocked`]).
     is_watched: bool,
     state: Mutex<State>,
     turn_ended: Condvar,
@@ -50,13 +51,16 @@ struct State {
     now_ms: u64,
     reports: Vec<Report>,
     waiters: VecDeque<Waiter>,
+    /// The id of the most recent wait.
     last_wait: u64,
     /// The outcomes of the waits that the simulator has ended, kept until their threads run.
     outcomes: BTreeMap<u64, Outcome>,
     /// The wait whose thread has the turn.
     turn: Option<u64>,
-    /// When a watched turn began, and how often its thread had slept by then.
+    /// When the current turn began, and the thread's [`voluntary_switches`] then. Set only if turns
+    /// are timed.
     turn_began: Option<(Instant, u64)>,
+    /// The number of clock and device calls in the current [`Scheduler::run`].
     calls: u32,
     /// The code with which the last `online` or `offline` has ended.
     final_code: Option<u32>,
@@ -66,10 +70,11 @@ struct State {
     is_stuck: bool,
 }
 
+/// A thread that is waiting for its next turn.
 struct Waiter {
     wait: u64,
     thread: Thread,
-    /// Ends the wait without the simulator.
+    /// When this returns true, the thread can run without being woken by the simulator.
     condition: Box<dyn Fn() -> bool + Send>,
 }
 
@@ -189,7 +194,7 @@ impl Scheduler {
         Duration::from_millis(self.lock().now_ms)
     }
 
-    /// Sleeps for at least a millisecond. Returns false if `is_interrupted` comes to hold first, or
+    /// Sleeps for at least a millisecond. Returns false if `is_interrupted` becomes true first, or
     /// the node dies.
     pub(crate) fn sleep(
         &self,
@@ -237,7 +242,8 @@ impl Scheduler {
         Err(Error::cancelled())
     }
 
-    /// Unwinds a thread that loops without ever letting time pass.
+    /// Counts a clock or device call, and unwinds a thread that loops without ever letting time
+    /// pass.
     fn count_call(&self) {
         let mut state = self.lock();
         state.calls = state.calls.saturating_add(1);
@@ -251,6 +257,8 @@ impl Scheduler {
         }
     }
 
+    /// Gives up the turn until the simulator wakes this thread, `condition` holds or the node dies.
+    /// Only the first case returns an outcome. `report` receives the id of the wait.
     fn wait(
         &self,
         report: impl FnOnce(u64) -> Option<Report>,
@@ -282,6 +290,7 @@ impl Scheduler {
         }
     }
 
+    /// Returns control to the simulator. `waiter` is `None` if the thread is exiting.
     fn end_turn(&self, waiter: Option<Waiter>) {
         let ended = self.is_watched.then(|| (Instant::now(), voluntary_switches()));
         let mut state = self.lock();

@@ -1,5 +1,6 @@
-//! What [`HostClient::query_cluster`](resapi_sys_mock::host::HostClient::query_cluster) answers,
-//! from the functions of `clusapi.dll`. Here a resource is known by its name.
+//! The Windows equivalent of
+//! [`HostClient::query_cluster`](resapi_sys_mock::host::HostClient::query_cluster), implemented
+//! with the functions of `clusapi.dll`. Resources are identified by name.
 
 use core::ffi::c_void;
 use std::ptr::{null, null_mut};
@@ -17,7 +18,7 @@ const ENUM_DEPENDS: u32 = 1;
 /// The room for a name, in UTF-16 units.
 const NAME_UNITS: u32 = 32_768;
 const FIRST_OUTPUT_BYTES: u32 = 4096;
-/// How often an output that keeps growing is asked for.
+/// The maximum number of attempts to fetch an output whose size keeps growing.
 const MAX_ATTEMPTS: usize = 8;
 
 type Raw = *mut c_void;
@@ -57,19 +58,22 @@ unsafe extern "system" {
 }
 
 /// An open handle, and the function that closes it.
-struct Handle<R>(Raw, unsafe extern "system" fn(Raw) -> R);
+struct Handle<R> {
+    raw: Raw,
+    close: unsafe extern "system" fn(Raw) -> R,
+}
 
 impl<R> Handle<R> {
     /// Fails with the last error for NULL.
     fn new(raw: Raw, close: unsafe extern "system" fn(Raw) -> R) -> Result<Self, u32> {
-        if raw.is_null() { Err(last_error()) } else { Ok(Self(raw, close)) }
+        if raw.is_null() { Err(last_error()) } else { Ok(Self { raw, close }) }
     }
 }
 
 impl<R> Drop for Handle<R> {
     fn drop(&mut self) {
         // SAFETY: the handle is open, and this is the function that closes its kind.
-        unsafe { (self.1)(self.0) };
+        unsafe { (self.close)(self.raw) };
     }
 }
 
@@ -79,7 +83,7 @@ pub(crate) fn query_cluster(name: &str, code: u32, input: &[u8]) -> Result<Vec<u
     let cluster = Handle::new(unsafe { OpenCluster(null()) }, CloseCluster)?;
     // SAFETY: the cluster is open, and the name NUL-terminated.
     let resource = Handle::new(
-        unsafe { OpenClusterResource(cluster.0, units.as_ptr()) },
+        unsafe { OpenClusterResource(cluster.raw, units.as_ptr()) },
         CloseClusterResource,
     )?;
 
@@ -98,7 +102,7 @@ fn describe(resource: &Handle<i32>, name: &str) -> Result<ResourceSummary, u32> 
     // SAFETY: the resource is open, and both buffers have the room stated.
     let state = unsafe {
         GetClusterResourceState(
-            resource.0,
+            resource.raw,
             node.as_mut_ptr(),
             &mut node_units,
             group.as_mut_ptr(),
@@ -123,7 +127,7 @@ fn describe(resource: &Handle<i32>, name: &str) -> Result<ResourceSummary, u32> 
 fn providers(resource: &Handle<i32>) -> Result<Vec<String>, u32> {
     // SAFETY: the resource is open.
     let list = Handle::new(
-        unsafe { ClusterResourceOpenEnum(resource.0, ENUM_DEPENDS) },
+        unsafe { ClusterResourceOpenEnum(resource.raw, ENUM_DEPENDS) },
         ClusterResourceCloseEnum,
     )?;
 
@@ -135,7 +139,7 @@ fn providers(resource: &Handle<i32>) -> Result<Vec<String>, u32> {
         // SAFETY: the enumeration is open, and the buffer has the room stated.
         let status = unsafe {
             ClusterResourceEnum(
-                list.0,
+                list.raw,
                 names.len() as u32,
                 &mut kind,
                 name.as_mut_ptr(),
@@ -161,7 +165,7 @@ fn control(resource: &Handle<i32>, code: u32, input: &[u8]) -> Result<Vec<u8>, u
         // stated.
         let status = unsafe {
             ClusterResourceControl(
-                resource.0,
+                resource.raw,
                 null_mut(),
                 code,
                 input_pointer,

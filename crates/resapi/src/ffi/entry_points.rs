@@ -1,4 +1,5 @@
-//! The table's functions: pointers are checked here, instances looked up, panics caught.
+//! The `extern` functions of a resource type's function table. Each one checks its pointers, looks
+//! up the instance and catches panics.
 
 use core::ffi::c_void;
 use std::sync::Arc;
@@ -145,6 +146,7 @@ pub(super) unsafe extern "system" fn terminate(resource: RESID) {
 }
 
 pub(super) unsafe extern "system" fn looks_alive(resource: RESID) -> BOOL {
+    // `with_instance` works with Win32 codes, so 0 means alive. Its own errors count as not alive.
     let code = with_instance(resource, "LooksAlive", |instance| u32::from(!instance.looks_alive()));
     BOOL::from(code == ERROR_SUCCESS)
 }

@@ -60,7 +60,8 @@ mod unix {
         fn dlsym(library: *mut c_void, name: *const c_char) -> *mut c_void;
     }
 
-    /// A function that is missing answers 120, so without `libclusapi` Open fails.
+    /// A call to a missing function returns ERROR_CALL_NOT_IMPLEMENTED, so Open fails without
+    /// `libclusapi`.
     pub(super) fn system_host() -> Option<HostClient> {
         static HOST: OnceLock<Option<HostClient>> = OnceLock::new();
         // SAFETY: `libclusapi` exports these names with the signatures of the table, callable from

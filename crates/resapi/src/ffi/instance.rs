@@ -1,15 +1,17 @@
-//! One resource: its instance of the type, its workers, and what the ABI layer adds to every type.
+//! One open resource: the value of its [`crate::ResourceType`], and the lifecycle logic that all
+//! types share.
 //!
-//! The 300 ms rule (reference 01.3) is enforced here: `Online` and `Offline` start a worker and
-//! return 997; the worker reports completion. Task rules:
+//! An entry point should return within 300 ms (reference 01.3). `Online` and `Offline` therefore
+//! start a *worker* thread and return ERROR_IO_PENDING, and the worker reports completion. The
+//! rules are:
 //!
-//! 1. A worker first waits for its predecessor, so two never work on one resource.
-//! 2. Whatever `online` returns is kept, even after a stop request. Whoever made the request then
-//!    finds it and stops it.
-//! 3. A worker that was asked to stop calls the type no more and reports nothing further: the
-//!    monitor has moved on.
-//! 4. An Online that the monitor no longer awaits is undone by its worker: its Terminate may have
-//!    come before it.
+//! 1. A worker first waits for its predecessor, so two workers never run for one resource at once.
+//! 2. The value that `online` returns is kept even after a stop request, so that the caller that
+//!    requested the stop can find the value and shut it down.
+//! 3. A worker that was asked to stop makes no further calls to the type and sends no further
+//!    reports, because the monitor is no longer waiting for it.
+//! 4. If the monitor no longer waits for an Online, the worker undoes that Online itself, because
+//!    the matching Terminate may have arrived first.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -50,10 +52,11 @@ pub(super) struct Instance {
     slot: Mutex<Slot>,
 }
 
+/// Holds the value that `online` returned, while the resource is online.
 #[derive(Default)]
 struct Slot {
     running: Option<Running>,
-    /// An immediate property has changed, and `running` does not know yet.
+    /// An immediate property has changed, and `properties_changed` has not been called yet.
     has_pending_change: bool,
 }
 
@@ -62,7 +65,8 @@ struct Slot {
 struct InstanceState {
     /// The latest worker, whether or not it has finished.
     worker: Option<Arc<Task>>,
-    /// Anything but offline: properties that are set now take effect at the next online.
+    /// True in every state except offline. Properties that are set meanwhile take effect at the
+    /// next online.
     is_in_service: bool,
     /// The latest Terminate, whether or not it has finished.
     termination: Option<Arc<Task>>,
@@ -118,8 +122,8 @@ impl Instance {
         Self::create(descriptor, context)
     }
 
-    /// Creates an instance for the simulator, on a thread of its scheduler. The type is asked about
-    /// the properties.
+    /// Creates an instance for the simulator, on a thread of its scheduler, and has the type
+    /// validate the properties.
     pub(super) fn open_simulated(
         descriptor: &'static TypeDescriptor,
         properties: Stored,
@@ -286,7 +290,7 @@ impl Instance {
         self.deliver_pending_change();
     }
 
-    /// Waits for a call that has borrowed `Running`, and drops it.
+    /// Drops `Running`, after waiting for any call that has borrowed it.
     fn drop_running(&self) {
         let slot = std::mem::take(&mut *self.lock_slot());
         if let Err(failure) = catch_panic("drop", || drop(slot)) {
@@ -314,6 +318,7 @@ impl Instance {
         outcome.inspect_err(|panic| self.context.fail(panic))?
     }
 
+    /// Calls the type's `properties_changed` if a change is pending and the resource is online.
     fn deliver_pending_change(&self) {
         let mut slot = self.lock_slot();
         let Slot { running: Some(running), has_pending_change: true } = &mut *slot else { return };
@@ -423,7 +428,8 @@ impl Instance {
         self.descriptor.slow_controls.contains(&code)
     }
 
-    /// The four steps that [`crate::ResourceType`] describes.
+    /// Stops the resource, in the four steps that the documentation of [`crate::ResourceType`]
+    /// describes.
     pub(super) fn terminate(&self) {
         // Terminate may overlap itself, and neither call may return before the resource has
         // stopped.
@@ -443,8 +449,9 @@ impl Instance {
         scope.cancel();
         scope.run_cleanups();
 
-        // No limit of our own: to return would tell the cluster that the resource may start
-        // elsewhere. The monitor's DeadlockTimeout ends the wait, and the process with it.
+        // Wait without a time limit, because returning tells the cluster that the resource may
+        // start elsewhere. If the worker hangs, the monitor's DeadlockTimeout ends the whole
+        // process.
         if let Some(worker) = worker
             && !worker.join(Some(SLOW_STOP))
         {

@@ -57,7 +57,8 @@ pub fn simulate_for<T: ResourceType>(message: &str) -> String {
     simulate(&[TypeEntry::new::<T>()], message)
 }
 
-/// The reply is empty if the message is of another version.
+/// Executes an encoded command and returns the encoded reports. The reply is empty if the message
+/// is malformed or has another protocol version.
 fn simulate(entries: &[TypeEntry], message: &str) -> String {
     let message = Message::decode(message).filter(|message| message.version == VERSION);
     message.map(|message| execute(entries, message.command).encode()).unwrap_or_default()
@@ -88,8 +89,10 @@ fn execute(entries: &[TypeEntry], command: Command) -> Vec<Report> {
             let Some((scheduler, instance)) = instances().get(&instance).cloned() else {
                 return Vec::new();
             };
-            let own = Arc::clone(&scheduler);
-            start(&scheduler, &format!("{entry:?}"), now_ms, move || call(&own, &instance, entry))
+            let thread_scheduler = Arc::clone(&scheduler);
+            start(&scheduler, &format!("{entry:?}"), now_ms, move || {
+                call(&thread_scheduler, &instance, entry)
+            })
         }
         Command::Wake { instance, wait, outcome, now_ms } => {
             let Some((scheduler, _)) = instances().get(&instance).cloned() else {
@@ -111,6 +114,7 @@ fn execute(entries: &[TypeEntry], command: Command) -> Vec<Report> {
     }
 }
 
+/// Runs `body` on a new simulated thread until all threads are waiting, and returns their reports.
 fn start(
     scheduler: &Arc<Scheduler>,
     name: &str,
@@ -134,14 +138,14 @@ fn open(
     static NEXT: AtomicU64 = AtomicU64::new(1);
     log_simulated_panics();
 
-    let own = Arc::clone(scheduler);
+    let thread_scheduler = Arc::clone(scheduler);
     start(scheduler, "Open", now_ms, move || {
         let opened = parse_properties(descriptor, &values)
             .and_then(|parsed| Instance::open_simulated(descriptor, parsed));
-        own.report(match opened {
+        thread_scheduler.report(match opened {
             Ok(opened) => {
                 let instance = NEXT.fetch_add(1, Ordering::Relaxed);
-                instances().insert(instance, (Arc::clone(&own), opened));
+                instances().insert(instance, (Arc::clone(&thread_scheduler), opened));
                 Report::Opened { instance }
             }
             Err(failure) => Report::Refused { text: failure.message },
@@ -164,7 +168,7 @@ fn log_simulated_panics() {
     });
 }
 
-/// Lists are separated by commas.
+/// Parses text into the types that the properties declare. List items are separated by commas.
 fn parse_properties(
     descriptor: &TypeDescriptor,
     values: &BTreeMap<String, String>,
@@ -198,8 +202,9 @@ fn parse_properties(
     Ok(properties)
 }
 
+/// Calls an entry point, waits for it to complete, and reports its result to the simulator.
 fn call(scheduler: &Scheduler, instance: &Arc<Instance>, entry: Entry) {
-    let complete = |_pending: u32| {
+    let await_final_code = |_pending: u32| {
         instance.join_worker();
         scheduler.replace_final_code(None).unwrap_or(ERROR_OPERATION_ABORTED)
     };
@@ -207,8 +212,8 @@ fn call(scheduler: &Scheduler, instance: &Arc<Instance>, entry: Entry) {
         // SAFETY: there is no callback.
         Entry::Arbitrate => instance.arbitrate(unsafe { QuorumLost::new(instance.handle(), None) }),
         Entry::Release => instance.release(),
-        Entry::Online => complete(Arc::clone(instance).online(Request::default())),
-        Entry::Offline => complete(Arc::clone(instance).offline(Request::default())),
+        Entry::Online => await_final_code(Arc::clone(instance).online(Request::default())),
+        Entry::Offline => await_final_code(Arc::clone(instance).offline(Request::default())),
         Entry::IsAlive => {
             instance.looks_alive();
             if instance.is_alive() { ERROR_SUCCESS } else { ERROR_RESOURCE_FAILED }

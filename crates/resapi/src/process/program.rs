@@ -1,4 +1,4 @@
-//! What to start, and running it to its end.
+//! [`Program`]: describes a command, and can run it to completion.
 
 use std::ffi::{OsStr, OsString};
 use std::path::PathBuf;

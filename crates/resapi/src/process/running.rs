@@ -80,8 +80,8 @@ impl OutputTail {
 }
 
 impl Running {
-    /// Starts a program for a resource, with its output going to `log`. The guard kills it, with a
-    /// warning.
+    /// Starts a program for a resource, with its output going to `log`. If the program is still
+    /// running at the guard's cleanup, it is killed and a warning is logged.
     pub(super) fn start(
         program: &Program,
         cx: &Context,
@@ -160,7 +160,7 @@ impl Running {
         self.shared.lock().output.text()
     }
 
-    /// Why the program, which has ended, is not running.
+    /// The error that describes how the program exited.
     pub(super) fn failure(&self) -> Error {
         let exit = self.exit().unwrap_or(Exit::Code(0));
         Error::new(ERROR_PROCESS_ABORTED, self.shared.describe(exit))
@@ -224,8 +224,8 @@ impl Running {
 }
 
 impl Shared {
-    /// Starts the program and waits for its end. On Linux a child can be tied to the life of the
-    /// thread that made it.
+    /// Starts the program and waits for it to exit. One thread must do both, because on Linux a
+    /// child without a guard process is killed when the thread that started it exits.
     fn supervise(
         self: Arc<Self>,
         program: &Program,

@@ -137,14 +137,14 @@ impl Attributes {
         immediate: false,
     };
 
-    /// `first` is shown for a required property that is not set, and `limit` is the largest value
-    /// of the field's type.
-    const fn number(&self, first: u32, limit: u32) -> Property {
+    /// Declares a numeric property. Without a declared default, it shows `fallback` or the range's
+    /// minimum, whichever is greater. `limit` is the largest value of the field's type.
+    const fn number(&self, fallback: u32, limit: u32) -> Property {
         let (min, max) = if let Some(range) = self.range { range } else { (0, limit) };
         assert!(max <= limit, "the range exceeds the type of the field");
         let default = match self.default_number {
             Some(number) => number,
-            None if first > min => first,
+            None if fallback > min => fallback,
             None => min,
         };
         Property::number(self.name, default).range(min, max)

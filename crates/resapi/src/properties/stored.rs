@@ -1,4 +1,4 @@
-//! The private properties of one resource: what is stored, checked, with defaults for the rest.
+//! The private properties of one resource: a cache of the validated values in the cluster registry.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};

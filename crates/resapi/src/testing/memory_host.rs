@@ -33,6 +33,7 @@ struct State {
     keys: BTreeMap<String, Key>,
     /// Upper-cased path by handle.
     open_keys: BTreeMap<usize, String>,
+    /// Whether each event is signalled, by handle.
     events: BTreeMap<usize, bool>,
     /// By the upper-cased path of the resource's key.
     clusters: BTreeMap<String, MockCluster>,

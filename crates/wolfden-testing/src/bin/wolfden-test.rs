@@ -59,11 +59,10 @@ fn main() -> ExitCode {
             Err(error) => return file_error(&format!("{}: {error}", file.display())),
         };
 
-        let seeds = options.seed.map(|seed| seed..=seed).or(options.storms.map(|count| 1..=count));
-        let run = |seed| run_file(&options, &libraries, file, &text, seed);
-        let has_passed = match seeds {
-            Some(seeds) => seeds.map(Some).all(run),
-            None => run(None),
+        let run = |storm_seed| run_file(&options, &libraries, file, &text, storm_seed);
+        let has_passed = match (options.seed, options.storms) {
+            (None, Some(count)) => (1..=count).all(|seed| run(Some(seed))),
+            (seed, _) => run(seed),
         };
         if !has_passed {
             code = ExitCode::FAILURE;

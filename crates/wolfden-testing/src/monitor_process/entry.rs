@@ -49,8 +49,8 @@ extern "C" fn become_monitor_if_asked() {
     super::server::serve(UnixStream::from(connection));
 }
 
-/// A function of this program that makes a [`Library`], as its distance from a static: the same in
-/// every process.
+/// A function that creates a [`Library`], in a form that can be sent to another instance of this
+/// program. Addresses differ between processes, so this is the function's offset from a static.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) struct Constructor(usize);
 

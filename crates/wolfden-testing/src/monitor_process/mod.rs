@@ -1,8 +1,11 @@
 //! The process in which one resource runs on one node, as the test sees it.
 //!
-//! Only a process can lose its power: killing it calls nothing, yet ends its threads, sockets,
-//! locks and children. It also gives each node statics and a Startup of its own. The process is the
-//! test program itself, started again.
+//! A separate process makes a power failure possible: killing it calls no entry point, but removes
+//! its threads, sockets, locks and children. Each node also gets its own statics and its own
+//! Startup call. The process is another instance of the test program.
+//!
+//! A monitor runs in *turns*. In each turn it handles its queued inputs at one virtual time, and
+//! then reports that it is idle.
 //!
 //! | file | what it holds |
 //! |---|---|
@@ -31,7 +34,7 @@ use wolfden_os::node_paths::NodePaths;
 
 use self::protocol::{Input, Report, Request, Setup};
 
-/// How long the Startup of a library that is only being tried may take.
+/// How long a library's Startup may take in [`check_library`].
 const CHECK_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A monitor's process. Dropping it kills it.
@@ -40,7 +43,7 @@ pub(crate) struct MonitorProcess {
     connection: UnixStream,
     /// The value of [`process_tree::MARK_VARIABLE`]; `None` once the process is killed and reaped.
     mark: Option<String>,
-    /// For its next turn.
+    /// The inputs for its next turn.
     inputs: Vec<Input>,
     /// The virtual time of its last turn.
     now: u64,
@@ -52,8 +55,8 @@ pub(crate) struct MonitorProcess {
 }
 
 impl MonitorProcess {
-    /// Starts a monitor, whose first turn opens the resource. Its reports go to `reports` with
-    /// `serial`; `None` follows the last.
+    /// Starts a monitor, whose first turn opens the resource. Its reports are sent to `reports`,
+    /// tagged with `serial`. A final `None` means that the connection has closed.
     pub(crate) fn open(
         setup: Setup,
         serial: u64,
@@ -80,7 +83,7 @@ impl MonitorProcess {
             let _ = reports.send((serial, None));
         });
 
-        // Its first turn is due at any time.
+        // The first turn is due immediately.
         process.next_deadline = Some(0);
         process
     }
@@ -182,7 +185,7 @@ pub(crate) fn check_library(type_name: &str, file: &Path) -> Result<(), String> 
     let mut process = MonitorProcess::start(&[]);
     process.send(&Request::Check { type_name: type_name.to_owned(), file: file.to_owned() });
 
-    // Without a limit the check only waits longer.
+    // If the timeout cannot be set, the check just waits longer.
     let _ = process.connection.set_read_timeout(Some(CHECK_TIMEOUT));
     match FRAMES.read(&process.connection) {
         Ok(Some(Report::Checked(result))) => result,

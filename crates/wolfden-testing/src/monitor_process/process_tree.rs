@@ -9,7 +9,7 @@ use rustix::process::{Pid, Signal, getpid, kill_process};
 use wolfden_os::process_info;
 use wolfden_os::process_set::ProcessSet;
 
-/// Has a value of its own for each monitor.
+/// An environment variable with a unique value for each monitor, which its descendants inherit.
 pub(super) const MARK_VARIABLE: &str = "WOLFDEN_TEST_PROCESS_TREE";
 
 /// How long killed processes are waited for. One that is stuck in the kernel may never end.

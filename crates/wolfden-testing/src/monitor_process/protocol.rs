@@ -53,7 +53,8 @@ pub(crate) struct Setup {
 pub(crate) enum Input {
     /// What the Cluster service would send.
     Message(Box<ToMonitor>),
-    /// Injects a fault into an entry point, with `true` for one call; `None` clears it.
+    /// Injects a fault into an entry point, or clears it with `None`. The flag limits the fault to
+    /// one call.
     SetFault {
         entry: String,
         fault: Option<(Fault, bool)>,
@@ -65,7 +66,7 @@ pub(crate) enum Input {
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Report {
-    /// Why the library cannot be used, if so.
+    /// The result of [`Request::Check`].
     Checked(Result<(), String>),
     /// This entry point was called, or would have been without an injected fault.
     Called(String),
@@ -77,7 +78,7 @@ pub(crate) enum Report {
     HasWork,
 }
 
-/// The name of an entry point that has come as text.
+/// Converts an entry point's name from a message to a static string.
 pub(crate) fn entry_name(name: &str) -> &'static str {
     resapi_sys_mock::call_guard::forbidden_calls::EntryPoint::from_name(name)
         .map_or("unknown", |entry| entry.name())

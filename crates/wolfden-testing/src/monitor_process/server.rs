@@ -111,8 +111,8 @@ impl Server {
     }
 
     fn run_turn(&mut self, now: u64, inputs: Vec<Input>) {
-        // The inputs must see the present time, yet come before whatever is due now. Nothing is due
-        // earlier.
+        // The inputs must see an up-to-date clock, but be handled before any timer that is due now.
+        // So advance to just before `now`. No timer is due earlier.
         let previous = self.now.replace(now);
         let has_skipped_time = previous.is_some_and(|last| last + 1 < now);
         if has_skipped_time && !inputs.is_empty() {

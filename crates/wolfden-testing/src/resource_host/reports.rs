@@ -44,28 +44,28 @@ impl ResourceHost {
     fn on_crash(&mut self, world: &mut World, key: Key) {
         let Some(mut hosted) = self.remove(key) else { return };
         let resource = hosted.spec.name.clone();
-        let node = node_name(world, key.0);
+        let node = node_name(world, key.node);
         let status = hosted.process.kill();
         let error = StepError::Crashed { resource, node, status };
-        self.log(world, key.0, Level::Error, LogComponent::Rhs, error.to_string());
+        self.log(world, key.node, Level::Error, LogComponent::Rhs, error.to_string());
         self.errors.push(error);
 
         if !hosted.is_closed
             && let Some(monitor_key) = hosted.monitor_key
         {
-            world.crash_monitor(key.0, monitor_key);
+            world.crash_monitor(key.node, monitor_key);
         }
     }
 
     fn on_called(&mut self, world: &World, key: Key, entry: &'static str) {
-        self.calls.push((key.1, RecordedCall { node: node_name(world, key.0), entry }));
-        let used_up = self.faults.on_called((key.0, key.1, entry));
+        self.calls.push((key.resource, RecordedCall { node: node_name(world, key.node), entry }));
+        let used_up = self.faults.on_called((key.node, key.resource, entry));
         self.send_faults(&used_up);
 
         // Polls would flood the log.
         if !matches!(entry, "LooksAlive" | "IsAlive" | "ResourceControl") {
             let text = format!("calls {entry} of '{}'", self.hosted[&key].spec.name);
-            self.log(world, key.0, Level::Information, LogComponent::Rhs, text);
+            self.log(world, key.node, Level::Information, LogComponent::Rhs, text);
         }
     }
 
@@ -74,10 +74,10 @@ impl ResourceHost {
         let monitor_key = self.hosted[&key].monitor_key;
         match monitor_key.and_then(|monitor_key| engine_input(monitor_key, &message)) {
             Some(EngineInput::Event(Event::Resource { resource, generation, status })) => {
-                world.report_hosted_status(key.0, resource, generation, status);
+                world.report_hosted_status(key.node, resource, generation, status);
             }
-            Some(EngineInput::Event(event)) => world.deliver_hosted_event(key.0, event),
-            Some(EngineInput::Command(command)) => drop(world.submit(key.0, command)),
+            Some(EngineInput::Event(event)) => world.deliver_hosted_event(key.node, event),
+            Some(EngineInput::Command(command)) => drop(world.submit(key.node, command)),
             None => {}
         }
 
@@ -110,7 +110,7 @@ impl ResourceHost {
             None => "on a thread of its own".to_owned(),
         };
         let resource = self.hosted[&key].spec.name.clone();
-        let node = node_name(world, key.0);
+        let node = node_name(world, key.node);
         self.errors.push(StepError::ForbiddenCall {
             resource,
             node,
@@ -131,7 +131,7 @@ impl ResourceHost {
             FromMonitor::Status { status: Status::OpenFailed { code, message }, .. } => (
                 Level::Information,
                 LogComponent::Rhs,
-                log_text::open_failed(key.1, *code, message),
+                log_text::open_failed(key.resource, *code, message),
             ),
             FromMonitor::Deadlocked { call, dll_name, waited_ms, .. } => (
                 Level::Error,
@@ -143,7 +143,7 @@ impl ResourceHost {
             }
             _not_logged => return,
         };
-        self.log(world, key.0, level, component, text);
+        self.log(world, key.node, level, component, text);
     }
 
     fn log(
@@ -172,22 +172,24 @@ impl ResourceHost {
         request: RequestId,
         call: RegistryCall,
     ) {
-        if let Some(action) =
-            world.state_of(key.0).and_then(|state| cluster_queries::evaluate(state, key.0, &call))
+        if let Some(action) = world
+            .state_of(key.node)
+            .and_then(|state| cluster_queries::evaluate(state, key.node, &call))
         {
             self.on_query(world, key, request, action);
             return;
         }
 
         let response =
-            match world.state_of(key.0).map(|state| registry_calls::evaluate(&state.hive, call)) {
+            match world.state_of(key.node).map(|state| registry_calls::evaluate(&state.hive, call))
+            {
                 None => Err(Refusal::new(
                     RPC_S_SERVER_UNAVAILABLE,
                     "the Cluster service of this node is gone",
                 )),
                 Some(RegistryAction::Respond(response)) => response,
                 Some(RegistryAction::Write { command, created }) => {
-                    let ticket = world.submit(key.0, command);
+                    let ticket = world.submit(key.node, command);
                     self.pending_writes.push(PendingWrite { ticket, key, request, created });
                     // A refusal may come at once.
                     self.complete_writes(world);
@@ -206,14 +208,14 @@ impl ResourceHost {
         let response = match action {
             QueryAction::Respond(response) => response,
             QueryAction::Control { resource, code, input } => {
-                if let Some(sent) = self.send_control(key.0, resource, code, &input) {
+                if let Some(sent) = self.send_control(key.node, resource, code, &input) {
                     self.pending_queries.insert(sent, (key, request));
                     return;
                 }
 
                 let provider = world
-                    .state_of(key.0)
-                    .and_then(|state| self.disks.mock_provider(state, resource, key.0));
+                    .state_of(key.node)
+                    .and_then(|state| self.disks.mock_provider(state, resource, key.node));
                 match provider
                     .map_or(Err(ERROR_INVALID_FUNCTION), |provider| provider.control(code))
                 {

@@ -56,10 +56,12 @@ pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
     let account =
         if program.account.is_empty() { None } else { Some(Account::find(&program.account)?) };
 
-    let guard = std::env::var_os("WOLFDEN_GUARD").zip(std::env::var_os("WOLFDEN_RUN_DIR"));
-    let mut command = match &guard {
-        Some((guard, run_dir)) => guard_command(guard, Path::new(run_dir), program),
-        None => own_command(program, output.try_clone()?)?,
+    let mut command = if let Some(guard) = std::env::var_os("WOLFDEN_GUARD")
+        && let Some(run_dir) = std::env::var_os("WOLFDEN_RUN_DIR")
+    {
+        guard_command(&guard, Path::new(&run_dir), program)
+    } else {
+        unguarded_command(program, output.try_clone()?)?
     };
     if let Some(account) = account {
         command
@@ -70,6 +72,7 @@ pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
     program.configure(&mut command);
 
     let mut process = command.args(&program.arguments).stderr(output).process_group(0).spawn()?;
+    // Only a guard is started with pipes for its standard input and output.
     let (id, target, reports) = match process.stdin.take().zip(process.stdout.take()) {
         None => (process.id() as i32, Target::Child, None),
         Some((commands, reports)) => {
@@ -88,7 +91,8 @@ pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
 }
 
 fn guard_command(guard: &OsStr, run_dir: &Path, program: &Program) -> Command {
-    // Each library has a counter of its own, at an address of its own.
+    // Each library in this process has its own copy of the counter, so the counter's address is
+    // needed to make the file name unique.
     static COUNT: AtomicU64 = AtomicU64::new(0);
     let library = (&raw const COUNT).addr();
     let number = COUNT.fetch_add(1, Ordering::Relaxed);
@@ -103,7 +107,7 @@ fn guard_command(guard: &OsStr, run_dir: &Path, program: &Program) -> Command {
     command
 }
 
-fn own_command(program: &Program, output: PipeWriter) -> Result<Command> {
+fn unguarded_command(program: &Program, output: PipeWriter) -> Result<Command> {
     let mut command = Command::new(&program.path);
     command.stdin(Stdio::null()).stdout(output);
     run_as(&mut command, &program.account)?;
@@ -115,7 +119,7 @@ fn own_command(program: &Program, output: PipeWriter) -> Result<Command> {
     // SAFETY: the closure neither allocates nor locks.
     unsafe { command.pre_exec(restore_signals) };
 
-    // After the change of account, which clears this setting.
+    // This must follow the change of account, which would clear the setting.
     #[cfg(target_os = "linux")]
     {
         let die_with_parent = || {
@@ -202,10 +206,10 @@ impl Child {
         drop(target);
 
         let status = self.process.wait().ok();
-        let own = status.and_then(|status| {
+        let observed = status.and_then(|status| {
             status.code().map(Exit::Code).or(status.signal().map(Exit::Signalled))
         });
-        reported.or(own).unwrap_or(Exit::Signalled(libc::SIGKILL))
+        reported.or(observed).unwrap_or(Exit::Signalled(libc::SIGKILL))
     }
 }
 
@@ -245,6 +249,7 @@ impl Control {
     }
 }
 
+/// Signals a process, or a process group if `id` is negative.
 fn send(id: i32, signal: i32) {
     // SAFETY: a system call that takes two numbers. It fails if the processes have ended.
     unsafe { libc::kill(id, signal) };
@@ -278,6 +283,7 @@ struct Account {
     group: libc::gid_t,
     groups: Vec<libc::gid_t>,
     home: PathBuf,
+    /// Whether this process already runs under the account.
     is_own: bool,
 }
 
@@ -325,8 +331,8 @@ impl Account {
         groups.truncate(count.unsigned_abs() as usize);
 
         // SAFETY: takes nothing, and cannot fail.
-        let own = unsafe { libc::geteuid() };
-        if own != 0 && own != entry.pw_uid {
+        let own_uid = unsafe { libc::geteuid() };
+        if own_uid != 0 && own_uid != entry.pw_uid {
             let message = format!(
                 "only root can use the account {name}: run the node as root, or omit the account"
             );
@@ -338,7 +344,7 @@ impl Account {
             group: entry.pw_gid,
             groups,
             home: home.into(),
-            is_own: own == entry.pw_uid,
+            is_own: own_uid == entry.pw_uid,
         })
     }
 }
