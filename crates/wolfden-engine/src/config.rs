@@ -49,13 +49,14 @@ pub enum ApplyMode {
     Shared(SharedApplyCache),
 }
 
-/// Each switch disables one rule, to prove that the simulator detects the violation.
+/// Each switch disables one rule, to prove that the simulator detects the violation. The grace
+/// rules G1 to G3 are defined in docs/internals/membership.md.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EngineSabotage {
     /// Rules of the replica.
     pub replica: Sabotage,
-    /// The leader does not wait for T2 before groups move.
+    /// The leader does not wait for the fence delay before groups move.
     pub no_fence_delay: bool,
     /// A node ignores lease expiry.
     pub ignore_lease: bool,

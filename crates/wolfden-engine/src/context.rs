@@ -22,7 +22,7 @@ const INITIAL_DETECTION_TIME: Millis = Millis(1_000);
 /// Ticks after which an unanswered request is sent again.
 const RESEND_TICKS: u64 = 8;
 
-/// Only the engine changes it; the parts get it by shared reference.
+/// The inputs that all components share. Only the engine changes them.
 pub(crate) struct Context {
     config: EngineConfig,
     /// The monotonic time of this step.
@@ -37,7 +37,8 @@ pub(crate) struct Context {
     /// Monotonic time at which the state got its current timestamp.
     stamp_applied_at: Time,
     voter_index: VoterIndex,
-    /// `None` with a driver that has one quorum device for all nodes.
+    /// Each node's report on its access to the quorum device. `None` if the driver has one device
+    /// for all nodes.
     pub(crate) reach_reports: Option<ReachReports>,
 }
 

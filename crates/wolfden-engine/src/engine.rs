@@ -324,7 +324,7 @@ impl Engine {
     }
 
     /// The shared volumes that this node may use. It has none without a lease or grace, even if a
-    /// role runs on in isolation.
+    /// role keeps running in isolation.
     pub fn accessible_volumes(&self, now: Time) -> impl Iterator<Item = SharedVolume<'_>> {
         let has_right = (self.membership.local().may_use_volumes()
             && self.runs_until().is_some_and(|until| now < until))
@@ -394,7 +394,8 @@ impl Engine {
         self.contact().witness_host()
     }
 
-    /// What the nodes have seen of the quorum device; `None` if the driver does not look.
+    /// Each node's report on its access to the quorum device; `None` if the driver does not check
+    /// access.
     #[must_use]
     pub fn reach_reports(&self) -> Option<&crate::ReachReports> {
         self.cx.reach_reports.as_ref()
@@ -698,10 +699,10 @@ impl Engine {
 
     /// Runs every component once. Returns whether another round may find work.
     fn run_round(&mut self) -> bool {
-        let before = self.out.effects().len();
+        let effects_at_start = self.out.effects().len();
         self.drain_replica();
         self.drain_witness();
-        let drained = self.out.effects().len();
+        let effects_after_drain = self.out.effects().len();
 
         self.update_leadership();
         self.update_lineage();
@@ -729,9 +730,11 @@ impl Engine {
         let has_more = self.consensus.replicas_mut().take_needs_drain()
             || self.snapshots.is_due(&self.cx, self.replicas());
         // Done once every component has seen the replicas' output.
-        let after = self.out.effects().len();
-        let is_done = after == before
-            || (after == drained && self.replicas().is_drained() && self.is_steady());
+        let effects_at_end = self.out.effects().len();
+        let is_done = effects_at_end == effects_at_start
+            || (effects_at_end == effects_after_drain
+                && self.replicas().is_drained()
+                && self.is_steady());
         has_more || !is_done
     }
 
@@ -754,7 +757,8 @@ impl Engine {
         }
     }
 
-    /// A node that has to rejoin gives up everything first.
+    /// Rejoins the cluster if this node's store must be discarded. The node first releases the
+    /// witness and terminates its resources.
     fn update_lineage(&mut self) {
         if self.membership.lineage().is_rejoin_due() {
             self.with_arbiter(|arbiter, env| {

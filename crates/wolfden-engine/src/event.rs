@@ -1,4 +1,5 @@
-//! What goes into the engine and what comes out: the whole contract with its drivers.
+//! The engine's input events and output effects. They are its whole contract with a *driver*, the
+//! service or simulator that runs the engine.
 
 use std::sync::Arc;
 
@@ -21,7 +22,7 @@ use crate::witness::reach::ReachReports;
 /// Something that happened.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Event {
-    /// Time has passed; at the latest at `Engine::next_deadline`.
+    /// Time has passed. The driver sends this no later than `Engine::next_deadline`.
     Tick,
     /// A client of this node wants a change. Answered by exactly one [`Effect::Reply`] with the
     /// same `ticket`.
@@ -51,7 +52,7 @@ pub enum Event {
     SnapshotSerialized {
         /// As in the effect.
         index: u64,
-        /// The state in postcard.
+        /// The state, encoded with postcard.
         data: Bytes,
     },
     /// A resource reports.
@@ -127,7 +128,7 @@ pub enum Event {
         epoch: u64,
         /// The stamp of the effect.
         stamp: Time,
-        /// All that are on the device, read after the effect was issued.
+        /// All grace requests on the device, read after the effect was issued.
         grace_requests: Vec<DeviceRecord>,
     },
     /// The answer to [`Effect::WitnessPoll`], whose fields it repeats.
@@ -158,14 +159,14 @@ pub enum Event {
         /// Local time is UTC plus this much.
         minutes: i16,
     },
-    /// What the node's adapters say about their cables. Until the first such event all are
-    /// connected.
+    /// The link status of this node's adapters has changed. Until the first such event, all cables
+    /// are connected.
     MediaSense {
         /// The networks on which the cable of this node is disconnected.
         disconnected: VecSet<Guid>,
     },
-    /// What the nodes have seen of the quorum device. Until the first such event all are taken to
-    /// reach the same one.
+    /// The nodes have reported on their access to the quorum device. Until the first such event,
+    /// all nodes are assumed to reach the same device.
     WitnessReach { reports: ReachReports },
     /// The watchdog killed a monitor at its [`fence_deadline`](crate::Engine::fence_deadline). No
     /// resource is to blame.
@@ -274,7 +275,7 @@ pub enum Effect {
     Rejoin {
         /// The lineage now in quorum. If this node's own, its store was rolled back.
         lineage: Lineage,
-        /// A node of it.
+        /// A node in that lineage.
         via: NodeId,
     },
     /// For the cluster log and the event history.
@@ -286,7 +287,7 @@ pub enum Effect {
     /// [`ApplyMode::Traced`](crate::ApplyMode::Traced).
     Applied(Arc<ClusterState>),
     /// A bug: the state machine panicked on a command of this entry, which was refused. The service
-    /// goes on.
+    /// keeps running.
     Panicked { index: u64, message: String },
     /// The service is stopping because of a fault. The process must exit with an error so that its
     /// supervisor restarts it. [`Effect::Stopped`] follows.
@@ -352,7 +353,7 @@ pub enum PeerBody {
     /// Nodes that the sender hears on some networks but not another. Sent with a heartbeat; omitted
     /// if none.
     Missed(Vec<SilentLink>),
-    /// Who has lost whom. Sent with every heartbeat.
+    /// Which nodes have lost contact with each other. Sent with every heartbeat.
     LinkStates(LinkStates),
 }
 

@@ -1,5 +1,5 @@
-//! Which nodes are on which network, for the drivers that make up a cluster: the simulator and a
-//! lab.
+//! Which nodes are on which network, for the simulator and for labs, which both emulate their
+//! networks.
 //!
 //! Nodes and networks are numbered from 1. The networks that all nodes share come first, then the
 //! subnets that only some of them are in. A cluster names its networks in the order in which

@@ -96,8 +96,9 @@ impl Outbox {
         let delay = cx.state().heartbeat_delay().0;
         // Followers align their heartbeats to the wall clock, so that a receiver wakes up once for
         // many of them.
-        let early = if is_leader { 0 } else { cx.clock().0.checked_rem(delay).unwrap_or(0) };
-        self.next_heartbeat = cx.now() + Millis(delay - early);
+        let since_aligned =
+            if is_leader { 0 } else { cx.clock().0.checked_rem(delay).unwrap_or(0) };
+        self.next_heartbeat = cx.now() + Millis(delay - since_aligned);
         self.heartbeats.to_all = true;
     }
 

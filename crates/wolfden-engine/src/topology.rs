@@ -2,8 +2,8 @@
 //! those sites.
 //!
 //! A node's site is cluster configuration, its `FaultDomainId`. [`Topology::follow`] keeps a copy,
-//! which remains available while no node runs. The engine knows nothing of the rest. What is at no
-//! site is reached from everywhere, without delay.
+//! which remains available while no node runs. The engine knows nothing of the devices' sites or
+//! of the links. A node or device without a site is reachable from everywhere, without delay.
 
 use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};
@@ -16,7 +16,8 @@ use crate::state::ClusterState;
 /// Sites by name, with nodes of type `N` and devices of type `D`. Site names are case-insensitive.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topology<N, D> {
-    /// In the order in which they were first named.
+    /// In the order in which they were first named. The other fields refer to a site by its index
+    /// here.
     sites: Vec<String>,
     nodes: VecMap<N, usize>,
     /// The state from which `nodes` was copied.
@@ -178,9 +179,9 @@ impl<N: Ord + Clone, D: Ord> Topology<N, D> {
         Some(link.and_then(|link| self.qualities.get(&link).copied()).unwrap_or_default())
     }
 
-    /// Cuts or repairs the link between two sites, or with `None` those to all others, for the
-    /// paths to devices. Returns the pairs of nodes, among `all`, whose links the caller has to cut
-    /// or repair with it.
+    /// Cuts or restores the link between `site` and `other`, or all other sites if `other` is
+    /// `None`. This affects only the paths to devices. Returns the pairs of nodes, among `all`,
+    /// whose links the caller has to cut or restore.
     pub fn set_cut(
         &mut self,
         site: &str,

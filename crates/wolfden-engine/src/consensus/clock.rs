@@ -35,8 +35,10 @@ const MAX_TICKS_AT_ONCE: u32 = 4;
 /// The leader's source of cluster time.
 #[derive(Debug)]
 pub(super) struct LeaderClock {
-    /// (cluster time, monotonic time) at the election or at the last correction.
-    base: (Time, Time),
+    /// The cluster time at `set_at`.
+    base: Time,
+    /// The monotonic time of the election or of the last correction.
+    set_at: Time,
     /// A new leader proposes nothing before it has applied this index.
     stamps_after: Option<u64>,
 }
@@ -52,13 +54,13 @@ impl LeaderClock {
 
     fn from_last_stamp(cx: &Context, peers: &Peers) -> LeaderClock {
         let stamp = cx.state().at;
-        let first = if may_jump_forward(cx) {
+        let base = if may_jump_forward(cx) {
             stamp.max(cx.clock())
         } else {
             stamp + cx.now().since(cx.stamp_applied_at())
         };
 
-        let mut clock = LeaderClock { base: (first, cx.now()), stamps_after: None };
+        let mut clock = LeaderClock { base, set_at: cx.now(), stamps_after: None };
         clock.correct(cx, peers);
         clock
     }
@@ -96,7 +98,8 @@ impl LeaderClock {
             current.max(local_clock)
         };
         if corrected < current || (corrected > current && may_jump_forward(cx)) {
-            self.base = (corrected, cx.now());
+            self.base = corrected;
+            self.set_at = cx.now();
         }
     }
 
@@ -107,12 +110,11 @@ impl LeaderClock {
 
     /// The monotonic time of the election or of the last correction.
     pub(super) fn set_at(&self) -> Time {
-        self.base.1
+        self.set_at
     }
 
     fn reading(&self, cx: &Context) -> Time {
-        let (base, since) = self.base;
-        base + cx.now().since(since)
+        self.base + cx.now().since(self.set_at)
     }
 }
 
@@ -129,6 +131,8 @@ fn not_before_last_stamp(cx: &Context, current: Time) -> Time {
     if is_wrong { current } else { current.max(stamp) }
 }
 
+/// Whether cluster time may skip ahead. A jump would start an isolated node's groups early (rule
+/// 4).
 fn may_jump_forward(cx: &Context) -> bool {
     !cx.state().has_isolated_nodes()
 }

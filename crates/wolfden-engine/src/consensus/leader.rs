@@ -1,5 +1,5 @@
-//! What only the leader does: propose, declare nodes down, fence them, keep the set of voters,
-//! watch deadlines.
+//! The leader's duties: proposing entries, declaring nodes down, fencing them, maintaining the set
+//! of voters and firing timers.
 
 use clusreg::VecMap;
 use wolfden_api::{NodeId, Time, Witness};
@@ -17,7 +17,7 @@ use crate::state::limits::MAX_CLOCK_SKEW;
 use crate::state::{Command, LogBatch, NodeCommand, NodeState, Removal, Timers};
 use crate::witness::reach::limit_health;
 
-/// What exists only while one voter on this node leads in one term.
+/// The state of a leader. It exists only while one voter on this node leads in one term.
 #[derive(Debug)]
 pub(super) struct Leadership {
     voter: VoterId,
@@ -161,10 +161,11 @@ impl Leadership {
         self.previous_leader_contact =
             self.previous_leader_contact.or_else(|| contact.previous_leader_contact());
 
-        let mut next: Option<Time> = None;
+        // `is_due` also records the earliest deadline that is still ahead, for the next wake-up.
+        let mut next_deadline: Option<Time> = None;
         let mut is_due = |at: Time| {
             if cx.now() < at {
-                next = Some(next.map_or(at, |next| next.min(at)));
+                next_deadline = Some(next_deadline.map_or(at, |next| next.min(at)));
             }
             cx.now() >= at
         };
@@ -222,7 +223,7 @@ impl Leadership {
                 }
             }
         }
-        self.next_node_deadline = next;
+        self.next_node_deadline = next_deadline;
     }
 
     /// Proposes `LinksChanged` when the set of lost links has changed.
@@ -307,6 +308,7 @@ impl Leadership {
             && replicas.leading().is_some_and(Replica::can_take_proposals)
         {
             let mut batch = LogBatch { at: self.cluster_time(cx), proposals: queue.next_entry() };
+            // Halve the batch until it fits into one entry.
             let bytes = loop {
                 let bytes = batch.to_bytes();
                 let count = batch.proposals.len();
@@ -326,7 +328,7 @@ impl Leadership {
 }
 
 /// The most up-to-date voter that is reachable and not leaving. Nodes are preferred to the witness,
-/// which leads only if it must. `is_leaving` is about this node.
+/// which leads only if it must. `is_leaving` says whether this node is leaving the cluster.
 pub(super) fn best_successor(contact: Contact<'_>, is_leaving: bool) -> Option<VoterId> {
     let Contact { cx, replicas, peers, .. } = contact;
     let leading = replicas.leading()?;

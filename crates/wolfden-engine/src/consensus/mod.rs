@@ -30,7 +30,8 @@ const MAX_TRANSFERS_PER_DETECTION: u64 = 4;
 /// The replicas on this node, and what it does when one of them leads.
 pub(crate) struct Consensus {
     replicas: Replicas,
-    /// Follows the replicas at [`Consensus::change_leadership`], once in each round of a step.
+    /// May lag behind the replicas: [`Consensus::change_leadership`] updates it once in each round
+    /// of a step.
     leadership: Option<Leadership>,
     /// Outlives a leadership that passes from one voter on this node to the other.
     queue: ProposalQueue,
@@ -40,7 +41,7 @@ pub(crate) struct Consensus {
     last_transfer: Option<Time>,
     /// The core group's owner, which is getting its vote back and is then to lead.
     next_leader: Option<VoterId>,
-    /// Outlives a leadership, because it is updated by difference.
+    /// Outlives a leadership, because it is updated incrementally.
     timers: Timers,
 }
 
@@ -87,14 +88,16 @@ impl Consensus {
 
     /// When the leader has to declare a node down, fence one, or propose a timer of the state.
     pub(crate) fn next_deadline(&self, cx: &Context, peers: &Peers) -> Option<Time> {
-        let node = self
+        let node_deadline = self
             .leadership
             .as_ref()
             .and_then(Leadership::next_node_deadline)
             .filter(|at| *at > cx.now());
+
+        // Timers are set in cluster time, but the result is in this node's monotonic time.
         let timer = if self.is_leader() { self.timers.next_deadline(cx.state()) } else { None };
-        let timer = timer.map(|due| cx.now() + due.since(self.cluster_time(cx, peers)));
-        node.into_iter().chain(timer).min()
+        let timer_deadline = timer.map(|due| cx.now() + due.since(self.cluster_time(cx, peers)));
+        node_deadline.into_iter().chain(timer_deadline).min()
     }
 
     // ---- gaining and losing leadership ----
@@ -182,7 +185,8 @@ impl Consensus {
 
     // ---- the leader's work ----
 
-    /// `witness_lost_at`: when this node last stopped hosting the witness.
+    /// Performs the leader's duties, if this node leads. `witness_lost_at` is when this node last
+    /// stopped hosting the witness.
     pub(crate) fn run_leader_tasks(
         &mut self,
         cx: &Context,
@@ -229,8 +233,9 @@ impl Consensus {
         }
     }
 
-    /// If the replica refuses, because another change is in progress or a learner lags, it is
-    /// retried in the next step.
+    /// Proposes a voter change, or first hands over leadership if the leader would lose its vote.
+    /// If the replica refuses, because another change is in progress or a learner lags, the change
+    /// is retried in the next step.
     fn change_voters(
         &mut self,
         cx: &Context,

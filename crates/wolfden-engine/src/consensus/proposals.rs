@@ -81,8 +81,8 @@ impl PendingRequests {
         }
     }
 
-    /// Validates a client's command and queues it for proposal. `is_cut_off`: this node has nobody
-    /// to send it to.
+    /// Validates a client's command and queues it for proposal. `is_cut_off` means that this node
+    /// has no leader to send the command to.
     pub(crate) fn add_for_client(
         &mut self,
         cx: &Context,

@@ -62,8 +62,8 @@ pub(crate) struct Reads {
     /// Requests that the replica is confirming, by read context.
     confirming: VecMap<u64, LeaderRead>,
     next_context: u64,
-    /// Requests confirmed at an index by the witness alone, waiting for a check of device
-    /// ownership.
+    /// Requests that only the witness has confirmed, each with its read index. They wait for a
+    /// check of device ownership.
     awaiting_device_check: Vec<(LeaderRead, u64)>,
 }
 
@@ -243,7 +243,7 @@ impl Reads {
         }
     }
 
-    /// The hosted witness has confirmed that it led when the read was requested. That counts only
+    /// The hosted witness has confirmed that it led when the read was requested. This counts only
     /// after an ownership check of its device.
     pub(crate) fn on_read_confirmed_by_witness(
         &mut self,

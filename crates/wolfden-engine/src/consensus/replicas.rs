@@ -1,4 +1,4 @@
-//! The Raft replicas on this node: its own, and the witness's while it hosts that.
+//! The Raft replicas on this node: its own, and the witness's while this node hosts the witness.
 //!
 //! A node normally leads through its own voter. It leads through the hosted witness under disk-only
 //! quorum, and briefly when only the witness has the newest log: the witness then wins the election
@@ -89,16 +89,14 @@ impl Replicas {
         self.witness = witness;
     }
 
-    /// The voter on this node that leads.
+    /// The replica on this node that leads. If both claim to, the later term wins.
     pub(crate) fn leading(&self) -> Option<&Replica> {
-        let own_replica = Some(&self.own).filter(|replica| replica.is_leader());
         let witness =
             self.witness().map(HostedWitness::replica).filter(|replica| replica.is_leader());
+        if self.own.is_leader() && witness.is_none_or(|witness| witness.term() < self.own.term()) {
+            return Some(&self.own);
+        }
         witness
-            .filter(|witness| {
-                own_replica.is_none_or(|own_replica| own_replica.term() <= witness.term())
-            })
-            .or(own_replica)
     }
 
     pub(crate) fn leading_mut(&mut self) -> Option<&mut Replica> {
@@ -159,12 +157,12 @@ impl Replicas {
         own_sends || witness_sends
     }
 
-    /// Handles what the witness's host knows of it. `checked_age` is the age of the last successful
-    /// check of its device.
+    /// Counts the witness as active if its host has checked the device recently. `checked_age` is
+    /// the age of the last successful check.
     ///
-    /// Each response of the witness waits for several accesses to the device. At a distance they
-    /// take longer than an election timeout, so a leader that needs the witness's vote would step
-    /// down before any response arrived.
+    /// Each response of the witness waits for several accesses to the device. If the device is far
+    /// away, they take longer than an election timeout, so a leader that needs the witness's vote
+    /// would otherwise step down before any response arrived.
     pub(crate) fn on_witness_report(
         &mut self,
         cx: &Context,

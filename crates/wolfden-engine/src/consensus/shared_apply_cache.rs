@@ -2,8 +2,9 @@
 //! Sweeps, large simulated clusters and the dashboard would otherwise spend most of their time and
 //! memory on identical copies.
 //!
-//! This assumes that the state machine is deterministic, and cannot show it. Storms and scenarios,
-//! which do, run with [`ApplyMode::Traced`](crate::ApplyMode::Traced) instead.
+//! Sharing assumes that the state machine is deterministic, and so cannot test that it is. Storms
+//! and scenarios test determinism, so they run with [`ApplyMode::Traced`](crate::ApplyMode::Traced)
+//! instead.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -64,6 +65,8 @@ impl SharedApplyCache {
 
         let mut after = ClusterState::clone(state);
         let applied = Arc::new(after.apply_payload(index, &payload, false)?);
+        // Share an equal state if one exists, so that the next entry is found by the pointer test
+        // above.
         if let Some(step) = steps.iter().find(|step| *step.after == after) {
             *state = Arc::clone(&step.after);
             return Some(applied);

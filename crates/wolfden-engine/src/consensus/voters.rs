@@ -1,6 +1,6 @@
 //! How the leader adjusts votes to the rules of [`quorum`](crate::quorum), one voter at a time.
 //!
-//! The set of voters of the log *is* the set of votes in force. Each step the leader works out the
+//! The log's voter set *is* the set of votes in force. In each step, the leader computes the
 //! target from the configured votes, the membership and the witness, and proposes one change: a
 //! newcomer becomes a learner, a learner that has caught up gets its vote, a vote is revoked, a
 //! store that is gone is removed. While quorum is forced, only the node that forced it votes.
@@ -20,9 +20,10 @@ use crate::state::{ClusterState, Node, NodeState};
 /// Everything that the desired voter set depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct VoterInputs {
-    /// The leader replica's applied index, the state's applied index, and the leader.
-    state: (u64, u64, VoterId),
-    is_hosted: bool,
+    replica_applied: u64,
+    state_applied: u64,
+    leader: VoterId,
+    is_witness_hosted: bool,
     health: WitnessHealth,
 }
 
@@ -31,7 +32,7 @@ struct VoterInputs {
 pub(super) struct VoterChanges {
     /// The inputs for which the voter set last needed no change.
     settled_inputs: Option<VoterInputs>,
-    /// The change of a vote that is due, and the last log index applied when it became so.
+    /// The pending change that gives or takes a vote, and the applied log index when it became due.
     vote_change: Option<(VoterChange, u64)>,
 }
 
@@ -46,12 +47,16 @@ impl VoterChanges {
         let Contact { cx, replicas, .. } = contact;
         let leading = replicas.leading()?;
         let current = leading.voters();
-        let leader = leading.id();
 
         // This runs at every step and nearly always finds nothing to change, so that result is
         // cached.
-        let state = (leading.applied(), cx.state().applied, leader);
-        let inputs = VoterInputs { state, is_hosted: contact.witness_host().is_some(), health };
+        let inputs = VoterInputs {
+            replica_applied: leading.applied(),
+            state_applied: cx.state().applied,
+            leader: leading.id(),
+            is_witness_hosted: contact.witness_host().is_some(),
+            health,
+        };
         if self.settled_inputs == Some(inputs) {
             return None;
         }
@@ -60,12 +65,12 @@ impl VoterChanges {
         let moves_a_vote = |change: VoterChange| {
             matches!(change, VoterChange::Promote(_)) || current.voters.contains(&change.subject())
         };
-        let moving = change.filter(|change| moves_a_vote(*change));
-        let since =
-            self.vote_change.filter(|(wanted, _)| Some(*wanted) == moving).map(|(_, since)| since);
-        self.vote_change = moving.map(|change| (change, since.unwrap_or(leading.applied())));
+        let vote_change = change.filter(|change| moves_a_vote(*change));
+        if vote_change != self.vote_change.map(|(pending, _)| pending) {
+            self.vote_change = vote_change.map(|change| (change, leading.applied()));
+        }
 
-        let must_wait = moving.is_some()
+        let must_wait = vote_change.is_some()
             && (is_cluster_stopping(cx.state())
                 || !self.has_majority_after_vote_change(contact)
                 || !membership.grace().is_vote_change_applied(contact, membership.positions())
@@ -103,13 +108,15 @@ fn is_cluster_stopping(state: &ClusterState) -> bool {
     state.shutdown.stopping || !state.nodes.values().any(is_staying)
 }
 
+/// The next step from the `current` voter set towards the desired one; `None` if no change is
+/// needed.
 fn next_voter_change(
     state: &ClusterState,
     current: &Voters,
     inputs: VoterInputs,
 ) -> Option<VoterChange> {
     let witness = state.quorum.witness.as_ref();
-    let is_hosted = inputs.is_hosted;
+    let is_hosted = inputs.is_witness_hosted;
     let is_assigned = |id: &VoterId| {
         state.nodes.values().any(|n| n.voter == *id) || witness.is_some_and(|w| w.voter == *id)
     };
@@ -131,11 +138,11 @@ fn next_voter_change(
         return Some(VoterChange::AddLearner(witness.voter));
     }
 
-    let has_vote = witness.is_some_and(|w| current.voters.contains(&w.voter));
-    let healthy = match inputs.health {
+    let witness_has_vote = witness.is_some_and(|w| current.voters.contains(&w.voter));
+    let is_witness_healthy = match inputs.health {
         WitnessHealth::Healthy if is_hosted => true,
         // Keep the witness's vote as it is.
-        WitnessHealth::Healthy | WitnessHealth::Unknown => has_vote,
+        WitnessHealth::Healthy | WitnessHealth::Unknown => witness_has_vote,
         WitnessHealth::Lost => false,
     };
 
@@ -143,16 +150,16 @@ fn next_voter_change(
     let orphans: Vec<VoterId> =
         current.voters.iter().filter(|v| !is_assigned(v)).copied().collect();
     let current_votes = votes_of(state, current);
-    let wanted = target_votes(state, &current_votes, &up, healthy);
+    let wanted = target_votes(state, &current_votes, &up, is_witness_healthy);
 
     // A node that is stopping still takes part in the change.
     let is_stopping = |node: &&Node| node.state == NodeState::Up && node.leaving;
     let mut running = up.clone();
     running.extend(state.nodes.values().filter(is_stopping).map(|node| node.id));
-    let change = match next_change(&current_votes, &wanted, &running, healthy) {
+    let change = match next_change(&current_votes, &wanted, &running, is_witness_healthy) {
         // Among running nodes, one that is stopping loses its vote first.
         Some(Change::Take(Voter::Node(id))) if up.contains(&id) => {
-            next_change(&current_votes, &wanted, &up, healthy)
+            next_change(&current_votes, &wanted, &up, is_witness_healthy)
         }
         change => change,
     };
@@ -200,7 +207,7 @@ fn target_votes(
     state: &ClusterState,
     current: &Votes,
     up: &VecSet<NodeId>,
-    healthy: bool,
+    is_witness_healthy: bool,
 ) -> Votes {
     let configured = state.votes();
     let mut wanted = current.clone();
@@ -226,7 +233,7 @@ fn target_votes(
         Model::DiskOnly => {
             // The disk becomes the only voter once it has a copy of the log. Until then the votes
             // stay unchanged.
-            let can_vote = healthy || current.witness_has_vote();
+            let can_vote = is_witness_healthy || current.witness_has_vote();
             if can_vote {
                 for vote in wanted.nodes.values_mut() {
                     vote.dynamic = false;
@@ -239,10 +246,10 @@ fn target_votes(
             current.clone()
         }
         Model::NodeMajority | Model::NodeAndDiskMajority | Model::NodeAndFileShareMajority => {
-            let mut wanted = rebalance(&wanted, up, healthy);
-            // A witness that is not there cannot be given a vote, with dynamic quorum or without.
+            let mut wanted = rebalance(&wanted, up, is_witness_healthy);
+            // An unavailable witness cannot be given a vote, with or without dynamic quorum.
             if let Some(witness) = &mut wanted.witness
-                && !healthy
+                && !is_witness_healthy
                 && !current.witness_has_vote()
             {
                 witness.dynamic = false;
@@ -256,10 +263,10 @@ fn target_votes(
 /// node that is up could vote.
 fn node_only_votes(state: &ClusterState, votes: &Votes, up: &VecSet<NodeId>) -> Option<Votes> {
     let has_weight = |n: &Node| n.config.weight == 1 && !n.evicting;
-    let has_weights = state.nodes.values().any(has_weight);
+    let any_has_weight = state.nodes.values().any(has_weight);
     let mut next = Votes { witness: None, ..votes.clone() };
     for (id, vote) in &mut next.nodes {
-        vote.weight = !has_weights || state.nodes.get(id).is_some_and(has_weight);
+        vote.weight = !any_has_weight || state.nodes.get(id).is_some_and(has_weight);
     }
 
     let mut next = rebalance(&next, up, false);

@@ -1,4 +1,5 @@
-//! One instance, and the calls to it.
+//! A resource's *instance* on this node, which exists from Open to Close, and the entry point calls
+//! that bring the instance in line with the replicated state.
 
 use std::sync::Arc;
 
@@ -23,7 +24,7 @@ pub(super) struct Instance {
     pub(super) is_awaited: bool,
     /// The generation of the call that caused the last Open, if any.
     pub(super) opened_for: Option<u64>,
-    /// The generation of the last call issued for the state.
+    /// The generation of the last call that the replicated state requested and this node issued.
     pub(super) generation: u64,
     /// The resource may be running.
     pub(super) is_active: bool,
@@ -35,13 +36,15 @@ pub(super) struct Instance {
     pub(super) reported: Activity,
     /// The last arbitration round that Arbitrate was called for.
     pub(super) round: u64,
-    /// The last call that Cancel was called for.
+    /// The generation of the last call that was cancelled.
     pub(super) cancelled: u64,
-    /// The last drain round that it was asked about, and whether the response is outstanding.
-    pub(super) drain: (u64, bool),
+    /// The last drain round that the instance was asked about.
+    pub(super) drain_round: u64,
+    /// CheckDrain was called for `drain_round` and has not returned.
+    pub(super) awaits_drain_answer: bool,
     /// This node has reported whether the last Open found the library.
     pub(super) has_reported_library: bool,
-    /// A pending report that has not been proposed yet.
+    /// An Online Pending or Offline Pending report that has not been proposed yet.
     pub(super) pending_report: Option<Box<Command>>,
 }
 
@@ -63,7 +66,7 @@ pub(super) struct Target<'a> {
 }
 
 impl Target<'_> {
-    /// The call of Open.
+    /// The effect that calls Open.
     pub(super) fn open(&self) -> Effect {
         let mut spec = Arc::clone(self.spec);
         if self.is_recovering {
@@ -103,7 +106,8 @@ impl Instance {
             reported: Activity::Stopped,
             round: 0,
             cancelled: 0,
-            drain: (0, false),
+            drain_round: 0,
+            awaits_drain_answer: false,
             has_reported_library: false,
             pending_report: None,
         }
@@ -138,8 +142,8 @@ impl Instance {
         }
     }
 
-    /// The report that corrects what the state says about the library on this node, once for each
-    /// Open.
+    /// Returns a report if the state is wrong about whether this node can load the resource's
+    /// library. Each Open is reported at most once.
     pub(super) fn take_library_report(
         &mut self,
         resource: &Resource,

@@ -5,6 +5,9 @@
 //! local knowledge: whether an instance is open, which monitor hosts it, which call is running, and
 //! whether the lease allows it.
 //!
+//! Each call that the state requests has a *generation*, a number that counts up per resource.
+//! Reports repeat the generation, so that the result of an outdated call can be recognized.
+//!
 //! An instance is *active* from the moment a call is issued that may start something until a final
 //! report of that call. An active instance that the state does not require is terminated.
 
@@ -61,15 +64,22 @@ const LIBRARY_RETRY_DELAY: Millis = Millis(3_000);
 /// before anyone read it.
 const PENDING_REPORT_DELAY: Millis = Millis(50);
 
+/// When an instance may be opened again.
+#[derive(Clone, Copy, Debug)]
+struct Backoff {
+    until: Time,
+    /// The length of this wait.
+    delay: Millis,
+}
+
 /// The local instances.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Executor {
     instances: VecMap<Guid, Box<Instance>>,
     /// The instances that may be running; usually a small subset.
     running: VecSet<Guid>,
-    /// Instances that were lost with their monitor or lack their library: the earliest time to
-    /// reopen, and the backoff that led to it.
-    reopen_backoff: VecMap<Guid, (Time, Millis)>,
+    /// Instances that were lost with their monitor or lack their library.
+    reopen_backoff: VecMap<Guid, Backoff>,
     /// The generation of the last completed call of each resource without an instance. That call is
     /// not repeated: its result is being proposed.
     last_completed: VecMap<Guid, u64>,
@@ -145,8 +155,8 @@ impl Executor {
 
         // Apart from a lease lapse, only an expired backoff makes a resource dirty without an
         // event.
-        for (id, (until, _)) in self.reopen_backoff.iter() {
-            if *until <= permit.now {
+        for (id, backoff) in self.reopen_backoff.iter() {
+            if backoff.until <= permit.now {
                 self.dirty.mark_with_group(*id);
             }
         }
@@ -293,7 +303,7 @@ impl Executor {
         out: &mut Outbox,
         reports: &mut Vec<Command>,
     ) {
-        let is_possible = resource.has_possible_owner(permit.node);
+        let is_possible_owner = resource.has_possible_owner(permit.node);
         let is_owner = group.is_some_and(|candidate| candidate.owner == permit.node);
         let is_local = is_owner && permit.is_member;
         let has_call = is_local && resource.state.has_call();
@@ -313,7 +323,7 @@ impl Executor {
 
         // The owner of a group need not be a possible owner of each of its offline resources.
         let is_barred =
-            !is_possible && has_call && resource.state == ResourceState::OnlineCallIssued;
+            !is_possible_owner && has_call && resource.state == ResourceState::OnlineCallIssued;
         if is_barred && self.is_new_call(resource) {
             self.last_completed.insert(resource.id, resource.generation);
             let reason = "this node is not one of its possible owners";
@@ -323,7 +333,7 @@ impl Executor {
                 reason,
             ));
         }
-        if is_barred || (!is_possible && !is_local) {
+        if is_barred || (!is_possible_owner && !is_local) {
             self.retire_instance(resource.id, out);
             return;
         }
@@ -366,13 +376,12 @@ impl Executor {
         {
             return;
         }
-        let must_terminate =
-            !is_local || !permit.may_run || (!resource.state.is_active() && instance.is_active);
-        if must_terminate {
+        if !is_local || !permit.may_run {
             instance.terminate(resource.id, out);
-            if !is_local || !permit.may_run {
-                return;
-            }
+            return;
+        }
+        if !resource.state.is_active() && instance.is_active {
+            instance.terminate(resource.id, out);
         }
 
         if instance.is_active || instance.is_terminating {
@@ -385,7 +394,7 @@ impl Executor {
     }
 
     fn is_library_retry_due(&self, id: Guid, now: Time) -> bool {
-        self.reopen_backoff.get(&id).is_some_and(|(until, _)| *until <= now)
+        self.reopen_backoff.get(&id).is_some_and(|backoff| backoff.until <= now)
             && self.instances.get(&id).is_some_and(|instance| instance.library_error().is_some())
     }
 
@@ -400,11 +409,13 @@ impl Executor {
     ) {
         let Target { resource, spec, monitor, has_call, .. } = target;
         let is_backing_off =
-            self.reopen_backoff.get(&resource.id).is_some_and(|(until, _)| permit.now < *until);
+            self.reopen_backoff.get(&resource.id).is_some_and(|backoff| permit.now < backoff.until);
         let should_be_open = permit.is_member || permit.must_open == Some(resource.id);
         if has_call || (should_be_open && !is_backing_off) {
             out.push(target.open());
 
+            // Start one generation behind a due call, so that the call is issued after Open, unless
+            // an earlier instance has already completed it.
             let previous = resource.generation.saturating_sub(1);
             let completed = self.last_completed.get(&resource.id).copied().unwrap_or(previous);
             let instance = Instance {
@@ -431,17 +442,19 @@ impl Executor {
         let check = group.drain.as_ref().filter(|check| check.waiting.contains(&resource.id));
         let Some(check) = check else { return };
         let Some(instance) = self.instances.get_mut(&resource.id) else { return };
-        if instance.drain.0 >= check.round {
+        if instance.drain_round >= check.round {
             return;
         }
 
         match instance.open {
             OpenState::Open => {
-                instance.drain = (check.round, true);
+                instance.drain_round = check.round;
+                instance.awaits_drain_answer = true;
                 out.push(instance.call(resource.id, check.round, EntryPoint::CheckDrain));
             }
             OpenState::Failed { .. } => {
-                instance.drain = (check.round, false);
+                instance.drain_round = check.round;
+                instance.awaits_drain_answer = false;
                 reports.push(no_drain_veto(resource.id, check.round));
             }
             OpenState::Opening | OpenState::Closing => {}
@@ -497,8 +510,8 @@ impl Executor {
         Some(instance)
     }
 
-    /// Adds the instance to `running` or removes it, according to its flags. `failure`: what it has
-    /// just reported.
+    /// Adds the instance to `running` or removes it, according to its flags, and records the
+    /// change. `failure` is the cause of the failure that the instance has just reported, if any.
     fn update_running_set(&mut self, id: Guid, failure: Option<Cause>) {
         self.changes.extend(
             self.instances.get_mut(&id).and_then(|instance| instance.take_change(id, failure)),
@@ -556,8 +569,8 @@ impl Executor {
                 instance.is_active = false;
                 instance.has_reported_library = false;
                 if instance.library_error().is_some() {
-                    self.reopen_backoff
-                        .insert(id, (now + LIBRARY_RETRY_DELAY, LIBRARY_RETRY_DELAY));
+                    let delay = LIBRARY_RETRY_DELAY;
+                    self.reopen_backoff.insert(id, Backoff { until: now + delay, delay });
                 } else {
                     self.reopen_backoff.remove(&id);
                 }
@@ -569,10 +582,10 @@ impl Executor {
             }
             Status::Arbitrated { .. } | Status::Released { .. } => return None,
             Status::DrainAnswered { code } => {
-                if instance.drain != (generation, true) {
+                if instance.drain_round != generation || !instance.awaits_drain_answer {
                     return None;
                 }
-                instance.drain = (generation, false);
+                instance.awaits_drain_answer = false;
                 return Some(Command::Node(NodeCommand::DrainAnswered {
                     resource: id,
                     round: generation,
@@ -671,9 +684,9 @@ impl Executor {
             }
 
             if instance.open == OpenState::Opening {
-                let last = self.reopen_backoff.get(&id).map_or(Millis(0), |(_, delay)| *delay);
+                let last = self.reopen_backoff.get(&id).map_or(Millis(0), |backoff| backoff.delay);
                 let delay = Millis(last.0 * 2).clamp(REOPEN_DELAY, MAX_REOPEN_DELAY);
-                self.reopen_backoff.insert(id, (cx.now() + delay, delay));
+                self.reopen_backoff.insert(id, Backoff { until: cx.now() + delay, delay });
             }
 
             // Also fail a call that was waiting for Open, or the instance would be reopened
@@ -688,8 +701,8 @@ impl Executor {
             }
 
             // A resource that crashes or hangs in CheckDrain is not asked again.
-            if let (round, true) = instance.drain {
-                reports.push(no_drain_veto(id, round));
+            if instance.awaits_drain_answer {
+                reports.push(no_drain_veto(id, instance.drain_round));
             }
         }
         reports

@@ -1,5 +1,5 @@
-//! The loss of a Resource Monitor: everything in it has ended; the culprit is named and gets a
-//! monitor of its own.
+//! Handles the exit of a Resource Monitor. All of its resources fail. The *culprit*, the resource
+//! that crashed or hung, is logged and gets a separate monitor.
 
 use wolfden_api::call::{Cause, MonitorKey};
 use wolfden_api::codes::events::{RCM_DEADLOCK_OR_CRASH_DETECTED, RCM_EVENT_RESMON_DIED};

@@ -7,7 +7,8 @@
 //!    computes the same [`surviving_set`]. The wait matters: nodes miss a dying node at different
 //!    times, which looks like lost links.
 //! 3. Only link states pass between that set and the *pruned* nodes. Elections, leases, fencing and
-//!    arbitration do the rest. To them it is a loss of messages, so it needs no safety argument.
+//!    arbitration do the rest. To those mechanisms pruning looks like lost messages, so it needs no
+//!    safety argument.
 //! 4. A node that is not a member cannot join while it has lost a member.
 //! 5. A pruned node reports when it has stopped everything, and is then fenced without delay. This
 //!    is the one safety rule here: see [`Connectivity::has_self_fenced`].
@@ -27,22 +28,22 @@ use crate::outbox::Outbox;
 use crate::quorum::{ConnectivityGraph, MembershipView, NodeSet, surviving_set};
 use crate::state::{ClusterState, Node, NodeState};
 
-/// The graph is evaluated once it has not changed for this many heartbeats,
+/// The graph is evaluated once it has not changed for this many heartbeats.
 const SETTLE_HEARTBEATS: u64 = 2;
-/// or has been changing for this many detection times.
+/// A graph that keeps changing is evaluated anyway after this many detection times.
 const SETTLE_LIMIT_DETECTIONS: u64 = 2;
 
 /// One node's report of its links.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct LinkState {
     node: NodeId,
-    /// Its incarnation and its monotonic time.
+    /// The node's incarnation and monotonic time. A greater version replaces a lesser one.
     version: (u64, Time),
-    /// How long it has been held by the nodes that relayed it.
+    /// How long the relaying nodes have held this report.
     age: Millis,
-    /// Silent for the node timeout.
+    /// The peers that have been silent for the node timeout.
     lost: NodeSet,
-    /// Silent for half of it.
+    /// The peers that have been silent for half the node timeout.
     suspected: NodeSet,
     lacks_witness: bool,
     /// It was started with prevent quorum and has not joined yet, so it votes for nobody.
@@ -76,7 +77,10 @@ pub(crate) struct Connectivity {
     last_heard: VecMap<NodeId, Time>,
     /// The newest link state of each other node, and the local time at which it was made.
     states: VecMap<NodeId, (LinkState, Time)>,
-    view: (u64, MembershipView),
+    /// The newest known membership, from this node's state or from a peer.
+    view: MembershipView,
+    /// The log index that `view` reflects.
+    view_index: u64,
     /// When each node last became a member of `view`.
     joined_at: VecMap<NodeId, Time>,
     lost: NodeSet,
@@ -114,10 +118,10 @@ impl Connectivity {
     pub(crate) fn has_self_fenced(&self, node: NodeId, incarnation: u64) -> bool {
         let last_request =
             self.last_requests.get(&node).copied().unwrap_or(0).max(self.snapshot_index);
-        let state = self.states.get(&node).filter(|(state, _)| state.version.0 == incarnation);
-        state.is_some_and(|(state, _)| {
-            state.self_fenced_at.is_some_and(|applied| applied >= last_request)
-        })
+        let Some((state, _)) = self.states.get(&node) else { return false };
+        let (reporting_incarnation, _) = state.version;
+        reporting_incarnation == incarnation
+            && state.self_fenced_at.is_some_and(|applied| applied >= last_request)
     }
 
     pub(crate) fn has_logged_down(&self, node: NodeId) -> bool {
@@ -129,13 +133,14 @@ impl Connectivity {
     }
 
     /// Returns whether the graph has to be evaluated again.
-    fn set_view(&mut self, view: (u64, MembershipView), now: Time) -> bool {
-        for node in (view.1.members - self.view.1.members).iter() {
+    fn set_view(&mut self, index: u64, view: MembershipView, now: Time) -> bool {
+        for node in (view.members - self.view.members).iter() {
             self.joined_at.insert(node, now);
         }
 
-        let is_due = self.view.1 != view.1 && !self.graph.lost_links.is_empty();
+        let is_due = self.view != view && !self.graph.lost_links.is_empty();
         self.view = view;
+        self.view_index = index;
         if is_due {
             // `Time(0)` forces an evaluation at once: the graph itself has already settled.
             self.changing.get_or_insert((Time(0), now));
@@ -145,7 +150,7 @@ impl Connectivity {
 
     /// Evaluates the graph once it has settled.
     fn prune(&mut self, now: Time, settle: Millis, limit: Millis) {
-        let view = self.view.1;
+        let view = self.view;
         let has_settled =
             |(first, last): (Time, Time)| now.since(last) >= settle || now.since(first) >= limit;
         if self.graph.lost_links.is_empty() {
@@ -157,6 +162,7 @@ impl Connectivity {
             self.blocked = NodeSet::EMPTY;
             self.changing = None;
         } else if self.changing.is_some() {
+            // Until the graph settles, block the non-members that have lost a member (rule 4).
             let links = self
                 .graph
                 .lost_links
@@ -180,7 +186,10 @@ impl Connectivity {
 
         // A node without a cluster state does not know its peers.
         let own_state = cx.has_state().then(|| self.own_link_state(cx, own));
-        LinkStates { states: relayed.chain(own_state).collect(), view: self.view }
+        LinkStates {
+            states: relayed.chain(own_state).collect(),
+            view: (self.view_index, self.view),
+        }
     }
 
     fn own_link_state(&self, cx: &Context, own: OwnStatus) -> LinkState {
@@ -209,8 +218,9 @@ impl Connectivity {
         self.last_heard.insert(from, cx.now());
 
         let mut has_changed = self.suspected.contains(from);
-        if received.view.0 > self.view.0 {
-            has_changed |= self.set_view(received.view, cx.now());
+        let (view_index, view) = received.view;
+        if view_index > self.view_index {
+            has_changed |= self.set_view(view_index, view, cx.now());
         }
         for state in received.states.iter().filter(|state| state.node != local) {
             if self.states.get(&state.node).is_none_or(|(old, _)| old.version < state.version) {
@@ -247,8 +257,8 @@ impl Connectivity {
     /// tick.
     fn join_time(&self, cx: &Context, node: NodeId) -> Option<Time> {
         let state = cx.state();
-        let is_new = !self.view.1.members.contains(node)
-            && state.applied > self.view.0
+        let is_new = !self.view.members.contains(node)
+            && state.applied > self.view_index
             && membership_view(state).members.contains(node);
         if is_new { Some(cx.now()) } else { self.joined_at.get(&node).copied() }
     }
@@ -259,11 +269,12 @@ impl Connectivity {
         let state = cx.state();
         let mut timeout = state.heartbeats_between(cx.node(), node).node_timeout();
         if state.config.is_stretched() {
-            let neighbours = self.states.values().filter(|(other, _)| other.lost.contains(node));
-            let living = neighbours.filter(|(other, _)| self.graph.alive.contains(other.node));
-            timeout = living
-                .map(|(other, _)| state.heartbeats_between(other.node, node).node_timeout())
-                .fold(timeout, Ord::min);
+            for (neighbour, _) in self.states.values() {
+                if neighbour.lost.contains(node) && self.graph.alive.contains(neighbour.node) {
+                    timeout =
+                        timeout.min(state.heartbeats_between(neighbour.node, node).node_timeout());
+                }
+            }
         }
         timeout
     }
@@ -271,7 +282,7 @@ impl Connectivity {
     /// Whether a link between two members may be about to be lost. Votes are frozen then, because
     /// pruning uses the earlier votes.
     pub(crate) fn is_link_suspected(&self, cx: &Context) -> bool {
-        let staying = (self.graph.alive & self.view.1.members) - self.pruned;
+        let staying = (self.graph.alive & self.view.members) - self.pruned;
         let others = self.states.values().map(|(state, _)| (state.node, state.suspected));
         let mut suspicions = others.chain([(cx.node(), self.suspected)]);
         suspicions.any(|(node, suspected)| staying.contains(node) && staying.intersects(suspected))
@@ -311,8 +322,8 @@ impl Connectivity {
             return;
         }
 
-        if state.applied > self.view.0 {
-            self.set_view((state.applied, membership_view(state)), now);
+        if state.applied > self.view_index {
+            self.set_view(state.applied, membership_view(state), now);
         }
 
         let mut lost = NodeSet::EMPTY;
@@ -410,7 +421,7 @@ impl Connectivity {
         let network =
             state.primary_interface(local).map(|(_, network)| network).unwrap_or_default();
         let detail = format!("{} and {} cannot reach each other", name(a), name(b));
-        let mut notice = if self.view.1.members.contains(local) && cx.is_member() {
+        let mut notice = if self.view.members.contains(local) && cx.is_member() {
             cx.event_notice::<TM_EVENT_CLUSTER_NETWORK_PARTITIONED>(&[&network, &detail])
         } else {
             cx.event_notice::<SERVICE_NETFT_ROUTE_INITIAL_FAILURE>(&[

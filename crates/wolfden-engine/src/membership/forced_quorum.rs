@@ -79,8 +79,8 @@ impl LineageStatus {
         }
     }
 
-    /// Starts rejoining because `via` has seen this store at a later position. Returns false if it
-    /// has begun already.
+    /// Starts rejoining because `via` has seen this store at a later position. Returns false if
+    /// this node is already rejoining.
     pub(super) fn on_rollback_detected(
         &mut self,
         cx: &Context,

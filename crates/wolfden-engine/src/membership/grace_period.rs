@@ -7,12 +7,13 @@
 //!
 //! - **G1.** A node keeps its resources, and starts none, for one grace timeout after a majority
 //!   granted it grace. A node grants by echoing a heartbeat. The witness grants by storing a *grace
-//!   request* on the quorum device. Grace only extends a time that is still running.
+//!   request* on the quorum device. Grace cannot be extended after it has expired.
 //! - **G2.** Every voter reports when it last granted to whom; the host of the witness reads the
 //!   requests with each ownership check. A node is fenced only when a majority reports, more than a
 //!   grace timeout later, that it has not granted since.
 //! - **G3.** No vote changes until every node that may run something has applied the previous
-//!   change, and no node is fenced by a time before it did. So those two majorities intersect.
+//!   change, and a node's fence delay never starts before it did so. The majorities of G1 and G2
+//!   therefore intersect.
 //!
 //! The host of the witness writes a *host heartbeat* on the device before each ownership check. It
 //! serves two purposes:
@@ -60,8 +61,8 @@ pub struct DeviceRecord {
     pub incarnation: u64,
     /// The writer's monotonic time before it wrote.
     pub stamp: Time,
-    /// Of a host heartbeat: the host has had no majority lately, even with the witness. Others need
-    /// not defer to it.
+    /// In a host heartbeat, this means that the host has had no majority lately, even with the
+    /// witness. Other nodes need not defer to such a host.
     pub lacks_majority: bool,
 }
 
@@ -216,8 +217,8 @@ impl Grace {
         contact.lease().max(self.until)
     }
 
-    /// Less than half a detection time is left. Heartbeats then go out with every tick, since a cut
-    /// may end at any moment.
+    /// Whether less than half a detection time of grace is left. Heartbeats are then sent on every
+    /// tick, because the network may be restored at any moment.
     pub(super) fn is_expiring(&self, contact: Contact<'_>, is_eligible: bool) -> bool {
         let cx = contact.cx;
         let soon = cx.now() + Millis(cx.detection_time().0 / 2);
@@ -275,6 +276,7 @@ impl Grace {
     /// the fencing of this node.
     fn has_majority_with(&self, contact: Contact<'_>, witness: VoterId) -> bool {
         let Contact { cx, replicas, .. } = contact;
+        // Only the grants of the last half detection time count.
         let min_expiry = cx.now() + cx.grace_timeout() - Millis(cx.detection_time().0 / 2);
         let has_granted = |voter: &&VoterId| {
             [witness, cx.voter()].contains(voter)
@@ -420,7 +422,7 @@ impl Grace {
         }
     }
 
-    /// The report of the hosted witness.
+    /// The hosted witness's report for G2.
     pub(super) fn device_grants(&self, cx: &Context) -> GrantAges {
         self.device_grants.ages(cx.now(), report_horizon(cx))
     }
@@ -494,6 +496,8 @@ impl Grace {
 // ---- the leader ----
 
 impl Grace {
+    /// When `voter` last granted grace to `node`, at the latest; `None` if the voter has not
+    /// reported.
     fn last_grant_by(&self, contact: Contact<'_>, voter: VoterId, node: NodeId) -> Option<Time> {
         let Contact { cx, replicas, .. } = contact;
         let is_witness =
@@ -514,9 +518,12 @@ impl Grace {
         self.reported_grants.get(&voter).map(|grants| grants.last_grant(node))
     }
 
-    /// G2: the latest time from which a lease or grace of `node` can count, given the latest such
-    /// time for leases alone. `None` until a majority has reported, after that grace would have
-    /// ended, that it has granted no more.
+    /// G2: the *cut-off time*, from which the fence delay of `node` counts. The node has no lease
+    /// or grace that counts from a later time. `last_lease_proof` is the same bound for leases
+    /// alone.
+    ///
+    /// Returns `None` until a majority has reported that it has granted nothing since the cut-off
+    /// time. A report counts only if it was made after grace from that time would have ended.
     pub(crate) fn last_proof(
         &self,
         contact: Contact<'_>,
@@ -546,13 +553,16 @@ impl Grace {
         // Half of the fence margin allows for clock drift; within the other half the reports
         // arrive.
         let timeout = cx.state().longest_grace_timeout();
-        let expiry = Millis(timeout.0.midpoint(fence_length(timeout).0));
-        let confirms = |proof: Time, (granted, reported_at): (Time, Time)| {
-            granted <= proof && (reported_at >= proof + expiry || cx.sabotage().trust_old_reports)
+        let min_report_delay = Millis(timeout.0.midpoint(fence_length(timeout).0));
+        let confirms = |cut_off: Time, (granted, reported_at): (Time, Time)| {
+            granted <= cut_off
+                && (reported_at >= cut_off + min_report_delay || cx.sabotage().trust_old_reports)
         };
-        let is_confirmed = |proof: &Time| {
-            reports.iter().filter(|report| confirms(*proof, **report)).count() > voters.len() / 2
+        let is_confirmed = |cut_off: &Time| {
+            reports.iter().filter(|report| confirms(*cut_off, **report)).count() > voters.len() / 2
         };
+
+        // Each voter's last grant is a candidate. Take the earliest that a majority confirms.
         reports.iter().map(|(granted, _)| *granted).filter(is_confirmed).min()
     }
 
@@ -582,7 +592,7 @@ fn needed_witness(contact: Contact<'_>) -> Option<&WitnessState> {
     let Contact { cx, replicas, .. } = contact;
     let witness = cx.state().quorum.witness.as_ref()?;
     let has_vote = replicas.own().voters().voters.contains(&witness.voter);
-    (has_vote && contact.is_lease_older_than(2)).then_some(witness)
+    (has_vote && contact.is_lease_older_than_eighths(2)).then_some(witness)
 }
 
 /// The witness, if quorum was forced here and a node of the previous lineage may still be in grace.
@@ -610,6 +620,7 @@ fn latest_write_time(cx: &Context, peers: &Peers, record: DeviceRecord) -> Time 
         let span = record.stamp.since(sent).min(cx.now().since(received_at)).0;
         (received_at + Millis(span + span.div_ceil(DRIFT_DIVISOR))).min(cx.now())
     } else if record.incarnation < incarnation && !is_member {
+        // An earlier incarnation had stopped writing before its successor sent that heartbeat.
         received_at
     } else {
         cx.now()

@@ -16,10 +16,10 @@ use crate::membership::peers::Peers;
 use crate::replica::VoterId;
 use crate::witness::hosted_voter::HostedWitness;
 
-/// T2 exceeds the grace timeout by this percentage, and by at least [`FENCE_MARGIN_MIN`], to allow
-/// for resource termination and clock drift.
+/// The fence delay exceeds the grace timeout by this percentage, and by at least
+/// [`FENCE_MARGIN_MIN`], to allow for resource termination and clock drift.
 pub const FENCE_MARGIN_PERCENT: u64 = 10;
-/// The minimum difference between the grace timeout and T2.
+/// The minimum difference between the grace timeout and the fence delay.
 pub const FENCE_MARGIN_MIN: Millis = Millis(200);
 
 /// The witness is lost when it has not acknowledged for this many detection times. A move of the
@@ -29,14 +29,14 @@ const WITNESS_TIMEOUT_DETECTIONS: u64 = 2;
 /// A lease has missed a renewal once `length / OLD_LEASE_DIVISOR` has passed.
 const OLD_LEASE_DIVISOR: u64 = 4;
 
-/// T1: how long a lease lasts after the last proof of majority contact.
+/// The lease period, T1: how long a lease lasts after the last proof of majority contact.
 #[must_use]
 pub fn lease_length(detection: Millis) -> Millis {
     detection
 }
 
-/// T2: how long after a node's last possible proof of majority contact its groups are started
-/// elsewhere.
+/// The fence delay, T2: how long after a node's last possible proof of majority contact its groups
+/// are started elsewhere.
 #[must_use]
 pub fn fence_length(grace_timeout: Millis) -> Millis {
     let margin = Millis(grace_timeout.0 * FENCE_MARGIN_PERCENT / 100).max(FENCE_MARGIN_MIN);
@@ -140,16 +140,16 @@ impl<'a> Contact<'a> {
     }
 
     /// Has the lease gone without renewal for this many eighths of its length?
-    pub(super) fn is_lease_older_than(self, eighths: u64) -> bool {
+    pub(super) fn is_lease_older_than_eighths(self, eighths: u64) -> bool {
         self.lease().is_none_or(|until| {
             until < self.cx.now() + Millis(self.cx.detection_time().0 * (8 - eighths) / 8)
         })
     }
 
-    /// For the host heartbeat on the quorum device: the lease has not been renewed for longer than
-    /// an election takes.
+    /// Whether the lease has gone without renewal for longer than an election takes. The witness's
+    /// host writes this to the quorum device with its heartbeat.
     pub(crate) fn lacks_majority(self) -> bool {
-        self.is_lease_older_than(3)
+        self.is_lease_older_than_eighths(3)
     }
 
     /// The log index that must be applied before anything may start after a lease lapse.
@@ -225,6 +225,8 @@ impl<'a> Contact<'a> {
         majority_past_ack(acks, voters.len()).map(|at| at.max(self.peers.voters_changed_at()))
     }
 
+    /// The latest local time at which `voter` can have acknowledged an earlier leader, if it has
+    /// reported.
     fn voter_past_ack(self, voter: VoterId) -> Option<Time> {
         if voter == self.cx.voter() {
             return Some(self.peers.past_ack());
@@ -306,8 +308,8 @@ impl<'a> Contact<'a> {
     }
 
     /// The witness's health as the leader sees it. After an election or a move of the witness it is
-    /// `Unknown` for a while before it counts as lost. `lost_at`: when this node last stopped
-    /// hosting it.
+    /// `Unknown` for a while before it counts as lost. `lost_at` is when this node last stopped
+    /// hosting the witness.
     pub(crate) fn witness_health(
         self,
         leading_since: Time,

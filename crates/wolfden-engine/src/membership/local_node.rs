@@ -40,7 +40,7 @@ pub(crate) struct LocalMembership {
     /// The pending request that reports this node's start or its lost resources.
     report_request: Option<u64>,
     leaving: ShutdownPhase,
-    /// While stopping: how long it waits at most for its vote to be removed.
+    /// When a stopping node gives up waiting for its vote to be removed.
     vote_removal_deadline: Option<Time>,
     /// Event 5398 (the cluster cannot be formed) has been logged or no longer applies.
     logged_unformed: bool,
@@ -48,7 +48,7 @@ pub(crate) struct LocalMembership {
     logged_quarantine: bool,
     /// This node's local time is UTC plus this much.
     utc_offset_minutes: i16,
-    /// The pending request that reports it.
+    /// The pending request that reports the UTC offset.
     utc_offset_request: Option<u64>,
 }
 
@@ -78,12 +78,16 @@ impl LocalMembership {
     }
 
     pub(crate) fn phase(&self, cx: &Context) -> MembershipPhase {
-        match (self.is_in_grace, self.has_lease) {
-            (true, _) => MembershipPhase::InGrace,
-            (false, true) if cx.is_member() => MembershipPhase::Member,
-            (false, true) => MembershipPhase::Joining,
-            (false, false) if self.lapsed_at.is_some() => MembershipPhase::NoQuorum,
-            (false, false) => MembershipPhase::Starting,
+        if self.is_in_grace {
+            MembershipPhase::InGrace
+        } else if self.has_lease && cx.is_member() {
+            MembershipPhase::Member
+        } else if self.has_lease {
+            MembershipPhase::Joining
+        } else if self.lapsed_at.is_some() {
+            MembershipPhase::NoQuorum
+        } else {
+            MembershipPhase::Starting
         }
     }
 
@@ -180,8 +184,8 @@ impl LocalMembership {
         }
     }
 
-    /// Logs event 1177 and terminates what may not run in isolation. `runs_until`: the end of lease
-    /// and grace.
+    /// Logs event 1177 and terminates the resources that may not run in isolation. `runs_until` is
+    /// the end of the lease and grace.
     pub(super) fn lose_lease(
         &mut self,
         contact: Contact<'_>,
@@ -339,6 +343,8 @@ impl LocalMembership {
         if is_member && !self.has_lapsed {
             return;
         }
+
+        // Wait until the resources that may not keep running have terminated.
         let running = executor.resources_kept_running(state, &self.run_permit(cx));
         if !executor.active().all(|id| running.contains(&id)) {
             return;
@@ -594,14 +600,13 @@ fn start_report(contact: Contact<'_>) -> Command {
 /// from scratch.
 fn is_any_member_reachable(contact: Contact<'_>) -> bool {
     let Contact { cx, peers, .. } = contact;
-    let others = contact.reachable();
-    let is_alive = |node: &Node| peers.peer_incarnation(node.id) == Some(node.incarnation);
-    let members = cx
-        .state()
-        .nodes
-        .values()
-        .filter(|node| node.id != cx.node() && node.state == NodeState::Up);
-    members.into_iter().any(|node| others.contains(&node.id) && is_alive(node))
+    let reachable = contact.reachable();
+    cx.state().nodes.values().any(|node| {
+        node.id != cx.node()
+            && node.state == NodeState::Up
+            && reachable.contains(&node.id)
+            && peers.peer_incarnation(node.id) == Some(node.incarnation)
+    })
 }
 
 /// An evicted node never returns, so its vote has to go first, with dynamic quorum or without.

@@ -7,9 +7,9 @@
 //! been silent for the *detection* time, SameSubnetDelay times SameSubnetThreshold (reference 7.2).
 //!
 //! A node may start resources only while it holds a **lease**: proof that a majority of voters
-//! followed its leader at most T1 ago. Their groups start elsewhere `T2 > T1` after the last moment
-//! such a proof could have been issued. So a group never runs twice, whatever the network does,
-//! provided clocks run at about the same rate:
+//! followed its leader at most one *lease period* (T1) ago. Its groups start elsewhere one *fence
+//! delay* (T2, which is longer) after the last moment such a proof could have been issued. So a
+//! group never runs twice, whatever the network does, provided clocks run at about the same rate:
 //!
 //! 1. A heartbeat carries its sender's timestamp. The response echoes it, so every interval is
 //!    measured on one clock.
@@ -29,8 +29,8 @@
 //!    after a lapse nothing starts until that index is applied. The leader takes and grants no
 //!    lease until it has applied an entry of its own term.
 //! 6. A silent node therefore has no lease after max(past contact, last heard) + T1. Its resources
-//!    may go on a little longer, or for as long as a majority grants that (`grace_period`). The
-//!    leader waits for T2 after the last such grant.
+//!    may keep running a little longer, or for as long as a majority grants grace (`grace_period`).
+//!    The leader waits for T2 after the last such grant.
 //! 7. The past contact is computed once, from the voters at the election, because an earlier leader
 //!    steps down when it learns that they have changed. Removing a dead node's vote therefore does
 //!    not delay fencing. A former leader reports the contact behind its last grant as an
@@ -80,8 +80,9 @@ use crate::state::LostLink;
 use crate::witness::arbiter::Arbiter;
 use crate::witness::hosted_voter::HostedWitness;
 
-/// The parts of membership, and the order in which they see a message, a heartbeat and a change of
-/// the lease. The rest of the engine may read each part, and changes them only through here.
+/// Owns the membership components, and passes each message, heartbeat and lease change to them in
+/// the correct order. The rest of the engine may read the components, but changes them only through
+/// this type.
 #[derive(Debug)]
 pub(crate) struct Membership {
     peers: Peers,
@@ -96,21 +97,21 @@ pub(crate) struct Membership {
     /// The newest contact from which this node, as the leader, has granted a lease. It outlives the
     /// leadership: the next leader must learn of it (rule 4 in the module documentation).
     granted_contact: Time,
-    /// A heartbeat, a witness check or a voter change has occurred since the earned lease was
-    /// computed.
+    /// A heartbeat, a witness check or a voter change has occurred since the *earned lease*, which
+    /// a leader derives from its own majority contact, was computed.
     lease_needs_update: bool,
 }
 
-/// What becomes of a message from another engine.
+/// Whether a message from another engine is handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Admission {
-    /// Its bodies are to be handled, but not a heartbeat that has already arrived on another
+    /// Handle the message's bodies, except for a heartbeat that has already arrived on another
     /// network.
     Accepted {
         has_duplicate_heartbeat: bool,
     },
     Dropped,
-    /// It has revealed that this node's own store was rolled back.
+    /// The message has revealed that this node's own store was rolled back.
     RolledBack,
 }
 

@@ -44,8 +44,8 @@ const LINK_TIMEOUT_TICKS: u64 = 4;
 /// Every node reports its silent links within this many heartbeats.
 const REPORT_HEARTBEATS: u64 = 2;
 
-/// A node that is heard on other networks but has gone silent on this one, which is a network of
-/// the node that reports.
+/// A node that is heard on other networks but has been silent on `network` for `span`. `network` is
+/// the reporting node's end of the link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SilentLink {
     pub node: NodeId,
@@ -66,8 +66,8 @@ pub(super) struct Links {
     has_reported_interfaces: bool,
     /// The networks on which this node's cable is disconnected.
     disconnected: VecSet<Guid>,
-    /// The sequence number of the request that last reported disconnected cables, and which it
-    /// named.
+    /// The last request that reported disconnected cables: its sequence number, and the networks
+    /// that it listed.
     media_report: Option<(u64, VecSet<Guid>)>,
 }
 
@@ -387,8 +387,8 @@ impl Links {
         (cx.now().since(since) >= wait).then_some(lost)
     }
 
-    /// The lost links by all reports. Links of nodes that have not reported yet keep their recorded
-    /// state.
+    /// The lost links according to all nodes' reports. Links of nodes that have not reported yet
+    /// keep their recorded state.
     fn lost_links(&self, cx: &Context, membership: &LocalMembership) -> VecSet<LostLink> {
         let state = cx.state();
         let local = cx.node();

@@ -27,7 +27,7 @@ pub struct Heartbeat {
     /// From a leader: how much older its contact with a majority is than the arrival of the
     /// heartbeat that it echoes.
     pub contact_age: Option<Millis>,
-    /// T1 by the sender's settings: the maximum length of a lease that it grants.
+    /// The lease period in the sender's settings: the maximum length of a lease that it grants.
     pub lease_length: Millis,
     /// The sender follows the receiver, and will report this heartbeat in `past_ack_age`. Only then
     /// is it an acknowledgement.
@@ -99,7 +99,7 @@ pub(crate) struct Peers {
     own_ack: Option<(u64, Time)>,
     /// The arrival time of the newest heartbeat acknowledged to a leader of a term before `term`.
     own_past_ack: Time,
-    /// Granted by the leader.
+    /// When the lease granted by the leader expires.
     granted_until: Option<Time>,
     /// The longest lease that this node earned as the leader. It holds although the voters change
     /// or another leads.
@@ -131,8 +131,8 @@ impl Peers {
         }
     }
 
-    /// Enters a term; acknowledgements from earlier terms no longer count. `was_leader`: this node
-    /// was the leader, and `granted` is the newest contact from which it granted a lease.
+    /// Enters a term; acknowledgements from earlier terms no longer count. If this node
+    /// `was_leader`, `granted` is the newest majority contact from which it granted a lease.
     pub(super) fn enter_term(&mut self, term: u64, was_leader: bool, granted: Time) {
         if term <= self.term {
             return;
@@ -216,11 +216,13 @@ impl Peers {
         }
         self.update_witness(from, heartbeat, acked, now);
 
-        // After a cut the grant can arrive before the replica knows who leads.
-        let is_leader = leader == Some(from) || heartbeat.term >= self.term;
-        if !is_leader {
+        // After a network outage, a grant can arrive before the replica knows who leads.
+        let is_from_leader = leader == Some(from) || heartbeat.term >= self.term;
+        if !is_from_leader {
             return None;
         }
+
+        // Rule 3: the lease counts from the echoed timestamp minus the age of the leader's contact.
         let age = heartbeat.contact_age?;
         let echo = echo?;
         let expiry = echo + max_lease.min(heartbeat.lease_length) - age;

@@ -110,16 +110,16 @@ impl PeerPositions {
         sender: Sender,
         out: &mut Outbox,
     ) -> bool {
-        let leading = replicas
-            .leading()
-            .map(|leading| (leading.term(), leading.matched(sender.voter).unwrap_or(0)));
-        // Entries acknowledged in an earlier term may have been replaced since.
-        let acknowledged =
-            leading.filter(|(term, matched)| *matched > 0 && sender.start_position.term <= *term);
-        let acknowledged = || {
-            acknowledged.map_or(LogPosition::default(), |(term, index)| LogPosition { term, index })
-        };
-        let verdict = self.check_sender(sender, acknowledged);
+        let mut acknowledged = LogPosition::default();
+        if let Some(leading) = replicas.leading() {
+            let matched = leading.matched(sender.voter).unwrap_or(0);
+            // Entries acknowledged in an earlier term may have been replaced since.
+            if matched > 0 && sender.start_position.term <= leading.term() {
+                acknowledged = LogPosition { term: leading.term(), index: matched };
+            }
+        }
+
+        let verdict = self.check_sender(sender, || acknowledged);
         if verdict == SenderVerdict::Trusted || cx.sabotage().trust_rolled_back_stores {
             return true;
         }

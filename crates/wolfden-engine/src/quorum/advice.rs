@@ -1,9 +1,12 @@
 //! Ranks the quorum configurations that a cluster could have by what they survive, for
 //! `cluster validate`.
 //!
-//! A candidate has no witness, or a disk or a file share at one of the nodes' sites or apart from
-//! them; and the present weights, a vote for every node, or any number of votes at each site. A
-//! cloud witness counts as a file share apart.
+//! Each candidate configuration combines two choices:
+//!
+//! - The witness: none, a disk or a file share, either at one of the nodes' sites or at a separate
+//!   site. A cloud witness counts as a file share at a separate site.
+//! - The node weights: the current ones, a vote for every node, or any number of votes at each
+//!   site.
 
 use std::cmp::Ordering;
 
@@ -15,8 +18,7 @@ use super::layout::Layout;
 use super::model::Model;
 use super::survival_table::{SiteFailureKind, count_failures};
 
-/// With more sites than this, no single one is tried as the witness's place or as the one without
-/// votes.
+/// With more sites than this, the candidates do not vary the witness's site or the votes per site.
 const MAX_SITES: usize = 6;
 /// The most combinations of votes per site that are all tried: enough for two sites of 8 nodes.
 const MAX_VOTE_COMBINATIONS: usize = 81;
@@ -77,13 +79,14 @@ pub fn advise(current: &Layout) -> Result<Advice, VotesError> {
         .extend(alternatives(current).into_iter().filter_map(|layout| score(layout, false).ok()));
 
     let wants_witness = current.nodes.len() > 1 && current.dynamic_quorum;
-    let usual = if current.sites().is_empty() { Witness::Disk } else { Witness::FileShare };
-    let preference = |layout: &Layout| {
+    let usual_witness = if current.sites().is_empty() { Witness::Disk } else { Witness::FileShare };
+    let drawbacks = |layout: &Layout| {
         let witness = layout.model.witness();
-        (wants_witness && witness.is_none(), changes(current, layout).len(), witness != Some(usual))
+        let lacks_witness = wants_witness && witness.is_none();
+        (lacks_witness, changes(current, layout).len(), witness != Some(usual_witness))
     };
     candidates.sort_by(|a, b| {
-        b.compare_survival(a).then_with(|| preference(&a.layout).cmp(&preference(&b.layout)))
+        b.compare_survival(a).then_with(|| drawbacks(&a.layout).cmp(&drawbacks(&b.layout)))
     });
 
     Ok(Advice {
@@ -101,9 +104,10 @@ impl Score {
 
     /// Compares the shares of fatal cases; the smaller share is the greater score.
     fn compare(self, other: Score) -> Ordering {
-        let fatal =
-            |of: Score, to: Score| u64::from(of.cases - of.survived) * u64::from(to.cases.max(1));
-        fatal(other, self).cmp(&fatal(self, other))
+        // Cross-multiply to compare the two fractions exactly.
+        let self_fatal = u64::from(self.cases - self.survived) * u64::from(other.cases.max(1));
+        let other_fatal = u64::from(other.cases - other.survived) * u64::from(self.cases.max(1));
+        other_fatal.cmp(&self_fatal)
     }
 }
 
@@ -178,25 +182,30 @@ fn score(layout: Layout, is_current: bool) -> Result<Candidate, VotesError> {
 
 /// Every candidate but the current configuration.
 fn alternatives(current: &Layout) -> Vec<Layout> {
-    let sites = Some(current.sites()).filter(|sites| sites.len() <= MAX_SITES).unwrap_or_default();
-    let apart = if shared_site(current).is_none() { current.witness_site.clone() } else { None };
-    let places: Vec<Option<String>> =
-        [apart].into_iter().chain(sites.iter().map(|site| Some((*site).to_owned()))).collect();
+    let mut sites = current.sites();
+    if sites.len() > MAX_SITES {
+        sites.clear();
+    }
+
+    let separate_site =
+        if shared_site(current).is_none() { current.witness_site.clone() } else { None };
+    let mut places = vec![separate_site];
+    places.extend(sites.iter().map(|site| Some((*site).to_owned())));
     let mut witnesses = vec![(Model::NodeMajority, None)];
     for model in [Model::NodeAndFileShareMajority, Model::NodeAndDiskMajority] {
         witnesses.extend(places.iter().map(|place| (model, place.clone())));
     }
 
-    let mut weights: Vec<Vec<bool>> = vec![
+    let mut weight_choices: Vec<Vec<bool>> = vec![
         current.nodes.iter().map(|node| node.has_weight).collect(),
         vec![true; current.nodes.len()],
     ];
-    weights.extend(
+    weight_choices.extend(
         votes_per_site(current, &sites).iter().map(|votes| weights_for(current, &sites, votes)),
     );
 
     let mut layouts: Vec<Layout> = Vec::new();
-    for weights in &weights {
+    for weights in &weight_choices {
         for (model, witness_site) in witnesses.iter().cloned() {
             let mut layout = Layout { model, witness_site, ..current.clone() };
             for (node, weight) in layout.nodes.iter_mut().zip(weights) {
@@ -217,6 +226,7 @@ fn votes_per_site(layout: &Layout, sites: &[&str]) -> Vec<Vec<usize>> {
         .map(|site| layout.nodes.iter().filter(|node| node.is_at(site)).count())
         .collect();
     if sizes.iter().map(|size| size + 1).product::<usize>() <= MAX_VOTE_COMBINATIONS {
+        // Sites of 2 and 1 nodes give [2, 1], [2, 0], [1, 1], [1, 0], [0, 1] and [0, 0].
         let mut combinations = vec![Vec::new()];
         for size in sizes {
             let extend = |votes: &Vec<usize>| {
@@ -324,16 +334,16 @@ fn warnings(current: &Candidate) -> Vec<String> {
 
 fn recommendation(current: &Candidate, best: &Candidate) -> Vec<String> {
     let mut sentences = changes(&current.layout, &best.layout);
-    sentences.push(match (best.is_current, best.fatal.is_empty()) {
-        _ if best.layout.nodes.len() == 1 => {
-            "A single-node cluster has no other node to fail over to.".to_owned()
-        }
-        (true, true) => "Keep the configuration: it has no single point of failure.".to_owned(),
-        (true, false) => {
-            "Keep the configuration: no alternative survives more failures.".to_owned()
-        }
-        (false, true) => "The cluster then has no single point of failure.".to_owned(),
-        (false, false) => format!("Even then, {} stops the cluster.", best.fatal.join(", or ")),
+    sentences.push(if best.layout.nodes.len() == 1 {
+        "A single-node cluster has no other node to fail over to.".to_owned()
+    } else if best.is_current && best.fatal.is_empty() {
+        "Keep the configuration: it has no single point of failure.".to_owned()
+    } else if best.is_current {
+        "Keep the configuration: no alternative survives more failures.".to_owned()
+    } else if best.fatal.is_empty() {
+        "The cluster then has no single point of failure.".to_owned()
+    } else {
+        format!("Even then, {} stops the cluster.", best.fatal.join(", or "))
     });
     sentences
 }

@@ -38,8 +38,8 @@ pub fn explain(
     sentences
 }
 
-/// Like [`explain`], without what further failures would do: that presumes links and storage paths
-/// that work.
+/// Like [`explain`], but omits the effect of further failures, because that prediction assumes
+/// working links and storage paths.
 #[must_use]
 pub fn explain_present(
     votes: &Votes,
@@ -55,8 +55,8 @@ pub fn explain_present(
 }
 
 /// Who has a vote and how many are needed, for a node that has no quorum. It gives no verdict: the
-/// votes may have changed without this node, so that those which it hears add up to a majority that
-/// does not exist.
+/// votes may have changed without this node's knowledge, so the nodes that it can reach may only
+/// appear to be a majority.
 #[must_use]
 pub fn explain_last_known(votes: &Votes, name: &dyn Fn(NodeId) -> String) -> Vec<String> {
     let explainer = Explainer { votes, up: &VecSet::new(), witness_healthy: false, name };
@@ -86,30 +86,28 @@ impl Explainer<'_> {
 
     /// Who has no vote, with the reason.
     fn describe_non_voters(&self) -> Option<String> {
-        let nodes = self.votes.nodes.iter().filter(|(id, _)| !self.votes.has_vote(**id)).map(
-            |(id, node)| {
-                let reason = match (node.weight, self.up.contains(id)) {
-                    (false, _) if !self.votes.model().has_node_votes() => {
-                        "only the disk has a vote"
-                    }
-                    (false, _) => "NodeWeight 0",
-                    (true, false) => "not up",
-                    (true, true) => "vote removed to keep the total odd",
-                };
-                format!("{} ({reason})", (self.name)(*id))
-            },
-        );
+        let mut entries = Vec::new();
+        for (id, node) in self.votes.nodes.iter().filter(|(id, _)| !self.votes.has_vote(**id)) {
+            let reason = if !node.weight && !self.votes.model().has_node_votes() {
+                "only the disk has a vote"
+            } else if !node.weight {
+                "NodeWeight 0"
+            } else if !self.up.contains(id) {
+                "not up"
+            } else {
+                "vote removed to keep the total odd"
+            };
+            entries.push(format!("{} ({reason})", (self.name)(*id)));
+        }
 
-        let witness = self.votes.witness.filter(|vote| !vote.dynamic).map(|vote| {
+        if let Some(vote) = self.votes.witness.filter(|vote| !vote.dynamic) {
             let reason = if self.witness_healthy {
                 "not needed, because the number of node votes is odd"
             } else {
                 "not usable"
             };
-            format!("the {} ({reason})", vote.kind)
-        });
-
-        let entries: Vec<String> = nodes.chain(witness).collect();
+            entries.push(format!("the {} ({reason})", vote.kind));
+        }
         (!entries.is_empty()).then(|| format!("Not currently voting: {}.", entries.join(", ")))
     }
 

@@ -11,7 +11,7 @@
 //! | `model` | the quorum models and [`Votes`]: the last agreed configuration |
 //! | `rules` | how many votes are needed, who keeps quorum, and how votes move with the membership |
 //! | `pruning` | which nodes continue when they cannot all reach each other |
-//! | `explain` | the same in prose |
+//! | `explain` | a description of the votes in prose |
 //! | `layout` | a whole configuration, with weights and sites |
 //! | `survival_table` | the failures of a layout: a table of survivors |
 //! | `advice` | which layout would survive most |

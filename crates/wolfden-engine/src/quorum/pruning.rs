@@ -85,7 +85,7 @@ pub struct ConnectivityGraph {
     pub alive: NodeSet,
     /// Pairs of live nodes in which one cannot reach the other.
     pub lost_links: Vec<(NodeId, NodeId)>,
-    /// Those that have found the quorum device unreachable.
+    /// The nodes that cannot reach the quorum device.
     pub without_witness: NodeSet,
 }
 

@@ -74,7 +74,7 @@ pub fn quorum_status(
 }
 
 /// The target votes for the membership `up`, after a membership change or after the witness is lost
-/// or returns. `witness_healthy`: this partition can use the witness.
+/// or returns. `witness_healthy` says whether this partition can use the witness.
 ///
 /// Only a partition with quorum may adopt them. Nothing changes if it has no voting node: the last
 /// vote is never removed, and in a node-based model the witness never votes alone.

@@ -203,30 +203,41 @@ impl<'a> RunningCluster<'a> {
     }
 }
 
-/// Which row a loss belongs to: with or without the witness, and how many nodes.
-fn row_key(lost: &[Voter]) -> (bool, u32) {
+/// Identifies a row of the table. The order of the fields determines the order of the rows.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct RowKey {
+    witness_lost: bool,
+    nodes_lost: u32,
+}
+
+/// The row that counts the loss of these voters.
+fn row_key(lost: &[Voter]) -> RowKey {
     let is_node = |voter: &&Voter| match voter {
         Voter::Node(_) => true,
         Voter::Witness(_) => false,
     };
     let nodes_lost = lost.iter().filter(is_node).count();
-    (nodes_lost < lost.len(), u32::try_from(nodes_lost).expect("at most MAX_NODES"))
+    RowKey {
+        witness_lost: nodes_lost < lost.len(),
+        nodes_lost: u32::try_from(nodes_lost).expect("at most MAX_NODES"),
+    }
 }
 
 /// The keys of all rows with 1 to `max_lost` failures and a surviving node.
-fn row_keys(healthy: &RunningCluster<'_>, max_lost: u32) -> Vec<(bool, u32)> {
+fn row_keys(healthy: &RunningCluster<'_>, max_lost: u32) -> Vec<RowKey> {
     let nodes = u32::try_from(healthy.up.len()).expect("at most MAX_NODES");
-    let mut keys: Vec<(bool, u32)> = (1..nodes).map(|lost| (false, lost)).collect();
+    let mut keys: Vec<RowKey> =
+        (1..nodes).map(|nodes_lost| RowKey { witness_lost: false, nodes_lost }).collect();
     if healthy.witness.is_some() {
-        keys.extend((0..nodes).map(|lost| (true, lost)));
+        keys.extend((0..nodes).map(|nodes_lost| RowKey { witness_lost: true, nodes_lost }));
     }
-    keys.retain(|(witness, lost)| lost + u32::from(*witness) <= max_lost);
+    keys.retain(|key| key.nodes_lost + u32::from(key.witness_lost) <= max_lost);
     keys
 }
 
 fn sequential_failures(healthy: &RunningCluster<'_>, max_lost: u32) -> Vec<SequentialFailures> {
     let nodes = u32::try_from(healthy.up.len()).expect("at most MAX_NODES");
-    let empty = |(witness_lost, nodes_lost): (bool, u32)| {
+    let empty = |RowKey { witness_lost, nodes_lost }| {
         // The nodes in any order, and the witness before, between or after them.
         let witness_positions = if witness_lost { nodes_lost + 1 } else { 1 };
         let orders = (nodes - nodes_lost + 1..=nodes).product::<u32>() * witness_positions;
@@ -240,7 +251,7 @@ fn sequential_failures(healthy: &RunningCluster<'_>, max_lost: u32) -> Vec<Seque
         }
     };
 
-    let mut table: VecMap<(bool, u32), SequentialFailures> =
+    let mut table: VecMap<RowKey, SequentialFailures> =
         row_keys(healthy, max_lost).into_iter().map(|key| (key, empty(key))).collect();
     explore_orders(healthy, &mut Vec::new(), &mut table);
     table.into_values().collect()
@@ -250,7 +261,7 @@ fn sequential_failures(healthy: &RunningCluster<'_>, max_lost: u32) -> Vec<Seque
 fn explore_orders(
     cluster: &RunningCluster<'_>,
     order: &mut Vec<Voter>,
-    table: &mut VecMap<(bool, u32), SequentialFailures>,
+    table: &mut VecMap<RowKey, SequentialFailures>,
 ) {
     for voter in cluster.failure_candidates() {
         order.push(voter);
@@ -270,14 +281,14 @@ fn explore_orders(
 }
 
 fn simultaneous_failures(healthy: &RunningCluster<'_>, max_lost: u32) -> Vec<SimultaneousFailures> {
-    let empty = |(witness_lost, nodes_lost)| SimultaneousFailures {
+    let empty = |RowKey { witness_lost, nodes_lost }| SimultaneousFailures {
         nodes_lost,
         witness_lost,
         cases: 0,
         survived: 0,
         fatal: Vec::new(),
     };
-    let mut table: VecMap<(bool, u32), SimultaneousFailures> =
+    let mut table: VecMap<RowKey, SimultaneousFailures> =
         row_keys(healthy, max_lost).into_iter().map(|key| (key, empty(key))).collect();
 
     for lost in subsets(&healthy.failure_candidates(), max_lost as usize) {
@@ -341,12 +352,13 @@ fn splits(healthy: &RunningCluster<'_>) -> Vec<Split> {
     splits
 }
 
-/// Each site with nodes loses its power, and is cut off. The witness counts for the side on which
-/// it is located.
+/// The outcomes of a power loss and of a network cut at each site with nodes. The witness counts
+/// for the side on which it is located.
 fn site_failures(healthy: &RunningCluster<'_>) -> Vec<SiteFailure> {
     let layout = healthy.layout;
     let mut failures = Vec::new();
     for site in layout.sites() {
+        // The nodes inside or outside the site, if they have quorum by themselves.
         let survivors = |is_inside: bool| {
             let side = layout.nodes.iter().filter(|node| node.is_at(site) == is_inside);
             let side: VecSet<NodeId> = side.map(|node| node.id).collect();

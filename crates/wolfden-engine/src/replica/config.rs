@@ -55,7 +55,8 @@ pub struct ReplicaConfig {
     pub sabotage: Sabotage,
 }
 
-/// Each switch disables one rule. Set only to validate the tests.
+/// Each switch disables one rule. Set only to validate the tests. The numbers refer to
+/// docs/internals/raft.md.
 #[doc(hidden)]
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
 pub struct Sabotage {
@@ -135,6 +136,7 @@ impl ReplicaConfig {
     /// # Errors
     /// [`ReplicaError::Setting`] names the field, its value and what it must be.
     pub fn validate(&self) -> Result<(), ReplicaError> {
+        // Each row holds a setting's name, its value, whether it is valid, and the requirement.
         let rules = [
             ("id", self.id.0, self.id.0 != 0, "above 0"),
             (

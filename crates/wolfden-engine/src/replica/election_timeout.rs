@@ -44,6 +44,7 @@ pub(super) fn election_timeout(
     let leaderless_terms =
         u32::try_from(term.saturating_sub(last.term)).unwrap_or(u32::MAX).min(MAX_DOUBLINGS);
     let spacing = (config.turn_ticks as usize) << leaderless_terms;
+    // Only the witness has an extra delay (rule 3). `min_election_timeout` already includes it.
     let earliest_turn = match config.extra_election_ticks as usize {
         0 => 0,
         extra => (voters.len() * spacing).saturating_sub(extra),

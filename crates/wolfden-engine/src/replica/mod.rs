@@ -20,9 +20,9 @@
 //! | 8 the voters belong to the applied index | `stored_state.rs`, `RaftSnapshot`; `raft_node.rs`, `start` |
 //! | 9 hard state never after later entries | `ready.rs`, `collect_writes` |
 //!
-//! One more was found here: a replica does not stand for election while entries of its log are not
-//! durable, because a sole voter would become leader on the spot and raft-rs asserts that a new
-//! leader's log is persisted.
+//! This module adds one more rule: a replica does not stand for election while entries of its log
+//! are not durable, because a sole voter would become leader on the spot and raft-rs asserts that a
+//! new leader's log is persisted.
 //!
 //! Deliberately absent: joint changes of several voters at once (changes go one step at a time),
 //! lease reads (they would trust clocks), and forwarding of proposals (the engine forwards commands

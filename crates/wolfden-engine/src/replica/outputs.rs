@@ -140,9 +140,9 @@ pub enum ReplicaRefusal {
     #[error("{id} has {matched} of {last} entries or is silent; promote it when it has caught up")]
     LearnerBehind {
         id: VoterId,
-        /// What it has.
+        /// The index of the learner's last entry.
         matched: u64,
-        /// What the leader has.
+        /// The index of the leader's last entry.
         last: u64,
     },
     /// Leadership goes to voters only.

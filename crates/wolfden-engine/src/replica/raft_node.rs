@@ -1,7 +1,8 @@
 //! The replica: its state, startup, inputs (ticks, messages, durable writes) and queries.
 //!
 //! The rest is in `ready.rs` (turning raft-rs's readies into outputs) and `requests.rs` (proposals,
-//! reads, changes).
+//! reads, changes). A *batch* is one numbered, atomic write to the store. Rule numbers refer to
+//! docs/internals/raft.md.
 
 use std::fmt;
 
@@ -24,8 +25,8 @@ use super::wire::{MAX_MESSAGE_BYTES, MessageError, MessageKind, RaftMessage};
 
 /// How many messages with entries may be under way to one follower.
 const MAX_INFLIGHT_MESSAGES: usize = 64;
-/// How many bytes of committed entries raft-rs hands out at a time; the drain goes on until all are
-/// out.
+/// How many bytes of committed entries raft-rs hands out at a time. One drain takes all of them, in
+/// as many rounds as needed.
 const MAX_COMMITTED_BYTES: u64 = 16 << 20;
 
 /// One replica of the log; see the module docs. Created by [`Replica::start`], then driven by
@@ -39,8 +40,9 @@ pub struct Replica {
     pub(super) out: Vec<ReplicaOutput>,
     /// Ticks since the start.
     pub(super) ticks: u64,
-    /// The number of the newest batch handed out, and of the newest durable one.
+    /// The number of the newest batch that was emitted.
     pub(super) issued: u64,
+    /// The number of the newest batch that is durable.
     pub(super) durable: u64,
     /// For each batch that is not durable: the number of the newest raft-rs `Ready` that it covers.
     pub(super) ready_numbers: Vec<(u64, u64)>,
@@ -48,8 +50,9 @@ pub struct Replica {
     pub(super) metadata_voter: Option<VoterId>,
     /// Messages that wait for a batch to become durable.
     pub(super) deferred_messages: Vec<(u64, RaftMessage)>,
-    /// The newest batch that changed term or vote, and the newest that touched the log.
+    /// The newest batch that changed the term or the vote.
     pub(super) vote_write: u64,
+    /// The newest batch that changed the log.
     pub(super) log_write: u64,
     /// The newest term and vote that were handed out for writing.
     pub(super) written_term_vote: (u64, u64),
@@ -58,15 +61,16 @@ pub struct Replica {
     pub(super) deferred_commit: Option<(u64, HardState)>,
     /// A leader's snapshot on its way to the disk, and its batch.
     pub(super) installing: Option<(u64, RaftSnapshot)>,
-    /// Handed out for applying, and the voters there.
+    /// The last index that was emitted for applying.
     pub(super) applied: u64,
+    /// The voters at that index.
     pub(super) voters: Voters,
     /// The voters from each index on, as far back as the newest snapshot.
     pub(super) history: VecMap<u64, Voters>,
     /// A member has joined that the newest snapshot does not name.
     pub(super) has_new_member: bool,
     pub(super) reads: Reads,
-    /// The last `ReplicaOutput::Role`.
+    /// The term, leader and `is_leader` of the last `ReplicaOutput::Role`.
     pub(super) announced: Option<(u64, Option<VoterId>, bool)>,
     /// When each member was last heard from, in ticks.
     last_heard: VecMap<VoterId, u64>,
@@ -208,9 +212,9 @@ impl Replica {
 
         self.track_candidacy();
         let raft = &mut self.raw.raft;
-        let due = raft.election_elapsed + 1 >= raft.randomized_election_timeout();
+        let is_election_due = raft.election_elapsed + 1 >= raft.randomized_election_timeout();
         let mut has_output = false;
-        if raft.state == StateRole::Leader || !due || self.may_campaign() {
+        if raft.state == StateRole::Leader || !is_election_due || self.may_campaign() {
             has_output = self.raw.tick();
         } else {
             self.forget_leader();
@@ -241,13 +245,13 @@ impl Replica {
             };
         }
 
-        let until_election =
+        let mut until_next_event =
             raft.randomized_election_timeout().saturating_sub(raft.election_elapsed + 1) as u64;
-        let commit_flush_at =
-            self.deferred_commit.map(|(since, _)| since + u64::from(self.config.election_ticks));
-        commit_flush_at
-            .map_or(until_election, |at| until_election.min(at.saturating_sub(self.ticks)))
-            .saturating_sub(1)
+        if let Some((since, _)) = self.deferred_commit {
+            let flush_at = since + u64::from(self.config.election_ticks);
+            until_next_event = until_next_event.min(flush_at.saturating_sub(self.ticks));
+        }
+        until_next_event.saturating_sub(1)
     }
 
     /// Handles a message. It may arrive late, twice or out of order.
@@ -460,7 +464,8 @@ impl Replica {
     /// The durable term and commit index of its store. A term that is still being written does not
     /// count.
     pub fn log_position(&self) -> LogPosition {
-        let term = if self.vote_write <= self.durable { self.written_term_vote.0 } else { 0 };
+        let (written_term, _) = self.written_term_vote;
+        let term = if self.vote_write <= self.durable { written_term } else { 0 };
         LogPosition { term, index: self.applied }
     }
 

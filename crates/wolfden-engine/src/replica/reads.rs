@@ -8,6 +8,15 @@ use clusreg::{VecMap, VecSet};
 
 use super::outputs::{MAX_WAITING_READS, ReplicaRefusal};
 
+/// One confirmation of leadership, and the reads that wait for it.
+struct Round {
+    number: u64,
+    /// The term in which the round was opened.
+    term: u64,
+    contexts: Vec<u64>,
+}
+
+/// The pending reads. Each is identified by its *context*, a number that the caller chooses.
 #[derive(Default)]
 pub(super) struct Reads {
     /// Every read context without a result yet.
@@ -16,9 +25,9 @@ pub(super) struct Reads {
     queued: Vec<u64>,
     /// The number of the newest round; never reused while the replica runs.
     last_round: u64,
-    /// The round under way: its number, the term it was opened in, its reads.
-    round: Option<(u64, u64, Vec<u64>)>,
-    /// Confirmed at an index, waiting until that is applied.
+    /// The round in progress.
+    round: Option<Round>,
+    /// Confirmed reads, by the log index that must be applied first.
     confirmed: VecMap<u64, Vec<u64>>,
 }
 
@@ -46,18 +55,16 @@ impl Reads {
     /// Opens the next round with all queued reads. Returns the read index context for raft-rs.
     pub(super) fn open_round(&mut self, term: u64) -> Vec<u8> {
         self.last_round += 1;
-        self.round = Some((self.last_round, term, std::mem::take(&mut self.queued)));
+        let contexts = std::mem::take(&mut self.queued);
+        self.round = Some(Round { number: self.last_round, term, contexts });
         self.last_round.to_le_bytes().to_vec()
     }
 
     /// Records that a majority has confirmed the round with this context at `index`. Older rounds
     /// are ignored.
     pub(super) fn confirm(&mut self, bytes: &[u8], index: u64) {
-        match self.round.take() {
-            Some((number, _, contexts)) if number.to_le_bytes() == bytes => {
-                self.confirmed.entry(index).or_default().extend(contexts);
-            }
-            other => self.round = other,
+        if let Some(round) = self.round.take_if(|round| round.number.to_le_bytes() == bytes) {
+            self.confirmed.entry(index).or_default().extend(round.contexts);
         }
     }
 
@@ -78,13 +85,8 @@ impl Reads {
     /// Takes the reads that raft-rs has dropped: those of a round from another term than
     /// `leader_term`, and all unconfirmed ones if this replica does not lead.
     pub(super) fn take_lost(&mut self, leader_term: Option<u64>) -> Vec<u64> {
-        let mut lost = match self.round.take() {
-            Some((_, term, contexts)) if Some(term) != leader_term => contexts,
-            other => {
-                self.round = other;
-                Vec::new()
-            }
-        };
+        let outdated = self.round.take_if(|round| Some(round.term) != leader_term);
+        let mut lost = outdated.map(|round| round.contexts).unwrap_or_default();
 
         if leader_term.is_none() {
             lost.append(&mut self.queued);

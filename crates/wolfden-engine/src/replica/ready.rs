@@ -198,9 +198,8 @@ impl Replica {
         if let Some((_, number)) = self.ready_numbers.drain(..done).next_back() {
             self.raw.on_persist_ready(number);
         }
-        match self.installing.take() {
-            Some((batch, snapshot)) if batch <= n => self.finish_install(snapshot),
-            waiting => self.installing = waiting,
+        if let Some((_, snapshot)) = self.installing.take_if(|(batch, _)| *batch <= n) {
+            self.finish_install(snapshot);
         }
         let released = self.deferred_messages.extract_if(.., |(batch, _)| *batch <= n);
         self.out

@@ -114,7 +114,7 @@ pub enum VoterChange {
     AddLearner(VoterId),
     /// A learner that has caught up gets its vote.
     Promote(VoterId),
-    /// A voter loses its vote and goes on following.
+    /// A voter loses its vote and becomes a learner.
     Demote(VoterId),
     /// A voter or learner leaves; it gets no more messages.
     Remove(VoterId),

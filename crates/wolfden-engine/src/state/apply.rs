@@ -59,11 +59,10 @@ fn is_moved((old, new): &(Option<&Group>, Option<&Group>)) -> bool {
 }
 
 fn is_reconfigured((old, new): &(Option<&Resource>, Option<&Resource>)) -> bool {
-    old.zip(*new).is_none_or(|(old, new)| {
-        !Arc::ptr_eq(&old.config, &new.config)
-            || (old.group, &old.spec, &old.library_errors)
-                != (new.group, &new.spec, &new.library_errors)
-    })
+    let (Some(old), Some(new)) = (old, new) else { return true };
+    !Arc::ptr_eq(&old.config, &new.config)
+        || (old.group, &old.spec, &old.library_errors)
+            != (new.group, &new.spec, &new.library_errors)
 }
 
 impl ClusterState {
@@ -148,7 +147,7 @@ impl ClusterState {
         }
 
         let mut outcomes = Vec::with_capacity(batch.proposals.len());
-        let mut last = with_updates.then(|| self.clone_without_outcomes());
+        let mut previous_state = with_updates.then(|| self.clone_without_outcomes());
         let mut updates = Vec::new();
         for (position, proposal) in batch.proposals.iter().enumerate() {
             let notice_count = effects.notices.len();
@@ -158,11 +157,12 @@ impl ClusterState {
             outcomes.push((proposal.id, outcome));
             attempt.current = None;
 
-            if let Some(last) = &mut last {
-                let before = std::mem::replace(last, self.clone_without_outcomes());
+            if let Some(previous_state) = &mut previous_state {
+                let after = self.clone_without_outcomes();
+                let before = std::mem::replace(previous_state, Arc::clone(&after));
                 updates.push(Arc::new(Update::new(
                     before,
-                    Arc::clone(last),
+                    after,
                     &effects.notices[notice_count..],
                 )));
             }
@@ -193,8 +193,8 @@ impl ClusterState {
         copy
     }
 
-    /// The groups that differ from `before`; `None` if a setting that affects all groups has
-    /// changed.
+    /// The groups that differ from `before`. `None` means all groups: a setting that affects all of
+    /// them has changed, or a group or resource was deleted.
     fn touched_since(&self, before: &ClusterState) -> Option<VecSet<Guid>> {
         // The settings that determine a resource's monitor, apart from its group and type.
         let rules = |state: &ClusterState| {
@@ -231,9 +231,10 @@ impl ClusterState {
             return Ok(CommandOutput::Done);
         }
 
-        let low = *done_below;
+        // The proposer already has the older outcomes, so they need not be kept.
+        let oldest_needed = *done_below;
         let outcomes = Arc::make_mut(self.outcomes.entry(proposer).or_default());
-        outcomes.remove_before(&low);
+        outcomes.remove_before(&oldest_needed);
         if let Some(outcome) = outcomes.get(&sequence) {
             return outcome.clone();
         }

@@ -45,6 +45,8 @@ impl LogBatch {
 
 impl Serialize for ClusterState {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        // This is not recursion: `serde(remote = "Self")` derives inherent functions with these
+        // names.
         ClusterState::serialize(self, serializer)
     }
 }

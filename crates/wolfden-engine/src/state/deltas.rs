@@ -69,11 +69,11 @@ pub enum Delta {
     Dependencies,
     /// Cluster-wide: something that determines network and interface states.
     Links,
-    /// Of the cluster: the quorum resource, its path or size.
+    /// The cluster's quorum resource, or its path or size, changed.
     Quorum,
-    /// Of the cluster: its functional level, and whether that was raised.
+    /// The cluster's functional level changed. The value is true if the level was raised.
     Level(bool),
-    /// Of a resource type: a library has raised [`ClusterState::type_notification`].
+    /// A resource type's library has raised [`ClusterState::type_notification`].
     TypeNotification,
 }
 
@@ -109,11 +109,14 @@ impl Update {
             let is_own_key = delta == Delta::Properties;
             let differs =
                 || !self.before.hive.values(path).diff(self.after.hive.values(path)).is_empty();
-            match (self.before.name_of(&object).is_ok(), self.after.name_of(&object).is_ok()) {
-                (true, true) if differs() => changed.push((object, delta)),
-                (false, true) if is_own_key => added.push((object, Delta::Added)),
-                (true, false) if is_own_key => deleted.push((object, Delta::Deleted)),
-                _ => {}
+            let existed = self.before.name_of(&object).is_ok();
+            let exists = self.after.name_of(&object).is_ok();
+            if existed && exists && differs() {
+                changed.push((object, delta));
+            } else if !existed && exists && is_own_key {
+                added.push((object, Delta::Added));
+            } else if existed && !exists && is_own_key {
+                deleted.push((object, Delta::Deleted));
             }
         }
 
@@ -122,14 +125,16 @@ impl Update {
         added
     }
 
-    /// The states of resources, each followed by the state that it gives their group.
+    /// Replays the resources' transitions. Adds a delta for each, followed by one for the
+    /// resource's group if the transition changed the group's state.
     fn push_state_deltas(&self, deltas: &mut Deltas) {
         let before = &*self.before;
         let after = &*self.after;
-        let mut resources: VecMap<Guid, ResourceState> = VecMap::new();
-        let mut groups: VecMap<Guid, GroupState> = VecMap::new();
-        let mut enter_group = |id: Guid, state: GroupState, deltas: &mut Deltas| {
-            if groups.insert(id, state).unwrap_or_else(|| before.group_state(id)) != state {
+        let mut resource_states: VecMap<Guid, ResourceState> = VecMap::new();
+        let mut group_states: VecMap<Guid, GroupState> = VecMap::new();
+        let mut set_group_state = |id: Guid, state: GroupState, deltas: &mut Deltas| {
+            let previous = group_states.insert(id, state).unwrap_or_else(|| before.group_state(id));
+            if previous != state {
                 deltas.push((Object::Group(id), Delta::GroupState(state)));
             }
         };
@@ -144,25 +149,27 @@ impl Update {
             .into_iter()
             .filter_map(|(_, new)| new.map(|r| (r.id, r.state)));
         for (id, to) in self.transitions.iter().copied().chain(final_states) {
-            let from = resources.insert(id, to).unwrap_or_else(|| initial_state(&id));
-            let group = [after, before].into_iter().find_map(|state| {
-                Some((state, state.groups.get(&state.resources.get(&id)?.group)?))
+            let from = resource_states.insert(id, to).unwrap_or_else(|| initial_state(&id));
+            // A deleted resource is found only in the earlier state.
+            let group = [after, before].into_iter().find_map(|cluster| {
+                Some((cluster, cluster.groups.get(&cluster.resources.get(&id)?.group)?))
             });
-            let Some((state, group)) = group else { continue };
+            let Some((cluster, group)) = group else { continue };
             if from == to {
                 continue;
             }
 
             deltas.push((Object::Resource(id), Delta::ResourceState(from, to)));
             if !self.transitions.is_empty() {
-                let current =
-                    |id: &Guid| resources.get(id).copied().unwrap_or_else(|| initial_state(id));
-                let members = state
+                let current = |id: &Guid| {
+                    resource_states.get(id).copied().unwrap_or_else(|| initial_state(id))
+                };
+                let members = cluster
                     .with_top_level(group.id)
                     .map(|(r, is_top_level)| (current(&r.id), is_top_level));
-                enter_group(group.id, GroupState::from_resources(members), deltas);
+                set_group_state(group.id, GroupState::from_resources(members), deltas);
             } else {
-                enter_group(group.id, after.group_state(group.id), deltas);
+                set_group_state(group.id, after.group_state(group.id), deltas);
             }
         }
 
@@ -175,7 +182,7 @@ impl Update {
                 (old.config.dependencies != new.config.dependencies).then_some(new.group)
             });
         for group in changed.chain(with_new_dependencies) {
-            enter_group(group, after.group_state(group), deltas);
+            set_group_state(group, after.group_state(group), deltas);
         }
     }
 

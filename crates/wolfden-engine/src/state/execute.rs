@@ -1,5 +1,5 @@
-//! Which rule carries out each command. The names in an operation are resolved here, against the
-//! state that it changes.
+//! Dispatches each command to the function that carries it out. The names in an operation are
+//! resolved here, against the state that the operation changes.
 
 use wolfden_api::codes::win32;
 use wolfden_api::{NodeId, NodeRef, Operation, Refusal};

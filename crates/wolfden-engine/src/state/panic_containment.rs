@@ -64,8 +64,8 @@ impl ClusterState {
         Applied { panics, ..applied }
     }
 
-    /// Applies a change of the voters, with its notices and the panic, if any. The change itself
-    /// cannot be refused, only what follows from it for the witness.
+    /// Applies a change of the voters, and returns its notices and any panic message. After a panic
+    /// the change itself still takes effect; only its consequences for the witness are skipped.
     pub(super) fn apply_voters(
         &mut self,
         index: u64,

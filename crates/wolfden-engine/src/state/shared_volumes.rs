@@ -125,10 +125,12 @@ impl ClusterState {
             && self.owner_is_up(group.id)
             && self.has_disk_connectivity(group.owner)
         {
-            return match (self.is_redirected(volume), self.has_disk_connectivity(node)) {
-                (true, _) => VolumeState::FileSystemRedirected,
-                (false, false) => VolumeState::BlockRedirected,
-                (false, true) => VolumeState::Direct,
+            return if self.is_redirected(volume) {
+                VolumeState::FileSystemRedirected
+            } else if self.has_disk_connectivity(node) {
+                VolumeState::Direct
+            } else {
+                VolumeState::BlockRedirected
             };
         }
 
@@ -172,34 +174,35 @@ impl ClusterState {
             return Ok(());
         }
 
-        let of_group = |group: &GroupRef| self.shared_volume(self.resolve_group(group).ok()?);
-        let of_disk = |disk: &ResourceRef| {
+        let volume_of_group =
+            |group: &GroupRef| self.shared_volume(self.resolve_group(group).ok()?);
+        let volume_of_disk = |disk: &ResourceRef| {
             self.shared_volume(self.resources.get(&self.resolve_resource(disk).ok()?)?.group)
         };
 
         let (volume, code, advice) = match operation {
             Operation::OnlineGroup { group, .. } | Operation::OfflineGroup { group, .. } => (
-                of_group(group),
+                volume_of_group(group),
                 win32::ERROR_SPECIAL_GROUP,
                 "Bring the disk resource online or offline instead",
             ),
             Operation::SetPreferredOwners { group, .. } => (
-                of_group(group),
+                volume_of_group(group),
                 win32::ERROR_SPECIAL_GROUP,
                 "It has no preferred owners; move it instead",
             ),
             Operation::CreateResource { group, .. } => (
-                of_group(group),
+                volume_of_group(group),
                 win32::ERROR_CLUSTER_USE_SHARED_VOLUMES_API,
                 "Create the resource in a role instead",
             ),
             Operation::ChangeResourceGroup { resource, group } => (
-                of_disk(resource).or_else(|| of_group(group)),
+                volume_of_disk(resource).or_else(|| volume_of_group(group)),
                 win32::ERROR_CLUSTER_USE_SHARED_VOLUMES_API,
                 "Roles use it by its path; `cluster disk unshare` makes it an ordinary disk",
             ),
             Operation::SetQuorum { resource: Some(resource), .. } => (
-                of_disk(resource),
+                volume_of_disk(resource),
                 win32::ERROR_NOT_QUORUM_CAPABLE,
                 "Choose another disk as the witness",
             ),
@@ -219,7 +222,7 @@ impl ClusterState {
         ))
     }
 
-    /// MS-CMRP 3.1.4.3.1.52 and .53.
+    /// Validates a change of a volume's RedirectedAccess property (MS-CMRP 3.1.4.3.1.52 and .53).
     fn check_redirection(
         &self,
         group: Guid,
@@ -478,6 +481,7 @@ impl ClusterState {
         let reason = if !is_connected {
             format!("{owner} has no path to the disk")
         } else if count >= self.coordinated_volumes(target) + 2 {
+            // With a difference of only one, a move would merely reverse the imbalance.
             format!("{owner} coordinates {count} shared volumes, and CsvBalancer is 1")
         } else {
             return;

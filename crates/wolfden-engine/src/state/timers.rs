@@ -43,6 +43,8 @@ impl Timers {
 }
 
 impl<T> TimerIndex<T> {
+    /// Updates the index and returns its earliest deadline. `timers` gives an object's id and
+    /// deadlines.
     fn refresh(
         &mut self,
         objects: &SharedMap<Guid, T>,

@@ -215,8 +215,11 @@ impl Arbiter {
         self.handle_quorum_resource_change(env);
 
         let was_needed = self.needed_since.is_some();
-        self.needed_since =
-            is_witness_needed(env.contact()).then(|| self.needed_since.unwrap_or(cx.now()));
+        if is_witness_needed(env.contact()) {
+            self.needed_since.get_or_insert(cx.now());
+        } else {
+            self.needed_since = None;
+        }
         let has_become_needed = !was_needed && self.needed_since.is_some();
         if has_become_needed && self.hosting_timeouts == 0 && !cx.sabotage().keep_backoff {
             // Back-off up to WitnessRestartInterval is for a witness that quorum does not depend
@@ -661,7 +664,8 @@ impl Arbiter {
         self.backoff_until = Some(cx.now() + backoff);
     }
 
-    /// An Arbitrate that takes longer than QuorumArbitrationTimeMax is lost.
+    /// Aborts an Arbitrate that takes longer than QuorumArbitrationTimeMax. While there is quorum,
+    /// also resets what was recorded during its absence.
     fn check_arbitration_timeout(&mut self, env: &mut Environment<'_>) {
         let cx = env.cx;
         if env.contact().is_quorate() {

@@ -198,10 +198,11 @@ impl HostedWitness {
         }
 
         let interval = Millis((cx.detection_time().0 / CHECKS_PER_DETECTION).max(1));
+        let periodic_check = requested_at + interval;
+        let Some(last_read) = reads.needs_check_after() else { return periodic_check };
+
         // Readers need a check that starts after their request.
-        let for_readers =
-            reads.needs_check_after().map(|since| since.max(requested_at) + Millis(1));
-        for_readers.unwrap_or(Time(u64::MAX)).min(requested_at + interval)
+        periodic_check.min(last_read.max(requested_at) + Millis(1))
     }
 
     pub(crate) fn request_check(&mut self, cx: &Context, lacks_majority: bool, out: &mut Outbox) {

@@ -3,9 +3,9 @@
 //!
 //! A path that is called shared may lead to another folder on each machine. Such a witness is safe,
 //! but of no use: a survivor cannot take it over. So each node's driver looks at the device, the
-//! drivers exchange their results, and the leader gives the witness a vote only when every
-//! voting node that is up has seen it at work. The simulator has one device for all nodes and
-//! reports nothing.
+//! drivers exchange their results, and the leader gives the witness a vote only when every voting
+//! node that is up has seen the host's heartbeats on it. The simulator has one device for all nodes
+//! and reports nothing.
 
 use clusreg::VecMap;
 use serde::{Deserialize, Serialize};

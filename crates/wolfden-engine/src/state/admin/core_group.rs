@@ -98,7 +98,7 @@ impl ClusterState {
     /// A disk becomes the witness: it leaves `Available Storage` for the core group, if both are on
     /// one node.
     pub(in crate::state) fn move_disk_to_core_group(&mut self, disk: Guid, effects: &mut Effects) {
-        self.move_disk_between_groups(disk, (AVAILABLE_STORAGE, CORE_GROUP), effects);
+        self.move_disk_between_groups(disk, AVAILABLE_STORAGE, CORE_GROUP, effects);
     }
 
     /// Returns a former witness disk to `Available Storage`.
@@ -107,30 +107,34 @@ impl ClusterState {
         disk: Guid,
         effects: &mut Effects,
     ) {
-        self.move_disk_between_groups(disk, (CORE_GROUP, AVAILABLE_STORAGE), effects);
+        self.move_disk_between_groups(disk, CORE_GROUP, AVAILABLE_STORAGE, effects);
     }
 
     fn move_disk_between_groups(
         &mut self,
         disk: Guid,
-        (from, to): (u32, u32),
+        from_type: u32,
+        to_type: u32,
         effects: &mut Effects,
     ) {
         let has_type = |group: &&Group, kind| group.config.group_type == kind;
-        let current = self.resources.get(&disk).and_then(|disk| self.groups.get(&disk.group));
-        let Some(current) = current.filter(|group| has_type(group, from)) else { return };
-        let Some(next) = self.groups.values().find(|group| has_type(group, to)) else { return };
+        let source = self.resources.get(&disk).and_then(|disk| self.groups.get(&disk.group));
+        let Some(source) = source.filter(|group| has_type(group, from_type)) else { return };
+        let Some(target) = self.groups.values().find(|group| has_type(group, to_type)) else {
+            return;
+        };
 
-        let owner = current.owner;
-        let is_empty = next.resources.is_empty();
-        let next = next.id;
-        if is_empty && let Some(next) = self.groups.get_mut(&next) {
-            next.owner = owner;
+        // An empty group can be reassigned to the disk's node, which makes the change possible.
+        let owner = source.owner;
+        let is_empty = target.resources.is_empty();
+        let target_id = target.id;
+        if is_empty && let Some(target) = self.groups.get_mut(&target_id) {
+            target.owner = owner;
         }
 
         // Refused if the two groups are on different nodes or one is moving. The disk then stays in
         // its group, which does no harm.
-        let _ = self.change_resource_group(disk, next, effects);
+        let _ = self.change_resource_group(disk, target_id, effects);
     }
 }
 

@@ -1,8 +1,8 @@
 //! Group sets, affinity rules, and what groups and sets of groups depend on (reference 03.6).
 //!
-//! All are stored in the registry: `Groups` in the key of a set or a rule lists its groups,
-//! `ProviderGroups` in that of a group or a set what it depends on. `group_start_order` reads them
-//! when groups start.
+//! All of these are stored in the registry. The `Groups` value of a set or rule lists its groups.
+//! The `ProviderGroups` value of a group or set lists what it depends on. `group_start_order` reads
+//! these values when groups start.
 
 use clusreg::VecSet;
 use wolfden_api::codes::win32;
@@ -120,8 +120,8 @@ impl ClusterState {
         Ok(CommandOutput::Done)
     }
 
-    /// ClusterAddGroupToGroupSet(WithDomains), ClusterAddGroupToAffinityRule. `domains`: fault
-    /// domain and update domain.
+    /// ClusterAddGroupToGroupSet(WithDomains), ClusterAddGroupToAffinityRule. `domains` holds the
+    /// group's fault domain and update domain.
     pub(in crate::state) fn add_to_set(
         &mut self,
         set: &Object,
@@ -293,13 +293,14 @@ impl ClusterState {
     /// parentheses mean nothing (MS-CMRP 3.1.4.2.157, 3.1.4.2.159).
     fn parse_providers(&self, dependent: &Object, text: &str) -> Result<Vec<String>, Refusal> {
         let find = |name: &str| {
-            let set = |_| self.find_object(Kind::GroupSet, name);
-            match self.find_object(Kind::Group, name).or_else(set)? {
+            let find_set = |_| self.find_object(Kind::GroupSet, name);
+            match self.find_object(Kind::Group, name).or_else(find_set)? {
                 Object::Group(id) | Object::GroupSet(id) => Ok(id),
                 _ => Err(self.not_found(Kind::GroupSet, name)),
             }
         };
 
+        // Replace parentheses with spaces, except inside a name such as `[SQL (primary)]`.
         let mut is_in_name = false;
         let blank_parenthesis = |c: char| {
             is_in_name = c == '[' || (is_in_name && c != ']');
@@ -367,8 +368,8 @@ impl ClusterState {
     #[must_use]
     pub fn group_set_of(&self, group: Guid) -> Option<Object> {
         let id = group.to_string();
-        let sets = self.objects(Kind::GroupSet).into_iter().map(|(set, _)| set);
-        sets.into_iter().find(|set| self.read_list(set, GROUPS).contains(&id))
+        let mut sets = self.objects(Kind::GroupSet).into_iter().map(|(set, _)| set);
+        sets.find(|set| self.read_list(set, GROUPS).contains(&id))
     }
 
     /// The existing groups in a set or an affinity rule.

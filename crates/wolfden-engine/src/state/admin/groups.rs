@@ -72,6 +72,7 @@ impl ClusterState {
         let mut visited = clusreg::VecSet::new();
         let windows = self.config.windows;
         for change in changes {
+            // The first two path components identify the object, as in `Groups\<id>`.
             let mut parts = change.path.splitn(3, '\\');
             let object = (parts.next().unwrap_or(""), parts.next().unwrap_or(""));
             if !visited.insert(object) {

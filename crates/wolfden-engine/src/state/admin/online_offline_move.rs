@@ -240,7 +240,7 @@ impl ClusterState {
         }
 
         let name = group.config.name.clone();
-        // On an isolated node the group may go on running.
+        // On an isolated node the group may still be running.
         let is_stopped =
             self.nodes.get(&group.owner).is_some_and(|n| n.fenced) && !self.is_unmonitored(group);
         let is_waiting_for_owner = self.waits_for_owner(group) && is_stopped;
@@ -415,7 +415,7 @@ impl ClusterState {
         Ok(if state.is_active() { CommandOutput::Pending } else { CommandOutput::Done })
     }
 
-    /// The running or starting resources that cannot go on without `provider`.
+    /// The running or starting resources that cannot keep running without `provider`.
     fn dependents_stopped_by(&self, provider: Guid, group: Guid) -> Vec<Guid> {
         let is_stopped = |id: &Guid| {
             self.resources.get(id).is_none_or(|r| r.state.is_stopped() || !self.is_wanted(r))
@@ -435,6 +435,7 @@ impl ClusterState {
                 .filter(|r| !stopping.contains(&r.id) && !is_stopped(&r.id));
             match running.find(|resource| loses_last_provider(resource)) {
                 Some(dependent) => stopping.push(dependent.id),
+                // Leave out `provider` itself.
                 None => return stopping.split_off(1),
             }
         }

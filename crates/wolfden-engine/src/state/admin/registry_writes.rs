@@ -114,18 +114,18 @@ impl ClusterState {
             return Err(refusal);
         }
 
-        let resources = self.resources.clone();
+        let resources_before = self.resources.clone();
         if self.reload_changed_config(&changes) {
             // A change to resource values that policy does not read affects only that resource's
-            // group.
-            let own_group = |change: &Change| {
+            // group. Any other change yields `None`, and then all groups are touched.
+            let only_affected_group = |change: &Change| {
                 let id: Guid =
                     change.path.strip_prefix("Resources\\")?.split('\\').next()?.parse().ok()?;
-                let old = resources.get(&id)?;
+                let old = resources_before.get(&id)?;
                 let new = self.resources.get(&id)?;
                 (old.config == new.config).then_some(new.group)
             };
-            let affected: Option<Vec<Guid>> = changes.iter().map(own_group).collect();
+            let affected: Option<Vec<Guid>> = changes.iter().map(only_affected_group).collect();
             effects
                 .touched
                 .extend(affected.unwrap_or_else(|| self.groups.keys().copied().collect()));
@@ -168,6 +168,8 @@ impl ClusterState {
         Ok(changes)
     }
 
+    /// Refuses changes that delete an object's key, give an object a bad name, or alter the
+    /// identity of the cluster or a node (rules 2 to 4).
     fn check_objects(&self, before: &Hive, changes: &[Change]) -> Result<(), Refusal> {
         let is_deletion = |change: &Change| matches!(change.kind, ChangeKind::KeyDeleted);
         if changes.iter().any(is_deletion)
@@ -239,10 +241,9 @@ fn check_not_structural_change(
     let mut names = path.split('\\');
     let top = names.next().unwrap_or_default();
     let depth = names.count();
-    let references = OBJECT_FOLDERS
-        .iter()
-        .find(|(folder, _)| same(folder, top))
-        .map(|(_, references)| *references);
+    let protected_values =
+        OBJECT_FOLDERS.iter().find(|(folder, _)| same(folder, top)).map(|(_, values)| *values);
+    let is_in_object_folder = protected_values.is_some();
     let is_quorum = same(top, "Quorum") && depth == 0;
 
     let text = match kind {
@@ -255,18 +256,18 @@ fn check_not_structural_change(
                  instead."
             )
         }
-        ChangeKind::KeyDeleted if is_quorum || (references.is_some() && depth <= 1) => {
+        ChangeKind::KeyDeleted if is_quorum || (is_in_object_folder && depth <= 1) => {
             format!("The key '{path}' belongs to a cluster object. Delete the object instead.")
         }
         ChangeKind::KeyCreated | ChangeKind::KeyDeleted => return Ok(()),
         ChangeKind::ValueSet { name } | ChangeKind::ValueDeleted { name } => {
-            let reference = references.and_then(|entries| {
-                entries.iter().find(|(reference_name, _)| same(reference_name, name))
+            let protected = protected_values.and_then(|values| {
+                values.iter().find(|(protected_name, _)| same(protected_name, name))
             });
             let command = if is_quorum {
                 "quorum set"
             } else if depth == 1
-                && let Some((_, command)) = reference
+                && let Some((_, command)) = protected
             {
                 *command
             } else {

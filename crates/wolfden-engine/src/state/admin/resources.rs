@@ -28,8 +28,9 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         check_name("resource", name)?;
-        // Here alone, "not available" means that the group is being deleted (MS-CMRP 3.1.4.2.10).
-        let owner =
+        // In this call, "not available" is reserved for a group that is being deleted, so a missing
+        // group gets a different code (MS-CMRP 3.1.4.2.10).
+        let parent =
             self.group(group).map_err(|refusal| refusal.with_code(win32::ERROR_GROUP_NOT_FOUND))?;
         self.check_group_not_deleting(group)?;
         let type_name = self.find_type(type_name)?.config.name.clone();
@@ -56,7 +57,7 @@ impl ClusterState {
         }
         // A new resource is offline until somebody brings it online.
         batch = batch.set_value(common::resource::PERSISTENT_STATE, Value::dword(0));
-        let members = owner.resources.iter().copied().chain([id]).collect();
+        let members = parent.resources.iter().copied().chain([id]).collect();
         self.try_write_hive(
             &set_group_members(batch.create_key(format!("{path}\\Parameters")), group, &members),
             effects,
@@ -355,7 +356,7 @@ impl ClusterState {
             ));
         }
 
-        // MS-CMRP 3.1.4.2.21: the others of the set may all be offline.
+        // The alternative providers may all be offline (MS-CMRP 3.1.4.2.21).
         let has_alternatives =
             current.sets().iter().any(|set| set.len() > 1 && set.contains(&provider));
         if has_alternatives

@@ -48,7 +48,8 @@ pub struct ClusterState {
     pub next_voter: u64,
     /// Who votes, and where the witness is.
     pub quorum: Quorum,
-    /// Request outcomes, kept until their proposers have received them.
+    /// Request outcomes, by the proposer's node and incarnation. They are kept until the proposer
+    /// has received them.
     pub outcomes: VecMap<(NodeId, u64), Arc<Outcomes>>,
     /// Per proposer incarnation: the outcomes of all requests below this number were received.
     pub done_below: VecMap<(NodeId, u64), u64>,
@@ -125,7 +126,8 @@ pub struct Node {
     pub leaving_until: Option<Time>,
     /// It is evicted as soon as nothing runs on it.
     pub evicting: bool,
-    /// If it is silent and may still run some groups: since when it can run nothing else.
+    /// If the node is silent but may still run groups that have a ResiliencyPeriod: the time from
+    /// which that period counts.
     pub isolated_since: Option<Time>,
     /// Groups that a drain has moved away, in order, for FailbackGroupsImmediately.
     pub drained: Vec<Guid>,
@@ -197,7 +199,7 @@ pub struct Group {
     /// It had to leave a node when no other could host it. It is offline on a fallback owner until
     /// one can.
     pub awaits_host: bool,
-    /// GroupStartDelay: not before this.
+    /// The earliest time at which the group may start (GroupStartDelay).
     pub start_at: Option<Time>,
     /// When it last began to start; the delays of group sets count from then. Recorded only if
     /// there are group sets.
@@ -286,9 +288,9 @@ pub struct Resource {
     pub cancelled: u64,
     /// The nodes that cannot load its library, each with its error message.
     pub library_errors: VecMap<NodeId, String>,
-    /// While it is to go offline: since when its library has declined that.
+    /// When the library first declined the present request to go offline.
     pub declined_since: Option<Time>,
-    /// While `WaitingToGoOffline` for that reason: when Offline is called again.
+    /// When a declined Offline is called again.
     pub offline_retry_at: Option<Time>,
     /// The options of the client's request that it is carrying out; `None` for the default.
     pub options: Option<Arc<ChangeOptions>>,

@@ -183,10 +183,12 @@ impl ClusterState {
         let more = names.len().saturating_sub(MAX_SUGGESTIONS);
         names.truncate(MAX_SUGGESTIONS);
 
-        let listed = match (names.is_empty(), more) {
-            (true, _) => format!("There is no {label} yet."),
-            (false, 0) => format!("There are: {}.", names.join(", ")),
-            (false, more) => format!("There are: {} and {more} more.", names.join(", ")),
+        let listed = if names.is_empty() {
+            format!("There is no {label} yet.")
+        } else if more == 0 {
+            format!("There are: {}.", names.join(", "))
+        } else {
+            format!("There are: {} and {more} more.", names.join(", "))
         };
         Refusal::new(code, format!("There is no {label} '{name}'. {listed}"))
             .with_fact("Name", name)

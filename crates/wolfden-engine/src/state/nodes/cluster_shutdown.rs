@@ -40,9 +40,11 @@ pub struct ShutdownState {
 impl ClusterState {
     /// Stop-Cluster.
     pub(in crate::state) fn stop_cluster(&mut self, effects: &mut Effects) -> CommandOutput {
-        let is_up = self.nodes.values().any(|n| n.state == NodeState::Up);
-        if self.shutdown.stopping || !is_up {
-            return if is_up { CommandOutput::Pending } else { CommandOutput::Done };
+        if !self.nodes.values().any(|n| n.state == NodeState::Up) {
+            return CommandOutput::Done;
+        }
+        if self.shutdown.stopping {
+            return CommandOutput::Pending;
         }
 
         self.shutdown.stopping = true;

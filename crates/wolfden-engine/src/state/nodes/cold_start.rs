@@ -59,6 +59,7 @@ impl ClusterState {
         seen_index: u64,
         effects: &mut Effects,
     ) -> CommandOutput {
+        // Another node has started since then, so `first` is not the first after all.
         if self.cold_start.last_start > seen_index {
             return CommandOutput::Done;
         }

@@ -59,14 +59,14 @@ impl ClusterState {
                 && (group.awaits_host
                     || placement::choose_node(self, group, MoveKind::Drain).chosen.is_some())
         };
-        let owned = self.groups.values().filter(|g| g.owner == id && !can_move(g));
-        let owned: Vec<&str> = owned.map(|g| g.config.name.as_str()).collect();
-        if !owned.is_empty() {
+        let stuck = self.groups.values().filter(|g| g.owner == id && !can_move(g));
+        let stuck_names: Vec<&str> = stuck.map(|g| g.config.name.as_str()).collect();
+        if !stuck_names.is_empty() {
             return Err(Refusal::new(
                 win32::ERROR_HOST_NODE_NOT_AVAILABLE,
                 format!(
                     "Node '{name}' still owns groups that no other node can take: {}.",
-                    owned.join(", ")
+                    stuck_names.join(", ")
                 ),
             ));
         }
@@ -116,19 +116,18 @@ impl ClusterState {
         let is_moving_here =
             |group: &&Group| group.moving.as_ref().is_some_and(|moving| moving.to == id);
         let incoming = self.groups.values().filter(is_moving_here).map(|group| group.id);
-        for group in self.in_placement_order(incoming) {
-            let Some(group) = self.groups.get(&group) else { continue };
+        for group_id in self.in_placement_order(incoming) {
+            let Some(group) = self.groups.get(&group_id) else { continue };
             let kind = group.moving.as_ref().map_or(MoveKind::Manual, |moving| moving.kind);
             let next = placement::choose_node(self, group, kind).chosen.filter(|next| *next != id);
 
-            let group = group.id;
-            let moving = self.groups.get_mut(&group).and_then(|group| group.moving.as_mut());
+            let moving = self.groups.get_mut(&group_id).and_then(|group| group.moving.as_mut());
             if let Some(next) = next
                 && let Some(moving) = moving
             {
                 moving.to = next;
             } else {
-                let _ = self.cancel_move(group, effects);
+                let _ = self.cancel_move(group_id, effects);
             }
         }
 

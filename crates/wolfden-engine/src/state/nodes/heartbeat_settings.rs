@@ -87,8 +87,8 @@ impl HeartbeatSettings {
         self.tolerated_outage_plus(1)
     }
 
-    /// How long resources go on after the last proof of contact, which is up to two heartbeats old
-    /// when an outage begins.
+    /// How long resources keep running after the last proof of contact, which is up to two
+    /// heartbeats old when an outage begins.
     #[must_use]
     pub fn grace_timeout(self) -> Millis {
         self.tolerated_outage_plus(2)

@@ -191,8 +191,9 @@ pub(in crate::state) fn read_networks(hive: &Hive) -> Vec<Network> {
         }
     }
 
-    let network = |key: clusreg::Key<'_>| {
-        let id: Guid = key.name().parse().ok()?;
+    let mut networks = Vec::new();
+    for key in folder("Networks") {
+        let Ok(id) = key.name().parse::<Guid>() else { continue };
         let values = key.values_by_name();
         let text = |name: &str| values.sz(name);
         let address_value = |name: &str| parse_ipv4(&text(name)?);
@@ -227,24 +228,26 @@ pub(in crate::state) fn read_networks(hive: &Hive) -> Vec<Network> {
                 .map(|(address, mask)| Subnet { address, mask }),
             interfaces: interfaces.remove(&id).unwrap_or_default(),
         };
-        Some(((values.dword("Priority").unwrap_or(u32::MAX), metric), network))
-    };
+        let priority = values.dword("Priority").unwrap_or(u32::MAX);
+        networks.push(((priority, metric), network));
+    }
 
-    let mut networks: Vec<_> = folder("Networks").filter_map(network).collect();
     networks.sort_by_key(|(order, network)| (*order, network.name.clone()));
     networks.into_iter().map(|(_, network)| network).collect()
 }
 
-/// The id of the network with this number, from 0.
+/// The id of the network with this number, from 0. It is the cluster id with some bits flipped: bit
+/// 48 marks a network, and the number starts at bit 40.
 fn network_id(cluster: Guid, number: u32) -> Guid {
     Guid(cluster.0 ^ (1 << 48) ^ (u128::from(number) << 40))
 }
 
+/// Like [`network_id`], but bit 49 marks an interface, and the node id starts at bit 32.
 fn interface_id(cluster: Guid, node: NodeId, number: u32) -> Guid {
     Guid(cluster.0 ^ (u128::from(node.0) << 32) ^ (1 << 49) ^ (u128::from(number) << 40))
 }
 
-/// The key of the first network, for a new cluster. `role`: DefaultNetworkRole, if that is given.
+/// Adds the key of a new cluster's first network to `batch`. `role` is DefaultNetworkRole, if set.
 pub(in crate::state) fn create_network(batch: Batch, cluster: Guid, role: Option<u32>) -> Batch {
     batch
         .create_key(format!("Networks\\{}", network_id(cluster, 0)))
@@ -355,12 +358,13 @@ impl ClusterState {
         let common =
             networks.iter().filter(move |network| network.has_node(from) && network.has_node(to));
 
-        let only_of = move |node: NodeId, other: NodeId, role: u32| {
+        let exclusive_networks = move |node: NodeId, other: NodeId, role: u32| {
             networks.iter().filter(move |network| {
                 network.role == role && network.has_node(node) && !network.has_node(other)
             })
         };
-        let pairs = move |role| only_of(from, to, role).zip(only_of(to, from, role));
+        let pairs =
+            move |role| exclusive_networks(from, to, role).zip(exclusive_networks(to, from, role));
         let crossing = [INTERNAL, INTERNAL_AND_CLIENT].into_iter().flat_map(pairs);
 
         common
@@ -459,12 +463,12 @@ impl ClusterState {
 
         let mut parsed: Vec<(Subnet, &str)> = Vec::new();
         for text in addresses {
-            let entry = Subnet::parse_cidr(text)
+            let (subnet, address) = Subnet::parse_cidr(text)
                 .ok_or_else(|| invalid(text, "expected an address such as 127.1.0.1/16"))?;
-            if parsed.iter().any(|(subnet, _)| *subnet == entry.0) {
+            if parsed.iter().any(|(earlier, _)| *earlier == subnet) {
                 return Err(invalid(text, "it already has an address in the same subnet"));
             }
-            parsed.push(entry);
+            parsed.push((subnet, address));
         }
 
         let mut kept = Vec::new();

@@ -171,6 +171,7 @@ impl ClusterState {
         self.disconnected.contains(&(node, network.id))
     }
 
+    /// Whether one of the three cases in the module documentation applies.
     fn has_interface_failed(&self, network: &Network, node: NodeId) -> bool {
         if self.is_disconnected(network, node) {
             return true;
@@ -207,9 +208,10 @@ impl ClusterState {
 
     fn has_working_route(&self, network: &Network, node: NodeId) -> bool {
         self.routes_of_interface(network, node).any(|(other, route)| {
-            [(route.local, node), (route.remote, other)].into_iter().all(|(network, end)| {
-                !self.is_disconnected(network, end) && !self.is_link_lost(network, node, other)
-            })
+            !self.is_disconnected(route.local, node)
+                && !self.is_link_lost(route.local, node, other)
+                && !self.is_disconnected(route.remote, other)
+                && !self.is_link_lost(route.remote, node, other)
         })
     }
 
@@ -238,11 +240,11 @@ impl ClusterState {
             self.disconnected.contains(&(node, network)) && !disconnected.contains(&network)
         };
         let is_restored = |(a, b, network): &LostLink| {
-            let mut routes = [(*a, *b), (*b, *a)]
-                .into_iter()
-                .filter(|(from, _)| *from == node)
-                .flat_map(|(from, to)| self.routes(from, to));
-            routes.any(|route| {
+            if *a != node && *b != node {
+                return false;
+            }
+            let peer = if *a == node { *b } else { *a };
+            self.routes(node, peer).any(|route| {
                 is_reconnected(route.local.id)
                     && [route.local.id, route.remote.id].contains(network)
             })

@@ -87,11 +87,13 @@ impl ClusterState {
     /// successor.
     #[must_use]
     pub fn chosen_quorum_resource(&self) -> Option<&Resource> {
-        match (&self.quorum.witness, self.quorum.successor) {
-            (Some(witness), _) if !witness.is_leaving => self.resources.get(&witness.resource),
-            (_, Some((resource, _))) => self.resources.get(&resource),
-            (_, None) => None,
+        if let Some(witness) = &self.quorum.witness
+            && !witness.is_leaving
+        {
+            return self.resources.get(&witness.resource);
         }
+        let (successor, _) = self.quorum.successor?;
+        self.resources.get(&successor)
     }
 
     /// Is this the quorum resource, or the one that is about to be?

@@ -19,7 +19,8 @@ use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, Node, NodeState};
 
-/// The fact of a refusal that says in how many seconds a node can join, or replace a member.
+/// The name of the [`Refusal`] fact that gives the seconds until a node can join or replace a
+/// member.
 pub const WAIT_SECONDS_FACT: &str = "WaitSeconds";
 
 /// The identity that a joining machine claims.
@@ -145,8 +146,7 @@ impl ClusterState {
 
 /// Whether two addresses of nodes belong to one machine.
 fn is_same_host(one: &str, other: &str) -> bool {
-    let [one, other] =
-        [one, other].map(|address| address.parse::<SocketAddr>().ok().map(|address| address.ip()));
-    one.zip(other)
-        .is_some_and(|(one, other)| one == other || (one.is_loopback() && other.is_loopback()))
+    let Ok(one) = one.parse::<SocketAddr>() else { return false };
+    let Ok(other) = other.parse::<SocketAddr>() else { return false };
+    one.ip() == other.ip() || (one.ip().is_loopback() && other.ip().is_loopback())
 }

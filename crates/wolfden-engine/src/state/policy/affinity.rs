@@ -3,8 +3,8 @@
 //! 1. Groups with a common entry in `AntiAffinityClassNames` avoid each other's nodes.
 //! 2. An affinity rule keeps its groups on different nodes or in different fault domains, or on one
 //!    node or in one domain.
-//! 3. In an availability set groups with different `FaultDomain` numbers avoid each other's fault
-//!    domains, those with different `UpdateDomain` numbers each other's nodes.
+//! 3. In an availability set, groups with different `FaultDomain` numbers avoid each other's fault
+//!    domains, and groups with different `UpdateDomain` numbers avoid each other's nodes.
 //!
 //! These are preferences: a group shares a node rather than not run at all. With
 //! ClusterEnforcedAntiAffinity 1, anti-affinity is mandatory, and a group stays offline on a node

@@ -44,7 +44,7 @@ impl ClusterState {
     #[must_use]
     pub fn online_arguments(&self, resource: &Resource) -> Arguments {
         let options = resource.options.as_deref().cloned().unwrap_or_default();
-        let flags = sum([
+        let flags = combine_flags([
             (ONLINE_IGNORE_RESOURCE_STATUS, options.ignore_locks),
             (ONLINE_RETURN_TO_SOURCE_NODE_ON_ERROR, options.return_on_error),
         ]);
@@ -56,7 +56,7 @@ impl ClusterState {
     pub fn offline_arguments(&self, resource: &Resource) -> Arguments {
         let options = resource.options.as_deref().cloned().unwrap_or_default();
         let moving = self.groups.get(&resource.group).and_then(|group| group.moving.as_ref());
-        let flags = sum([
+        let flags = combine_flags([
             (OFFLINE_IGNORE_RESOURCE_STATUS, options.ignore_locks),
             (OFFLINE_RETURN_TO_SOURCE_NODE_ON_ERROR, options.return_on_error),
             (OFFLINE_QUEUE_ENABLED, options.queue_if_busy),
@@ -74,7 +74,7 @@ impl ClusterState {
         }
     }
 
-    /// Carries out a client's request. If it goes on in the background, the resources in `scope`
+    /// Carries out a client's request. If it continues in the background, the resources in `scope`
     /// get its options.
     pub(in crate::state) fn with_options(
         &mut self,
@@ -138,6 +138,6 @@ impl ClusterState {
     }
 }
 
-fn sum<const N: usize>(flags: [(u32, bool); N]) -> u32 {
+fn combine_flags<const N: usize>(flags: [(u32, bool); N]) -> u32 {
     flags.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag).sum()
 }

@@ -14,8 +14,8 @@ use crate::state::model::cluster_state::{ClusterState, NodeState, Resource};
 /// The name of the value, in the key of a resource and of a type.
 pub const VALUE: &str = "Characteristics";
 
-/// CLUS_CHAR_QUORUM: it can be the quorum resource. Of a type: its resources live in the monitor of
-/// the core group.
+/// CLUS_CHAR_QUORUM: the resource can be the quorum resource. If a type has this bit, its resources
+/// run in the core group's monitor.
 pub const QUORUM: u32 = 0x1;
 /// CLUS_CHAR_DELETE_REQUIRES_ALL_NODES: it cannot be deleted unless all nodes are up.
 pub const DELETE_REQUIRES_ALL_NODES: u32 = 0x2;

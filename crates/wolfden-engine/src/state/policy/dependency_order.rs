@@ -239,10 +239,10 @@ impl ClusterState {
         goals: &VecSet<Guid>,
         effects: &Effects,
     ) -> NextAction {
-        let goal = goals.contains(&resource.id);
+        let should_be_online = goals.contains(&resource.id);
         match resource.state {
             ResourceState::Offline | ResourceState::WaitingToComeOnline => {
-                let next = if !goal {
+                let next = if !should_be_online {
                     ResourceState::Offline
                 } else if self.are_providers_ready(resource, goals)
                     && self.can_start_resource(resource.id, group)
@@ -255,14 +255,14 @@ impl ClusterState {
                 if next == resource.state { NextAction::Wait } else { NextAction::Enter(next) }
             }
             ResourceState::OnlineCallIssued | ResourceState::OnlinePending => {
-                if goal && self.has_online_providers(resource) {
+                if should_be_online && self.has_online_providers(resource) {
                     NextAction::Wait
                 } else {
                     NextAction::Call(ResourceState::Terminating)
                 }
             }
             ResourceState::Online | ResourceState::WaitingToGoOffline => {
-                let next = if goal && self.has_online_providers(resource) {
+                let next = if should_be_online && self.has_online_providers(resource) {
                     ResourceState::Online
                 } else if self.is_needed_by_dependent(resource.id)
                     || resource.offline_retry_at.is_some()
@@ -278,7 +278,8 @@ impl ClusterState {
             | ResourceState::Terminating => NextAction::Wait,
             ResourceState::DelayRestartingResource => {
                 let delay_is_over = resource.restart_at.is_none_or(|t| effects.at >= t);
-                if !goal || (delay_is_over && !self.is_needed_by_dependent(resource.id)) {
+                if !should_be_online || (delay_is_over && !self.is_needed_by_dependent(resource.id))
+                {
                     NextAction::Enter(ResourceState::Offline)
                 } else {
                     NextAction::Wait
@@ -315,12 +316,13 @@ impl ClusterState {
     /// Whether some active dependent has no other online provider in the same dependency set.
     pub(super) fn is_needed_by_dependent(&self, provider: Guid) -> bool {
         let Some(group) = self.resources.get(&provider).map(|r| r.group) else { return false };
-        self.resources_of(group).filter(|d| d.state.is_active()).any(|dependent| {
-            let sets =
-                dependent.config.dependencies.sets().iter().filter(|set| set.contains(&provider));
-            sets.into_iter()
-                .any(|set| !set.iter().any(|p| *p != provider && self.is_resource_running(*p)))
-        })
+        let relies_on_provider = |set: &Vec<Guid>| {
+            set.contains(&provider)
+                && !set.iter().any(|other| *other != provider && self.is_resource_running(*other))
+        };
+        self.resources_of(group)
+            .filter(|dependent| dependent.state.is_active())
+            .any(|dependent| dependent.config.dependencies.sets().iter().any(relies_on_provider))
     }
 
     /// Whether nothing of the group runs yet and its provider groups are not available.

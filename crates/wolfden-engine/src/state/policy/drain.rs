@@ -73,7 +73,7 @@ impl ClusterState {
 
         self.drain_groups(id, target, effects);
         self.update_drain_status(id, effects);
-        // Also if there was nothing to move (MS-CMRP 3.1.4.2.125).
+        // A drain is reported as pending even if there was nothing to move (MS-CMRP 3.1.4.2.125).
         Ok(CommandOutput::Pending)
     }
 

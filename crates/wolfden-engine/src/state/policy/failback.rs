@@ -76,28 +76,22 @@ impl ClusterState {
         let time_of_day = effects
             .at
             .time_of_day(self.nodes.get(&group.owner).map_or(0, |node| node.utc_offset_minutes));
-        let due = match group.config.failback_window {
-            None => None,
-            Some(window) if is_in_window(window, time_of_day) => {
-                reasons.push(format!("it is between {}:00 and {}:00", window.0, window.1));
-                None
-            }
-            Some(window) => Some((window, effects.at + until_hour(window.0, time_of_day))),
-        };
-
-        match due {
-            None => self.begin_move(id, target, MoveKind::Failback, reasons, effects),
-            Some((window, at)) => {
+        if let Some((start, end)) = group.config.failback_window {
+            if !is_in_window((start, end), time_of_day) {
                 if let Some(group) = self.groups.get_mut(&id) {
-                    group.failback_at = Some(at);
+                    group.failback_at = Some(effects.at + until_hour(start, time_of_day));
                 }
-                reasons.push(format!("the window is {}:00 to {}:00", window.0, window.1));
+                reasons.push(format!("the window is {start}:00 to {end}:00"));
                 let text = format!(
                     "Group '{name}' will go back to '{target_name}' when its failback window opens."
                 );
                 effects.log_group(Level::Information, &name, text).reasons = reasons;
+                return;
             }
+            reasons.push(format!("it is between {start}:00 and {end}:00"));
         }
+
+        self.begin_move(id, target, MoveKind::Failback, reasons, effects);
     }
 
     /// FailbackGroupsPerPolicy (MS-CMRP 3.1.4.2.127): moves to a resumed node the groups whose
@@ -145,6 +139,7 @@ impl ClusterState {
 fn is_in_window((start, end): (u32, u32), time_of_day: Millis) -> bool {
     let hour = Millis(time_of_day.0 / HOUR_MS).to_u32();
     if start <= end {
+        // A window with equal start and end lasts one hour.
         (start..end.max(start + 1)).contains(&hour)
     } else {
         hour >= start || hour < end

@@ -205,7 +205,7 @@ impl ClusterState {
         }
     }
 
-    /// One update changes the owner. Nothing of the group is active.
+    /// Makes `to` the group's owner. None of the group's resources may be active.
     pub(in crate::state) fn change_owner(
         &mut self,
         id: Guid,
@@ -232,8 +232,11 @@ impl ClusterState {
         group.drain = None;
         group.start_at =
             (kind != MoveKind::Manual && start_delay > Millis(0)).then(|| effects.at + start_delay);
-        group.failback_suspended =
-            kind == MoveKind::Manual || (kind != MoveKind::Failback && group.failback_suspended);
+        match kind {
+            MoveKind::Manual => group.failback_suspended = true,
+            MoveKind::Failback => group.failback_suspended = false,
+            MoveKind::Failure | MoveKind::NodeDown | MoveKind::Drain => {}
+        }
         group.held |= kind == MoveKind::NodeDown && group.config.priority == 0;
 
         let name = group.config.name.clone();

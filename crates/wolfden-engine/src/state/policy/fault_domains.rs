@@ -73,11 +73,7 @@ fn has_disjoint_subnets(hive: &Hive) -> bool {
         }
     }
 
-    let mut per_node = networks.values();
-    let Some(first) = per_node.next() else { return false };
-    // Fast path: nearly always, all nodes share a network.
-    !per_node.all(|other| !other.is_disjoint(first))
-        || networks.values().any(|a| networks.values().any(|b| a.is_disjoint(b)))
+    networks.values().any(|a| networks.values().any(|b| a.is_disjoint(b)))
 }
 
 impl ClusterState {
@@ -154,7 +150,9 @@ impl ClusterState {
         let is_elsewhere = |id: &NodeId| {
             self.site(*id).is_some_and(|site| !names::same(site, &self.config.preferred_site))
         };
-        let preferred = !self.config.preferred_site.is_empty();
-        named.or_else(|| self.up_nodes().into_iter().find(|id| preferred && is_elsewhere(id)))
+        let has_preferred_site = !self.config.preferred_site.is_empty();
+        named.or_else(|| {
+            self.up_nodes().into_iter().find(|id| has_preferred_site && is_elsewhere(id))
+        })
     }
 }

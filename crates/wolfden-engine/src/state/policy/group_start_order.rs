@@ -10,8 +10,9 @@
 //! GroupDependencyTimeout it starts regardless. Application readiness and heartbeats are not known
 //! here, so settings 3 and 4 count as Online.
 //!
-//! Dependencies and sets are stored in the registry as clusapi writes them: `ProviderGroups` in the
-//! key of a group or a set, and `Groups` in that of a set, lists of ids below `GroupSets`.
+//! Dependencies and sets are stored in the registry as clusapi writes them. Each set has a key
+//! below `GroupSets`, whose `Groups` value lists the ids of its members. The `ProviderGroups` value
+//! of a group or set lists the ids of its providers.
 
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, Millis, Time};
@@ -51,7 +52,8 @@ const READY: SetCondition = SetCondition {
     delay: common::groupset::READY_DELAY,
 };
 
-/// When a provider group or set became, or will become, available.
+/// When a provider group or set became, or will become, available. `Unavailable` sorts last, so the
+/// maximum of several values is when all of those providers are available.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Availability {
     /// Since this time, or from this time on.
@@ -206,14 +208,16 @@ impl ClusterState {
             .iter()
             .any(|name| self.hive.value(&key, name).is_some());
         let ready = if has_ready_condition {
-            self.set_availability(&key, &READY)
+            self.availability_of_set(&key, &READY)
         } else {
             Availability::Since(Time(0))
         };
-        self.set_availability(&key, &STARTUP).max(ready)
+        self.availability_of_set(&key, &STARTUP).max(ready)
     }
 
-    fn set_availability(&self, key: &str, condition: &SetCondition) -> Availability {
+    /// When the set at registry key `key` meets `condition`: the time at which the required number
+    /// of its groups had started or come online, plus the delay.
+    fn availability_of_set(&self, key: &str, condition: &SetCondition) -> Availability {
         let number = |name: &str| {
             properties::dword(self.config.windows, self.hive.values(key), Kind::GroupSet, name)
         };

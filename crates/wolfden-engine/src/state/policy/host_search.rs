@@ -80,12 +80,14 @@ impl ClusterState {
         let Some(to) = decision.chosen else { return };
 
         let owner = self.node_name(group.owner);
-        let obstacle =
-            self.cannot_take_reason(group, group.owner).map(|reason| format!("{owner}: {reason}"));
-        let reasons = obstacle.into_iter().chain(decision.reasons()).collect();
+        let mut reasons = decision.reasons();
+        if let Some(obstacle) = self.cannot_take_reason(group, group.owner) {
+            reasons.insert(0, format!("{owner}: {obstacle}"));
+        }
         self.begin_move(id, to, MoveKind::Drain, reasons, effects);
     }
 
+    /// Whether the group should look for another node now (rule 3).
     fn needs_another_host(&self, group: &Group) -> bool {
         if group.awaits_host {
             let is_busy = group.moving.is_some() || group.deleting || self.shutdown.stopping;

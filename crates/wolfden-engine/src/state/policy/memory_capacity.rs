@@ -13,8 +13,9 @@
 //!    hour: where more than 80 % is in use (AutoBalancerLevel 2: 70 %, 3: 60 %), groups move to the
 //!    emptiest node, the smallest first.
 //!
-//! PlacementOptions of the cluster: 2 counts groups that are offline, 4 counts nothing. Of a group:
-//! 1 exempts it from balancing.
+//! In the cluster's PlacementOptions, flag 2 makes offline groups count as using memory, and flag 4
+//! ignores memory altogether. In a group's PlacementOptions, flag 1 exempts the group from
+//! balancing.
 
 use clusreg::VecMap;
 use serde::{Deserialize, Serialize};
@@ -38,7 +39,7 @@ const BALANCE_INTERVAL: Millis = Millis::seconds(1800);
 /// State for memory shortages.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Capacity {
-    /// Groups that were taken offline in favour of others, and for which ones.
+    /// Maps each preempted group to the group that preempted it.
     pub preempted: VecMap<Guid, Guid>,
     /// When the balancer runs next.
     pub balance_at: Option<Time>,
@@ -65,7 +66,7 @@ impl ClusterState {
         self.resources_of(group.id).map(|r| r.config.memory).sum()
     }
 
-    /// The groups that use memory on a node, apart from `except`.
+    /// The groups that use memory on a node, apart from `except`. Pass `Guid(0)` to include all.
     fn memory_consumers(&self, node: NodeId, except: Guid) -> impl Iterator<Item = &Group> {
         let offline_counts = self.config.placement_options & CONSIDER_OFFLINE_VMS != 0;
         self.groups.values().filter(move |group| {
@@ -102,18 +103,18 @@ impl ClusterState {
         let is_preemptible = |g: &&Group| {
             g.config.priority < priority && g.config.priority < config.min_never_preempt_priority
         };
-        let mut lower: Vec<&Group> = self
+        let mut preemptible: Vec<&Group> = self
             .memory_consumers(node, group.id)
             .filter(is_preemptible)
             .filter(|g| self.required_memory(g) > 0)
             .collect();
-        lower.sort_by_key(|g| {
+        preemptible.sort_by_key(|g| {
             (g.config.priority, std::cmp::Reverse(self.required_memory(g)), &g.config.name)
         });
 
         let mut missing = required - free;
         let mut victims = Vec::new();
-        for victim in lower {
+        for victim in preemptible {
             if missing == 0 {
                 break;
             }
@@ -164,11 +165,11 @@ impl ClusterState {
         };
 
         for victim in victims {
-            let Some(lower) = self.groups.get(&victim).map(|g| g.config.name.clone()) else {
+            let Some(victim_name) = self.groups.get(&victim).map(|g| g.config.name.clone()) else {
                 continue;
             };
             if self.capacity.preempted.insert(victim, id).is_none() {
-                effects.log_event::<RCM_GROUP_PREEMPTED>(&[&name, &lower]).reasons =
+                effects.log_event::<RCM_GROUP_PREEMPTED>(&[&name, &victim_name]).reasons =
                     vec!["the node has too little memory for both".to_owned()];
             }
             effects.touch(victim);
@@ -250,6 +251,7 @@ impl ClusterState {
             return;
         }
 
+        // Levels 1, 2 and 3 allow a load of 80, 70 and 60 percent.
         let limit = 90 - 10 * u64::from(self.config.balancer_level.clamp(1, 3));
         for node in self.up_nodes() {
             while self.memory_load_percent(node) > limit {

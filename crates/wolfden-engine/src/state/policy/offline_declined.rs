@@ -79,8 +79,8 @@ impl ClusterState {
             ];
         }
 
-        // A resource that is wanted again is Online as soon as its providers are, which wait for it
-        // now.
+        // Even a resource that is wanted again goes through this state. Its providers may be in it
+        // too, and it returns to Online as soon as they have.
         self.transition(id, ResourceState::WaitingToGoOffline, effects);
         if let Some(resource) = self.resources.get_mut(&id) {
             resource.declined_since = Some(since);
@@ -110,8 +110,8 @@ impl ClusterState {
         }
     }
 
-    /// Unlike a cancellation this interrupts no Offline: the other resources stop, and then start
-    /// again.
+    /// Abandons a group's move. Unlike a cancellation, this interrupts no Offline call: the other
+    /// resources stop, and then start again.
     fn give_up_move(&mut self, id: Guid, reason: String, effects: &mut Effects) {
         let Some(group) = self.groups.get_mut(&id) else { return };
         let Some(moving) = group.moving.take() else { return };

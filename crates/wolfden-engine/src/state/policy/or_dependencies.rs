@@ -1,4 +1,5 @@
-//! What a group can do without, because a dependency with OR has another provider (reference 03.2).
+//! OR dependencies: which resources a group can run without, because another provider takes their
+//! place (reference 03.2).
 //!
 //! The usual case is a network name with one address in each subnet. No node can run all of the
 //! addresses, and yet every node can host the group:
@@ -46,7 +47,8 @@ impl ClusterState {
         let unable = self.unable_to_run(group, owner);
         let mut attempted = self.indispensable(group, unable.clone());
 
-        // If the node can run no provider of a set, a failure must move the group. One is enough.
+        // If the node can run no provider of a set, they are attempted anyway, so that their
+        // failure moves the group. Once one has failed, the others need not be attempted.
         let has_failed = |id: &Guid| {
             self.resources
                 .get(id)
@@ -88,14 +90,15 @@ impl ClusterState {
         Err(Refusal::new(code, text).with_fact("Resource", name))
     }
 
-    /// Whether a group goes on without this failed resource, on the node that it is on (rule 3).
+    /// Whether a group can keep running on its owner without this failed resource (rule 3).
     pub(super) fn has_working_alternative(&self, failed: Guid, group: Guid) -> bool {
         let Some(owner) = self.groups.get(&group).map(|group| group.owner) else { return false };
-        let is_out = |r: &&Resource| {
+        let is_missing = |r: &&Resource| {
             r.state == ResourceState::Failed || !self.is_wanted(r) || !self.can_run_on(r, owner)
         };
-        let out = self.resources_of(group).filter(is_out).map(|resource| resource.id).collect();
-        !self.indispensable(group, out).contains(&failed)
+        let missing =
+            self.resources_of(group).filter(is_missing).map(|resource| resource.id).collect();
+        !self.indispensable(group, missing).contains(&failed)
     }
 
     /// Touches the groups whose unused alternatives may have changed, as after a change of the

@@ -5,8 +5,9 @@
 //!
 //! 1. Candidates are nodes that are up, not paused, not stopping, and able to run every resource
 //!    that the group needs (`or_dependencies`).
-//! 2. After the failure of a resource the group goes down its node list, from its owner on and
-//!    around again. The same applies after the loss of its node, if it has preferred owners.
+//! 2. After a resource failure, the group goes to the next node in its node list after its owner,
+//!    wrapping around at the end. The same applies after the loss of its node, if it has preferred
+//!    owners.
 //! 3. Otherwise it goes to the best possible node: the first of its preferred owners, else a random
 //!    one. The nodes could not agree on a random choice, so the node with the fewest groups is used
 //!    instead; with DisableGroupPreferredOwnerRandomization 1, the node with the lowest id.
@@ -203,7 +204,8 @@ fn preference_order(state: &ClusterState, group: &Group, rule: NodeOrder) -> Vec
 
     let by_group_count = rule == NodeOrder::BestPossible && !state.config.orders_by_id;
     let preferred_ahead = group.config.preferred_owners.len().saturating_sub(first);
-    // The sort is stable, so ties keep the order of the list.
+    // The preferred owners at the front keep their places. The sort is stable, so ties among the
+    // other nodes keep the order of the list.
     order[preferred_ahead..].sort_by_cached_key(|n| {
         let volumes = if group.is_shared_volume() { state.coordinated_volumes(*n) } else { 0 };
         let groups = if by_group_count { hosted_group_count(state, *n) } else { 0 };
@@ -319,10 +321,10 @@ impl ClusterState {
             return Some("has no path to the disk".to_owned());
         }
 
-        let not_possible = self.resource_excluding_node(group.id, id);
-        let not_possible = not_possible.map(|name| format!("is not a possible owner of '{name}'"));
-        not_possible
-            .or_else(|| self.group_missing_library_reason(group.id, id))
+        if let Some(name) = self.resource_excluding_node(group.id, id) {
+            return Some(format!("is not a possible owner of '{name}'"));
+        }
+        self.group_missing_library_reason(group.id, id)
             .or_else(|| self.group_missing_network_reason(group.id, id))
     }
 

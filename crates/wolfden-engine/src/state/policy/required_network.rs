@@ -42,9 +42,11 @@ impl ClusterState {
         })
     }
 
+    /// The network that a resource's private properties select. `parameter` looks up one property.
     fn network_named_by(&self, parameter: impl Fn(&str) -> Option<String>) -> Option<&Network> {
         let networks = &self.config.networks;
         if networks.len() < 2 {
+            // A single network matters only while some cable is disconnected.
             let is_address = || parameter("Network").or_else(|| parameter("Address")).is_some();
             let only = networks.first()?;
             return (!self.disconnected.is_empty() && is_address()).then_some(only);

@@ -31,8 +31,8 @@ impl ClusterState {
         Ok(output)
     }
 
-    /// After the failure of a resource, moves a group back that was to return on an error. False:
-    /// ordinary policy applies.
+    /// After the failure of a resource, moves its group back if the move had asked for that.
+    /// Returns false if the ordinary failure policy applies instead.
     pub(super) fn return_to_source_node(
         &mut self,
         id: Guid,

@@ -94,8 +94,8 @@ impl ClusterState {
             }
             (Object::Resource(id), common::resource::PERSISTENT_STATE) => {
                 let resource = self.resources.get(id)?;
-                let of_group = self.groups.get(&resource.group)?.config.persistent;
-                number(u32::from(resource.config.persistent.unwrap_or(of_group)))
+                let group_persistent = self.groups.get(&resource.group)?.config.persistent;
+                number(u32::from(resource.config.persistent.unwrap_or(group_persistent)))
             }
             (Object::Network(id), name) => self.network_property(*id, name),
             (
@@ -225,10 +225,10 @@ impl ClusterState {
             (RESOURCE_UNMONITORED, is_unmonitored && resource.state.is_active()),
         ];
 
-        let of_library = resource.details.as_ref().map_or(0, |details| details.information);
+        let library_flags = resource.details.as_ref().map_or(0, |details| details.information);
         bits.into_iter()
             .filter(|(_, is_set)| *is_set)
-            .fold(of_library, |flags, (bit, _)| flags | bit)
+            .fold(library_flags, |flags, (bit, _)| flags | bit)
     }
 
     /// CLUSGRP_STATUS bits of a group (reference 02.3), as far as they can be set here.

@@ -82,8 +82,8 @@ pub fn named_windows_version(hive: &Hive) -> Option<WindowsVersion> {
 pub fn find(object: Kind, name: &str) -> Option<&'static Property> {
     let name = CMDLET_NAMES
         .iter()
-        .find(|(other, _)| names::same(other, name))
-        .map_or(name, |(_, own)| *own);
+        .find(|(cmdlet_name, _)| names::same(cmdlet_name, name))
+        .map_or(name, |(_, property_name)| *property_name);
     for_kind(object).find(|p| p.name.len() == name.len() && names::same(p.name, name))
 }
 

@@ -15,8 +15,8 @@ pub const LAB_HEARTBEAT_THRESHOLD: u32 = 4;
 /// How long heartbeats and arbitration take.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Timing {
-    /// A departure from Windows, so that nobody has to wait: a node is down after a second, a
-    /// witness won in less.
+    /// Shorter than on Windows, so that nobody has to wait: a node is declared down after one
+    /// second, and arbitration for the witness takes less than that.
     #[default]
     Lab,
     /// The defaults of the version of Windows.
@@ -39,7 +39,7 @@ impl FromStr for Timing {
     }
 }
 
-/// The version and the timing, as far as they were asked for.
+/// The requested version and timing; `None` where nothing was requested.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Profile {
     pub windows: Option<WindowsVersion>,
@@ -47,11 +47,12 @@ pub struct Profile {
 }
 
 impl Profile {
-    /// The timing that applies. Whoever names a version gets all of its defaults, times included,
-    /// unless they ask otherwise.
+    /// The timing that applies. Naming a version of Windows implies its real timing, unless another
+    /// timing is requested.
     #[must_use]
     pub fn effective_timing(self) -> Timing {
-        self.timing.or(self.windows.map(|_| Timing::Real)).unwrap_or_default()
+        let default = if self.windows.is_some() { Timing::Real } else { Timing::default() };
+        self.timing.unwrap_or(default)
     }
 
     /// The [`properties`](crate::state::FormSpec::properties) with which such a cluster is formed.

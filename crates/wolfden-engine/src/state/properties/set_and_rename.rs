@@ -24,7 +24,7 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         let old = self.name_of(object)?;
         let (label, _) = kind_label_and_code(object.kind());
-        let value = match object {
+        let value_name = match object {
             Object::Group(id) => return self.rename_group(*id, name, effects),
             Object::Resource(id) => return self.rename_resource(*id, name, effects),
             Object::Node(_) | Object::ResourceType(_) => {
@@ -65,7 +65,10 @@ impl ClusterState {
             }
         };
 
-        self.try_write_hive(&Batch::at(object.key()).set_value(value, Value::sz(name)), effects)?;
+        self.try_write_hive(
+            &Batch::at(object.key()).set_value(value_name, Value::sz(name)),
+            effects,
+        )?;
         if *object == Object::Cluster {
             self.rename_core_network_name(name, effects);
         }
@@ -270,7 +273,7 @@ fn check_retry_period(
     path: &str,
 ) -> Result<(), Refusal> {
     let windows = properties::windows_version(hive);
-    let number = |name: &str| {
+    let value_after_change = |name: &str| {
         let set = values.iter().find(|(n, _)| names::same(n, name));
         match set {
             Some((_, Some(value))) => value.as_dword().unwrap_or(0),
@@ -283,8 +286,8 @@ fn check_retry_period(
     };
     let is_set = |name: &str| values.iter().any(|(n, _)| names::same(n, name));
 
-    let retry = number(common::resource::RETRY_PERIOD_ON_FAILURE);
-    let restart = number(common::resource::RESTART_PERIOD);
+    let retry = value_after_change(common::resource::RETRY_PERIOD_ON_FAILURE);
+    let restart = value_after_change(common::resource::RESTART_PERIOD);
     if is_set(common::resource::RETRY_PERIOD_ON_FAILURE) && retry < restart {
         return Err(Refusal::new(
             win32::ERROR_INVALID_PARAMETER,

@@ -53,10 +53,10 @@ pub struct ClusterConfig {
     /// Which heartbeat properties apply.
     #[serde(skip)]
     pub heartbeat_span: HeartbeatSpan,
-    /// Those of the pairs of nodes that share a network.
+    /// The heartbeat settings between nodes that share a network.
     #[serde(skip)]
     pub same_subnet: HeartbeatSettings,
-    /// Those of the other pairs within a site.
+    /// The heartbeat settings between nodes that share a site but no network.
     #[serde(skip)]
     pub cross_subnet: HeartbeatSettings,
     /// `IgnorePersistentStateOnStartup`.
@@ -304,7 +304,7 @@ pub struct GroupConfig {
     /// `FaultDomain`: its number in an availability set.
     #[serde(skip)]
     pub fault_domain: Option<u32>,
-    /// `UpdateDomain`: the same.
+    /// `UpdateDomain`: its update domain's number in an availability set.
     #[serde(skip)]
     pub update_domain: Option<u32>,
 }
@@ -316,7 +316,8 @@ impl GroupConfig {
         let values = hive.values(&format!("Groups\\{id}"));
         let windows = properties::windows_version(hive);
         let number = |name| properties::dword(windows, values, Kind::Group, name);
-        let window = (number(group::FAILBACK_WINDOW_START), number(group::FAILBACK_WINDOW_END));
+        let window_start = number(group::FAILBACK_WINDOW_START);
+        let window_end = number(group::FAILBACK_WINDOW_END);
 
         GroupConfig {
             name: values.sz(group::NAME).unwrap_or_default(),
@@ -325,7 +326,8 @@ impl GroupConfig {
             failover_threshold: Some(number(group::FAILOVER_THRESHOLD)).filter(|n| *n != u32::MAX),
             failover_period: Millis::seconds(u64::from(number(group::FAILOVER_PERIOD)) * 3600),
             auto_failback: number(group::AUTO_FAILBACK_TYPE) == 1,
-            failback_window: (window.0 < 24 && window.1 < 24).then_some(window),
+            failback_window: (window_start < 24 && window_end < 24)
+                .then_some((window_start, window_end)),
             priority: number(group::PRIORITY),
             anti_affinity: values.multi_sz(group::ANTI_AFFINITY_CLASS_NAMES).unwrap_or_default(),
             preferred_owners: node_list(values, "PreferredOwners").unwrap_or_default(),

@@ -1,4 +1,5 @@
-//! Imported keys and values: finding and writing the differences.
+//! Compares the keys and values of an imported `.reg` text with the local registry, and writes the
+//! differences. An *exact* import also deletes the values and subkeys that an imported key lacks.
 
 use clusreg::{Hive, Key};
 use wolfden_api::registry::{Batch, Value};
@@ -72,8 +73,11 @@ impl Importer<'_> {
 
             let item =
                 if local.is_empty() { ImportItem::Cluster } else { ImportItem::Key(local.clone()) };
-            let reason = self.protected_key_reason(&local).map(ValueAction::Skip);
-            match reason.unwrap_or_else(|| self.value_action(self.key_role(&local), &name, None)) {
+            let action = match self.protected_key_reason(&local) {
+                Some(reason) => ValueAction::Skip(reason),
+                None => self.value_action(self.key_role(&local), &name, None),
+            };
+            match action {
                 ValueAction::Write(_) | ValueAction::WritePartial(..) => {
                     let detail = report::format_difference(&name, Some(value), None);
                     extend_batch(edits, |edits| edits.create_key(local).delete_value(name));
@@ -88,9 +92,10 @@ impl Importer<'_> {
     /// The local path of an imported object's key, and its item for the report. `None` if it is
     /// skipped, which is reported.
     fn resolve_object_key(&mut self, top: &str, key: &Key<'_>) -> Option<(String, ImportItem)> {
-        let text = |key: &Key<'_>, name: &str| key.value(name).and_then(Value::as_sz);
+        let string_value = |name: &str| key.value(name).and_then(Value::as_sz);
         if names::same(top, "Nodes") {
-            let name = text(key, common::node::NODE_NAME).unwrap_or_else(|| key.name().to_owned());
+            let name =
+                string_value(common::node::NODE_NAME).unwrap_or_else(|| key.name().to_owned());
             let item = ImportItem::object(Kind::Node, &name);
             let Some(local) = self.source.local_node(self.state, key.name()) else {
                 self.skip(item, "this cluster has no such node");
@@ -127,7 +132,7 @@ impl Importer<'_> {
         let resource = |id: &Guid| {
             self.state.resources.get(id).map(|r| ImportItem::object(Kind::Resource, &r.config.name))
         };
-        let item = match (group(&local).or_else(|| resource(&local)), text(key, "Name")) {
+        let item = match (group(&local).or_else(|| resource(&local)), string_value("Name")) {
             (Some(item), _) if names::same(top, "Checkpoints") => {
                 ImportItem::Checkpoints(Box::new(item))
             }
@@ -167,6 +172,7 @@ impl Importer<'_> {
             );
         }
 
+        // A group or resource that this import created is already in the report.
         let is_reported = to
             .rsplit('\\')
             .next()
@@ -191,18 +197,18 @@ impl Importer<'_> {
                 continue;
             }
 
-            let (value, reason) = match self.value_action(role, name, Some(imported)) {
-                ValueAction::Write(value) => (value, None),
-                ValueAction::WritePartial(value, reason) => (value, Some(reason)),
+            let value = match self.value_action(role, name, Some(imported)) {
+                ValueAction::Write(value) => value,
+                ValueAction::WritePartial(value, reason) => {
+                    differences.skip(reason, format!("{relative_path}{name}"));
+                    value
+                }
                 ValueAction::Ignore => continue,
                 ValueAction::Skip(reason) => {
                     differences.skip(reason, format!("{relative_path}{name}"));
                     continue;
                 }
             };
-            if let Some(reason) = reason {
-                differences.skip(reason, format!("{relative_path}{name}"));
-            }
 
             if value.as_ref() != current {
                 differences.changed.push(report::format_difference(

@@ -76,6 +76,7 @@ struct Importer<'a> {
     state: &'a mut ClusterState,
     effects: &'a mut Effects,
     source: ImportSource,
+    /// Also delete the local values and subkeys that an imported key lacks.
     exact: bool,
     /// The groups and resources that it has created.
     created: VecSet<Guid>,

@@ -297,12 +297,12 @@ impl Importer<'_> {
 
             let mut expression = imported.clone();
             for provider in imported.providers() {
-                let found = self
+                let is_in_same_group = self
                     .state
                     .resources
                     .get(&provider)
-                    .filter(|p| p.group == group && p.id != local);
-                if found.is_none() || self.state.is_quorum_resource(provider) {
+                    .is_some_and(|p| p.group == group && p.id != local);
+                if !is_in_same_group || self.state.is_quorum_resource(provider) {
                     expression = expression.without(provider);
                     let provider = self.state.resource_name(provider);
                     self.skip(

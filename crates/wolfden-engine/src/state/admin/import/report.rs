@@ -129,7 +129,8 @@ impl Differences {
         }
     }
 
-    /// Adds the differences to the report. `is_reported`: the item's creation is already in it.
+    /// Adds the differences to the report. `is_reported` means that the report already lists the
+    /// item's creation.
     pub(super) fn add_to_report(
         self,
         item: &ImportItem,
