@@ -58,15 +58,16 @@ impl Stopwatch {
             return 0;
         }
 
-        let delays = platform::scheduling_delay_ms().zip(self.scheduling_delay_ms);
-        let delay_ms = delays.map_or(0, |(now, before)| now.saturating_sub(before));
-        now_ms().saturating_sub(
-            self.started_ms + delay_ms + SERVICE_WAIT_MS.get() - self.service_wait_ms,
-        )
+        let delay_ms = match (platform::scheduling_delay_ms(), self.scheduling_delay_ms) {
+            (Some(now), Some(at_start)) => now.saturating_sub(at_start),
+            _ => 0,
+        };
+        let service_wait_ms = SERVICE_WAIT_MS.get() - self.service_wait_ms;
+        now_ms().saturating_sub(self.started_ms + delay_ms + service_wait_ms)
     }
 }
 
-/// Runs `wait`, whose time no [`Stopwatch`] of this thread counts.
+/// Runs `wait`, and excludes its duration from every [`Stopwatch`] of this thread.
 pub(crate) fn wait_for_service<R>(wait: impl FnOnce() -> R) -> R {
     let stopwatch = Stopwatch::start();
     let result = wait();

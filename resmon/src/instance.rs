@@ -450,8 +450,12 @@ impl Instance {
     }
 
     fn on_attempt_requested(&mut self, result: Result<Attempt, Vec<Step>>) -> Option<Attempt> {
-        let attempt = result.as_ref().ok().copied();
-        self.step(|_| result.err().unwrap_or_default());
+        let (attempt, steps) = match result {
+            Ok(attempt) => (Some(attempt), Vec::new()),
+            Err(steps) => (None, steps),
+        };
+        // Needed even without steps: leaving the Online phase stops the polling.
+        self.step(|_| steps);
         attempt
     }
 
@@ -485,7 +489,7 @@ impl Instance {
         });
     }
 
-    /// An entry point that returns no code has failed, or has no result, and left this last error.
+    /// Handles the last error that was left by a failed poll, or by Terminate or Close.
     pub(crate) fn on_last_error(&mut self, call: &str, code: u32) {
         let code = format_win32_code(code);
         if call == "IsAlive" {

@@ -72,8 +72,9 @@ impl LocalRegistry {
         }
     }
 
-    /// The same for a checkpoint that has the text `saved`. Does not start Wine: without it, no
-    /// Windows program has changed anything.
+    /// Like [`LocalRegistry::export_key`], for an existing checkpoint with the content `saved`.
+    /// Does not start Wine, because no Windows program can have changed the key while Wine is not
+    /// running.
     pub(crate) fn export_again(&self, key: &str, saved: &str) -> io::Result<Option<String>> {
         let is_from_wine = has_wine_mark(saved);
         let tree = self.wine.read(key, is_from_wine)?.unwrap_or_default();

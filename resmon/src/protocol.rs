@@ -78,8 +78,8 @@ pub const CALL_IS_ALIVE: u32 = 0x010F_FFF6;
 /// sent as a user. No control code has this bit, and no library sees it.
 pub const CONTROL_AS_USER: u32 = 1 << 31;
 
-/// Like [`CALL_LOOKS_ALIVE`]: the registry checkpoints of the resource, or their keys, have
-/// changed. They are saved if it runs.
+/// A resource control code of Wolfden's own, with write access: the resource's registry checkpoints
+/// or their keys have changed. The monitor saves them if the resource is running.
 pub const SAVE_CHECKPOINTS: u32 = 0x010F_FFE2;
 
 /// The answer to a control call.
@@ -121,7 +121,7 @@ pub enum ToMonitor {
     /// ResourceControl with an output buffer of exactly this size and without default processing,
     /// to test a library. Answered by [`FromMonitor::ProbeResponse`].
     Probe { request: RequestId, resource: Guid, code: u32, input: Vec<u8>, output_bytes: u32 },
-    /// The same for ResourceTypeControl.
+    /// Like [`ToMonitor::Probe`], for ResourceTypeControl.
     ProbeType {
         request: RequestId,
         resource_type: TypeSpec,
@@ -201,8 +201,8 @@ pub enum FromMonitor {
     /// The library reports that the workload inside the resource failed (SignalFailure with
     /// FAILURE_TYPE_EMBEDDED). The resource itself keeps running.
     EmbeddedFailure { resource: Guid, code: u32 },
-    /// What the library has told about a resource with SetResourceInMemoryNodeLocalProperties and
-    /// SetInternalState.
+    /// What the library has reported about a resource with SetResourceInMemoryNodeLocalProperties
+    /// and SetInternalState.
     StatusDetails { resource: Guid, details: StatusDetails },
     /// RaiseResTypeNotification.
     TypeNotification { type_name: String, payload: Vec<u8> },
@@ -233,9 +233,9 @@ pub struct LibraryInspection {
     pub accepts_any_name: bool,
     /// Its types, among the names tried.
     pub types: Vec<InspectedType>,
-    /// Of a Windows DLL: a sentence about imports that do not exist, although it was loaded.
+    /// For a Windows DLL that was loaded despite missing imports, a sentence that names them.
     pub unresolved_imports: Option<String>,
-    /// Of a Windows DLL.
+    /// The delay-loaded imports of a Windows DLL.
     pub delayed_imports: Vec<DelayedImport>,
 }
 
@@ -300,8 +300,7 @@ pub struct Finding {
 }
 
 impl Finding {
-    /// Whether the call, although in the table, is one that the skeleton of Microsoft's own wizard
-    /// makes.
+    /// Whether this forbidden call also appears in the code that Microsoft's own wizard generates.
     #[must_use]
     pub fn is_customary(&self) -> bool {
         self.call == "ClusterRegCreateKey" && self.entry_point.as_deref() == Some("Open")

@@ -28,7 +28,8 @@ mod required_dependencies;
 /// The body of a thread.
 pub(crate) type Task = Box<dyn FnOnce() + Send>;
 
-/// What differs between a monitor process and virtual time. Each resource has its own.
+/// The environment of a resource: a monitor process, or virtual time. Each resource has its own
+/// driver.
 ///
 /// The methods up to `on_changed` are called with the instance locked: they must not block or call
 /// the resource.

@@ -2,9 +2,9 @@
 //! other call.
 //!
 //! Each thread keeps a stack of the calls that it is in, so a record finds its resource and its
-//! parent without an argument. A thread that a library made without ClusWorkerCreate has no such
-//! stack: it counts as a resource's from a pending status report to the final one. Until [`start`]
-//! nothing is recorded.
+//! parent without an argument. A thread that a library created without ClusWorkerCreate has no such
+//! stack. It is attributed to a resource from its first pending status report until its final one.
+//! Nothing is recorded before [`start`].
 #![forbid(unsafe_code)]
 
 mod results;
@@ -93,7 +93,8 @@ pub(crate) fn begin_api_call(function: &str) {
     });
 }
 
-/// That function returns `code`; `value` describes what else it returns, and may be empty.
+/// The innermost Cluster API call returns `code`. `value` describes any other result, and may be
+/// empty.
 pub(crate) fn end_api_call(arguments: &str, code: u32, value: &str) {
     with_thread(|thread| {
         let function =
@@ -103,8 +104,8 @@ pub(crate) fn end_api_call(arguments: &str, code: u32, value: &str) {
     });
 }
 
-/// Records a registry call of a type that is linked into the monitor, as the function that it
-/// stands for.
+/// Records a registry call of a type that is linked into the monitor, under the name of the
+/// equivalent Cluster API function.
 pub(crate) fn registry_call<R>(
     call: RegistryCall,
     perform: impl FnOnce(RegistryCall) -> Result<R, Refusal>,
@@ -211,8 +212,8 @@ pub(crate) fn callback(resource: Guid, function: &str, arguments: impl FnOnce() 
     });
 }
 
-/// A remark that takes no time. Without a resource it concerns the one that this thread works for,
-/// if that is known.
+/// Records a message, which has no duration. `resource` defaults to the resource that this thread
+/// works for, if that is known.
 pub(crate) fn remark(
     resource: Option<Guid>,
     kind: TraceKind,

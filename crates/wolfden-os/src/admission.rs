@@ -78,7 +78,7 @@ pub struct Admission {
 struct Table {
     /// By id, which is the order of arrival.
     entries: BTreeMap<u64, Entry>,
-    /// Counts arrivals and idle moments, and so orders them.
+    /// A logical clock that is incremented whenever a connection arrives or its idle state is set.
     sequence: u64,
     rejections: u64,
 }
@@ -87,7 +87,8 @@ struct Entry {
     source: Option<IpAddr>,
     /// `None` until the client has authenticated.
     pool: Option<Pool>,
-    /// `None` while it must not be evicted from its pool.
+    /// The value of `sequence` when the connection became idle. `None` while it must not be evicted
+    /// from its pool.
     idle_since: Option<u64>,
     close: Box<dyn FnOnce() + Send>,
 }
@@ -100,7 +101,7 @@ pub struct Permit {
 }
 
 impl Admission {
-    /// For a listener without connections.
+    /// Creates the admission control for a listener that has no connections yet.
     #[must_use]
     pub fn new(limits: Limits) -> Admission {
         Admission { limits, table: Arc::default() }
@@ -142,8 +143,8 @@ impl Admission {
     pub fn count_rejection(&self) -> Option<u64> {
         let mut table = self.lock();
         table.rejections += 1;
-        Some(table.rejections)
-            .filter(|count| *count <= LOGGED_REJECTIONS || count.is_power_of_two())
+        let count = table.rejections;
+        (count <= LOGGED_REJECTIONS || count.is_power_of_two()).then_some(count)
     }
 
     fn lock(&self) -> MutexGuard<'_, Table> {
@@ -205,7 +206,10 @@ impl Table {
         self.entries.values().filter(|entry| entry.pool == pool).count()
     }
 
+    /// Evicts the oldest unauthenticated connection of the address that has the most. Returns false
+    /// if there is none.
     fn evict_unauthenticated(&mut self) -> bool {
+        // Each address's count and oldest id. `Reverse` makes the older connection win a tie.
         let mut by_source: BTreeMap<Option<IpAddr>, (usize, Reverse<u64>)> = BTreeMap::new();
         for (id, entry) in self.entries.iter().filter(|(_, entry)| entry.pool.is_none()) {
             let (count, _oldest) = by_source.entry(entry.source).or_insert((0, Reverse(*id)));

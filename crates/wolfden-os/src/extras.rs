@@ -52,6 +52,7 @@ pub fn machine_ids() -> BTreeMap<String, String> {
 pub fn file_system_type(path: &Path) -> Option<String> {
     let path = path.canonicalize().ok()?;
     let table = read_proc("self/mounts")?;
+    // Each line is `DEVICE MOUNT_POINT TYPE ...`, with `\040` for a space in a path.
     let mounts = table.lines().filter_map(|line| {
         let mut fields = line.split(' ').skip(1);
         Some((fields.next()?.replace("\\040", " "), fields.next()?))

@@ -115,8 +115,12 @@ pub fn make_private(path: &Path) -> io::Result<()> {
 /// Refuses a folder in which neither `chmod` nor `chown` would help, such as one on a Windows drive
 /// under WSL.
 fn check_permissions_are_stored(folder: &Path) -> io::Result<()> {
-    let probe = temp_dir_in(folder, ".probe-").and_then(|probe| fs::metadata(probe.path()));
-    if !probe.is_ok_and(|probe| probe.mode() & GROUP_OTHER_BITS != 0) {
+    // If the probe cannot be created, nothing is known about the file system.
+    let Ok(probe) = temp_dir_in(folder, ".probe-").and_then(|probe| fs::metadata(probe.path()))
+    else {
+        return Ok(());
+    };
+    if probe.mode() & GROUP_OTHER_BITS == 0 {
         return Ok(());
     }
 

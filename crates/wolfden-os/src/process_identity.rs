@@ -1,9 +1,10 @@
 //! Process identity. PIDs are reused, so a PID file alone does not prove that the process it names
 //! is the one that was started.
 //!
-//! Next to `<name>.pgid` the guard writes `<name>.pgid.birth`, with the process start time reported
-//! by the OS. [`kill_left_over`] uses both to kill an application whose monitor *and* guard were
-//! killed together.
+//! The *guard* is the process that kills an application when its monitor dies. Next to
+//! `<name>.pgid` it writes `<name>.pgid.birth`, with the process start time reported by the OS.
+//! [`kill_left_over`] uses both to kill an application whose monitor *and* guard were killed
+//! together.
 
 use std::fs;
 use std::io;

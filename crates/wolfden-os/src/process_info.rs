@@ -82,6 +82,7 @@ pub fn with_descendants(mut members: BTreeSet<i32>) -> BTreeSet<i32> {
         return members;
     }
 
+    // Move the children of members into the set until a pass finds no more.
     let mut others: Vec<Status> = all_pids().filter_map(system::status).collect();
     loop {
         let before = others.len();

@@ -16,8 +16,8 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::extras::cgroup;
 use crate::process_info;
 
-/// Inherited descriptors share their file position. A program that opens the empty file itself
-/// never gets this far.
+/// The file position that marks a descriptor as inherited. Inherited descriptors share their
+/// position, and a program that opens the empty file itself never gets this far.
 const INHERITED_POSITION: u64 = 0x574F_4C46;
 /// How often the search is repeated while new processes appear. Processes of another user cannot be
 /// stopped.
@@ -144,8 +144,8 @@ impl ProcessSet {
     }
 }
 
-/// Every process descends from 1, and a control group lists the processes of other PID namespaces
-/// as 0.
+/// Excludes this process, process 1 (the ancestor of every process) and 0 (how a control group
+/// lists the processes of other PID namespaces).
 fn may_signal(pid: i32) -> bool {
     pid > 1 && pid != std::process::id().cast_signed()
 }

@@ -109,6 +109,7 @@ impl Drop for Cleaner {
     }
 }
 
+/// Whether `parent` meets the requirements of [`ScratchDir::for_programs`].
 fn suits_programs(parent: &Path) -> bool {
     let is_plain = parent
         .to_string_lossy()

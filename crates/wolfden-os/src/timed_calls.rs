@@ -7,8 +7,8 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
-/// A timeout is counted in this many waits, so that a process that was suspended does not blame its
-/// storage.
+/// A timeout is split into this many waits. Suspending the process then uses up only one of them,
+/// and is not mistaken for storage that hangs.
 const WAITS: u32 = 10;
 
 /// The calls to one piece of storage.
@@ -18,7 +18,7 @@ pub struct TimedCalls {
 }
 
 impl TimedCalls {
-    /// For storage that has not hung yet.
+    /// Creates the state for storage that has not hung yet.
     #[must_use]
     pub const fn new() -> TimedCalls {
         TimedCalls { left_behind: Mutex::new(Vec::new()) }

@@ -186,7 +186,8 @@ pub(crate) fn check(function: &str, control: u32) -> Result<(), u32> {
 
 /// The resource in whose entry point or worker this thread is.
 pub(crate) fn current_resource() -> Option<wolfden_api::Guid> {
-    current_call_site().1?.resource
+    let (_, call_info) = current_call_site();
+    call_info?.resource
 }
 
 fn current_call_site() -> (CallSite, Option<Arc<CallInfo>>) {

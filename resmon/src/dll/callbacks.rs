@@ -231,7 +231,7 @@ unsafe fn read_buffer<'a>(call: &str, buffer: *const u8, size: u32) -> Option<&'
 }
 
 fn report_status(handle: RESOURCE_HANDLE, mut report: StatusReport, event: usize) -> u32 {
-    // This state comes with a last error in the place of a code (reference 01.4).
+    // With this state, a library passes its error code through SetLastError (reference 01.4).
     if report.state == ReportedState::Unknown && report.code == ERROR_SUCCESS {
         report.code = last_error::preserve(last_error::current);
     }

@@ -56,10 +56,14 @@ pub(crate) struct ProbeResult {
     pub(crate) output: Vec<u8>,
 }
 
-/// The RESID that Open returned (the library's opaque identifier of a resource instance), and the
-/// RESOURCE_HANDLE that Open was given.
+/// An open resource instance.
 #[derive(Debug)]
-pub(crate) struct Resid(RESID, isize);
+pub(crate) struct Resid {
+    /// The library's opaque identifier of the instance, which Open returned.
+    raw: RESID,
+    /// The RESOURCE_HANDLE that Open was given.
+    handle: isize,
+}
 
 // SAFETY: the value is opaque to us. By implementing the interface, a library promises that its
 // entry points may be called with the value on any thread, and that Terminate may overlap other
@@ -228,7 +232,7 @@ impl LoadedType {
         });
 
         match last_error::take() {
-            _ if !resid.is_null() => Ok(Resid(resid, handle)),
+            _ if !resid.is_null() => Ok(Resid { raw: resid, handle }),
             ERROR_SUCCESS => Err(ERROR_GEN_FAILURE),
             code => Err(code),
         }
@@ -238,7 +242,7 @@ impl LoadedType {
     pub(crate) fn close(&self, resid: &Resid) {
         // SAFETY: the library returned this RESID from Open; the instance calls Close once, as the
         // last call.
-        self.enter(|| unsafe { self.entry_points.close.expect(VALIDATED)(resid.0) });
+        self.enter(|| unsafe { self.entry_points.close.expect(VALIDATED)(resid.raw) });
     }
 
     /// Calls Online. Returns the Win32 code and the event handle (0 for none).
@@ -250,10 +254,10 @@ impl LoadedType {
 
         let code = self.enter(|| match self.entry_points.online {
             // SAFETY: an open RESID of this library; `event` is ours.
-            OnlineFn::V1(online) => unsafe { online.expect(VALIDATED)(resid.0, &mut event) },
+            OnlineFn::V1(online) => unsafe { online.expect(VALIDATED)(resid.raw, &mut event) },
             // SAFETY: as above; the buffer has this size and outlives the call.
             OnlineFn::V2(online) => unsafe {
-                online.expect(VALIDATED)(resid.0, &mut event, arguments.flags, input, size, 0)
+                online.expect(VALIDATED)(resid.raw, &mut event, arguments.flags, input, size, 0)
             },
         });
         (code, event as usize)
@@ -268,18 +272,18 @@ impl LoadedType {
 
         self.enter(|| match self.entry_points.offline {
             // SAFETY: an open RESID of this library.
-            OfflineFn::V1(offline) => unsafe { offline.expect(VALIDATED)(resid.0) },
+            OfflineFn::V1(offline) => unsafe { offline.expect(VALIDATED)(resid.raw) },
             // SAFETY: as above; the name is NUL-terminated, the buffer has this size, and both
             // outlive the call.
             OfflineFn::V2(offline) => unsafe {
-                offline.expect(VALIDATED)(resid.0, destination, arguments.flags, input, size, 0)
+                offline.expect(VALIDATED)(resid.raw, destination, arguments.flags, input, size, 0)
             },
         })
     }
 
     pub(crate) fn terminate(&self, resid: &Resid) {
         // SAFETY: an open RESID of this library; the interface lets Terminate overlap other calls.
-        self.enter(|| unsafe { self.entry_points.terminate.expect(VALIDATED)(resid.0) });
+        self.enter(|| unsafe { self.entry_points.terminate.expect(VALIDATED)(resid.raw) });
     }
 
     /// Cancels a pending Online or Offline; `None` if the type has no Cancel entry point.
@@ -287,31 +291,31 @@ impl LoadedType {
         let cancel = self.entry_points.cancel?;
         // SAFETY: an open RESID of this library; the interface lets Cancel overlap Online and
         // Offline. The flags are reserved.
-        Some(self.enter(|| unsafe { cancel(resid.0, 0) }))
+        Some(self.enter(|| unsafe { cancel(resid.raw, 0) }))
     }
 
     pub(crate) fn looks_alive(&self, resid: &Resid) -> bool {
         // SAFETY: an open RESID of this library.
-        self.enter(|| unsafe { self.entry_points.looks_alive.expect(VALIDATED)(resid.0) }) != 0
+        self.enter(|| unsafe { self.entry_points.looks_alive.expect(VALIDATED)(resid.raw) }) != 0
     }
 
     pub(crate) fn is_alive(&self, resid: &Resid) -> bool {
         // SAFETY: an open RESID of this library.
-        self.enter(|| unsafe { self.entry_points.is_alive.expect(VALIDATED)(resid.0) }) != 0
+        self.enter(|| unsafe { self.entry_points.is_alive.expect(VALIDATED)(resid.raw) }) != 0
     }
 
     /// Calls Arbitrate; ERROR_NOT_QUORUM_CAPABLE (5021) if the type has none.
     pub(crate) fn arbitrate(&self, resid: &Resid) -> u32 {
         let Some(arbitrate) = self.entry_points.arbitrate else { return ERROR_NOT_QUORUM_CAPABLE };
         // SAFETY: an open RESID of this library; the callback is a static function.
-        self.enter(|| unsafe { arbitrate(resid.0, Some(callbacks::quorum_resource_lost)) })
+        self.enter(|| unsafe { arbitrate(resid.raw, Some(callbacks::quorum_resource_lost)) })
     }
 
     /// Calls Release; ERROR_NOT_QUORUM_CAPABLE (5021) if the type has none.
     pub(crate) fn release(&self, resid: &Resid) -> u32 {
         let Some(release) = self.entry_points.release else { return ERROR_NOT_QUORUM_CAPABLE };
         // SAFETY: an open RESID of this library.
-        self.enter(|| unsafe { release(resid.0) })
+        self.enter(|| unsafe { release(resid.raw) })
     }
 
     /// Calls ResourceControl. `code` may have [`CONTROL_AS_USER`]. Returns the Win32 code and the
@@ -327,12 +331,12 @@ impl LoadedType {
         self.with_buffers(
             input,
             |&ControlBuffers { input, input_size, output, output_size, returned }| {
-                async_controls::begin_and_wait(Some(resid.1), |context, is_async| {
+                async_controls::begin_and_wait(Some(resid.handle), |context, is_async| {
                     // SAFETY: an open RESID; each buffer has the stated length, and lives until
                     // EndControlCall, for which we wait.
                     unsafe {
                         control(
-                            resid.0,
+                            resid.raw,
                             user_token(),
                             code,
                             input,
@@ -357,7 +361,7 @@ impl LoadedType {
             // SAFETY: an open RESID; each buffer has the stated length; `returned` is ours.
             ControlFn::Direct(Some(control)) => unsafe {
                 control(
-                    resid.0,
+                    resid.raw,
                     code,
                     buffers.input,
                     buffers.input_size,
@@ -367,12 +371,12 @@ impl LoadedType {
                 )
             },
             ControlFn::Begin(Some(control)) => {
-                async_controls::begin_and_wait(Some(resid.1), |context, is_async| {
+                async_controls::begin_and_wait(Some(resid.handle), |context, is_async| {
                     // SAFETY: as above; the buffers live until the library has called
                     // EndControlCall, for which we wait.
                     unsafe {
                         control(
-                            resid.0,
+                            resid.raw,
                             code,
                             buffers.input,
                             buffers.input_size,
@@ -543,6 +547,7 @@ impl LoadedType {
         }
     }
 
+    /// Runs a call into the library, recording the current DLL and capturing its last error.
     fn enter<R>(&self, call: impl FnOnce() -> R) -> R {
         with_current_dll(&self.dll, || last_error::capture(call))
     }
@@ -680,7 +685,8 @@ fn buffer_pointer(buffer: &mut [u8]) -> *mut u8 {
 fn user_token() -> HANDLE {
     #[cfg(windows)]
     return super::windows::user_token();
-    // What GetCurrentProcessToken returns; no function takes it here.
+    // The pseudo-handle that GetCurrentProcessToken returns. No function accepts it outside
+    // Windows.
     #[cfg(not(windows))]
     ptr::without_provenance_mut((-4_isize).cast_unsigned())
 }

@@ -88,6 +88,7 @@ pub(crate) fn open_root(owner: isize, path: String) -> Option<usize> {
 
 /// Closes all keys of a resource after its Close. Returns how many the library had left open.
 pub(crate) fn close_resource_keys(owner: isize) -> usize {
+    // The key that was passed to Open belongs to the monitor, and does not count.
     INSTANCE.with_keys(|keys| keys.remove_matching(|key| key.owner == owner)).saturating_sub(1)
 }
 
@@ -130,8 +131,8 @@ pub(crate) fn unwatch_event(event: usize) {
     });
 }
 
-/// Runs control calls, and returns with their result the property tables that the library answered
-/// them from.
+/// Runs control calls. Returns their result, and the properties that the library declared while it
+/// handled them.
 pub(crate) fn collect_declared_properties<R>(calls: impl FnOnce() -> R) -> (R, Vec<Description>) {
     DECLARED.set(Some(Vec::new()));
     let result = calls();

@@ -210,13 +210,12 @@ struct DllSearchPath {
 impl DllSearchPath {
     /// The import search path for the resource DLL at `path` and for the DLLs beside it.
     fn new(path: &Path, api_dir: &Path, search_dirs: &[PathBuf]) -> DllSearchPath {
-        let adjacent = path.parent().map(|dir| (DllOrigin::Adjacent, dir.to_owned()));
-        let system = search_dirs.iter().cloned().map(|dir| (DllOrigin::System, dir));
-        let dirs: Vec<_> = [(DllOrigin::ClusterApi, api_dir.to_owned())]
-            .into_iter()
-            .chain(adjacent)
-            .chain(system)
-            .collect();
+        let mut dirs = vec![(DllOrigin::ClusterApi, api_dir.to_owned())];
+        if let Some(dir) = path.parent() {
+            dirs.push((DllOrigin::Adjacent, dir.to_owned()));
+        }
+        dirs.extend(search_dirs.iter().map(|dir| (DllOrigin::System, dir.clone())));
+
         let names = dirs.iter().flat_map(|(_, dir)| names_in(dir)).collect();
         DllSearchPath { dirs, names }
     }
@@ -248,7 +247,7 @@ impl DllSearchPath {
         let is_searched = |origin: DllOrigin| match origin {
             DllOrigin::ClusterApi => is_cluster_api,
             DllOrigin::Adjacent => true,
-            // The monitor has loaded its own, whatever else has the name.
+            // The monitor has already loaded Wolfden's cluster API, which hides Wine's.
             DllOrigin::System => !is_cluster_api,
         };
 

@@ -8,7 +8,7 @@
 use std::cell::Cell;
 
 #[cfg(windows)]
-use super::windows::{last_error as of_system, set_last_error as set_of_system};
+use super::windows::{last_error as system_error, set_last_error as set_system_error};
 
 thread_local! {
     static LAST_ERROR: Cell<u32> = const { Cell::new(0) };
@@ -18,7 +18,7 @@ thread_local! {
 /// left.
 pub(super) fn capture<R>(call: impl FnOnce() -> R) -> R {
     set(0);
-    set_of_system(0);
+    set_system_error(0);
     let result = call();
     set(current());
     result
@@ -26,15 +26,15 @@ pub(super) fn capture<R>(call: impl FnOnce() -> R) -> R {
 
 /// Runs a callback, after which the library finds its last error unchanged.
 pub(super) fn preserve<R>(callback: impl FnOnce() -> R) -> R {
-    let code = of_system();
+    let code = system_error();
     let result = callback();
-    set_of_system(code);
+    set_system_error(code);
     result
 }
 
 /// Returns the last error of this thread without clearing it.
 pub(super) fn current() -> u32 {
-    match of_system() {
+    match system_error() {
         0 => LAST_ERROR.get(),
         code => code,
     }
@@ -50,9 +50,9 @@ pub(crate) fn take() -> u32 {
 }
 
 #[cfg(not(windows))]
-fn of_system() -> u32 {
+fn system_error() -> u32 {
     0
 }
 
 #[cfg(not(windows))]
-fn set_of_system(_code: u32) {}
+fn set_system_error(_code: u32) {}

@@ -348,21 +348,26 @@ fn load_cluster_api(resource_library: &Path) -> bool {
     })
 }
 
-/// Where a library of the cluster API is looked for: where cargo leaves a dependency, in the
-/// folders of bare names, beside the resource library, and beside the installed `cluster`, which
-/// serves the test programs of authors.
+/// The paths at which `libclusapi` or `libresutils` is looked for, in order.
 #[cfg(not(windows))]
 fn cluster_api_paths(name: &str, resource_library: &Path) -> Vec<PathBuf> {
     let file = libloading::library_filename(name);
-    let built = wolfden_os::current_exe()
-        .ok()
-        .map(|executable| executable.with_file_name("deps").join(&file));
+    let mut paths = Vec::new();
+    if let Ok(executable) = wolfden_os::current_exe() {
+        // Cargo builds dependencies into this folder.
+        paths.push(executable.with_file_name("deps").join(&file));
+    }
+    paths.extend(search_paths(name));
+    paths.push(resource_library.with_file_name(&file));
+
+    // An author's test program uses the libraries beside the installed `cluster`.
     let search_path = std::env::var_os("PATH").unwrap_or_default();
     let installed =
         std::env::split_paths(&search_path).find_map(|dir| dir.join("cluster").canonicalize().ok());
-    let siblings = [Some(resource_library), installed.as_deref()]
-        .map(|path| Some(path?.with_file_name(&file)));
-    built.into_iter().chain(search_paths(name)).chain(siblings.into_iter().flatten()).collect()
+    if let Some(installed) = installed {
+        paths.push(installed.with_file_name(&file));
+    }
+    paths
 }
 
 /// Passes the host table to the cluster API libraries that this one is linked with, so that the
@@ -452,11 +457,16 @@ fn candidate_paths(
         return vec![name.to_owned()];
     }
 
-    let exe_dir = executable.and_then(Path::parent);
-    let dirs = exe_dir.map(|dir| dir.join(RESOURCES_DIR)).into_iter();
-    let dirs = dirs
-        .chain(exe_dir.map(Path::to_owned))
-        .chain(dll_dir.filter(|dir| !dir.is_empty()).map(PathBuf::from));
+    let mut dirs = Vec::new();
+    if let Some(exe_dir) = executable.and_then(Path::parent) {
+        dirs.push(exe_dir.join(RESOURCES_DIR));
+        dirs.push(exe_dir.to_owned());
+    }
+    if let Some(dll_dir) = dll_dir
+        && !dll_dir.is_empty()
+    {
+        dirs.push(PathBuf::from(dll_dir));
+    }
 
     let mut names = vec![OsString::from(dll_name)];
     if name.extension().is_none() {
@@ -464,7 +474,7 @@ fn candidate_paths(
         // nodes.
         names.push(libloading::library_filename(OsStr::new(dll_name)));
     }
-    dirs.flat_map(|dir| names.iter().map(move |name| dir.join(name)).collect::<Vec<_>>()).collect()
+    dirs.iter().flat_map(|dir| names.iter().map(move |name| dir.join(name))).collect()
 }
 
 /// Checks the file header, so that the error can say what kind of file it is.
@@ -554,6 +564,7 @@ fn elf_mismatch(header: &[u8]) -> Option<FormatMismatch> {
         return Some(FormatMismatch::Truncated);
     };
 
+    // The ELFCLASS* and EM_* constants of elf.h.
     let own_class = if cfg!(target_pointer_width = "64") { 2 } else { 1 };
     let own_machine = match std::env::consts::ARCH {
         "x86_64" => Some(62),

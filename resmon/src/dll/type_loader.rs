@@ -50,7 +50,7 @@ pub(crate) struct BuiltIn {
 #[derive(Debug, Default)]
 pub(crate) struct TypeLoader {
     built_in: Vec<BuiltIn>,
-    /// Serves every DllName.
+    /// A StartupEx in this program that is used in place of any library file.
     linked: Option<STARTUP_EX_ROUTINE>,
     cache: Mutex<LoaderCache>,
     load_finished: Condvar,

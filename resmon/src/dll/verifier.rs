@@ -1,6 +1,6 @@
-//! Where the verifier joins the monitor: under `cluster dll test`, and for a type whose key in the
-//! cluster registry has the value `Verifier`. Built without the feature `verifier`, everything
-//! passes unchanged.
+//! Connects the verifier to the monitor. The verifier runs under `cluster dll test`, and for a type
+//! whose key in the cluster registry has the value `Verifier`. Without the feature `verifier`,
+//! these functions do nothing.
 
 pub(crate) use implementation::*;
 

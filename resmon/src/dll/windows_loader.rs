@@ -1,5 +1,5 @@
-//! Loading a Windows DLL. The system's loader alone decides whether that succeeds; `import_check`
-//! explains.
+//! Loads a Windows DLL. The system's loader alone decides whether that succeeds; `import_check`
+//! only explains a failure.
 
 use std::path::{Path, PathBuf};
 

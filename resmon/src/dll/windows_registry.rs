@@ -130,7 +130,7 @@ impl Key {
         Key::create_with(path, REG_OPTION_NON_VOLATILE)
     }
 
-    /// The same for a key that is never saved.
+    /// Like [`Key::create`], but a new key is never saved to disk.
     pub(crate) fn create_volatile(path: &str) -> Result<Key, RegistryError> {
         Key::create_with(path, REG_OPTION_VOLATILE)
     }
@@ -307,6 +307,7 @@ impl Watch {
     /// Watches a key with its subtree, and also for its creation and deletion.
     pub(crate) fn machine_key(path: &str) -> Result<Watch, RegistryError> {
         let mut watch = Watch::subtrees(Root::Machine, &[path])?;
+        // Creation and deletion show as changes of the nearest ancestor that exists.
         for (end, _) in path.rmatch_indices('\\') {
             if let Some(ancestor) = Key::open(&path[..end])? {
                 watch.add(ancestor, false, REG_NOTIFY_CHANGE_NAME)?;

@@ -80,8 +80,8 @@ impl LastError {
     }
 }
 
-/// The reason for a refused control call in a line that the library logged, without the control
-/// code and the result, which the caller knows.
+/// Extracts the reason from a log line such as `control code X refused: REASON (error 87)`. The
+/// caller already knows the control code and the result.
 pub(crate) fn refusal_reason(line: &str, result: u32) -> Option<String> {
     let reason = line.strip_prefix("control code ").and_then(|rest| rest.split_once(" refused: "));
     let reason = reason.map_or(line, |(_, reason)| reason);

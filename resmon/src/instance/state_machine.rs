@@ -347,16 +347,15 @@ impl InstanceState {
         }
 
         let was_signalled = std::mem::take(&mut self.is_event_signalled);
-        match (alive, was_signalled) {
-            (true, false) => Vec::new(),
-            (true, true) => {
-                let text = "the event handle was signalled, but IsAlive says that the resource \
-                    works; it stays online";
-                vec![log_step(Level::Warning, text.into())]
-            }
-            (false, true) => self.fail(Cause::EventSignalled),
-            (false, false) => self.fail(Cause::IsAlive),
+        if !alive {
+            return self.fail(if was_signalled { Cause::EventSignalled } else { Cause::IsAlive });
         }
+        if was_signalled {
+            let text = "the event handle was signalled, but IsAlive says that the resource \
+                works; it stays online";
+            return vec![log_step(Level::Warning, text.into())];
+        }
+        Vec::new()
     }
 
     /// The service asked for Terminate.
@@ -562,30 +561,35 @@ impl InstanceState {
             return (ExitState::Continue, vec![declined, Step::CallIsAlive]);
         }
 
-        let cause = match (report.state, is_online_pending) {
-            (ReportedState::OnlinePending, true) | (ReportedState::OfflinePending, false) => {
+        let cause = match report.state {
+            ReportedState::OnlinePending if is_online_pending => {
                 return (ExitState::Continue, self.record_progress(now, report.checkpoint));
             }
-            (ReportedState::Online, true) => {
+            ReportedState::OfflinePending if !is_online_pending => {
+                return (ExitState::Continue, self.record_progress(now, report.checkpoint));
+            }
+            ReportedState::Online if is_online_pending => {
                 return (ExitState::Continue, self.complete(Phase::Online));
             }
-            (ReportedState::Offline, false) => {
+            ReportedState::Offline if !is_online_pending => {
                 return (ExitState::Continue, self.complete(Phase::Offline));
             }
-            (ReportedState::Online | ReportedState::OnlinePending, false) => {
+            // Offline is pending, so this report belongs to the previous Online.
+            ReportedState::Online | ReportedState::OnlinePending => {
                 return (ExitState::Terminate, vec![self.log_late_report(report)]);
             }
             // Some libraries report Offline in response to Online when a property is missing.
-            (ReportedState::Failed | ReportedState::Unknown, _)
-            | (ReportedState::Offline, true) => reported_cause(report),
-            (ReportedState::OfflinePending, true) => {
+            ReportedState::Failed | ReportedState::Unknown | ReportedState::Offline => {
+                reported_cause(report)
+            }
+            ReportedState::OfflinePending => {
                 let text = "reported OfflinePending while Online is pending".into();
                 Cause::Misbehaved { call: call.into(), text }
             }
-            (ReportedState::CannotComeOnline { on_any_node }, _) => {
+            ReportedState::CannotComeOnline { on_any_node } => {
                 Cause::CannotComeOnline { on_any_node, code: failure_code(report.code) }
             }
-            (ReportedState::Invalid(number), _) => invalid_state_cause(call, number),
+            ReportedState::Invalid(number) => invalid_state_cause(call, number),
         };
         (ExitState::Terminate, self.fail(cause))
     }

@@ -85,15 +85,15 @@ impl Instance {
         self.report_details();
     }
 
-    /// Reports the details anew: the cluster has kept none from the time when another node was the
-    /// owner.
+    /// Reports the details again, because the cluster does not keep those that were reported while
+    /// another node was the owner.
     pub(super) fn repeat_details(&mut self) {
         if self.details.current != StatusDetails::default() {
             self.send_details();
         }
     }
 
-    /// The details end with the instance.
+    /// Clears the details in the cluster immediately, because the instance is closing.
     pub(super) fn withdraw_details(&mut self) {
         self.details.next_report_at = 0;
         self.change_details(|details| *details = StatusDetails::default());

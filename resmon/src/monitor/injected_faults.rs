@@ -23,8 +23,8 @@ pub(super) struct InjectedFaults {
 #[derive(Default)]
 struct FaultState {
     faults: Vec<InjectedFault>,
-    /// The calls that a fault has affected and that have not returned; clearing the faults takes
-    /// them out.
+    /// The calls that a fault has affected and that have not returned. Clearing a resource's faults
+    /// removes its calls, which releases them.
     affected_calls: BTreeSet<(Guid, &'static str)>,
 }
 
@@ -38,7 +38,8 @@ impl InjectedFaults {
         }
     }
 
-    /// The fault of a call that begins.
+    /// Returns the fault for a call that is beginning, and removes the fault if it applies only
+    /// once.
     fn take(&self, resource: Guid, call: &'static str) -> Option<InjectedFault> {
         let mut state = lock(&self.state);
         let index = state
@@ -84,18 +85,11 @@ impl Monitor {
         }
 
         let began = Instant::now();
-        let (effect, is_called, duration, result) = match fault {
-            Fault::Fail(code) => (
-                format!("fails with {}", format_win32_code(code)),
-                false,
-                Duration::ZERO,
-                Err(code),
-            ),
-            Fault::Lie => ("reports success".to_owned(), call == "Open", Duration::ZERO, Ok(())),
-            Fault::Hang => ("hangs".to_owned(), false, FOREVER, Err(ERROR_OPERATION_ABORTED)),
-            Fault::Delay(delay) => {
-                (format!("returns after {} ms", delay.as_millis()), true, delay, Ok(()))
-            }
+        let effect = match fault {
+            Fault::Fail(code) => format!("fails with {}", format_win32_code(code)),
+            Fault::Lie => "reports success".to_owned(),
+            Fault::Hang => "hangs".to_owned(),
+            Fault::Delay(delay) => format!("returns after {} ms", delay.as_millis()),
         };
         trace::remark(
             Some(resource),
@@ -105,9 +99,21 @@ impl Monitor {
             &format!("{call} {effect}"),
         );
 
-        if is_called {
-            enter();
-        }
+        let (duration, result) = match fault {
+            Fault::Fail(code) => (Duration::ZERO, Err(code)),
+            Fault::Lie => {
+                // Open cannot be faked, because only the library can create a RESID.
+                if call == "Open" {
+                    enter();
+                }
+                (Duration::ZERO, Ok(()))
+            }
+            Fault::Hang => (FOREVER, Err(ERROR_OPERATION_ABORTED)),
+            Fault::Delay(delay) => {
+                enter();
+                (delay, Ok(()))
+            }
+        };
         self.faults.hold(resource, call, duration.saturating_sub(began.elapsed()));
         result
     }

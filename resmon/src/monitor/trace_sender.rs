@@ -29,8 +29,9 @@ const MERGE_DISTANCE: usize = 16;
 #[derive(Default)]
 pub(super) struct TraceBatch {
     records: Vec<TraceRecord>,
-    /// The second of the monitor's clock, and the records in it.
-    rate: (u64, u32),
+    /// The second of the monitor's clock in which the latest record was made.
+    second: u64,
+    records_this_second: u32,
 }
 
 impl Monitor {
@@ -43,18 +44,24 @@ impl Monitor {
         let now = now_ms();
         let mut batch = lock(&self.trace_batch);
         let second = now / 1_000;
-        let (last_second, last_count) = batch.rate;
-        let count = if last_second == second { last_count.saturating_add(1) } else { 1 };
-        batch.rate = (second, count);
+        if batch.second != second {
+            batch.second = second;
+            batch.records_this_second = 0;
+        }
+        batch.records_this_second = batch.records_this_second.saturating_add(1);
 
         let is_first = batch.records.is_empty();
+        // The record for the end of a call replaces the one for its beginning, if that is still
+        // unsent.
         let mut latest = batch.records.iter_mut().rev().take(MERGE_DISTANCE);
         match latest.find(|begun| begun.number == record.number) {
             Some(begun) => *begun = record,
             None => batch.records.push(record),
         }
 
-        if count <= MAX_SINGLE_RECORDS || batch.records.len() >= MAX_BATCH_RECORDS {
+        if batch.records_this_second <= MAX_SINGLE_RECORDS
+            || batch.records.len() >= MAX_BATCH_RECORDS
+        {
             // Under the lock, so that the end of a call never overtakes its beginning.
             self.outbox.push(FromMonitor::Trace(std::mem::take(&mut batch.records)));
         } else if is_first {

@@ -25,7 +25,7 @@ const CORE_THREADS: usize = 4;
 /// A job that has run for this many milliseconds counts as blocked.
 const STALL_MS: u64 = 20;
 
-/// The same for a job that computes, or waits for a processor or the cluster registry.
+/// Replaces [`STALL_MS`] for a job that computes, or waits for a processor or the cluster registry.
 const BUSY_STALL_MS: u64 = 1_000;
 
 /// How long an idle thread waits for a job before it ends.
@@ -41,7 +41,7 @@ pub(super) struct WorkerPool {
 struct PoolState {
     /// The resources that have a job ready, in order.
     queue: VecDeque<Guid>,
-    /// The same as a set.
+    /// The contents of `queue`, for fast lookup.
     queued: BTreeSet<Guid>,
     threads: usize,
     /// When the job of each busy thread began, by the thread's id.
@@ -54,8 +54,8 @@ impl PoolState {
         self.threads - self.running.len()
     }
 
-    /// Counts and returns the threads to start, so that each queued job has one, but there are at
-    /// most `limit`.
+    /// Returns how many threads to start so that each queued job has one, up to a total of `limit`.
+    /// Adds them to `threads` in advance.
     fn grow_to(&mut self, limit: usize) -> usize {
         let needed = self.queue.len().saturating_sub(self.free_threads());
         let count = needed.min(limit.saturating_sub(self.threads));

@@ -41,7 +41,7 @@ pub struct TraceRecord {
     pub outcome: Option<TraceOutcome>,
     /// `Error` for a call that failed.
     pub level: Level,
-    /// Of a status report.
+    /// The checkpoint, if this is a status report.
     pub checkpoint: Option<u32>,
     /// Where in the library: `file:line`, or module and offset.
     pub location: Option<String>,
@@ -53,7 +53,7 @@ pub struct TraceOutcome {
     pub duration_us: u64,
     /// The Win32 code, if the function has one.
     pub code: Option<u32>,
-    /// For people; empty if the function returns nothing.
+    /// The result as display text; empty if the function returns nothing.
     pub result: String,
 }
 
@@ -106,7 +106,7 @@ pub enum FaultChange {
     Inject(InjectedFault),
     /// A fault for one call has taken effect.
     Used { resource: Guid, entry_point: String },
-    /// Removes all faults of the resource. Calls that they hold return.
+    /// Removes all faults of the resource, and releases the calls that they are blocking.
     Clear { resource: Guid },
 }
 

@@ -13,7 +13,7 @@ use crate::trace;
 impl ResourceCallbacks for Resource {
     fn on_status(&self, report: StatusReport, event: Option<usize>) -> ExitState {
         trace::status_report(self.id, report);
-        // Before the cluster learns of the state: the group may be on another node a moment later.
+        // Save before the cluster learns of the state, because the group may move a moment later.
         if matches!(report.state, ReportedState::Online | ReportedState::Offline) {
             self.save_checkpoints_if_running(false);
         }

@@ -469,12 +469,11 @@ impl Resource {
             _ => Vec::new(),
         };
 
-        let (answers, mut declared) =
+        let (answers, declared_in_calls) =
             host_table::collect_declared_properties(|| codes.map(output_of));
-        declared.splice(
-            ..0,
-            Description::decode(&self.ask_type(&self.opened(), DESCRIBE_PROPERTY_TABLE)),
-        );
+        let mut declared =
+            Description::decode(&self.ask_type(&self.opened(), DESCRIBE_PROPERTY_TABLE));
+        declared.extend(declared_in_calls);
         Description::encode(Description::combine(declared, &answers))
     }
 
@@ -549,7 +548,8 @@ impl Resource {
         Some(is_alive)
     }
 
-    /// Lets a Windows DLL find in `HKLM\Cluster` everything that led to the call.
+    /// Brings `HKLM\Cluster` up to date, so that a Windows DLL sees every change that preceded the
+    /// call.
     fn sync_local_registry(&self) {
         if let Some(Err(error)) = self.driver.local_registry().map(LocalRegistry::sync) {
             self.log_diagnostic(
@@ -653,10 +653,12 @@ impl Resource {
         substitute: impl FnOnce(Result<(), u32>) -> R,
     ) -> R {
         let (id, info) = self.update(|instance| instance.on_library_entered(call));
+        // `intercept` takes an `FnMut`, so the `FnOnce` and its result are passed through options.
         let mut enter = Some(|| enter_library(self.driver.call_record(), info, enter));
         let mut returned = None;
 
-        // The thread may have served another resource, and the driver may skip this call.
+        // Clear any stale error: the thread may have served another resource, and the driver may
+        // skip this call.
         last_error::take();
         trace::begin_entry_point(self.id, call, arguments);
         let intercepted =

@@ -1,7 +1,8 @@
-//! What a library says that its resources must depend on (GET_REQUIRED_DEPENDENCIES, reference
-//! 03.5), checked before Online.
+//! Checks before Online that a resource has the dependencies that its library requires
+//! (GET_REQUIRED_DEPENDENCIES, reference 03.5).
 //!
-//! A provider counts whether it is direct or indirect, and also as an alternative of an `or`.
+//! A *provider* is a resource that it depends on: directly, indirectly, or as an alternative of an
+//! `or`.
 #![forbid(unsafe_code)]
 
 use std::collections::BTreeMap;
@@ -35,11 +36,11 @@ pub(super) fn find_missing(
     ask_library: impl FnOnce() -> Vec<u8>,
 ) -> Option<String> {
     let describe = |id: &str| ResourceSummary::decode(&query(id, DESCRIBE_RESOURCE)?);
-    let own = describe("")?;
+    let resource = describe("")?;
     let list = ask_library();
     let required = parse_values(&list).ok().filter(|required| !required.is_empty())?;
 
-    let mut pending = own.providers.clone();
+    let mut pending = resource.providers.clone();
     let mut types = BTreeMap::new();
     while let Some(id) = pending.pop() {
         let provider = describe(&id)?;
@@ -70,7 +71,7 @@ pub(super) fn find_missing(
     });
     let missing = missing.collect::<Vec<_>>().join(" and ");
 
-    let ResourceSummary { type_name, group, .. } = own;
+    let ResourceSummary { type_name, group, .. } = resource;
     (!missing.is_empty()).then(|| {
         format!(
             "its type '{type_name}' requires a dependency on {missing}: put that into the group \

@@ -12,7 +12,7 @@ use crate::instance::status_report::ReportedState;
 use crate::log_line::sanitize;
 use crate::protocol::CONTROL_AS_USER;
 
-/// Codes that are a regular answer.
+/// The codes that do not count as failures.
 const REGULAR_CODES: [u32; 5] = [
     ERROR_SUCCESS,
     ERROR_IO_PENDING,

@@ -49,7 +49,7 @@ pub(super) struct VirtualDriver {
     /// Never opened: a crash leaves nobody to read it.
     call_record: CallRecord,
     weak_self: Weak<Self>,
-    /// The thread that advances its time.
+    /// The thread that advances virtual time.
     caller: ThreadId,
     state: Mutex<State>,
     /// Signalled when held threads may continue.
@@ -60,7 +60,7 @@ pub(super) struct VirtualDriver {
 struct State {
     now: u64,
     events: Vec<MonitorEvent>,
-    /// By entry point; true: for the next call only.
+    /// The fault of each entry point, and whether it applies to the next call only.
     faults: BTreeMap<&'static str, (Fault, bool)>,
     unstarted: Vec<(&'static str, Task)>,
     threads: Vec<DriverThread>,
@@ -196,7 +196,8 @@ impl VirtualDriver {
         }
     }
 
-    /// How much longer virtual time waits for the type's code; `None` if it does not.
+    /// How much more real time the type's code may take before virtual time continues. Returns
+    /// `None` if there is nothing to wait for. Abandons the threads that have exceeded the limit.
     pub(super) fn remaining_real_time(&self) -> Option<Duration> {
         let limit = self.options.real_time_limit;
         let left =
@@ -430,6 +431,7 @@ impl Driver for VirtualDriver {
         let (fault, now) = self.begin_call(call);
         match fault {
             Some(Fault::Fail(code)) => return Err(code),
+            // Open cannot be faked, because only the library can create a RESID.
             Some(Fault::Lie) if call != "Open" => {}
             Some(Fault::Lie) | None => enter(),
             Some(Fault::Hang) => {

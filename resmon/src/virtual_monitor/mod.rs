@@ -230,7 +230,8 @@ impl Library {
         Library { spec, startup: None }
     }
 
-    /// The same, but the file is loaded and the type started now, outside any monitor.
+    /// Like [`Library::from_file`], but loads the file and starts the type now, outside any
+    /// monitor.
     ///
     /// # Errors
     /// Why it cannot be used, with the remedy.

@@ -31,7 +31,7 @@ const TICK: Duration = Duration::from_millis(100);
 /// The wineserver is checked once in this many ticks.
 const TICKS_PER_HEARTBEAT: u32 = 5;
 
-/// How long a client waits for the Cluster service, before it goes on with what the session has.
+/// How long a client waits for the Cluster service before it continues with possibly stale data.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long a client may take to send its request and to read the response.
@@ -50,13 +50,24 @@ const MAX_KNOWN_KEYS: usize = 16_384;
 /// Exit code: the registry of the Wine prefix could not be written.
 const EXIT_NOT_READY: u8 = 5;
 
-/// The keys that were read or restored, by folded name. Each has its spelling, and a watch until
-/// that has fired.
-static KNOWN_KEYS: Mutex<BTreeMap<String, (String, Option<Watch>)>> = Mutex::new(BTreeMap::new());
+/// The keys that were read or restored, by case-folded path.
+static KNOWN_KEYS: Mutex<BTreeMap<String, KnownKey>> = Mutex::new(BTreeMap::new());
 
-/// The numbers of the last [`KeeperLine::Sync`] and of the last [`ToKeeper::Synced`].
-static SYNCS: Mutex<(u64, u64)> = Mutex::new((0, 0));
+static SYNCS: Mutex<Syncs> = Mutex::new(Syncs { requested: 0, answered: 0 });
 static SYNCED: Condvar = Condvar::new();
+
+struct KnownKey {
+    path: String,
+    /// `None` once a change has been reported.
+    watch: Option<Watch>,
+}
+
+struct Syncs {
+    /// The number of the last [`KeeperLine::Sync`].
+    requested: u64,
+    /// The number of the last [`ToKeeper::Synced`].
+    answered: u64,
+}
 
 /// Runs the keeper. Returns only if the session cannot be used.
 pub(crate) fn run() -> ExitCode {
@@ -110,7 +121,7 @@ fn serve_cluster_service() {
                 update_cluster_key(&removed, &changed)
             }
             Ok(Some(ToKeeper::Synced(number))) => {
-                lock(&SYNCS).1 = number;
+                lock(&SYNCS).answered = number;
                 SYNCED.notify_all();
             }
             Ok(Some(ToKeeper::Listen { token })) => match listen(token) {
@@ -181,13 +192,14 @@ fn serve_client(connection: &Connection, token: &str) -> Result<(), Box<dyn std:
     Ok(FRAMES.write(stream, &response)?)
 }
 
+/// Asks the Cluster service for all changes up to now, and waits until they have been applied.
 fn sync() {
     let mut syncs = lock(&SYNCS);
-    syncs.0 += 1;
-    let number = syncs.0;
+    syncs.requested += 1;
+    let number = syncs.requested;
     print(&KeeperLine::Sync(number));
 
-    let waited = SYNCED.wait_timeout_while(syncs, SYNC_TIMEOUT, |(_, answered)| *answered < number);
+    let waited = SYNCED.wait_timeout_while(syncs, SYNC_TIMEOUT, |syncs| syncs.answered < number);
     if waited.unwrap_or_else(PoisonError::into_inner).1.timed_out() {
         log(format!(
             "HKLM\\Cluster may be out of date: no update came within {} s",
@@ -232,15 +244,15 @@ fn watch(key: &str) -> Result<(), String> {
     match known.get_mut(&name) {
         // Keep the existing watch: it may have fired already, for another resource with the same
         // key.
-        Some((_, Some(_))) => {}
-        Some((_, fired)) => *fired = Some(watch),
+        Some(KnownKey { watch: Some(_), .. }) => {}
+        Some(known_key) => known_key.watch = Some(watch),
         None => {
             if known.len() >= MAX_KNOWN_KEYS {
                 return Err(format!(
                     "this node watches {MAX_KNOWN_KEYS} keys already; restart its Cluster service"
                 ));
             }
-            known.insert(name, (key.to_owned(), Some(watch)));
+            known.insert(name, KnownKey { path: key.to_owned(), watch: Some(watch) });
         }
     }
     Ok(())
@@ -249,9 +261,9 @@ fn watch(key: &str) -> Result<(), String> {
 /// A key is reported once, and again only after it has been read. So nothing is reported for a
 /// resource that is offline.
 fn report_changed_keys() {
-    for (key, watch) in lock(&KNOWN_KEYS).values_mut() {
+    for KnownKey { path, watch } in lock(&KNOWN_KEYS).values_mut() {
         if watch.take_if(|watch| watch.wait(Some(Duration::ZERO))).is_some() {
-            print(&KeeperLine::Changed(key.clone()));
+            print(&KeeperLine::Changed(path.clone()));
         }
     }
 }

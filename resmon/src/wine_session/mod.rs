@@ -153,8 +153,9 @@ const TOKEN_FRAMES: FrameCodec = FrameCodec::with_limit(256);
 enum Request {
     /// Waits until the session has everything that the Cluster service knows now.
     Sync,
-    /// Reads a key with its subtree, and watches it. With `must_be_known` it is refused unless this
-    /// session has read or restored the key before: its copy may be older than the checkpoint.
+    /// Reads a key with its subtree, and watches it. With `must_be_known`, the request is refused
+    /// unless this session has read or restored the key before, because the session's copy may
+    /// otherwise be older than the checkpoint.
     Read { key: String, must_be_known: bool },
     /// Makes a key with its subtree equal to `tree`, and watches it.
     Restore { key: String, tree: Vec<KeyValues> },

@@ -41,8 +41,9 @@ impl Connection {
         &self.stream
     }
 
-    /// Timeouts of a socket count for each call, so a client could stay forever by sending a byte
-    /// at a time.
+    /// Sets the socket's timeouts to the time left for authentication. A socket timeout applies to
+    /// each call separately, so a fixed one would let a client stay forever by sending a byte at a
+    /// time.
     fn limit_to_time_left(&self) -> io::Result<()> {
         match self.permit.time_left() {
             None => Ok(()),

@@ -71,9 +71,12 @@ fn own_group() -> Option<PathBuf> {
     find_group(&mounts, &groups)
 }
 
+/// The folder of a process's cgroup, given the text of `/proc/self/mountinfo` and of
+/// `/proc/PID/cgroup`.
 fn find_group(mounts: &str, groups: &str) -> Option<PathBuf> {
     let own_path = groups.lines().find_map(|line| line.strip_prefix("0::"))?;
     mounts.lines().find_map(|line| {
+        // For example: `35 24 0:30 / /sys/fs/cgroup rw - cgroup2 cgroup2 rw`.
         let (mount, fs_type) = line.split_once(" - ")?;
         if !fs_type.starts_with("cgroup2 ") {
             return None;

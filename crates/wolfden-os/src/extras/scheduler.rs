@@ -27,6 +27,7 @@ pub fn is_only_runnable_thread() -> bool {
 #[must_use]
 pub fn cpu_ms_if_runnable(pid: i32) -> Option<u64> {
     let stat = read_proc(&format!("{pid}/task/{pid}/stat"))?;
+    // The line is `PID (NAME) STATE ...`.
     if !stat.rsplit_once(") ")?.1.starts_with('R') {
         return None;
     }

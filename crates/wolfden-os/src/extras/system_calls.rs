@@ -115,7 +115,7 @@ pub fn pin_to_core(index: usize) {
         if std::thread::available_parallelism().is_ok_and(|count| count.get() == cores.len()) {
             let mut chosen = CpuSet::new();
             chosen.set(cores[index % cores.len()]);
-            // Without it the thread is only slower.
+            // A failure only makes the thread slower.
             let _ = sched_setaffinity(None, &chosen);
         }
     }

@@ -1,4 +1,8 @@
-//! The keeper of a lab clock: the thread that moves its horizon.
+//! The keeper of a lab clock: the thread that keeps moving the clock's horizon, the time at which
+//! the clock would stop.
+//!
+//! A process *holds* the clock while its main thread waits for a CPU: the horizon then moves only
+//! by the CPU time that the thread gets.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -15,11 +19,11 @@ use crate::extras::scheduler;
 
 /// How often the keeper moves the horizon.
 const TICK_MS: u64 = 25;
-/// The same while nothing else on the computer needs a CPU.
+/// How often the keeper moves the horizon while nothing else on the computer needs a CPU.
 const IDLE_TICK_MS: u64 = 50;
-/// How far ahead it puts the horizon, and so the most that a stall counts. Together with the tick
-/// that it takes to notice a starved process, this is less than the 100 ms that a watchdog has for
-/// fencing a lab's node.
+/// How far ahead the keeper puts the horizon, and so the most lab time that passes during a stall.
+/// Together with the tick that it takes to notice a starved process, this is less than the 100 ms
+/// that a watchdog has for fencing a lab's node.
 const LEAD_MS: u64 = 60;
 /// How long a process may hold the clock without sleeping in between.
 const MAX_HOLD_MS: u64 = 10_000;
