@@ -1,5 +1,5 @@
-//! What happens around Arbitrate on the nodes of a lab, for the lab's observer: one file, one JSON
-//! object per line.
+//! Records the arbitration events on a lab's nodes, so that the lab can check them. All records go
+//! to one file, with one JSON object per line.
 //!
 //! All nodes and the lab append to it, so the order of its lines is the order of events. The lab
 //! creates the file; where there is none, nothing is recorded.

@@ -85,6 +85,7 @@ pub struct Blob {
 
 struct Answer {
     status: StatusCode,
+    /// The value of [`ERROR_CODE_HEADER`], or empty if there is none.
     code: String,
     blob: Blob,
 }
@@ -95,7 +96,7 @@ impl Account {
     /// addressed.
     ///
     /// # Errors
-    /// One of the three is malformed.
+    /// The name, the key or the endpoint is malformed.
     pub fn new(name: &str, key: &str, endpoint: &str) -> Result<Account, BlobError> {
         if !is_account_name(name) {
             return Err(BlobError::AccountName);
@@ -173,9 +174,9 @@ impl Account {
         )?)
     }
 
-    /// Writes a blob if it still has the ETag `previous`, or for `None` does not exist, and has
-    /// exactly this lease. Returns the new ETag, or `None` if nothing was written. A missing
-    /// container is created for a new blob.
+    /// Writes a blob, provided that it still has the ETag `previous` and exactly this lease. If
+    /// `previous` is `None`, the blob must not exist yet, and a missing container is created.
+    /// Returns the new ETag, or `None` if nothing was written.
     ///
     /// # Errors
     /// [`BlobError`]; the blob may have been written.
@@ -246,7 +247,7 @@ impl Account {
         }
     }
 
-    /// `target` follows the URL of the container.
+    /// Signs and sends a request. `target` is appended to the URL of the container.
     fn send(
         &self,
         method: Method,
@@ -259,14 +260,16 @@ impl Account {
         let url = Url::parse(&format!("{}{target}", self.url)).map_err(|_| BlobError::Endpoint)?;
 
         let date = httpdate::fmt_http_date(shared_key::now());
-        let length = body.len().to_string();
-        let common = [(DATE_HEADER, date.as_str()), ("x-ms-version", PROTOCOL_VERSION)];
-        let length = (method == Method::PUT).then_some(("content-length", length.as_str()));
         let value =
             |text: &str| HeaderValue::from_str(text).map_err(|error| no_answer(error.to_string()));
         let mut map = HeaderMap::new();
-        for (name, text) in headers.iter().copied().chain(common).chain(length) {
+        for &(name, text) in headers {
             map.insert(name, value(text)?);
+        }
+        map.insert(DATE_HEADER, value(&date)?);
+        map.insert("x-ms-version", value(PROTOCOL_VERSION)?);
+        if method == Method::PUT {
+            map.insert("content-length", value(&body.len().to_string())?);
         }
 
         let head = RequestHead {

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use wolfden_api::{Millis, Time};
 use wolfden_os::lab_clock;
 
-/// The source of engine time. Copies agree.
+/// The source of engine time. All copies of a clock return the same time.
 #[derive(Clone, Copy, Debug)]
 pub struct Clock {
     start: Instant,
@@ -60,8 +60,8 @@ impl Clock {
         Time(self.start_ms + (lab_clock::now_ms() - self.shared_start_ms))
     }
 
-    /// The time for records of the history: the wall clock, except that it keeps counting on when
-    /// that is set back.
+    /// The time for history records. It follows the wall clock, but keeps advancing when the wall
+    /// clock is set back.
     #[must_use]
     pub fn record_time(&self) -> Time {
         /// The most by which the wall clock has been ahead of the monotonic clock, in milliseconds.

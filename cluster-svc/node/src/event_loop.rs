@@ -1,13 +1,13 @@
-//! The task that owns the engine: events in through bounded inboxes, effects carried out in order
-//! after each step.
+//! The task that owns the engine. It receives events through bounded inboxes, steps the engine, and
+//! carries out the resulting effects in order.
 //!
 //! Nothing in here waits for a disk, a socket or a process. The store, each peer and each monitor
 //! have tasks or threads of their own with bounded queues, and each result comes back as an
 //! [`Input`]. When the disk falls behind, the task stops taking inputs until it has caught up; the
 //! inbox fills, and with it the peers' sockets.
 //!
-//! What monitors report about resources has an inbox of its own. It can come by the thousand, and
-//! heartbeats and requests for a lease must not wait behind it.
+//! The monitors' reports about resources have an inbox of their own. They can arrive by the
+//! thousand, and heartbeats and requests for a lease must not wait behind them.
 
 mod apply_thread;
 mod client_requests;
@@ -65,12 +65,12 @@ use storage_watch::StorageWatch;
 
 /// How many inputs can queue for the node's task before senders block.
 pub const INBOX_CAPACITY: usize = 1024;
-/// The same for the reports of monitors. While it is not full, a monitor's request for its lease is
-/// read at once.
+/// How many reports of monitors can queue. While this inbox is not full, a monitor's request for
+/// its lease is read at once.
 pub(super) const REPORT_INBOX_CAPACITY: usize = 8 * 1024;
 /// How many inputs are handled in a row before timers and sockets are served.
 const INPUTS_PER_TURN: usize = 64;
-/// How often the drivers gossip about their processes.
+/// How often a node sends its [`Gossip`] to the other nodes, and runs its periodic checks.
 const GOSSIP_INTERVAL: Duration = Duration::from_secs(1);
 /// A timer never fires sooner than this, so that an engine that is always due cannot spin.
 const MIN_TIMER_DELAY: Duration = Duration::from_millis(1);
@@ -80,9 +80,10 @@ const MIN_TIMER_DELAY: Duration = Duration::from_millis(1);
 pub enum NodeExit {
     /// The node stopped on request.
     Stopped,
-    /// It stopped with its cluster, and with these incarnations of other nodes, as far as it knows.
+    /// The whole cluster stopped. Contains the incarnations of the nodes that are known to have
+    /// stopped with it.
     ClusterStopped(Vec<u64>),
-    /// It was asked to start again in this mode.
+    /// The node was asked to start again in this mode.
     Restart(StartMode),
     /// Its store's lineage was superseded (event 5396). Everything that ran was terminated; the
     /// node must rejoin with an empty store.
@@ -128,7 +129,7 @@ pub struct Rejoin {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Phase {
     Running,
-    /// The engine gives everything up.
+    /// The engine is releasing its groups and resources.
     Stopping,
     /// The engine has stopped, and the monitors are exiting.
     MonitorsEnding,
@@ -145,7 +146,7 @@ struct VisibleState {
     is_in_grace: bool,
 }
 
-/// What a node's task is made of.
+/// The components that a [`Node`] is built from.
 pub(super) struct NodeParts {
     pub(super) engine: Engine,
     pub(super) clock: Clock,
@@ -175,7 +176,7 @@ pub(super) struct NodeParts {
 pub(super) struct Node {
     parts: NodeParts,
     clients: PendingRequests,
-    /// Events that came of carrying out effects; stepped before anything else.
+    /// Events that resulted from carrying out effects. The engine receives them before any others.
     follow_ups: VecDeque<Event>,
     /// Requests and reports of this turn, batched into one engine step.
     batch: Vec<Event>,
@@ -186,7 +187,9 @@ pub(super) struct Node {
     clock_readings: ClockReadings,
     /// The deadline that the engine set in its last step.
     step_due_at: Option<Time>,
+    /// The state that watching clients were last woken for.
     visible: Option<VisibleState>,
+    /// The value of [`Monitors::changes`] when this node's status was last updated.
     monitor_changes: u64,
     /// The node addresses in the replicated state that have been passed to `peers`.
     committed_addresses: BTreeMap<NodeId, String>,
@@ -280,9 +283,12 @@ impl Node {
         }
         self.parts.store.close();
 
-        match self.stop_reason {
-            Some(reason) => Err(NodeError::StoppedByEngine { reason }),
-            None => Ok(self.rejoin.map(Box::new).map_or(self.exit, NodeExit::Rejoin)),
+        if let Some(reason) = self.stop_reason {
+            return Err(NodeError::StoppedByEngine { reason });
+        }
+        match self.rejoin {
+            Some(rejoin) => Ok(NodeExit::Rejoin(Box::new(rejoin))),
+            None => Ok(self.exit),
         }
     }
 
@@ -371,7 +377,7 @@ impl Node {
         self.parts.engine.next_deadline().into_iter().chain(self.online_queue.next_deadline()).min()
     }
 
-    /// One turn: `first`, and some of the inputs that wait behind it.
+    /// Handles `first` and the inputs queued behind it, up to [`INPUTS_PER_TURN`] in all.
     async fn handle_inputs(&mut self, first: Input, inbox: &mut mpsc::Receiver<Input>) {
         self.handle_input(first);
         for _ in 1..INPUTS_PER_TURN {
@@ -386,7 +392,8 @@ impl Node {
         tokio::task::yield_now().await;
     }
 
-    /// Reports the write batches that are durable and whose entries have been applied ahead.
+    /// Reports to the engine the write batches that both the store and the apply thread have
+    /// finished.
     fn report_completed_writes(&mut self) {
         while self.fatal_error.is_none() {
             let NodeParts { apply_thread, engine, store, .. } = &mut self.parts;
@@ -548,7 +555,8 @@ impl Node {
         self.publish_changes();
     }
 
-    /// An Online call waits for its turn. No other call of its resource overtakes it.
+    /// Executes an effect, except that Online calls go through the [`OnlineQueue`]. A queued call
+    /// is sent early if another call for its resource would otherwise overtake it.
     fn execute_or_queue(&mut self, effect: Effect, now: Time) {
         let Effect::Call { resource, ref entry, .. } = effect else {
             self.execute_effect(effect);

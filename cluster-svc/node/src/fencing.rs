@@ -1,5 +1,5 @@
-//! Service incarnations: at most one at a time, and no process of an earlier one may overlap a new
-//! one.
+//! Ensures that only one incarnation (run) of a node's service exists at a time, and that no
+//! process of an earlier incarnation overlaps a new one.
 //!
 //! At startup the engine tells the cluster that nothing from its previous incarnation is running,
 //! and the cluster moves groups on that basis. So it must be true, even after a `kill -9` at the

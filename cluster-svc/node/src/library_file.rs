@@ -1,7 +1,8 @@
-//! Whether the file behind a `DllName` can be a library at all, for the registration of a type.
+//! Checks that the file named by `DllName` can be a library, when a resource type is registered.
 //!
-//! Only what is certain is refused. A file that is not there may be installed later or on other
-//! nodes (MS-CMRP 3.1.4.2.27), and whether a library loads is for the loader of each node to say.
+//! A file is refused only if it is certainly not a library. A missing file may be installed later
+//! or on other nodes (MS-CMRP 3.1.4.2.27), and only each node's loader can decide whether a library
+//! loads.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -20,7 +21,7 @@ const PROGRAM: &str = "a program, not a library";
 /// Looks at the file that this node would load for `dll_name`. Blocks while it reads.
 ///
 /// # Errors
-/// ERROR_BAD_EXE_FORMAT (193) if something is there that is no library.
+/// ERROR_BAD_EXE_FORMAT (193) if the path exists but is not a library.
 pub fn check(dll_name: &str, node_dir: &Path) -> Result<(), Refusal> {
     let Some(path) = find(dll_name, node_dir) else { return Ok(()) };
     let Some(kind) = other_kind(&path) else { return Ok(()) };
@@ -44,7 +45,8 @@ fn find(dll_name: &str, node_dir: &Path) -> Option<PathBuf> {
     }
 }
 
-/// What is at `path` instead of a library; `None` if it may be one, or cannot be read.
+/// Describes what is at `path` instead of a library, to complete the sentence "PATH is ...".
+/// Returns `None` if the file may be a library, or cannot be read.
 fn other_kind(path: &Path) -> Option<&'static str> {
     let metadata = path.metadata().ok()?;
     if !metadata.is_file() {

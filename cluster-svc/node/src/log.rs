@@ -245,7 +245,7 @@ fn run_writer(
 ) {
     while let Ok(first) = queue.recv() {
         let max_bytes = settings.max_bytes.load(Ordering::Relaxed);
-        let last_at = first.at;
+        let batch_time = first.at;
         let process_id = first.process_id;
         let mut result = file.write(&first, max_bytes);
         for line in queue.try_iter().take(MAX_QUEUED_LINES) {
@@ -255,8 +255,13 @@ fn run_writer(
         let lost = dropped.swap(0, Ordering::Relaxed);
         if lost > 0 {
             let text = format!("{lost} lines were dropped, the disk is too slow for the log");
-            let line =
-                LogLine { at: last_at, process_id, level: Level::Warning, component: "CS", text };
+            let line = LogLine {
+                at: batch_time,
+                process_id,
+                level: Level::Warning,
+                component: "CS",
+                text,
+            };
             result = result.and_then(|()| file.write(&line, max_bytes));
         }
 
@@ -284,8 +289,8 @@ fn format_line(line: &LogLine) -> String {
     )
 }
 
-/// Any text as part of one line of a log. Control characters, line separators and bidirectional
-/// overrides become spaces, and it is cut after [`MAX_LINE_BYTES`].
+/// Makes text safe to use within one line of a log. Control characters, line separators and
+/// bidirectional overrides become spaces, and the text is cut after [`MAX_LINE_BYTES`].
 #[must_use]
 pub fn single_line(text: &str) -> String {
     let is_control =

@@ -1,7 +1,9 @@
 //! All Resource Monitors of this node: which resource is in which process, and which requests are
 //! outstanding.
 //!
-//! Lives in the node's task; everything here returns at once.
+//! A [`MonitorKey`] is the monitor that the engine asks for, and a [`MonitorHost`] is one of the
+//! processes that serve that key. This code runs in the node's task, so nothing here waits for a
+//! monitor.
 
 pub(crate) mod change_notifications;
 pub(crate) mod checkpoint_changes;
@@ -72,7 +74,8 @@ pub(super) struct Monitors {
     /// crashes.
     running_under_wine: BTreeMap<Guid, MonitorKey>,
     controls: BTreeMap<RequestId, PendingControl>,
-    /// Every monitor knows all of these, so a fault outlives the monitor that it brings down.
+    /// The injected faults. Every monitor is sent all of them, so a fault outlives a monitor that
+    /// it crashes.
     faults: Vec<InjectedFault>,
     next_incarnation: u64,
     next_request: u64,
@@ -85,6 +88,7 @@ pub(super) struct Monitors {
 
 struct RunningMonitor {
     process: MonitorProcess,
+    /// The resource and the call for which the monitor is being killed.
     culprit: Option<(Guid, String)>,
     /// It has been sent an Online call.
     has_run_resources: bool,
@@ -234,6 +238,7 @@ impl Monitors {
                 }
             }
             EntryPoint::Online => {
+                // A Generic Service may first have to move between the native and the Wine monitor.
                 if let Some(spec) = self.services.reopen_spec(resource, host, hive, &self.wine) {
                     if let Some(running) = self.running.get(&host) {
                         self.services.begin_move(resource, host);
@@ -355,7 +360,9 @@ impl Monitors {
             culprit.as_ref().and_then(|(resource, _)| self.index.get(resource)).copied();
         for (host, running) in &mut self.running {
             if host.key == key && current_host.is_none_or(|current_host| current_host == *host) {
-                running.culprit = running.culprit.take().or(culprit.clone());
+                if running.culprit.is_none() {
+                    running.culprit.clone_from(&culprit);
+                }
                 running.process.kill();
             }
         }
@@ -433,11 +440,11 @@ impl Monitors {
     pub(super) fn notify_type(
         &mut self,
         host: MonitorHost,
-        type_name: ResourceTypeRef,
+        type_ref: ResourceTypeRef,
         code: u32,
         input: Vec<u8>,
     ) {
-        let resource_type = TypeSpec { name: type_name.name, dll_name: type_name.dll_name };
+        let resource_type = TypeSpec { name: type_ref.name, dll_name: type_ref.dll_name };
         self.send_one_way(host, |request| ToMonitor::TypeControl {
             request,
             resource_type,
@@ -457,12 +464,12 @@ impl Monitors {
     /// ResourceTypeControl in the shared monitor.
     pub(super) fn type_control(
         &mut self,
-        type_name: ResourceTypeRef,
+        type_ref: ResourceTypeRef,
         code: u32,
         input: Vec<u8>,
         reply: oneshot::Sender<ControlResult>,
     ) {
-        let host = match self.wine.monitor_kind(&type_name.dll_name) {
+        let host = match self.wine.monitor_kind(&type_ref.dll_name) {
             Ok(kind) => MonitorHost { key: MonitorKey::Shared, kind, shard: 0 },
             Err(error) => {
                 let refusal = Refusal::new(error.code(), error.to_string());
@@ -471,7 +478,7 @@ impl Monitors {
             }
         };
 
-        let resource_type = TypeSpec { name: type_name.name, dll_name: type_name.dll_name };
+        let resource_type = TypeSpec { name: type_ref.name, dll_name: type_ref.dll_name };
         let requester = Requester::Client(reply);
         self.send_request(host, code, requester, |request| ToMonitor::TypeControl {
             request,
@@ -531,9 +538,13 @@ impl Monitors {
             return Some((resource, u32::from_le_bytes(*bits)));
         }
 
-        // This code means that the resource was closed, perhaps to be reopened: the library was not
-        // called.
-        let is_open = code != win32::ERROR_RESMON_INVALID_STATE;
+        // ERROR_RESMON_INVALID_STATE means that the library was not called, because the resource
+        // was closed, perhaps to be reopened.
+        if code != win32::ERROR_RESMON_INVALID_STATE {
+            control.requester.respond(Ok(reply));
+            return None;
+        }
+
         let open_failure = match &control.requester {
             Requester::ResourceClient(resource, _) => self.open_failures.get(resource),
             Requester::Client(_) | Requester::Service(_) => None,
@@ -551,13 +562,13 @@ impl Monitors {
             win32::ERROR_BAD_EXE_FORMAT,
             win32::ERROR_DLL_INIT_FAILED,
         ];
-        let is_refused_dll = |failure: &u32| {
-            control.monitor.kind == MonitorKind::Wine && load_errors.contains(failure)
+        let is_wine = control.monitor.kind == MonitorKind::Wine;
+        let code = match open_failure {
+            Some((open_code, _)) if is_wine && load_errors.contains(open_code) => *open_code,
+            _ => code,
         };
-        let code = open_failure.map(|(failure, _)| *failure).filter(is_refused_dll).unwrap_or(code);
 
-        let result = if is_open { Ok(reply) } else { Err(Refusal::new(code, text).into()) };
-        control.requester.respond(result);
+        control.requester.respond(Err(Refusal::new(code, text).into()));
         None
     }
 
@@ -632,11 +643,20 @@ impl Monitors {
     /// are listed once per resource, as if each resource had a separate monitor.
     pub(super) fn list(&self) -> Vec<(MonitorKey, u32)> {
         let is_first = |host: &MonitorHost| *host == MonitorHost::native(host.key);
-        let first = self.running.keys().filter(|host| is_first(host)).map(|host| (host.key, host));
-        let others = self.index.iter().filter(|(_, host)| !is_first(host));
-        let all =
-            first.chain(others.map(|(resource, host)| (MonitorKey::Separate(*resource), host)));
-        all.filter_map(|(key, host)| Some((key, self.process_id(*host)?))).collect()
+        let mut monitors = Vec::new();
+        for (host, running) in &self.running {
+            if is_first(host) {
+                monitors.push((host.key, running.process.process_id));
+            }
+        }
+        for (resource, host) in self.index.iter() {
+            if !is_first(host)
+                && let Some(process_id) = self.process_id(*host)
+            {
+                monitors.push((MonitorKey::Separate(*resource), process_id));
+            }
+        }
+        monitors
     }
 
     /// Starts the Wine session for a program other than a monitor, unless the session is running.

@@ -40,8 +40,8 @@ pub(crate) async fn listen(
 ) {
     let serve_connection = {
         let context = context.clone();
-        move |stream, first, admitted| {
-            serve(stream, first, context.clone(), inbox.clone(), handle.clone(), admitted)
+        move |stream, request, admitted| {
+            serve(stream, request, context.clone(), inbox.clone(), handle.clone(), admitted)
         }
     };
     accept_authenticated(listener, context, serve_connection).await;
@@ -50,7 +50,7 @@ pub(crate) async fn listen(
 /// Serves an authenticated connection until it ends.
 async fn serve(
     stream: Connection,
-    first: HandshakeRequest,
+    request: HandshakeRequest,
     context: PeerContext,
     inbox: mpsc::Sender<Input>,
     handle: NodeHandle,
@@ -62,9 +62,10 @@ async fn serve(
         return;
     }
 
-    let result = match first {
+    let result = match request {
         HandshakeRequest::Hello(hello) => serve_member(stream, hello, context, inbox, handle).await,
         HandshakeRequest::Join { name, address, claim, former_cluster } => {
+            // A voter id from another cluster means nothing in this one.
             let claim = match claim {
                 JoinClaim::Returning { .. }
                     if former_cluster != Some(context.identity.cluster_id()) =>
@@ -258,13 +259,16 @@ async fn answer_while_running(
         (is_leaving || engine.is_leaving(), engine.is_quorate(now))
     });
 
-    response(match status.await {
-        Ok((true, _)) | Err(_) => StartOutcome::Stopping,
-        Ok((false, is_quorate)) if is_quorate || request.mode == StartMode::Normal => {
-            StartOutcome::Running
-        }
-        Ok((false, _)) => StartOutcome::Started,
-    })
+    let Ok((is_leaving, is_quorate)) = status.await else {
+        return response(StartOutcome::Stopping);
+    };
+    if is_leaving {
+        response(StartOutcome::Stopping)
+    } else if is_quorate || request.mode == StartMode::Normal {
+        response(StartOutcome::Running)
+    } else {
+        response(StartOutcome::Started)
+    }
 }
 
 /// The sponsor's side: handles the join request of an authenticated node.

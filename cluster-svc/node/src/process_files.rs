@@ -1,9 +1,11 @@
-//! Which processes belong to a node: `run/<pid>.pid` names the service, its watchdog and its
-//! monitors, `run/*.pgid` the applications (written by the guards, see the built-in resource
-//! types). Whatever else a monitor has started belongs to the lock of that monitor,
-//! `run/monitor-*.lock`. There are four signs of that, and one is enough: it has the file open,
-//! which it inherited; its environment names the file; it is in the control group of that monitor;
-//! it descends from one of those.
+//! Finds the processes that belong to a node, using the files in its `run` folder:
+//!
+//! - `<pid>.pid` identifies the service, its watchdog or a monitor.
+//! - `*.pgid` identifies the process group of an application. The built-in resource types' guard
+//!   processes write these files.
+//! - `monitor-*.lock` covers everything else that a monitor has started. A process belongs to the
+//!   lock if it has inherited the open file, has the file's path in its environment, is in the
+//!   monitor's control group, or descends from such a process.
 //!
 //! PIDs are reused, so each file also records the process start time reported by the OS. A process
 //! with a different start time is unrelated and is never signalled.
@@ -17,8 +19,8 @@ use wolfden_os::process_identity::start_time_path;
 use wolfden_os::process_info::start_time;
 use wolfden_os::process_set::ProcessSet;
 
-/// Environment variable: the lock of the monitor that a process was started by, for those that
-/// close the file.
+/// The environment variable with the path of a monitor's lock. It identifies descendants of the
+/// monitor that have closed the file.
 pub(crate) const LOCK_VARIABLE: &str = "WOLFDEN_MONITOR_LOCK";
 
 /// A process of a node.
@@ -195,6 +197,7 @@ pub fn remove_stale(run_dir: &Path) {
     }
 }
 
+/// The process that a `.pid` or `.pgid` file describes, if that process is still running.
 fn read_live_process(path: &Path) -> Option<NodeProcess> {
     match path.extension()?.to_str()? {
         "pid" => {

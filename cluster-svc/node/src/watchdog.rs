@@ -1,5 +1,5 @@
-//! The watchdog: a process beside the Cluster service that kills what the node runs when its right
-//! to do so has expired.
+//! The watchdog: a process beside the Cluster service that kills the node's resources once the node
+//! is no longer allowed to run them.
 //!
 //! The service writes a `Watch` to the watchdog's standard input for each monitor that has been
 //! asked to run a resource, and for the Wine session, and keeps postponing their deadlines. When a

@@ -1,6 +1,9 @@
 //! The store of the quorum witness, while this node hosts it: on the quorum device, not on a disk
 //! of this node.
 //!
+//! The witness is a voter that moves between nodes. Each takeover of its store starts a new
+//! *epoch*.
+//!
 //! One thread owns it and executes the engine's requests in order; the node's task never waits for
 //! the device. The rules that make a moving voter safe are those of docs/internals/witness.md, and
 //! each is enforced in one place:
@@ -276,11 +279,9 @@ impl Witness {
                 }
             };
 
-            self.polls = std::thread::Builder::new()
-                .name("witness-poll".into())
-                .spawn(serve)
-                .ok()
-                .map(|_| polls);
+            if std::thread::Builder::new().name("witness-poll".into()).spawn(serve).is_ok() {
+                self.polls = Some(polls);
+            }
         }
 
         if let Some(polls) = &self.polls {
@@ -348,7 +349,7 @@ impl Witness {
         if let Some(jobs) = &self.jobs {
             self.has_jobs_since_release = !matches!(job, Job::Release);
             self.queued_jobs.fetch_add(1, Ordering::AcqRel);
-            // The thread goes on until this sender is dropped.
+            // The thread runs until this sender is dropped.
             let _ = jobs.send(job);
         }
     }
@@ -379,9 +380,10 @@ struct FolderStore {
     claim: Claim,
     voter: VoterId,
     file: StoreFile,
+    /// The epoch of the store from which this one was copied.
     source_epoch: Option<u64>,
     /// The commit index when the store was acquired; `None` once it has advanced.
-    committed: Option<u64>,
+    initial_commit: Option<u64>,
 }
 
 impl WitnessHost {
@@ -448,8 +450,8 @@ impl WitnessHost {
         }
 
         let outcome = catch_unwind(AssertUnwindSafe(|| hosted.store.make_durable(&operations)));
-        let requests = match outcome.unwrap_or(Err(DeviceError::WritePanicked)) {
-            Ok(requests) => requests,
+        let grace_requests = match outcome.unwrap_or(Err(DeviceError::WritePanicked)) {
+            Ok(grace_requests) => grace_requests,
             Err(error) => {
                 let text = error.to_string();
                 self.hosted = None;
@@ -475,7 +477,7 @@ impl WitnessHost {
                     WitnessAction::Event(Event::WitnessChecked {
                         epoch,
                         stamp: heartbeat.stamp,
-                        grace_requests: requests.clone(),
+                        grace_requests: grace_requests.clone(),
                     })
                 }
             };
@@ -549,7 +551,7 @@ impl FolderStore {
         device.check_ownership(&claim)?;
 
         device.prune_excess(request.voter);
-        let committed = Some(stored.hard_state.commit);
+        let initial_commit = Some(stored.hard_state.commit);
         Ok((
             FolderStore {
                 device,
@@ -557,7 +559,7 @@ impl FolderStore {
                 voter: request.voter,
                 file,
                 source_epoch: source,
-                committed,
+                initial_commit,
             },
             stored,
         ))
@@ -586,7 +588,7 @@ impl FolderStore {
     /// True once: for the first batch that advances the commit index beyond its value at
     /// acquisition.
     fn advances_commit(&mut self, writes: &[Write]) -> bool {
-        let Some(initial_commit) = self.committed else { return false };
+        let Some(initial_commit) = self.initial_commit else { return false };
         let has_advanced = writes.iter().any(|write| match write {
             Write::HardState(hard) => hard.commit > initial_commit,
             Write::Entries(_) | Write::Snapshot(_) | Write::Compact(_) | Write::PeerRecords(_) => {
@@ -594,7 +596,7 @@ impl FolderStore {
             }
         });
         if has_advanced {
-            self.committed = None;
+            self.initial_commit = None;
         }
         has_advanced
     }

@@ -7,7 +7,7 @@ use std::sync::mpsc::{Sender, channel};
 use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 use wolfden_engine::{ApplyJob, Engine, PreparedEntries};
 
-/// As much as the main thread has, which applies the same entries after a restart.
+/// The same size as the main thread's stack, which applies the same entries after a restart.
 const STACK_BYTES: usize = 8 << 20;
 
 /// The node's handle to the thread. At most one job is in progress.

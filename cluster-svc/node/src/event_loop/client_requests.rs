@@ -24,7 +24,9 @@ pub(super) enum ReplyTo {
     Client(oneshot::Sender<Result<CommandOutput, RequestError>>),
     /// The node itself has made the command, and nothing depends on its outcome.
     Discard,
+    /// A user has renamed the folder of a shared volume.
     VolumeRename(VolumeRename),
+    /// A resource library is waiting for its write to the cluster registry.
     Registry {
         monitor: MonitorHost,
         incarnation: u64,

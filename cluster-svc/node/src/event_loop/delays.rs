@@ -9,8 +9,8 @@ use super::Node;
 
 /// Shorter delays are not reported. This is the election timeout of a lab.
 const MIN_REPORTED_DELAY: Millis = Millis(250);
-/// The engine is notified when the wall clock has moved against engine time by at least this much.
-/// Less is rounding.
+/// The engine is notified when the wall clock has drifted from engine time by at least this much.
+/// Smaller differences are rounding errors.
 const CLOCK_JUMP_THRESHOLD: Millis = Millis(2);
 
 /// One moment on both clocks.
@@ -43,7 +43,7 @@ impl Node {
         Some(Event::Clock { wall_time: now.wall })
     }
 
-    /// Called before a step at `now`. Reports it if the engine's timer was due long before.
+    /// Reports a delay if the engine's timer was due long before `now`. Call this before each step.
     pub(super) fn check_late_step(&mut self, now: Time) {
         let late = self.step_due_at.take().map_or(Millis(0), |due| now.since(due));
         if late >= MIN_REPORTED_DELAY {

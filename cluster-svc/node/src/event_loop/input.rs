@@ -86,7 +86,7 @@ pub enum Input {
         from: NodeId,
         message: PeerMessage,
     },
-    /// Another node's driver reports on its processes.
+    /// Another node reports on its processes.
     Gossip {
         from: NodeId,
         gossip: Gossip,

@@ -208,9 +208,9 @@ impl Node {
                     .monitors
                     .change_faults(Some(FaultChange::Used { resource, entry_point }));
             }
-            // The task of the connection has stored these.
+            // The task that reads the monitor's connection has already stored the trace.
             FromMonitor::Trace(_) => {}
-            // Answers to the command line, which drives a monitor of its own.
+            // Only the `cluster` command asks for these, from a monitor that it starts itself.
             FromMonitor::ProbeResponse { .. } | FromMonitor::InspectResponse { .. } => {
                 self.parts.log.warning("RHS", "a monitor sent an unexpected answer".into());
             }
@@ -341,7 +341,9 @@ impl Node {
 
         let has_crashed = culprit.is_none();
         // With several calls in progress any could be to blame, so no culprit is named.
-        if let ([only], None) = (interrupted.as_slice(), &culprit) {
+        if culprit.is_none()
+            && let [only] = interrupted.as_slice()
+        {
             culprit = only.resource.map(|resource| (resource, only.call.clone()));
         }
 
@@ -418,8 +420,8 @@ impl Node {
         if state.resources.len() < update.before.resources.len() {
             self.characteristics_requested
                 .retain(|resource| state.resources.contains_key(resource));
-            // Those that this update deletes are still to be closed; they are forgotten with the
-            // next deletion.
+            // Compare with the state before the update: the resources that it deletes still have to
+            // be closed. They are forgotten with the next deletion.
             self.parts
                 .monitors
                 .forget_deleted(|resource| update.before.resources.contains_key(resource));
@@ -485,6 +487,8 @@ impl Node {
         }
     }
 
+    /// Records a library's violation. For a forbidden call, `guard_report` contains the mode of the
+    /// guard that detected it, and the monitor's count of such calls.
     fn record_finding(
         &self,
         process_id: u32,
@@ -515,8 +519,8 @@ impl Node {
         })
     }
 
-    /// Whether the state has this error already. A missing library is looked for every few seconds,
-    /// and logged once.
+    /// Whether the replicated state already contains this error. A missing library is looked for
+    /// every few seconds, but should be logged only once.
     pub(super) fn is_known_library_error(&self, resource: Guid, message: &str) -> bool {
         let resource = self.parts.engine.state().resources.get(&resource);
         resource

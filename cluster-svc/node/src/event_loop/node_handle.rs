@@ -323,8 +323,8 @@ impl NodeHandle {
         self.inner.peers.expelled()
     }
 
-    /// Cuts or restores each direction of the link to a node. `at`: only traffic through that
-    /// address of this node. For labs only.
+    /// Cuts or restores each direction of the link to a node. If `at` is given, only traffic
+    /// through that local address is affected. For labs only.
     pub fn set_link(&self, node: NodeId, at: Option<IpAddr>, link: LinkFaults) {
         self.inner.peers.set_link(node, at, link);
     }

@@ -2,8 +2,9 @@
 //!
 //! When a node is lost, thousands of resources may be due at once. If all began together, their
 //! threads would leave the service no processor for its heartbeats, and the surviving nodes would
-//! lose each other too. So a call waits here while [`MAX_STARTING`] others have neither ended nor
-//! lasted [`STARTING_PERIOD`]; one that takes longer is waiting for something.
+//! lose each other too. So at most [`MAX_STARTING`] calls are starting at a time. A call stops
+//! counting when it ends, or after [`STARTING_PERIOD`]: by then it is probably waiting for
+//! something rather than using a processor.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -16,9 +17,9 @@ const STARTING_PERIOD: Millis = Millis(200);
 /// The Online calls of a node that have not been sent, and those that have just been.
 pub(super) struct OnlineQueue<Call> {
     waiting: BTreeMap<Guid, Call>,
-    /// In the order of their arrival. It may name resources that no longer wait.
+    /// The keys of `waiting` in order of arrival. It may also name resources that no longer wait.
     order: VecDeque<Guid>,
-    /// Each with the time until which it counts, the earliest first.
+    /// The calls that were just sent, each with the time until which it counts, earliest first.
     starting: VecDeque<(Guid, Time)>,
 }
 
@@ -54,7 +55,7 @@ impl<Call> OnlineQueue<Call> {
         self.waiting.remove(&resource)
     }
 
-    /// The resource is online, or will not be.
+    /// Frees the place of a resource whose Online call has succeeded or failed.
     pub(super) fn on_ended(&mut self, resource: Guid) {
         self.starting.retain(|(starting, _)| *starting != resource);
     }

@@ -28,8 +28,8 @@ pub(super) struct VolumeMounter {
     worker: Prober,
     /// The plan that the worker was last given.
     plan: MountPlan,
-    /// What decided that plan: the applied index, whether the node had access, and whether it led.
-    inputs: Option<(u64, bool, bool)>,
+    /// The inputs from which that plan was computed. `None` forces a new plan.
+    inputs: Option<PlanInputs>,
     /// The engine wants mount points that do not exist yet.
     is_behind: bool,
     last_error: Option<String>,
@@ -38,11 +38,20 @@ pub(super) struct VolumeMounter {
     pending_renames: Vec<VolumeRename>,
 }
 
+/// A [`MountPlan`] is computed again only when one of these changes.
+#[derive(PartialEq, Eq)]
+struct PlanInputs {
+    applied: u64,
+    has_access: bool,
+    leads: bool,
+}
+
+/// The mount points that this node should maintain.
 #[derive(Clone, Default, PartialEq, Eq)]
 struct MountPlan {
     /// Every volume, by the id of its group.
     volumes: BTreeMap<Guid, PlannedVolume>,
-    /// On the leader, the nodes that must not have any volume.
+    /// The nodes that must not have any volume. `None` unless this node is the leader.
     fenced_nodes: Option<Vec<String>>,
 }
 
@@ -67,8 +76,8 @@ impl PlannedVolume {
 }
 
 impl VolumeMounter {
-    /// A role must find its volume when it starts. Storage that hangs does not hold up all roles,
-    /// though.
+    /// Whether Online calls have to wait for the mount points. A role must find its volume when it
+    /// starts, but storage that hangs must not hold up all roles.
     pub(super) fn delays_online_calls(&self) -> bool {
         self.is_behind && !self.worker.is_hung()
     }
@@ -103,15 +112,15 @@ impl MountPlan {
     fn find_renames(
         &self,
         shared_dir: &Path,
-        own: &VolumeLinks,
-        common: &VolumeLinks,
+        node_links: &VolumeLinks,
+        common_links: &VolumeLinks,
     ) -> Vec<VolumeRename> {
         let mut renames = Vec::new();
         for (group, volume) in &self.volumes {
             let Some(device) = volume.device(shared_dir) else { continue };
-            let mut name = own.new_name(&volume.name, &device);
+            let mut name = node_links.new_name(&volume.name, &device);
             if name.is_none() && self.fenced_nodes.is_some() {
-                name = common.new_name(&volume.name, &device);
+                name = common_links.new_name(&volume.name, &device);
             }
             renames.extend(name.map(|name| VolumeRename { group: *group, name }));
         }
@@ -141,8 +150,8 @@ impl MountPlan {
         self,
         shared_dir: &Path,
         node: &str,
-        own: VolumeLinks,
-        common: VolumeLinks,
+        node_links: VolumeLinks,
+        common_links: VolumeLinks,
     ) -> io::Result<()> {
         let volumes: Volumes = self
             .volumes
@@ -154,14 +163,15 @@ impl MountPlan {
             for fenced in fenced_nodes {
                 shared_volumes::fence(shared_dir, fenced, &volumes)?;
             }
-            common.update(&volumes)?;
+            common_links.update(&volumes)?;
         }
-        shared_volumes::mount(own, node, &volumes)
+        shared_volumes::mount(node_links, node, &volumes)
     }
 }
 
 impl Node {
-    /// Call this after each step of the engine, before its Online calls are sent.
+    /// Updates the mount points if they differ from what the engine wants. Call this after each
+    /// step of the engine, before its Online calls are sent.
     pub(super) fn follow_volumes(&mut self, now: Time) {
         let engine = &self.parts.engine;
         let mounter = &mut self.volumes;
@@ -174,7 +184,7 @@ impl Node {
             state.nodes.get(&engine.config().node).is_some_and(|node| node.state == NodeState::Up);
         let leads = engine.is_leader() && engine.is_quorate(now) && is_member;
         let has_access = engine.accessible_volumes(now).next().is_some();
-        let inputs = Some((state.applied, has_access, leads));
+        let inputs = Some(PlanInputs { applied: state.applied, has_access, leads });
         if mounter.inputs == inputs {
             return;
         }
@@ -223,12 +233,12 @@ impl Node {
         let path = StoragePath::for_node(&self.parts.directory.join("run"));
         let work = move || {
             let shared_dir = &metadata.shared_dir;
-            let own = VolumeLinks::of_node(shared_dir, &metadata.name);
-            let common = VolumeLinks::common(shared_dir);
-            let renames = previous.find_renames(shared_dir, &own, &common);
+            let node_links = VolumeLinks::of_node(shared_dir, &metadata.name);
+            let common_links = VolumeLinks::common(shared_dir);
+            let renames = previous.find_renames(shared_dir, &node_links, &common_links);
             plan.rename(&renames);
             let error = plan
-                .carry_out(shared_dir, &metadata.name, own, common)
+                .carry_out(shared_dir, &metadata.name, node_links, common_links)
                 .err()
                 .map(|error| error.to_string());
             StorageReport::Volumes { is_cut: path.is_broken(), error, renames }

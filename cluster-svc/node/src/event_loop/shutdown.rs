@@ -62,7 +62,7 @@ impl Node {
                 let engine = &self.parts.engine;
                 if engine.is_quorate(self.parts.clock.now()) && engine.activities().next().is_none()
                 {
-                    // Without a watchdog there is nothing to call off.
+                    // An error means that there is no watchdog, and so no deadline to cancel.
                     let _ = self.parts.monitors.watchdog.set_deadlines(BTreeMap::new());
                 }
                 self.parts.monitors.shut_down(MONITOR_GRACE_MS);

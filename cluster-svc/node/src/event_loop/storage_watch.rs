@@ -1,6 +1,9 @@
 //! Watches shared storage from this node: whether it answers, and whether the witness here is the
 //! one that the others use (docs/internals/witness.md, "The same witness for all").
 //!
+//! The node that hosts the witness keeps writing a *host heartbeat* to it. A node *confirms* that
+//! it reaches the same witness by seeing that heartbeat change.
+//!
 //! Time is counted in gossip ticks, not read from a clock, so that a service that was suspended
 //! does not blame its storage.
 
@@ -20,10 +23,11 @@ use crate::witness::{Location, Observation};
 const HANG_TICKS: u32 = 5;
 /// Gossip ticks between probes of storage that works.
 const IDLE_TICKS: u32 = 3;
-/// Probes within one detection time of a witness that is hosted and not confirmed yet; twice as
-/// many as host heartbeats.
+/// How many times per detection time an unconfirmed witness is probed. This is twice the rate of
+/// host heartbeats.
 const PROBES_PER_DETECTION: u64 = 16;
-/// After so many probes, three detection times, a host heartbeat that does not change is a problem.
+/// A problem is reported if the host heartbeat has not changed after this many probes, which take
+/// three detection times.
 const MAX_QUICK_PROBES: u32 = 48;
 
 const OTHER_DEVICE: &str = "it finds no trace of the witness's host there, so the storage is not \
@@ -39,7 +43,7 @@ pub enum StorageReport {
     SharedDir,
     Witness {
         voter: VoterId,
-        /// Its host before the probe began. With a host it has a store.
+        /// The witness's host before the probe began. A witness that has a host must have a store.
         host: Option<NodeId>,
         observation: Result<Observation, String>,
     },
@@ -60,6 +64,7 @@ struct WitnessWatch {
     report: ReachReport,
     /// The host at the beginning of the last probe.
     probed_host: Option<NodeId>,
+    /// The last heartbeat that was read from the current host.
     heartbeat: Option<DeviceRecord>,
     /// Probes of the hosted witness that have not confirmed it.
     unconfirmed_probes: u32,
@@ -72,7 +77,7 @@ type Probe = Box<dyn FnOnce() -> StorageReport + Send>;
 pub(super) struct Prober {
     probes: Option<Sender<Probe>>,
     is_pending: bool,
-    /// Since the last probe began or ended.
+    /// Gossip ticks since the last probe began or ended.
     ticks: u32,
 }
 
@@ -95,18 +100,16 @@ impl Prober {
                     let _ = inbox.blocking_send(Input::Storage(probe()));
                 }
             };
-            self.probes = std::thread::Builder::new()
-                .name("storage-watch".into())
-                .spawn(serve)
-                .ok()
-                .map(|_| probes);
+            if std::thread::Builder::new().name("storage-watch".into()).spawn(serve).is_ok() {
+                self.probes = Some(probes);
+            }
         }
 
         self.is_pending = self.probes.as_ref().is_some_and(|probes| probes.send(probe).is_ok());
         self.ticks = 0;
     }
 
-    /// True once, when the pending probe begins to count as hanging.
+    /// Counts a gossip tick. Returns true once, when the pending probe begins to count as hanging.
     pub(super) fn tick(&mut self) -> bool {
         self.ticks = self.ticks.saturating_add(1);
         self.is_pending && self.ticks == HANG_TICKS
@@ -116,7 +119,7 @@ impl Prober {
         !self.is_pending && self.ticks >= IDLE_TICKS
     }
 
-    /// True if the probe had counted as hanging.
+    /// Marks the pending probe as finished. Returns true if it had counted as hanging.
     pub(super) fn finish(&mut self) -> bool {
         self.is_pending = false;
         std::mem::take(&mut self.ticks) >= HANG_TICKS
@@ -135,7 +138,8 @@ impl WitnessWatch {
         }
     }
 
-    /// Without quorum, `host` may be long gone.
+    /// Updates the report with the result of a probe. The witness counts as hosted only while this
+    /// node has quorum, because otherwise `host` may be long gone.
     fn record(
         &mut self,
         host: Option<NodeId>,
@@ -166,8 +170,9 @@ impl WitnessWatch {
             Ok(Observation::Store { host_heartbeat }) => {
                 let host_heartbeat =
                     host_heartbeat.filter(|heartbeat| Some(heartbeat.node) == host);
-                let has_changed =
-                    self.heartbeat.zip(host_heartbeat).is_some_and(|(before, now)| before != now);
+                let has_changed = self.heartbeat.is_some()
+                    && host_heartbeat.is_some()
+                    && self.heartbeat != host_heartbeat;
                 self.heartbeat = host_heartbeat.or(self.heartbeat);
 
                 let is_confirmed = has_changed || report.reach == Reach::Confirmed;
@@ -245,17 +250,29 @@ impl Node {
     }
 
     pub(super) fn on_storage_report(&mut self, report: StorageReport) {
-        if let StorageReport::Volumes { is_cut, error, renames } = report {
-            self.on_volumes_mounted(is_cut, error, renames);
-            return;
-        }
-        let StorageReport::Witness { voter, host, observation } = report else {
-            if self.storage.shared_dir.finish() {
-                let text = format!("{} answers again.", self.parts.metadata.shared_dir.display());
-                self.storage_notice(Level::Information, text);
+        match report {
+            StorageReport::SharedDir => {
+                if self.storage.shared_dir.finish() {
+                    let text =
+                        format!("{} answers again.", self.parts.metadata.shared_dir.display());
+                    self.storage_notice(Level::Information, text);
+                }
             }
-            return;
-        };
+            StorageReport::Witness { voter, host, observation } => {
+                self.on_witness_probed(voter, host, observation)
+            }
+            StorageReport::Volumes { is_cut, error, renames } => {
+                self.on_volumes_mounted(is_cut, error, renames)
+            }
+        }
+    }
+
+    fn on_witness_probed(
+        &mut self,
+        voter: VoterId,
+        host: Option<NodeId>,
+        observation: Result<Observation, String>,
+    ) {
         let Some(watch) = self.storage.witness.as_mut().filter(|watch| watch.report.voter == voter)
         else {
             return;
@@ -287,18 +304,18 @@ impl Node {
         }
 
         let had_problem = before.is_some_and(|before| before.problem.is_some());
-        match (had_problem, &report.problem) {
-            (false, Some(problem)) => {
+        match &report.problem {
+            Some(problem) if !had_problem => {
                 self.storage_notice(
                     Level::Warning,
                     format!("This node cannot count on the witness: {problem}."),
                 );
             }
-            (true, None) => self.storage_notice(
+            None if had_problem => self.storage_notice(
                 Level::Information,
                 "This node reaches the witness again.".to_owned(),
             ),
-            (false, None) | (true, Some(_)) => {}
+            Some(_) | None => {}
         }
 
         self.on_reach_report(me, Some(report));

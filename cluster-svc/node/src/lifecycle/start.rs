@@ -151,7 +151,7 @@ pub fn install_store(
 /// What a node is started with.
 pub struct NodeOptions {
     pub dirs: NodeDirs,
-    /// With the current addresses and a new incarnation.
+    /// The node's identity, already updated with the current addresses and a new incarnation.
     pub identity: Identity,
     /// The directory that all nodes see.
     pub shared_dir: PathBuf,
@@ -168,7 +168,7 @@ pub struct NodeOptions {
     pub lab: bool,
     /// It neither votes nor leads until it has joined (reference 07.6).
     pub prevent_quorum: bool,
-    /// This start has forced quorum. The identity says only that some start has.
+    /// Quorum was forced for this start. [`Identity::forced`] may date from an earlier start.
     pub force_quorum: bool,
     /// The port of its REST API on the network; `None` for a node on loopback.
     pub public_port: Option<u16>,
@@ -247,9 +247,10 @@ pub fn start(
     });
 
     let traces = Arc::new(Traces::new(clock.wall_time_us()));
-    // The service lock proves that nothing of an earlier run is left.
+    // Remove the mount points of an earlier run, whose processes are gone since we hold the service
+    // lock. They are listed in a separate step, so that a removal that hangs and continues later
+    // cannot remove mount points of this run.
     let mounts = NodeMounts::for_node(&shared_dir, &identity.name);
-    // Listed first: if the storage hangs and answers later, mount points of this run must stay.
     if let Some(stale) = shared_storage::call(shared_storage::TIMEOUT, move || mounts.links()) {
         shared_storage::call(shared_storage::TIMEOUT, move || NodeMounts::remove_links(stale));
     }

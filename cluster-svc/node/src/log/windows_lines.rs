@@ -78,14 +78,11 @@ fn write_resource_lines(notice: &Notice, resource: &Resource, is_local: bool, wr
         }
         // The group may have failed over in this very step, so every node writes these.
         (Some(Change::Resource { from, to: ResourceState::Failed, .. }), _) => {
-            match resource.last_cause.as_ref().map(Cause::detected) {
-                _ if from.is_online_pending() => {
-                    write(Error, "RHS", format!("Online for resource {name} failed."))
-                }
-                Some(Cause::IsAlive | Cause::EventSignalled) => {
-                    write(Warning, "RHS", format!("Resource {name} IsAlive has indicated failure."))
-                }
-                _ => {}
+            let cause = resource.last_cause.as_ref().map(Cause::detected);
+            if from.is_online_pending() {
+                write(Error, "RHS", format!("Online for resource {name} failed."));
+            } else if matches!(cause, Some(Cause::IsAlive | Cause::EventSignalled)) {
+                write(Warning, "RHS", format!("Resource {name} IsAlive has indicated failure."));
             }
             write(Error, "RCM", format!("rcm::RcmResource::HandleFailure: ({name})"));
         }
@@ -93,6 +90,7 @@ fn write_resource_lines(notice: &Notice, resource: &Resource, is_local: bool, wr
             if let [.., call, failure] = &notice.parameters[..]
                 && failure == "timed out"
             {
+                // The call is written as, for example, ONLINERESOURCE or ISALIVE.
                 let suffix = if call.ends_with("Alive") || call.ends_with("Control") {
                     ""
                 } else {

@@ -196,14 +196,14 @@ fn for_resource_change(
             let is_possible_owner = |resource: &Resource, node| {
                 resource.config.possible_owners.as_ref().is_none_or(|list| list.contains(&node))
             };
-            for (code, with, without) in [
-                (CLUSCTL_RESOURCE_ADD_OWNER, current, previous),
-                (CLUSCTL_RESOURCE_REMOVE_OWNER, previous, current),
-            ] {
-                for node in after.nodes.values().filter(|node| {
-                    is_possible_owner(with, node.id) && !is_possible_owner(without, node.id)
-                }) {
-                    notify(code, wide::to_bytes(&node.config.name));
+            for node in after.nodes.values() {
+                if is_possible_owner(current, node.id) && !is_possible_owner(previous, node.id) {
+                    notify(CLUSCTL_RESOURCE_ADD_OWNER, wide::to_bytes(&node.config.name));
+                }
+            }
+            for node in after.nodes.values() {
+                if is_possible_owner(previous, node.id) && !is_possible_owner(current, node.id) {
+                    notify(CLUSCTL_RESOURCE_REMOVE_OWNER, wide::to_bytes(&node.config.name));
                 }
             }
         }

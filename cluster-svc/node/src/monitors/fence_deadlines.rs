@@ -2,7 +2,7 @@
 //!
 //! A monitor is watched from its first Online call until it exits, whatever Offline and Terminate
 //! have reported. A monitor that has only opened resources or arbitrated is not watched, so a node
-//! without quorum can still win it.
+//! without quorum can still win an arbitration.
 //!
 //! The watchdog extends the deadline of an isolated group's monitors by the group's
 //! `ResiliencyPeriod`. An isolated group may share a Wine session with other resources. If all of
@@ -19,8 +19,8 @@ use wolfden_engine::Engine;
 use super::Monitors;
 use crate::wine::host_selection::{MonitorHost, MonitorKind};
 
-/// A deadline that has grown by less than this is not published yet. It is a fraction of the time
-/// that Terminate has.
+/// A deadline is not published again until it has grown by this much, which is a fraction of the
+/// time allowed for Terminate.
 const MIN_EXTENSION: Millis = Millis(20);
 
 impl Monitors {

@@ -1,5 +1,5 @@
-//! Generic Service: one type in two monitors, for native services and for Windows services under
-//! Wine.
+//! Chooses the monitor of a Generic Service resource: the native monitor for a native service, or
+//! the monitor under Wine for a Windows service.
 //!
 //! `ServiceName` decides which, but is set after the resource is opened. So it is rechecked before
 //! each Online, and a resource that is in the wrong monitor is closed there and opened in the other

@@ -8,7 +8,7 @@ use wolfden_api::call::MonitorKey;
 
 use crate::wine::host_selection::{MonitorHost, MonitorKind};
 
-/// Read as a map from resource to process.
+/// Dereferences to a map from each open resource to its monitor process.
 #[derive(Default)]
 pub(super) struct MonitorIndex {
     by_resource: BTreeMap<Guid, MonitorHost>,

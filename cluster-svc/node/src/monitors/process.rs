@@ -149,7 +149,7 @@ impl MonitorProcess {
         match program {
             MonitorProgram::Native => {}
             MonitorProgram::Wine(wine) => {
-                let wine_config = &wine.0;
+                let (wine_config, _) = wine.as_ref();
                 command.arg(launch::SUBCOMMAND);
                 wine_config.apply_env(&mut command);
             }
@@ -225,7 +225,10 @@ impl MonitorProgram {
     fn wine_session(&self) -> Option<WineSession> {
         match self {
             MonitorProgram::Native => None,
-            MonitorProgram::Wine(wine) => Some(wine.1.clone()),
+            MonitorProgram::Wine(wine) => {
+                let (_, session) = wine.as_ref();
+                Some(session.clone())
+            }
         }
     }
 }
@@ -276,7 +279,7 @@ impl MonitorTask {
         process_files::remove_stale(&self.config.run_dir);
         let interrupted = call_record::take(&self.config.run_dir, self.process_id);
 
-        // A library that crashes at once would otherwise be started as often as the machine can.
+        // Without this delay, a library that crashes at once would be restarted in a tight loop.
         let uptime = Duration::from_millis(self.config.clock.now().since(started_at).0);
         if !exit.is_deliberate && uptime < MIN_RESTART_INTERVAL {
             tokio::time::sleep(MIN_RESTART_INTERVAL - uptime).await;
@@ -331,26 +334,27 @@ impl MonitorTask {
         let admission = Admission::new(Limits::DEFAULT);
         let mut handshakes = JoinSet::new();
         loop {
-            let (stream, first): (TcpStream, Option<FromMonitor>) = tokio::select! {
+            let (stream, first_message): (TcpStream, Option<FromMonitor>) = tokio::select! {
                 biased;
                 Some(Ok(finished)) = handshakes.join_next() => finished,
                 accepted = admission::accept(listener, &admission) => {
                     let Ok((mut stream, admitted)) = accepted else { continue };
                     handshakes.spawn(async move {
                         let reading = frames::read(&mut stream, HELLO_FRAMES);
-                        let first = admitted.handshake(reading).await;
-                        (stream, first.and_then(Result::ok).flatten())
+                        let first_message = admitted.handshake(reading).await;
+                        (stream, first_message.and_then(Result::ok).flatten())
                     });
                     continue;
                 }
             };
 
-            match first {
+            match first_message {
                 Some(FromMonitor::Hello {
                     version: protocol::VERSION, token: presented, ..
                 }) if presented == token => {
                     return stream;
                 }
+                // Only some rejections are logged, so that they cannot flood the log.
                 _ if admission.count_rejection().is_none() => {}
                 Some(FromMonitor::Hello { version, .. }) if version != protocol::VERSION => {
                     let text = format!(
@@ -379,7 +383,8 @@ impl MonitorTask {
             let message = match frames::read(&mut reader, FRAMES).await {
                 Ok(Some(FromMonitor::Trace(records))) => {
                     self.config.traces.add(self.process_id, records);
-                    // The node's task shares this thread, and nothing else here would wait for it.
+                    // Yield now and then: the node's task shares this thread, and traces bypass its
+                    // bounded inbox.
                     tokio::task::consume_budget().await;
                     continue;
                 }

@@ -1,4 +1,4 @@
-//! The traces of this node's resources, in a bounded buffer.
+//! The traces of this node's resources (records of their calls and log lines), in a bounded buffer.
 //!
 //! Monitors send the records, so they outlive a monitor that crashes; they end with the service.
 //! Three limits apply. Health checks and control calls that succeed recur forever, so only the
@@ -53,7 +53,8 @@ impl Traces {
         Traces { table: Mutex::new(TraceTable { revision: now_us, ..TraceTable::default() }) }
     }
 
-    /// Adds the records of a monitor. One with an outcome replaces its beginning.
+    /// Adds the records of a monitor. The record of a call's outcome replaces the record of its
+    /// start.
     pub fn add(&self, process_id: u32, records: Vec<TraceRecord>) {
         let table = &mut *self.lock();
         for record in records {
@@ -69,17 +70,16 @@ impl Traces {
         }
     }
 
-    /// Ends the calls that were in progress in a monitor that has ended, for this reason.
+    /// Marks the calls that were in progress in an exited monitor as failed. `reason` describes the
+    /// exit.
     pub fn on_monitor_exited(&self, process_id: u32, now_us: u64, reason: &str) {
         let table = &mut *self.lock();
-        let of_monitor = table
-            .by_resource
-            .values_mut()
-            .flatten()
-            .filter(|stored| stored.process_id == process_id);
-        for stored in of_monitor
-            .filter(|stored| stored.record.kind.is_span() && stored.record.outcome.is_none())
-        {
+        for stored in table.by_resource.values_mut().flatten() {
+            let is_in_progress = stored.record.kind.is_span() && stored.record.outcome.is_none();
+            if stored.process_id != process_id || !is_in_progress {
+                continue;
+            }
+
             table.revision += 1;
             let duration_us = now_us.saturating_sub(stored.record.start_us);
             let result = format!("never returned; the monitor is gone: {reason}");
@@ -117,6 +117,7 @@ impl TraceTable {
         let total_with = |limit: usize| {
             self.by_resource.values().map(|trace| trace.len().min(limit)).sum::<usize>()
         };
+        // Binary search for the highest limit per trace at which the buffer is at most 3/4 full.
         let limits: Vec<usize> = (1..=MAX_RESOURCE_RECORDS).collect();
         let limit = limits.partition_point(|limit| total_with(*limit) <= MAX_NODE_RECORDS / 4 * 3);
         self.total = total_with(limit);
@@ -127,6 +128,7 @@ impl TraceTable {
     }
 }
 
+/// Adds or completes a record in one resource's trace, and enforces the limits of that trace.
 fn insert(trace: &mut VecDeque<StoredRecord>, new: StoredRecord) {
     let recurring = recurring_call(&new.record);
     let is_same = |old: &&mut StoredRecord| {
@@ -146,15 +148,17 @@ fn insert(trace: &mut VecDeque<StoredRecord>, new: StoredRecord) {
 
     if recurring.is_some() {
         let mut calls = trace.iter().filter(|stored| recurring_call(&stored.record) == recurring);
-        if let Some(oldest) = calls.next().map(|stored| (stored.process_id, stored.record.number))
-            && calls.count() >= MAX_RECURRING_CALLS
+        let oldest = calls.next().map(|stored| (stored.process_id, stored.record.number));
+        let newer_calls = calls.count();
+        if newer_calls >= MAX_RECURRING_CALLS
+            && let Some(oldest) = oldest
         {
             remove_call(trace, oldest);
         }
     }
 }
 
-/// Which of the [`RECURRING_CALLS`] has succeeded, if that is what the record says.
+/// If the record is a successful call of one of the [`RECURRING_CALLS`], returns its index there.
 fn recurring_call(record: &TraceRecord) -> Option<usize> {
     let has_succeeded = record.kind == TraceKind::EntryPoint
         && record.outcome.is_some()
@@ -165,8 +169,8 @@ fn recurring_call(record: &TraceRecord) -> Option<usize> {
     RECURRING_CALLS.iter().position(|name| *name == record.name)
 }
 
-/// Removes a call with what happened inside of it, except for findings, workers and the library's
-/// complaints.
+/// Removes a call and the records nested in it, except for findings, workers, and logged warnings
+/// and errors.
 fn remove_call(trace: &mut VecDeque<StoredRecord>, (process_id, number): (u32, u64)) {
     let mut removed = vec![number];
     trace.retain(|StoredRecord { record, process_id: process, .. }| {

@@ -32,6 +32,7 @@ impl Admitted {
     pub async fn expired(&self) {
         let timed_out = async {
             tokio::time::sleep(self.permit.time_left().unwrap_or_default()).await;
+            // A connection is assigned to a pool once it has authenticated.
             if self.permit.pool().is_some() {
                 std::future::pending::<()>().await;
             }
@@ -56,7 +57,7 @@ impl Admitted {
 /// Accepts and admits the next connection. Cancel safe.
 ///
 /// # Errors
-/// That of `accept`, after a pause; the caller may try again at once.
+/// Returns the error of `accept` after a pause, so the caller may try again at once.
 pub(crate) async fn accept(
     listener: &TcpListener,
     admission: &Admission,

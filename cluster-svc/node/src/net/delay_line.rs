@@ -11,8 +11,8 @@ use wolfden_api::link::LinkQuality;
 /// full.
 const MAX_DELAYED: usize = 4096;
 
-/// Passes messages on to a receiver, each when its time has come. What is on its way still arrives
-/// after a drop.
+/// Passes each message on to a receiver after its delay. Queued messages are still delivered after
+/// the line is dropped.
 pub(crate) struct DelayLine<T> {
     queue: mpsc::Sender<(Sleep, T)>,
 }

@@ -101,7 +101,7 @@ impl Dialer {
 
                     attempt += 1;
                     // Try the other addresses at once; back off only after a full round.
-                    let starts_new_round = self.addresses.borrow().for_attempt(attempt).1;
+                    let (_, starts_new_round) = self.addresses.borrow().for_attempt(attempt);
                     if !starts_new_round {
                         continue;
                     }

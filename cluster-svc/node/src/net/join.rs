@@ -1,10 +1,10 @@
 //! Joining: a new node contacts a member, its sponsor, and receives its ids and what it needs to
 //! reach the others. This module is the new node's side; the sponsor's side is in `peer_server`.
 //!
-//! The sponsor proposes the newcomer to the cluster like any other change, so it takes a quorum. A
-//! member may ask again with an empty store (`--rebuild`), and another machine for its place
-//! (`--replace`; see [`JoinClaim`]). The node keeps its id and gets a new voter id, because its
-//! store has forgotten for whom it voted.
+//! The sponsor proposes the new node to the cluster like any other change, so joining requires
+//! quorum. A member may join again with an empty store (`--rebuild`), and another machine may take
+//! a member's place (`--replace`; see [`JoinClaim`]). In both cases the node keeps its id but gets
+//! a new voter id, because its new store has no record of its earlier votes.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -232,11 +232,13 @@ pub(crate) fn check_address(address: &str, own_address: &str) -> Result<(), Addr
 
     let is_loopback_cluster =
         own_address.parse::<SocketAddr>().is_ok_and(|own| own.ip().is_loopback());
-    match (is_loopback_cluster, address.ip().is_loopback()) {
-        (true, false) => Err(AddressError::NotLoopback(address)),
-        (false, true) => Err(AddressError::Loopback(address)),
-        (true, true) | (false, false) => Ok(()),
+    if is_loopback_cluster && !address.ip().is_loopback() {
+        return Err(AddressError::NotLoopback(address));
     }
+    if !is_loopback_cluster && address.ip().is_loopback() {
+        return Err(AddressError::Loopback(address));
+    }
+    Ok(())
 }
 
 #[cfg(test)]

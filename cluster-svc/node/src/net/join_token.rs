@@ -35,6 +35,7 @@ const MEMBER_TIMEOUT: Duration = Duration::from_secs(5);
 /// A time-limited token that admits nodes to a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinToken {
+    /// The fingerprint of the cluster's certificate authority.
     authority: String,
     /// Where members listen for nodes.
     pub members: Vec<SocketAddr>,

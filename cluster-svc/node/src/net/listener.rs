@@ -49,7 +49,7 @@ pub(crate) async fn accept_authenticated<F: Future<Output = ()> + Send + 'static
         tokio::spawn(async move {
             let result = admitted.handshake(authenticate(stream, &context)).await;
             match result.unwrap_or_else(|| Err(io::Error::other("it did not identify itself"))) {
-                Ok(Some((stream, first))) => serve(stream, first, admitted).await,
+                Ok(Some((stream, request))) => serve(stream, request, admitted).await,
                 Ok(None) => context.log.info(
                     "NODE",
                     "a node with a valid join token was sent the cluster secret".into(),
@@ -85,8 +85,8 @@ async fn authenticate(
             .map(|()| None);
     }
 
-    let first = handshake::server_handshake(&mut connection, &secrets).await?;
-    Ok(Some((connection, first)))
+    let request = handshake::server_handshake(&mut connection, &secrets).await?;
+    Ok(Some((connection, request)))
 }
 
 pub(crate) async fn send_response(

@@ -1,4 +1,5 @@
-//! Whether the cables of this node are connected, as its adapters sense it or a lab pretends.
+//! Detects which of this node's network cables are disconnected, from the state of its adapters and
+//! from the faults that a lab has injected.
 
 use std::collections::BTreeSet;
 use std::net::IpAddr;
@@ -17,13 +18,15 @@ pub(crate) fn disconnected_networks(
     let own_address = |network: &Network| {
         Some((network.id, network.interfaces.get(&node)?.address.parse().ok()?))
     };
-    let own: Vec<(Guid, IpAddr)> = state.config.networks.iter().filter_map(own_address).collect();
+    let interfaces: Vec<(Guid, IpAddr)> =
+        state.config.networks.iter().filter_map(own_address).collect();
 
-    let has_adapters = own.iter().any(|(_, address)| !address.is_loopback());
+    let has_adapters = interfaces.iter().any(|(_, address)| !address.is_loopback());
     let without_carrier = if has_adapters { addresses_without_carrier() } else { BTreeSet::new() };
     let is_disconnected =
         |address: &IpAddr| unplugged.contains(address) || without_carrier.contains(address);
-    own.iter()
+    interfaces
+        .iter()
         .filter(|(_, address)| is_disconnected(address))
         .map(|(network, _)| *network)
         .collect()

@@ -1,9 +1,9 @@
 //! Outgoing connections to the other nodes, and what is known about their services. Incoming ones
 //! are accepted in `listener` and served in `peer_server`.
 //!
-//! The node's task hands a message to [`Peers::send_message`] and goes on; a frame that cannot be
-//! sent now is dropped, because the engines are designed for lost messages, not late ones. Each
-//! connection has a task and a bounded queue, and reconnects with backoff.
+//! [`Peers::send_message`] never blocks the node's task. A frame that cannot be sent now is
+//! dropped, because the engines are designed for lost messages, not late ones. Each connection has
+//! a task and a bounded queue, and reconnects with backoff.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -34,6 +34,29 @@ pub(super) const MAX_QUEUED_BYTES: usize = 16 << 20;
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often the service checks whether those frames have been written.
 const CLOSE_POLL_INTERVAL: Duration = Duration::from_millis(2);
+
+/// What a node's driver reports about itself once a second. Gossiped, not replicated.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct PeerStatus {
+    /// The process of its Cluster service.
+    pub process_id: u32,
+    /// Where its REST API listens.
+    pub api_address: String,
+    /// Its monitor processes. The map is shared because every request copies the status, and a
+    /// large cluster has an entry for most resources.
+    pub monitors: Arc<BTreeMap<MonitorKey, u32>>,
+    /// There is a connection to it now. Always true for the node itself.
+    pub connected: bool,
+}
+
+/// Injected faults on the link between this node and another one. Both false: the link is intact.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct LinkFaults {
+    /// What comes from that node is dropped.
+    pub incoming_cut: bool,
+    /// What goes to that node is dropped.
+    pub outgoing_cut: bool,
+}
 
 /// What is known of the other nodes' services, shared with clients. No lock is held across a wait.
 #[derive(Default)]
@@ -218,7 +241,7 @@ pub(crate) struct ConnectionGuard {
 
 impl Drop for ConnectionGuard {
     fn drop(&mut self) {
-        // An evicted node is forgotten with its connections.
+        // The count may be 0 already, because the entry of an evicted node is removed.
         self.table.with_entry(self.node, |entry| {
             entry.connection_count = entry.connection_count.saturating_sub(1)
         });
@@ -328,16 +351,16 @@ impl Peers {
             }
 
             for route in state.routes(me, node.id) {
-                let ends = address_of(route.local, me).zip(address_of(route.remote, node.id));
-                let Some((own_ip, host)) = ends else { continue };
+                let Some(own_ip) = address_of(route.local, me) else { continue };
+                let Some(peer_ip) = address_of(route.remote, node.id) else { continue };
                 self.own_addresses.insert((node.id, route.remote.id), own_ip);
-                if primary.ip() == host {
+                if primary.ip() == peer_ip {
                     self.secondary_connections.remove(&(node.id, route.remote.id));
                 } else {
                     self.add_secondary_address(
                         node.id,
                         route.remote.id,
-                        SocketAddr::new(host, primary.port()),
+                        SocketAddr::new(peer_ip, primary.port()),
                     );
                 }
             }
@@ -384,14 +407,14 @@ impl Peers {
     /// that the cluster has stopped.
     pub async fn close(self) {
         let all = self.connections.into_values().chain(self.secondary_connections.into_values());
-        // A dialer ends at the end of its queue.
+        // This drops the senders, so each dialer closes its connection once its queue is empty.
         let closing: Vec<_> = all.map(|outgoing| outgoing.is_open).collect();
         let all_closed = async {
             while closing.iter().any(|is_open| is_open.load(Ordering::Acquire)) {
                 tokio::time::sleep(CLOSE_POLL_INTERVAL).await;
             }
         };
-        // A peer that does not read loses them.
+        // A peer that does not read in time misses the last frames.
         let _ = tokio::time::timeout(CLOSE_TIMEOUT, all_closed).await;
     }
 
@@ -628,27 +651,4 @@ pub(crate) mod tests {
         peers.forget(|node| node == NodeId(2));
         assert!(peers.connections.is_empty());
     }
-}
-
-/// What a node's driver reports about itself once a second. Gossiped, not replicated.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct PeerStatus {
-    /// The process of its Cluster service.
-    pub process_id: u32,
-    /// Where its REST API listens.
-    pub api_address: String,
-    /// Its monitor processes. Shared: every request takes them, and a large cluster has an entry
-    /// for most resources.
-    pub monitors: Arc<BTreeMap<MonitorKey, u32>>,
-    /// There is a connection to it now. Always true for the node itself.
-    pub connected: bool,
-}
-
-/// Injected faults on the link between this node and another one. Both false: the link is intact.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct LinkFaults {
-    /// What comes from that node is dropped.
-    pub incoming_cut: bool,
-    /// What goes to that node is dropped.
-    pub outgoing_cut: bool,
 }

@@ -51,13 +51,13 @@ impl StartMode {
 /// A request to start a service.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StartRequest {
-    /// The name or id of the node that is meant; `None`: whichever receives it.
+    /// The name or id of the node to start, or `None` for whichever node receives the request.
     pub node: Option<String>,
     pub mode: StartMode,
 }
 
 impl StartRequest {
-    /// Whether the node with this name and id is meant.
+    /// Whether the request is addressed to the node with this name and id.
     #[must_use]
     pub fn is_for(&self, name: &str, id: NodeId) -> bool {
         self.node
@@ -69,13 +69,13 @@ impl StartRequest {
 /// What a node did about a [`StartRequest`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum StartOutcome {
-    /// Its service starts now, in the requested mode.
+    /// The service is starting in the requested mode.
     Started,
-    /// Nothing: its service runs. If quorum was to be forced or prevented, it has quorum.
+    /// The service is already running. If quorum was to be forced or prevented, it has quorum.
     Running,
-    /// Nothing yet: its service is stopping. Ask again.
+    /// The service is still stopping. Ask again later.
     Stopping,
-    /// Nothing: another node is meant.
+    /// The request is addressed to another node.
     OtherNode,
 }
 

@@ -110,7 +110,7 @@ pub enum Frame {
     Gossip(Gossip),
 }
 
-/// A driver's report on its node.
+/// A node's periodic report about itself. It is sent directly to its peers, and is not replicated.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Gossip {
     /// The process of its Cluster service.

@@ -25,7 +25,7 @@ use crate::durable_file;
 pub struct Token {
     pub text: String,
     pub file: PathBuf,
-    /// What the key of the authority that the token names is derived from.
+    /// The secret from which the key of the token's certificate authority is derived.
     pub secret: Secret,
 }
 

@@ -104,7 +104,8 @@ impl CertificateAuthority {
                 if address.is_ipv4() { 32 } else { 128 },
             ))
         };
-        // A kind of name that is not listed is not constrained at all.
+        // A kind of name that is not listed would be unconstrained, so each kind gets at least one
+        // entry, even if no real server can match it.
         let no_address = [IpAddr::from([0, 0, 0, 0])];
         let addresses = if addresses.is_empty() { &no_address[..] } else { addresses };
         let domains = [

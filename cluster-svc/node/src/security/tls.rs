@@ -33,7 +33,7 @@ use crate::clock::Clock;
 
 /// How many times a certificate is renewed within its validity period.
 pub(super) const RENEWALS_PER_VALIDITY: u32 = 30;
-/// Follows an address in a server name, whose last label must not be a number.
+/// Appended to an IP address inside a TLS server name, whose last label must not be a number.
 const ADDRESS_SUFFIX: &str = ".lab";
 /// A connection to a machine that has been unresponsive for this long is closed.
 const DEAD_PEER_TIMEOUT: Duration = Duration::from_secs(4);
@@ -268,7 +268,7 @@ impl Connection {
         let mut name = server_name_for(authority);
         let stream = match address.parse::<SocketAddr>() {
             // On a computer with one loopback address, a lab's networks share a listener. As with
-            // virtual hosts, the server name then says which address is meant.
+            // virtual hosts, the server name then identifies the address that the caller wants.
             Ok(SocketAddr::V4(wanted))
                 if loopback_fallback((*wanted.ip()).into()) != *wanted.ip() =>
             {
@@ -300,10 +300,11 @@ impl Connection {
         let stream = stream
             .map_err(|error| io::Error::other(format!("{peer_addr}: {}", clarify_error(error))))?;
 
-        let named_address = stream.get_ref().1.server_name().and_then(address_in_server_name);
+        let (_, session) = stream.get_ref();
+        let named_address = session.server_name().and_then(address_in_server_name);
         let local_addr =
             SocketAddr::new(named_address.unwrap_or(local_addr.ip()), local_addr.port());
-        let chain = stream.get_ref().1.peer_certificates();
+        let chain = session.peer_certificates();
         let is_node = chain.is_some();
         let secret = chain.and_then(|chain| state.secret_for_chain(chain));
         Ok((Connection { stream: Box::new(stream), local_addr, secret }, is_node))

@@ -1,4 +1,4 @@
-//! Backs up a node, running or not, and makes a cluster of a backup when nothing else is left.
+//! Backs up a node, running or not, and restores a cluster from a backup when no node is left.
 //!
 //! A backup is a private folder with the node's identity file and journal: the whole cluster
 //! registry and state, and the cluster secret, without which nothing that resources have encrypted
@@ -98,11 +98,11 @@ pub fn restore(backup: &Path, folders: &NodeDirs) -> Result<Identity, BackupErro
     let stored = copy_store(backup, staging.path(), &identity)?;
 
     // Quorum may have been forced since the backup, and a witness remembers that.
-    let replaced = Identity::load(&folders.directory)
+    let replaced_number = Identity::load(&folders.directory)
         .ok()
         .flatten()
         .map_or(0, |replaced| replaced.lineage.number);
-    let number = identity.lineage.number.max(replaced).saturating_add(1);
+    let number = identity.lineage.number.max(replaced_number).saturating_add(1);
     let lineage = Lineage { number, tie_breaker: wolfden_os::random::u64() };
     let cluster = ClusterCopy {
         id: None,
@@ -114,15 +114,12 @@ pub fn restore(backup: &Path, folders: &NodeDirs) -> Result<Identity, BackupErro
     replace_store::prepare(folders, identity.voter, &cluster.to_stored_state(&stored)?)?;
 
     let retired = std::mem::replace(&mut identity.secret, Secret::generate());
-    let older = std::mem::take(&mut identity.former_secrets);
-    identity.former_secrets = identity
-        .next_secret
-        .take()
-        .into_iter()
-        .chain([retired])
-        .chain(older)
-        .take(MAX_PREVIOUS_SECRETS)
-        .collect();
+    identity.former_secrets.insert(0, retired);
+    if let Some(next) = identity.next_secret.take() {
+        identity.former_secrets.insert(0, next);
+    }
+    identity.former_secrets.truncate(MAX_PREVIOUS_SECRETS);
+
     identity.lineage = lineage;
     identity.forced = false;
     identity.origin = None;

@@ -9,8 +9,8 @@
 //! A disk rolled back below the file system goes undetected here. The other nodes catch that: they
 //! remember how far each store had got (the engine's rollback detection).
 //!
-//! The image of a whole disk keeps inodes and times too. So the identity file also records the
-//! machine, by the ids that hypervisors and the tools for preparing clones renew.
+//! An image of a whole disk preserves inodes and creation times. So the identity file also records
+//! the machine's ids, which hypervisors and cloning tools regenerate for a clone.
 
 use std::collections::BTreeMap;
 use std::fs::{self, Metadata};

@@ -2,6 +2,9 @@
 //! one node becomes a separate cluster with a new lineage. What the engine does with it is in the
 //! `lineage` module of `wolfden-engine`.
 //!
+//! A *lineage* identifies one history of the cluster. Nodes of a superseded lineage must set their
+//! stores aside and rejoin.
+//!
 //! The modified store is built next to the current one and swapped in atomically with the new
 //! lineage ([`replace_store`]): the old store under a new lineage would force all other nodes out
 //! yet lack quorum, and the modified store under the old lineage would be a second majority.

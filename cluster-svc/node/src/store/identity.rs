@@ -278,7 +278,7 @@ pub(crate) fn new_guid() -> Guid {
     Guid(uuid::Uuid::new_v4().as_u128())
 }
 
-/// What a newcomer has to know.
+/// The ids and cluster details that a node receives when it becomes a member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Membership {
     /// The id of the cluster.

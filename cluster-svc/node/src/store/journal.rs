@@ -221,6 +221,7 @@ impl Journal {
 }
 
 impl SyncMarker {
+    /// The generation, the end offset and a CRC-32 of both, all in little-endian order.
     fn to_bytes(self) -> [u8; 20] {
         let mut bytes = [0; 20];
         bytes[..8].copy_from_slice(&self.generation.to_le_bytes());
@@ -269,8 +270,8 @@ fn check_complete(
     Ok(())
 }
 
-/// The intact beginning of a closed journal and, if more was durable, what is wrong. `None` where
-/// there is no journal.
+/// Reads the intact beginning of a closed journal. If durable data is missing after it, also
+/// returns a description of the damage. Returns `None` if there is no journal.
 pub(super) fn salvage(folder: &Path) -> Result<Option<(StoredState, Option<String>)>, StoreError> {
     let path = folder.join(JOURNAL_FILE);
     if !path.exists() {
@@ -336,13 +337,13 @@ fn lock(folder: &Path) -> Result<UnlockOnDrop, StoreError> {
     }
 }
 
-fn read_marker(folder: &Path, marker: &File) -> Result<SyncMarker, StoreError> {
+fn read_marker(folder: &Path, marker_file: &File) -> Result<SyncMarker, StoreError> {
     let mut bytes = [0; 20];
-    let result = marker.read_exact_at(&mut bytes, 0);
-    let [generation, end] = [0, 8].map(|offset| {
-        bytes[offset..offset + 8].iter().rev().fold(0, |value, byte| value << 8 | u64::from(*byte))
-    });
-    let marker = SyncMarker { generation, end };
+    let result = marker_file.read_exact_at(&mut bytes, 0);
+    let u64_at = |offset: usize| u64::from_le_bytes(std::array::from_fn(|i| bytes[offset + i]));
+    let marker = SyncMarker { generation: u64_at(0), end: u64_at(8) };
+
+    // Encoding the marker again verifies its checksum.
     if result.is_ok() && marker.to_bytes() == bytes {
         return Ok(marker);
     }
@@ -362,9 +363,9 @@ fn rewrite(
     let mut bytes = magic();
     let header = postcard::to_stdvec(&header).expect("the header is serializable");
     let checksum = crc32fast::hash(&header);
-    bytes.extend(
-        [&[u8::try_from(header.len()).unwrap_or(0)][..], &header, &checksum.to_le_bytes()].concat(),
-    );
+    bytes.push(u8::try_from(header.len()).unwrap_or(0));
+    bytes.extend(header);
+    bytes.extend(checksum.to_le_bytes());
     bytes.resize(HEADER_BYTES, 0);
 
     let StoredState { hard_state, snapshot, entries, peer_records } = stored.clone();
@@ -420,18 +421,20 @@ fn read_contents(folder: &Path, file: &File) -> Result<Contents, StoreError> {
     let mut bytes = vec![0; usize::try_from(length).unwrap_or(usize::MAX)];
     file.read_exact_at(&mut bytes, 0).map_err(io_error("reading", &path))?;
 
-    let header =
-        bytes.get(..HEADER_BYTES).and_then(|header| header.strip_prefix(magic().as_slice()));
-    let (size, rest) =
-        header.and_then(<[u8]>::split_first).ok_or_else(|| damaged("its journal has no header"))?;
-    let (header, rest) = rest
+    // The file begins with the magic text, the header's length, the header and its checksum.
+    let after_magic =
+        bytes.get(..HEADER_BYTES).and_then(|start| start.strip_prefix(magic().as_slice()));
+    let (size, rest) = after_magic
+        .and_then(<[u8]>::split_first)
+        .ok_or_else(|| damaged("its journal has no header"))?;
+    let (header_bytes, rest) = rest
         .split_at_checked(usize::from(*size))
         .ok_or_else(|| damaged("its header is cut off"))?;
-    let checksum = crc32fast::hash(header);
+    let checksum = crc32fast::hash(header_bytes);
     if rest.get(..4) != Some(&checksum.to_le_bytes()) {
         return Err(damaged("the header of its journal is unreadable"));
     }
-    let header: Header = postcard::from_bytes(header)
+    let header: Header = postcard::from_bytes(header_bytes)
         .map_err(|_| damaged("the header of its journal is of another version"))?;
 
     let mut stored = StoredState::empty();

@@ -38,8 +38,8 @@ const POSITION_KEY: &[u8] = b"position";
 const DEBOUNCE: Duration = Duration::from_secs(2);
 /// The wait is also at least this many times as long as the last export took.
 const PAUSE_FACTOR: u32 = 20;
-/// How long the end of a service waits for the last copy. A clean stop promises one, so only a disk
-/// that hangs may take longer.
+/// How long a stopping service waits for the last export. A clean stop guarantees a copy, so only a
+/// disk that hangs should reach this limit.
 const FINISH_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The cluster registry as a stopped node has left it.
@@ -164,6 +164,7 @@ impl RegistryExporter {
             let _exit_guard = exit_guard;
             let mut pause = DEBOUNCE;
             while wakeups.recv().is_ok() {
+                // Wait out the pause, absorbing further wakeups. `finish` cuts the wait short.
                 let clock = Clock::start();
                 while wakeups.recv_timeout(pause.saturating_sub(clock.elapsed())).is_ok() {}
 

@@ -1,4 +1,5 @@
-//! Removes the debug information from the Windows programs and DLLs in a template.
+//! Removes the debug information from the Windows programs and DLLs in the template from which each
+//! node's Wine prefix is copied.
 //!
 //! It is three quarters of a prefix on Debian, and every node would get a copy. Debuggers do not
 //! miss it, because Wine runs the originals in its own installation.

@@ -83,14 +83,14 @@ impl WineHosting {
     /// Which kind of process hosts a type with this `DllName`.
     ///
     /// # Errors
-    /// When it is a Windows DLL, and Wine is missing, or it is a path of this system at which there
-    /// is no file.
+    /// The library is a Windows DLL, and either Wine is missing or `dll_name` is an absolute Unix
+    /// path at which there is no file.
     pub(crate) fn monitor_kind(&self, dll_name: &str) -> Result<MonitorKind, HostingError> {
         if !is_windows_dll(dll_name) {
             return Ok(MonitorKind::Native);
         }
         self.installation()?;
-        // What any other name means, and whether a file can be loaded, only Wine knows.
+        // Only Wine can resolve other kinds of name, and decide whether a file can be loaded.
         if dll_name.starts_with('/') && !dll_name.contains('%') {
             self.find_dll(dll_name)?;
         }
@@ -143,7 +143,7 @@ pub fn is_windows_dll(dll_name: &str) -> bool {
         && (has_extension || split_drive(dll_name).is_some() || dll_name.contains('\\'))
 }
 
-/// The letter of `C:\...`, and the rest with `/`.
+/// Splits off the drive letter: `C:\a\b.dll` becomes `('c', "a/b.dll")`.
 fn split_drive(dll_name: &str) -> Option<(char, String)> {
     let mut chars = dll_name.chars();
     let letter = chars.next()?;
@@ -159,21 +159,24 @@ fn find_ignoring_case(path: &Path) -> Option<PathBuf> {
         return Some(path.to_owned());
     }
 
-    let found = path.components().try_fold(PathBuf::new(), |folder, part| {
-        let exact = folder.join(part);
+    let mut resolved = PathBuf::new();
+    for part in path.components() {
+        let exact = resolved.join(part);
         if exact.exists() {
-            return Some(exact);
+            resolved = exact;
+            continue;
         }
         let name = part.as_os_str().to_str()?;
-        let mut entries = std::fs::read_dir(&folder).ok()?.flatten();
+        let mut entries = std::fs::read_dir(&resolved).ok()?.flatten();
         let has_name = |entry: &std::fs::DirEntry| {
             entry.file_name().to_str().is_some_and(|other| wolfden_api::names::same(other, name))
         };
-        entries.find(has_name).map(|entry| entry.path())
-    });
-    found.filter(|path| path.is_file())
+        resolved = entries.find(has_name)?.path();
+    }
+    resolved.is_file().then_some(resolved)
 }
 
+/// The host paths that a `DllName` may refer to. A relative name is looked for in `directories`.
 fn candidate_paths(dll_name: &str, prefix: &Path, directories: &[PathBuf]) -> Vec<PathBuf> {
     if let Some((variable, rest)) = dll_name.split_once("%\\")
         && ["%SystemRoot", "%windir"].iter().any(|name| wolfden_api::names::same(name, variable))

@@ -14,9 +14,8 @@ pub(crate) const WINDOWS_DIR_VARIABLE: &str = "WOLFDEN_WINDOWS_DIR";
 /// The oldest major version that is known to work.
 pub(crate) const MIN_MAJOR_VERSION: u32 = 8;
 
-/// Where distributions put the program itself. The `wine` in the path is a script on Debian that
-/// starts it, and comes last: a script between the service and Wine would have to exec to keep its
-/// process number.
+/// Where distributions install Wine's loader. These paths are preferred to a `wine` on `PATH`,
+/// which is a wrapper script on Debian: a script keeps the process id only if it uses exec.
 const LOADERS: &[&str] = &[
     "/usr/lib/wine/wine64",
     "/opt/wine-stable/bin/wine64",
@@ -55,7 +54,7 @@ impl Installation {
 /// [`WineError`] says what is missing and how to get it.
 pub(crate) fn find(executable: &Path) -> Result<Installation, WineError> {
     let is_supported = std::env::consts::ARCH == "x86_64" && wolfden_os::extras::are_enabled();
-    // Whoever names a loader may have an emulator.
+    // A user who configures a loader on another system may have an emulator.
     if !is_supported && std::env::var_os(WINE_VARIABLE).is_none() {
         return Err(WineError::UnsupportedSystem);
     }
@@ -89,10 +88,8 @@ fn find_loader(
     let standard = LOADERS.iter().map(PathBuf::from);
     let dirs: Vec<PathBuf> =
         path.map(|path| std::env::split_paths(&path).collect()).unwrap_or_default();
-    let in_path =
-        ["wine64", "wine"].into_iter().flat_map(|name| dirs.iter().map(move |dir| dir.join(name)));
-    let mut candidates =
-        in_path.clone().filter(|file| file.ends_with("wine64")).chain(standard).chain(in_path);
+    let in_path = |name: &'static str| dirs.iter().map(move |dir| dir.join(name));
+    let mut candidates = in_path("wine64").chain(standard).chain(in_path("wine"));
     candidates.find(|file| file.is_file()).ok_or(WineError::NotInstalled)
 }
 

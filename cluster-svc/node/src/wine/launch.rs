@@ -1,9 +1,12 @@
 //! The programs between the service and Wine: `wine world`, `wine monitor` and `wine run`.
 //!
 //! Each does slow setup that the service must not wait for, then execs Wine, so the process that
-//! the service started, with its inherited lock, becomes the Windows program. `world` creates the
-//! prefix and keeps the node's Wine environment running; `monitor` waits for it and becomes a
-//! Resource Monitor.
+//! the service started, with its inherited lock, becomes the Windows program.
+//!
+//! - `world` creates the prefix and becomes the *keeper*, which keeps the node's Wine session
+//!   running.
+//! - `monitor` waits for that session and becomes a Resource Monitor.
+//! - `run` becomes any other Windows program in that session.
 
 use std::convert::Infallible;
 use std::ffi::OsString;
@@ -31,8 +34,8 @@ pub const SUBCOMMAND: &str = "wine";
 /// Environment variable: the file that exists while the node's Wine session is ready.
 pub(crate) const READY_VARIABLE: &str = "WOLFDEN_WINE_READY";
 
-/// Wine's messages for the keeper, and so for the services of its session: only what they give to
-/// ReportEvent.
+/// `WINEDEBUG` for the keeper, which the services of its session inherit. Wine then prints only the
+/// strings that they pass to ReportEvent.
 const KEEPER_DEBUG_CHANNELS: &str = "-all,+eventlog";
 
 /// How often a monitor checks whether the session is ready.
@@ -97,8 +100,8 @@ fn exec_program(args: &[OsString]) -> Result<Infallible, WineError> {
     // Wine reports the node's name as the computer name; running through resmon.exe substitutes the
     // network name.
     if let Some(name) = std::env::var_os(NETWORK_NAME_VARIABLE).filter(|name| !name.is_empty()) {
-        let bundled = windows_path(&installation.windows_dir.join(RESMON));
-        wine.arg(bundled)
+        let resmon_path = windows_path(&installation.windows_dir.join(RESMON));
+        wine.arg(resmon_path)
             .arg(wrapper_command::SERVICE_AS_OPTION)
             .arg(name)
             .arg(wrapper_command::SEPARATOR.trim());

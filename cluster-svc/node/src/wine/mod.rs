@@ -1,4 +1,4 @@
-//! Windows resource DLLs under Wine: which types need it, and the processes.
+//! Hosts Windows resource DLLs under Wine.
 //!
 //! The engine knows monitors by their keys and nothing of Wine. The driver serves a key by up to
 //! two processes: a native monitor, and one that is a Windows program (`resmon.exe`, the same
@@ -16,8 +16,8 @@
 //! 3. Wine's own processes (wineserver, services.exe) live under a `monitor-<n>.lock` of their own,
 //!    which the next incarnation waits for like any other.
 //! 4. The session (`session`) is also started for any other Windows program of the node. While it
-//!    runs, the service keeps it a cluster node (`session_updates`, and [`resmon::wine_session`] on
-//!    the other side).
+//!    runs, the service sends it the state that makes it look like a cluster node
+//!    (`session_updates`, and [`resmon::wine_session`] on the other side).
 //!
 //! Facts about Wine that this rests on are in docs/internals/wine.md.
 

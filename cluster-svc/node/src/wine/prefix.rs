@@ -45,8 +45,8 @@ const CLUSTER_LIBRARIES: [&str; 2] = ["clusapi.dll", "resutils.dll"];
 /// The program that represents the Cluster service in [`CLUSTER_DIR`].
 const SERVICE_PROGRAM: &str = "clussvc.exe";
 
-/// The library of the host that answers for the names of the cluster (resmon/windows/resolver.c),
-/// and the files that it reads.
+/// The host library that resolves the cluster's names (resmon/windows/resolver.c), and the files
+/// that it reads.
 const RESOLVER: &str = "libwolfden_resolver.so";
 const HOSTNAME_FILE: &str = "hostname";
 pub(super) const HOSTS_FILE: &str = "hosts";
@@ -120,15 +120,16 @@ pub(super) fn preload_resolver(command: &mut Command, installation: &Installatio
         return;
     }
 
-    // LD_PRELOAD cannot hold a path with a space.
+    // LD_PRELOAD cannot hold a path with a space, so the folder goes in LD_LIBRARY_PATH instead.
     for (variable, entry) in
         [("LD_PRELOAD", RESOLVER.into()), ("LD_LIBRARY_PATH", folder.into_os_string())]
     {
-        let inherited = std::env::var_os(variable).filter(|list| !list.is_empty());
-        command.env(
-            variable,
-            inherited.into_iter().chain([entry]).collect::<Vec<_>>().join(":".as_ref()),
-        );
+        let mut list = std::env::var_os(variable).unwrap_or_default();
+        if !list.is_empty() {
+            list.push(":");
+        }
+        list.push(entry);
+        command.env(variable, list);
     }
 }
 
@@ -297,8 +298,8 @@ pub(crate) fn set_wine_env<'a>(command: &'a mut Command, prefix: &Path) -> &'a m
         .env_remove("WAYLAND_DISPLAY")
 }
 
-/// Wine makes `Documents` and the like links into the home directory of the user; a private prefix
-/// has its own.
+/// Replaces the links that Wine creates to the user's home directory, such as `Documents`, with
+/// empty folders.
 fn detach_from_home(users: &Path) -> io::Result<()> {
     for entry in fs::read_dir(users)?.flatten() {
         let path = entry.path();

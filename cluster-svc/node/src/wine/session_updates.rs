@@ -28,9 +28,9 @@ use crate::inbox::Inbox;
 /// The pause after an update, unless a client of the session waits for the next.
 const MIN_UPDATE_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Sends the keeper the whole state, has it accept clients with `token`, and then sends it each
-/// change. `syncs` is the number of its last request for an update. Returns when the node has
-/// stopped.
+/// Sends the whole state to the keeper (the process that keeps the Wine session running), tells it
+/// to accept clients with `token`, and then sends it each change. `syncs` holds the number of the
+/// keeper's last request for an update. Returns when the node has stopped.
 ///
 /// # Errors
 /// When the keeper has ended, or the prefix cannot be written.
@@ -50,7 +50,7 @@ pub(super) async fn keep_current(
     let mut answered = 0;
 
     loop {
-        // Both before the state is read, so that it includes whatever came before them.
+        // Mark both channels as seen before reading the state, so that no change is missed.
         changed.mark_unchanged();
         let requested = *syncs.borrow_and_update();
         let Some(state) = read_state(inbox).await else { return Ok(()) };

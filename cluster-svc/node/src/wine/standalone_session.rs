@@ -21,7 +21,7 @@ use super::installation::Installation;
 use super::launch::{self, SESSION_START_TIMEOUT};
 use super::prefix;
 
-/// What monitors of a command call their node.
+/// The node name that the session's monitors report.
 const NODE_NAME: &str = "n1";
 
 /// How long Wine may take to exit.
@@ -107,6 +107,7 @@ impl Drop for StandaloneSession {
         drop(self.keeper.stdin.take());
         let prefix = self.folder.path().join(prefix::PREFIX_DIR);
         let server = prefix::wineserver_path(&self.installation.loader);
+        // `-k` stops the wineserver, and `-w` waits until it has exited.
         for flag in ["-k", "-w"] {
             let mut command = Command::new(&server);
             let quiet = prefix::set_wine_env(&mut command, &prefix).arg(flag).stdin(Stdio::null());

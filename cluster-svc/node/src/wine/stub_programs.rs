@@ -1,9 +1,10 @@
 //! Replaces the programs of which Wine has only a stub.
 //!
 //! Wine's `powershell.exe`, `netsh.exe` and many more do nothing and exit with 0, so that
-//! installers go on. A resource that relied on one would be online without having done its work. In
-//! a node's prefix each is a copy of `stub.exe` (resmon/windows/stub.c), which says what is missing
-//! and exits with 1. A real program that a user has put in its place stays.
+//! installers continue. A resource that relied on one would be online without having done its work.
+//! In a node's prefix each is replaced by a copy of `stub.exe` (resmon/windows/stub.c), which
+//! reports what is missing and exits with 1. A real program that a user has installed is never
+//! replaced.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -37,8 +38,8 @@ const ALWAYS_REPLACED: [&str; 9] = [
     "winmgmt.exe",
 ];
 
-/// What any other stub logs before its arguments. Which programs are stubs changes with each
-/// version of Wine.
+/// The text that Wine's stubs log before their arguments. It identifies the stubs that are not
+/// listed here, which differ with each version of Wine.
 const STUB_MESSAGE: &str = "stub:\0";
 /// How much of a program is searched for that message. A stub has almost no code before its
 /// strings.

@@ -31,7 +31,7 @@ const GRACE: &str = "grace";
 /// How often a write is tried when other nodes get in between.
 const MAX_WRITE_ATTEMPTS: u32 = 16;
 /// How many voters' stores are kept. A node with an outdated state may host a former voter, and
-/// must not displace the present.
+/// must not displace the current voter's store.
 const STORES_KEPT: usize = 4;
 
 /// The blobs of one Cloud Witness, and this node's path to them.
@@ -111,7 +111,8 @@ impl CloudDevice {
                 host_heartbeat
             }
         };
-        Ok(DeviceRecords { host_heartbeat, grace_requests: self.read(GRACE)?.1 })
+        let (_, grace_requests) = self.read(GRACE)?;
+        Ok(DeviceRecords { host_heartbeat, grace_requests })
     }
 
     pub(super) fn observe(&self, voter: VoterId) -> Result<Observation, DeviceError> {
@@ -175,6 +176,8 @@ impl CloudDevice {
         Ok((Some(blob.etag), postcard::from_bytes(content).map_err(damaged)?))
     }
 
+    /// Writes a blob under the conditions of [`Account::put`]. Returns the new ETag, or `None` if
+    /// nothing was written.
     fn write(
         &self,
         extension: &str,
@@ -217,8 +220,8 @@ impl CloudStore {
     ) -> Result<Vec<DeviceRecord>, DeviceError> {
         let CloudStore { device, voter, lease, etag, vote } = self;
         if batches.is_empty() && heartbeat.is_none() {
-            let found = device.account.etag_under_lease(&device.blob_name(VOTE)?, lease)?;
-            return if found.as_deref() == Some(etag.as_str()) {
+            let current_etag = device.account.etag_under_lease(&device.blob_name(VOTE)?, lease)?;
+            return if current_etag.as_deref() == Some(etag.as_str()) {
                 Ok(Vec::new())
             } else {
                 Err(DeviceError::LeaseLost)

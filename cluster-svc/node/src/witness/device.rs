@@ -139,7 +139,7 @@ pub(super) enum DeviceError {
 }
 
 impl DeviceError {
-    /// For a client, or a resource type.
+    /// Converts the error for a client or a resource type.
     pub(super) fn to_refusal(&self) -> Refusal {
         let code = match self {
             DeviceError::Blob(BlobError::AccountName | BlobError::Key | BlobError::Endpoint) => {
@@ -214,9 +214,10 @@ impl Device {
             if publish_new(&path, &text).map_err(io_error_at(&path))?
                 && self.newest_owner_epoch()? == Some(claim.epoch)
             {
-                for old in 1..=OWNERS_KEPT {
-                    // What is left behind is harmless, and the next claim tries again.
-                    if let Some(old) = claim.epoch.checked_sub(OWNERS_KEPT + old) {
+                // Delete the files of the epochs just before those that are kept. What is left
+                // behind is harmless, and the next claim tries again.
+                for offset in 1..=OWNERS_KEPT {
+                    if let Some(old) = claim.epoch.checked_sub(OWNERS_KEPT + offset) {
                         let _ = fs::remove_file(self.owner_path(old));
                         let _ = fs::remove_file(self.heartbeat_path(old));
                     }
@@ -292,9 +293,9 @@ impl Device {
         Ok(requests)
     }
 
-    /// Without owning the device: writes `request` durably, and reads all records. Nothing is
-    /// written to a folder that has no store of `voter`, since that is not the one which the other
-    /// nodes use.
+    /// Writes the grace `request` durably, and reads all records. This does not require ownership
+    /// of the device. Nothing is written to a folder that has no store of `voter`, since the other
+    /// nodes must be using a different folder.
     ///
     /// # Errors
     /// [`DeviceError`].
