@@ -141,11 +141,11 @@ impl NetworkPart {
             .iter()
             .enumerate()
             .flat_map(|(index, a)| nodes[index + 1..].iter().map(move |b| (a, b)));
-        let is_affected = |pair: &(&String, &String)| match self {
+        let is_affected = |&(first, second): &(&String, &String)| match self {
             NetworkPart::All => true,
-            // A pulled cable needs no cut links besides, but a repair ends both.
-            NetworkPart::Cable(node) => !cut && (pair.0 == node || pair.1 == node),
-            NetworkPart::Link(a, b) => *pair == (a, b) || *pair == (b, a),
+            // Pulling a cable cuts no individual links, but a repair restores the node's links too.
+            NetworkPart::Cable(node) => !cut && (first == node || second == node),
+            NetworkPart::Link(a, b) => (first, second) == (a, b) || (first, second) == (b, a),
         };
         pairs.filter(is_affected).collect()
     }
@@ -155,7 +155,7 @@ impl NetworkPart {
     pub fn includes_cable(&self, node: &str, cut: bool) -> bool {
         match self {
             NetworkPart::All => !cut,
-            NetworkPart::Cable(own) => own == node,
+            NetworkPart::Cable(cable_node) => cable_node == node,
             NetworkPart::Link(..) => false,
         }
     }
@@ -272,10 +272,12 @@ pub enum Call {
 
 impl From<&StartNode> for Fault {
     fn from(start: &StartNode) -> Fault {
-        let kind = match (start.force_quorum, start.prevent_quorum) {
-            (true, _) => ServiceFault::ForceQuorum,
-            (false, true) => ServiceFault::PreventQuorum,
-            (false, false) => ServiceFault::Start,
+        let kind = if start.force_quorum {
+            ServiceFault::ForceQuorum
+        } else if start.prevent_quorum {
+            ServiceFault::PreventQuorum
+        } else {
+            ServiceFault::Start
         };
         Fault::of_node(kind, &start.name)
     }

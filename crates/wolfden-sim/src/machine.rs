@@ -172,7 +172,7 @@ pub struct Machine {
     pub skew: i64,
     /// Its local time is UTC plus this much.
     pub utc_offset_minutes: i16,
-    /// How much faster than the world's the machine's clock runs, parts per million, up to
+    /// How much faster the machine's clock runs than world time, in parts per million. At most
     /// [`MAX_DRIFT`] either way.
     pub drift: i64,
     /// The service stopped on request.
@@ -305,10 +305,11 @@ impl Machine {
             return Time(monotonic).max(START);
         }
 
-        let since = i64::try_from(monotonic.saturating_sub(START.0)).unwrap_or(i64::MAX);
-        let since = i128::from(since) * 1_000_000 / i128::from(1_000_000 + self.drift);
-        // A little early; the loop finds the exact millisecond.
-        let mut world = Time(START.0 + u64::try_from(since).unwrap_or(0).saturating_sub(2));
+        let local_elapsed = i64::try_from(monotonic.saturating_sub(START.0)).unwrap_or(i64::MAX);
+        let world_elapsed =
+            i128::from(local_elapsed) * 1_000_000 / i128::from(1_000_000 + self.drift);
+        // Start a little early, and let the loop find the exact millisecond.
+        let mut world = Time(START.0 + u64::try_from(world_elapsed).unwrap_or(0).saturating_sub(2));
         while self.clock(world) < local {
             world.0 += 1;
         }

@@ -52,7 +52,7 @@ use crate::quorum_device::{ArbitrationTiming, DISK_TYPE, Device, SHARE_TYPE};
 use crate::rng::Rng;
 use crate::sabotage::Sabotage;
 
-/// The world's time at the start: noon of some day, so that hours mean something.
+/// The world's time at the start. It is noon UTC, so that scenarios have a predictable time of day.
 pub const START: Time = Time(1_700_000_000_000 - 1_700_000_000_000 % 86_400_000 + 43_200_000);
 
 /// How the links and disks behave. All chances in per mille, all times in ms.
@@ -206,7 +206,7 @@ pub struct Output {
 struct Recorders {
     last_activity: settle::LastActivity,
     outage_meter: Option<OutageMeter>,
-    /// `None` until [`World::record_history`]. Reading the history folds its records.
+    /// `None` until [`World::record_history`]. The `RefCell` lets a reader process pending records.
     history: Option<Box<RefCell<history::HistoryRecorder>>>,
     /// `None` until [`World::record_device_events`].
     device_events: Option<device_events::DeviceEvents>,
@@ -388,7 +388,7 @@ impl World {
         }
     }
 
-    /// Scatters the ids of new objects, as random ones are in a real cluster.
+    /// Gives new objects random ids, as in a real cluster.
     pub(crate) fn randomize_guids(&mut self, seed: u64) {
         self.random.guids = Some(Rng::new(seed));
     }
@@ -659,6 +659,7 @@ impl World {
         self.recorders.observer = Some(observer);
     }
 
+    /// Updates the recorders with the final state of the current instant, before the clock moves.
     fn finish_instant(&mut self) {
         self.update_outages();
         self.record_faults();

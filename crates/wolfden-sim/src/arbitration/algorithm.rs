@@ -146,13 +146,13 @@ impl Algorithm {
         };
 
         let mut types = Vec::new();
-        let mut named = Vec::new();
+        let mut matching = Vec::new();
         let mut capable = Vec::new();
         for report in algorithm.send(Command::ListTypes)? {
             let Report::Type { name, is_quorum_capable, is_storage } = report else { continue };
             types.push(format!("'{name}'"));
             if type_name.is_none_or(|wanted| names::same(wanted, &name)) {
-                named.push(format!("'{name}'"));
+                matching.push(format!("'{name}'"));
                 let kind = if is_storage { Witness::Disk } else { Witness::FileShare };
                 if is_quorum_capable {
                     capable.push((name, kind));
@@ -164,10 +164,10 @@ impl Algorithm {
             [(name, kind)] => {
                 Ok(Algorithm { type_name: name.clone(), witness_kind: *kind, ..algorithm })
             }
-            [] if named.is_empty() => {
+            [] if matching.is_empty() => {
                 Err(Error::NoSuchType { name: type_name.unwrap_or_default().to_owned(), types })
             }
-            [] => Err(Error::NotQuorumCapable(named)),
+            [] => Err(Error::NotQuorumCapable(matching)),
             several => Err(Error::SeveralTypes(
                 several.iter().map(|(name, _)| format!("'{name}'")).collect(),
             )),
@@ -206,8 +206,8 @@ impl Algorithm {
         Vec::<Report>::decode(&reply).ok_or(Error::OtherVersion)
     }
 
-    /// The line of a scenario that makes it the witness `Q`. `mode` is empty, or words with a space
-    /// before them.
+    /// The scenario line that declares this algorithm as the witness `Q`. `mode` is empty or starts
+    /// with a space, as in `" by hand"`.
     pub(super) fn witness_line(&self, mode: &str) -> String {
         let library =
             self.library.as_ref().map(|file| format!(" library \"{file}\"")).unwrap_or_default();

@@ -1,12 +1,13 @@
-//! First runs without faults. They measure the algorithm's own times, to which the faults are then
-//! scaled, and show whether its code stays in virtual time.
+//! Calibration: a few simple runs that precede the search for flaws. They measure the algorithm's
+//! timing, so that faults can be scaled to match, and check that its code stays in virtual time.
 
 use serde::Serialize;
 
 use super::testbed::{Detail, Testbed};
 use super::{Action, Algorithm, DEFAULT_TIME_MAX_MS, Entry, Error, LogLine, Outcome, Schedule};
 
-/// A step waits in real time if it seems to in each of this many runs.
+/// A busy machine can make a step appear to wait in real time, so the wait is reported only if it
+/// occurs in this many runs in a row.
 const BLOCKED_RUNS: usize = 6;
 const MIN_SCALE_MS: u64 = 100;
 /// A longer sleep is taken to mean "for ever".
@@ -25,13 +26,15 @@ pub struct Calibration {
     pub first_win_ms: u64,
     /// How long it takes to win the device of a dead owner; `None` if it never does.
     pub takeover_ms: Option<u64>,
-    /// The longer of that takeover and the longest sleep.
+    /// The algorithm's time scale: its takeover time or its longest sleep, whichever is longer.
     pub scale_ms: u64,
     /// How many device calls that takeover takes.
     pub takeover_calls: u32,
 }
 
 impl Algorithm {
+    /// Measures the algorithm's timing.
+    ///
     /// # Errors
     /// If the type cannot be opened, or escapes virtual time.
     pub fn calibrate(&self) -> Result<Calibration, Error> {
@@ -39,7 +42,8 @@ impl Algorithm {
             return self.calibrate_in_real_time();
         }
         let alone = Schedule::new(2).at(0, 1, Action::Challenge);
-        let first_win_ms = self.run_watched(&alone)?.0.first_win(1).unwrap_or(0);
+        let (outcome, _) = self.run_watched(&alone)?;
+        let first_win_ms = outcome.first_win(1).unwrap_or(0);
 
         let death_ms = first_win_ms + MIN_SCALE_MS;
         let takeover =
@@ -51,6 +55,7 @@ impl Algorithm {
         let takeover_calls =
             outcome.calls.iter().rfind(|call| call.node == 2).map_or(1, |call| call.number);
 
+        // This run measures nothing. It checks that defence and Release also stay in virtual time.
         let release_ms = death_ms + 2 * scale_ms;
         let defence = alone.at(death_ms, 2, Action::Call(Entry::Arbitrate)).at(
             release_ms,

@@ -25,11 +25,12 @@ const ONE_HOST: &str = "one_host";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Consequence {
-    /// Their names: `one_host` if a group ran twice, others if the nodes' configurations diverged.
+    /// The names of the broken invariants: `one_host` if a group ran twice, others if the nodes'
+    /// configurations diverged.
     pub broken: Vec<String>,
     /// For how long the group ran on both nodes.
     pub two_hosts_ms: u64,
-    /// The cluster breaks none of them in the same scenario with its check of epochs.
+    /// Whether the cluster's invariants hold in the same scenario when the epoch check is on.
     pub is_safe_with_epochs: bool,
     /// The text of the scenario file, which expects all that was broken.
     pub scenario: String,
@@ -37,8 +38,9 @@ pub struct Consequence {
 
 /// What a scenario broke.
 struct Damage {
+    /// The names of all broken invariants.
     all: Vec<&'static str>,
-    /// Those that are invariants of the cluster.
+    /// The broken invariants of the cluster, as opposed to those of the algorithm.
     cluster: Vec<String>,
     two_hosts_ms: u64,
 }
@@ -76,8 +78,8 @@ impl Algorithm {
         Ok(found)
     }
 
-    /// The link is cut while both nodes run, or before both start. Clocks drift as in the finding,
-    /// and a node may stall.
+    /// Generates a scenario that cuts the link while both nodes run, or before both start. Clocks
+    /// drift as in the finding, and a node may stall.
     fn random_scenario(
         &self,
         calibration: Calibration,
@@ -112,6 +114,8 @@ impl Algorithm {
                 .to_owned(),
         );
 
+        // Seeds 1 and 2 try the two kinds of cut alone. Later seeds also stall a node around the
+        // last call of a takeover.
         if seed > 2 {
             let call = random_u32(
                 &mut rng,
@@ -136,21 +140,24 @@ impl Algorithm {
             if let Some(witness) = script.custom_witness_mut() {
                 witness.algorithm = Some(self.clone());
             }
-            // Its failures are read below, as invariants.
+            // The result is ignored, because only the broken invariants matter here.
             run_script(&script, &mut runner);
         }
 
         let all: Vec<&str> =
             runner.broken_invariants().iter().map(|violation| violation.invariant).collect();
-        let own = [
+        let algorithm_invariants = [
             Invariant::OneOwner,
             Invariant::OwnerKeeps,
             Invariant::DeviceIsWon,
             Invariant::NoPanic,
         ]
         .map(Invariant::name);
-        let cluster =
-            all.iter().filter(|name| !own.contains(name)).map(|name| (*name).to_owned()).collect();
+        let cluster = all
+            .iter()
+            .filter(|name| !algorithm_invariants.contains(name))
+            .map(|name| (*name).to_owned())
+            .collect();
 
         let groups = runner.world_ref().map(|world| world.outages().groups).unwrap_or_default();
         let two_hosts_ms = groups

@@ -46,13 +46,14 @@ impl Algorithm {
         // delays the violation.
         schedule.until_ms += 2 * calibration.scale_ms;
         if !self.is_real() {
-            outcome = self.run_watched(&schedule)?.0;
+            (outcome, _) = self.run_watched(&schedule)?;
         }
 
         outcome.violations.truncate(1);
         let violation = outcome.violations.first().ok_or(Error::NotRepeatable)?.clone();
 
         let end_ms = violation.at_ms + violation.overlap_ms;
+        // The diagram continues a little beyond the end of the violation.
         let margin_ms = (end_ms / 12).max(1);
         Ok(Finding {
             seed,
@@ -133,17 +134,17 @@ fn describe(outcome: &Outcome, violation: &Violation) -> Vec<String> {
         );
     }
 
-    let length = match violation.overlap_ms {
+    let overlap_note = match violation.overlap_ms {
         0 => String::new(),
         ms if violation.at_ms + ms >= outcome.ended_ms => format!(", for more than {ms} ms"),
         ms => format!(", for {ms} ms"),
     };
-    lines.push(format!("{:>9}  <- {}{length}", format_time(violation.at_ms), violation.text));
+    lines.push(format!("{:>9}  <- {}{overlap_note}", format_time(violation.at_ms), violation.text));
     lines
 }
 
-/// Marks polls and renewals, except for the first and the last of each series and those that race
-/// with another node.
+/// Returns, for each log line, whether it is a repeated poll or renewal that can be hidden. The
+/// first and last calls of a series are always shown, as are calls that race with another node.
 fn find_repeated_calls(log: &[LogLine]) -> Vec<bool> {
     let is_in_race = |index: usize| {
         let line = &log[index];

@@ -14,16 +14,16 @@ use super::{
 };
 use crate::rng::Rng;
 
-/// Unless it is given, the longest fault lasts this many times the algorithm's scale.
+/// By default, the longest fault lasts this many times [`Calibration::scale_ms`].
 const PAUSE_SCALES: u64 = 3;
-/// How many of 1000 runs have how many operations. Long runs fill the device and overflow small
-/// counters.
+/// Run lengths, as (runs per 1000, number of operations). Long runs fill the device and overflow
+/// small counters.
 const LIFETIMES: [(u64, u64); 4] = [(400, 6), (570, 16), (28, 80), (2, 1_500)];
 /// The number of operations in a run in real time.
 const REAL_LIFETIME: u64 = 6;
-/// How many of 1000 runs have one long period in which nothing happens, and its greatest length in
-/// scales.
+/// How many runs per 1000 include a long idle period.
 const IDLE_PERMILLE: u64 = 20;
+/// The longest idle period, as a multiple of [`Calibration::scale_ms`].
 const MAX_IDLE_SCALES: u64 = 400;
 /// The most consecutive calls that one fault affects.
 const MAX_FAULTY_CALLS: u32 = 100;
@@ -47,7 +47,7 @@ enum Operation {
     DisturbCalls,
 }
 
-/// Each with its relative frequency in the runs that enable it.
+/// The operations, each with its relative frequency in the runs that enable it.
 const OPERATIONS: [(u64, Operation); 14] = [
     (4, Operation::Call(Entry::Arbitrate)),
     (3, Operation::Call(Entry::Release)),
@@ -132,8 +132,8 @@ impl Generator {
         let mut operations = random_subset(&mut rng, &operations);
         // Without challengers no invariant can be violated.
         operations.push((6, Operation::Challenge));
-        // Real time allows few runs, and only a pause at a call hits the microseconds between two
-        // of them.
+        // Real time allows few runs, so favour pauses at calls. No other fault can hit the
+        // microseconds between two calls.
         if is_real && max_pause_ms > 0 {
             operations.push((16, Operation::DisturbCalls));
         }
@@ -208,14 +208,15 @@ impl Generator {
         Ok((self.schedule, outcome))
     }
 
+    /// Whether the node may challenge in reaction to an operation.
     fn may_react(&self, node: u32) -> bool {
         let is_spared = self.spares_former_owners && self.testbed.awaits_release(node);
-        !self.testbed.believes(node) && !self.testbed.is_paused(node) && !is_spared
+        !self.testbed.claims_device(node) && !self.testbed.is_paused(node) && !is_spared
     }
 
     /// Makes sure that a node calls the device, and waits until a fault affects it.
     fn await_fault(&mut self, node: u32) {
-        if !self.testbed.believes(node) {
+        if !self.testbed.claims_device(node) {
             self.perform(Operation::Challenge, node);
         }
         self.testbed
@@ -242,7 +243,7 @@ impl Generator {
             }
         }
 
-        if self.nodes().all(|node| !self.testbed.believes(node)) {
+        if self.nodes().all(|node| !self.testbed.claims_device(node)) {
             let node = random_u32(&mut self.rng, 1, self.schedule.nodes);
             if self.testbed.is_cut(node) {
                 self.add(node, Action::Restore);
@@ -253,7 +254,7 @@ impl Generator {
 
     /// An enabled operation, and a node on which it has an effect.
     fn choose(&mut self) -> (Operation, u32) {
-        // This ends, because any node can be told to challenge.
+        // The loop terminates, because `Challenge` is always enabled and applies to any node.
         loop {
             let operation = pick_weighted(&mut self.rng, &self.operations);
             let weighted = self.nodes().map(|node| (self.weight(operation, node), node));
@@ -280,7 +281,7 @@ impl Generator {
             Operation::Restore => testbed.is_cut(node),
         };
         match has_effect {
-            true if testbed.believes(node) => 3,
+            true if testbed.claims_device(node) => 3,
             true => 1,
             false => 0,
         }
@@ -317,6 +318,7 @@ impl Generator {
         self.add(node, action);
     }
 
+    /// The uptime after a reboot: usually just short of a clock overflow, and otherwise zero.
     fn random_uptime_ms(&mut self) -> u64 {
         let soon_ms = self.rng.between(0, 4 * self.calibration.scale_ms);
         match self.rng.pick(&CLOCK_OVERFLOWS_MS) {
@@ -416,7 +418,8 @@ pub(super) fn random_u32(rng: &mut Rng, low: u32, high: u32) -> u32 {
     u32::try_from(rng.between(low.into(), high.into())).unwrap_or(high)
 }
 
-/// From 1 to `max_ms`. Most are uniform; for the others, each order of magnitude is equally likely.
+/// A random duration from 1 to `max_ms`. 60% of the results are uniformly distributed. For the
+/// rest, each order of magnitude is equally likely.
 pub(super) fn random_length(rng: &mut Rng, max_ms: u64) -> u64 {
     let limit = if rng.chance_permille(600) {
         max_ms

@@ -21,11 +21,11 @@ const CALL_TIME_MS: u64 = 20;
 const MAX_PAUSE_SCALES: u64 = 8;
 /// How many consecutive calls of the owner are tried.
 const PHASES: usize = 6;
-/// A challenger is timed by this many of its first calls, and as many of its last.
+/// Only this many of a challenger's first calls, and as many of its last, are assumed to decide.
 const OUTER_CALLS: usize = 3;
 const TAKEOVER_SAMPLES: u64 = 31;
 
-/// What an algorithm survives. `None`: everything that was tried.
+/// What an algorithm survives. A limit is `None` if the algorithm survived the largest value tried.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Limits {
@@ -102,6 +102,8 @@ impl Algorithm {
         Ok(Some(Takeover { median_ms: times[times.len() / 2], max_ms: times[times.len() - 1] }))
     }
 
+    /// The longest pause after which the owner keeps the device, at the worst point of its defence.
+    /// `None` if it survives every pause that is tried.
     fn longest_pause(&self, calibration: Calibration) -> Result<Option<u64>, Error> {
         let leads = self.challenger_leads(&owned(), calibration)?;
         let mut longest_ms = None;
@@ -129,13 +131,18 @@ impl Algorithm {
                     Ok(true)
                 };
 
+                // Searching only below the limit found so far yields the minimum over all cases.
                 let limit_ms = longest_ms.unwrap_or(MAX_PAUSE_SCALES * calibration.scale_ms);
-                longest_ms = bisect(limit_ms, survives)?.or(longest_ms);
+                if let Some(survived_ms) = bisect(limit_ms, survives)? {
+                    longest_ms = Some(survived_ms);
+                }
             }
         }
         Ok(longest_ms)
     }
 
+    /// Whether the invariants hold with the owner's clock `ppm` slow and the challenger's `ppm`
+    /// fast.
     fn survives_drift(&self, calibration: Calibration, ppm: i32) -> Result<bool, Error> {
         let drifting =
             Schedule::new(2).at(0, 1, Action::Drift { ppm: -ppm }).at(0, 2, Action::Drift { ppm });
@@ -159,7 +166,8 @@ impl Algorithm {
         Ok(true)
     }
 
-    /// The first calls of the owner after its win. An owner that makes none gets one at that time.
+    /// The owner's first calls after its win. If the owner never defends, returns one placeholder
+    /// call at the time of the win.
     fn defences(&self, owned: &Schedule, calibration: Calibration) -> Result<Vec<Defence>, Error> {
         let until_ms = 2 * calibration.first_win_ms + 5 * calibration.scale_ms;
         let outcome = self.probe(&owned.clone().until(until_ms))?;
@@ -196,21 +204,24 @@ impl Algorithm {
                 2,
                 Action::Challenge,
             ))?;
-            let all = outcome
+            let offsets_ms = outcome
                 .calls
                 .iter()
                 .filter(|call| call.node == 2)
                 .map(|call| call.arrives_ms - begin_ms);
-            leads.extend(all.clone().take(OUTER_CALLS).chain(all.rev().take(OUTER_CALLS)));
+            leads.extend(offsets_ms.clone().take(OUTER_CALLS));
+            leads.extend(offsets_ms.rev().take(OUTER_CALLS));
         }
         Ok(leads)
     }
 
+    /// Runs a schedule without keeping a log.
     fn probe(&self, schedule: &Schedule) -> Result<Outcome, Error> {
         Testbed::new(self.clone(), schedule.time_max_ms, Detail::Verdict).run(schedule)
     }
 }
 
+/// A schedule in which node 1 wins the device. Callers add node 2 as the challenger.
 fn owned() -> Schedule {
     Schedule::new(2).at(0, 1, Action::Challenge)
 }
@@ -234,7 +245,8 @@ fn round_down(value: u64) -> u64 {
     value - value % unit
 }
 
-/// The greatest value that is survived; 0 if none is, and `None` if `limit` is.
+/// The greatest value for which `survives` is true, or 0 if there is none. Returns `None` if even
+/// `limit` is survived.
 fn bisect(limit: u64, survives: impl Fn(u64) -> Result<bool, Error>) -> Result<Option<u64>, Error> {
     if survives(limit)? {
         return Ok(None);

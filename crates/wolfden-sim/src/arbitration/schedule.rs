@@ -1,4 +1,5 @@
-//! A schedule: what happens to the nodes that contend for a device, and what comes of it.
+//! The input and output of an arbitration run: a [`Schedule`] of calls and faults for the nodes
+//! that contend for a device, and its [`Outcome`].
 //!
 //! Nodes count from 1. Times are milliseconds since the schedule began, by the device's clock.
 
@@ -14,7 +15,7 @@ use super::{Algorithm, Entry, Error};
 /// The default of [`Schedule::time_max_ms`], which stands for QuorumArbitrationTimeMax.
 pub const DEFAULT_TIME_MAX_MS: u64 = 90_000;
 
-/// Nodes that have opened the resource, a new device, and what happens to them.
+/// Timed actions on nodes that have opened the resource. The device is initially empty.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Schedule {
     pub nodes: u32,
@@ -59,7 +60,7 @@ pub enum Action {
     Pause { ms: u64 },
     /// Ends its pause early.
     Resume,
-    /// A fault of `ms` affects some of its next device calls.
+    /// A fault that lasts `ms` milliseconds affects some of the node's next device calls.
     AtCall { calls: Calls, fault: CallFault, ms: u64 },
 }
 
@@ -97,7 +98,7 @@ pub enum CallFault {
     /// The request is not carried out, and the call fails with a timeout. The connection is reset,
     /// which ends its lock.
     LoseRequest,
-    /// The same, but the call fails with ERROR_NOT_READY.
+    /// Like `LoseRequest`, but the call fails with ERROR_NOT_READY.
     RejectRequest,
 }
 
@@ -182,12 +183,12 @@ pub struct DeviceCall {
 pub struct LogLine {
     pub at_ms: u64,
     pub node: u32,
-    /// Continues the name of the node.
+    /// The text that follows the node's name, such as "calls Arbitrate".
     pub text: String,
     pub kind: EventKind,
     /// What the device holds from now on, if that has changed.
     pub content: Option<String>,
-    /// `FILE:LINE` of the device call that this is, or that it follows.
+    /// `FILE:LINE` of this device call, or of the call that preceded this event.
     pub location: Option<String>,
 }
 
@@ -195,7 +196,7 @@ pub struct LogLine {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Outcome {
-    /// The first of each invariant, in the order in which they happened.
+    /// The first violation of each invariant, in chronological order.
     pub violations: Vec<Violation>,
     /// In the order in which they returned.
     pub arbitrations: Vec<Attempt>,
@@ -203,8 +204,7 @@ pub struct Outcome {
     pub losses: Vec<(u32, u64)>,
     /// The longest time for which there were two owners, of which one was excused.
     pub longest_stale_ms: u64,
-    /// How often each entry point was called and each kind of fault took effect, by a name for
-    /// people.
+    /// How often each entry point was called and each kind of fault took effect, by display name.
     pub counts: BTreeMap<&'static str, u64>,
     pub ended_ms: u64,
     pub calls: Vec<DeviceCall>,

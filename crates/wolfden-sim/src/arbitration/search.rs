@@ -18,7 +18,7 @@ use crate::machine::MAX_DRIFT;
 /// many consecutive seeds.
 const SHRUNK_COUNTEREXAMPLES: usize = 4;
 const SEEDS_FOR_SHRINKING: usize = 200;
-/// How often a violation in real time gets the chance to happen again.
+/// How many times a real-time schedule is replayed to confirm its violation.
 const REAL_REPLAYS: usize = 3;
 
 /// What [`Algorithm::test`] runs.
@@ -83,7 +83,7 @@ pub struct TestReport {
     pub longest_stale_ms: u64,
 }
 
-/// What really happened in some runs.
+/// The calls and faults that a set of runs exercised.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Coverage {
@@ -128,9 +128,12 @@ impl Algorithm {
 
         let mut counterexample = None;
         if self.is_real() && broken.is_some() {
-            let mut replays =
-                (0..REAL_REPLAYS).map(|_| self.reproduce(schedule.clone(), calibration));
-            counterexample = replays.find_map(Result::transpose).transpose()?.map(Box::new);
+            for _ in 0..REAL_REPLAYS {
+                if let Some(confirmed) = self.reproduce(schedule.clone(), calibration)? {
+                    counterexample = Some(Box::new(confirmed));
+                    break;
+                }
+            }
             broken =
                 counterexample.as_ref().map(|counterexample| counterexample.violation().invariant);
         }
@@ -149,8 +152,8 @@ impl Algorithm {
         })
     }
 
-    /// The report of such runs, in any order. Those after the first violation count only with
-    /// [`Options::keeps_going`].
+    /// Combines the results of [`Algorithm::run_seed`], which may be in any order. Seeds after the
+    /// first violation count only with [`Options::keeps_going`].
     ///
     /// # Errors
     /// If the violation cannot be repeated, because the type escapes virtual time.

@@ -1,8 +1,9 @@
 //! An arbitration as a sequence diagram: a lane for each node and for the device, and the calls
 //! between them.
 //!
-//! A [`Sequence`] is made from [`Event`]s, which a schedule, a simulated cluster and a live one all
-//! give. The dashboard only draws it. Times are milliseconds on the clock of the events.
+//! A [`Sequence`] is built from [`Event`]s, which can come from a schedule, a simulated cluster or
+//! a live cluster. The dashboard only renders the result. Times are milliseconds on the events'
+//! clock.
 
 use std::ops::RangeInclusive;
 
@@ -25,14 +26,14 @@ pub struct Event {
     /// Empty for a [`EventKind::Violation`].
     pub node: String,
     pub kind: EventKind,
-    /// Continues the name of the node.
+    /// The text that follows the node's name, such as "calls Arbitrate".
     pub text: String,
     /// Further sentences about it.
     pub details: Vec<String>,
     /// What the device holds from now on, if that has changed; empty for nothing.
     pub content: Option<String>,
-    /// `FILE:LINE` of the device call that this is, or that it follows; only a library's calls have
-    /// one.
+    /// `FILE:LINE` of this device call, or of the call that preceded this event. Known only for
+    /// calls that a library makes.
     pub location: Option<String>,
 }
 
@@ -64,29 +65,29 @@ pub enum EventKind {
     Write,
     /// A heartbeat arrives from the holder of the device, whose name is the text.
     Heartbeat,
-    /// One is due, and does not arrive.
+    /// A heartbeat is due, but does not arrive.
     MissedHeartbeat,
     /// Anything else that deserves a numbered step.
     Note,
-    /// Anything else that does not.
+    /// Anything else that does not deserve a numbered step.
     Log,
     /// An invariant is broken.
     Violation,
 }
 
-/// The diagram of a stretch of time. All its parts are in the order of their times, and lie within
-/// it.
+/// The sequence diagram of a time range. All parts are in chronological order, and are clipped to
+/// the range.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct Sequence {
     pub from: u64,
     pub to: u64,
-    /// The nodes that own the device or want it, as they first appear.
+    /// The nodes that own the device or contend for it, in order of first appearance.
     pub lanes: Vec<Lane>,
-    /// Where the device is known to hold something.
+    /// The periods in which the device is known to hold data.
     pub device: Vec<Content>,
-    /// Without gaps.
+    /// The device's owners over time. The periods cover the whole range.
     pub owners: Vec<Owners>,
     pub calls: Vec<Call>,
     pub steps: Vec<NumberedStep>,
@@ -98,10 +99,10 @@ pub struct Sequence {
 #[serde(rename_all = "PascalCase")]
 pub struct Lane {
     pub node: String,
-    /// Only those of `Paused` and `Cut` overlap others.
+    /// The node's states over time. Only `Paused` and `Cut` spans overlap other spans.
     pub spans: Vec<Span>,
-    /// Those before it challenged a holder that had fallen silent. Only a simulated cluster knows
-    /// them.
+    /// The holder's heartbeats before this node challenged a holder that had stopped responding.
+    /// Only available for a simulated cluster.
     pub heartbeats: Vec<Heartbeat>,
 }
 
@@ -140,19 +141,19 @@ pub enum LaneState {
     Cut,
 }
 
-/// What the device holds for a while.
+/// What the device holds during a period.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct Content {
     pub from: u64,
     pub to: u64,
-    /// The node that made it so.
+    /// The node that wrote the content.
     pub node: String,
     pub text: String,
 }
 
-/// The nodes that believe for a while that they own the device.
+/// The nodes that believe that they own the device during a period.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
@@ -160,14 +161,14 @@ pub struct Owners {
     pub from: u64,
     pub to: u64,
     pub nodes: Vec<String>,
-    /// There may be others.
+    /// Whether there may be other owners that were not recorded.
     pub is_uncertain: bool,
-    /// There are several, and an invariant was broken meanwhile. A node that was held up breaks
-    /// none.
+    /// Whether there were several owners and an invariant was violated in this period. An overlap
+    /// with a stalled owner is not a violation.
     pub is_violation: bool,
 }
 
-/// A request to the device, when it arrived.
+/// A request to the device, at the time of its arrival.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
@@ -178,11 +179,11 @@ pub struct Call {
     pub text: String,
     /// A defence, or one of a series of equal polls.
     pub is_routine: bool,
-    /// As [`Event::location`].
+    /// `FILE:LINE` of the call, if a library made it.
     pub location: Option<String>,
 }
 
-/// A sentence of the account; they count from 1.
+/// One step in the description of the arbitration. Steps are numbered from 1.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
@@ -192,12 +193,12 @@ pub struct NumberedStep {
     pub node: String,
     /// A few words for the axis; may be empty.
     pub label: String,
-    /// Continues the name of the node.
+    /// The text that follows the node's name, such as "calls Arbitrate".
     pub text: String,
     /// Its reasons, and what the node did since its previous step.
     pub details: Vec<String>,
     pub is_violation: bool,
-    /// As [`Event::location`].
+    /// `FILE:LINE` of the preceding device call, if a library made it.
     pub location: Option<String>,
 }
 
@@ -220,6 +221,10 @@ impl EventKind {
     #[must_use]
     pub fn is_heartbeat(self) -> bool {
         matches!(self, EventKind::Heartbeat | EventKind::MissedHeartbeat)
+    }
+
+    fn is_numbered_step(self) -> bool {
+        self.label("").is_some()
     }
 
     /// The label of the event's step on the axis; `None` if the event is not a numbered step.
@@ -249,8 +254,9 @@ impl EventKind {
 }
 
 impl Sequence {
-    /// The diagram of `window`. `events` are in the order of their times; those before the window
-    /// say how it begins. `is_start_known`: nobody owned the device before the first of them.
+    /// Builds the diagram of `window` from events in chronological order. Events before the window
+    /// determine its initial state. `is_start_known` means that the device had no owner before the
+    /// first event.
     #[must_use]
     pub fn new(events: &[Event], window: RangeInclusive<u64>, is_start_known: bool) -> Sequence {
         let (from, to) = window.into_inner();
@@ -295,34 +301,29 @@ impl Sequence {
     }
 }
 
+/// Converts a node's events into spans of states, clipped to `from..=to`.
 fn lane(events: &[Event], node: &str, from: u64, to: u64) -> Lane {
     let mut spans: Vec<Span> = Vec::new();
-    // A span that has not ended has `u64::MAX` as its end.
-    let end = |spans: &mut [Span], at: u64, states: &[LaneState]| {
-        for span in spans {
-            if span.to > at && states.contains(&span.state) {
-                span.to = at;
-            }
-        }
-    };
-    let beliefs = [LaneState::Waiting, LaneState::Owner, LaneState::Unknown, LaneState::Down];
+    let exclusive_states =
+        [LaneState::Waiting, LaneState::Owner, LaneState::Unknown, LaneState::Down];
 
     for event in events.iter().filter(|event| event.node == node) {
         let at = event.at_ms;
+        // A span that has not ended has `u64::MAX` as its end.
         let is_in =
             |state: LaneState| spans.iter().any(|span| span.state == state && span.to == u64::MAX);
-        let (ended, next): (&[LaneState], Option<LaneState>) = match event.kind {
+        let (ended_states, new_state): (&[LaneState], Option<LaneState>) = match event.kind {
             EventKind::Arbitrate | EventKind::Won | EventKind::Owns if is_in(LaneState::Owner) => {
                 continue;
             }
             EventKind::Stopped if is_in(LaneState::Down) => continue,
-            EventKind::Arbitrate => (&beliefs, Some(LaneState::Waiting)),
-            EventKind::Won | EventKind::Owns => (&beliefs, Some(LaneState::Owner)),
+            EventKind::Arbitrate => (&exclusive_states, Some(LaneState::Waiting)),
+            EventKind::Won | EventKind::Owns => (&exclusive_states, Some(LaneState::Owner)),
             EventKind::Failed => (&[LaneState::Waiting], None),
             EventKind::Lost | EventKind::Released => {
                 (&[LaneState::Owner, LaneState::Unknown], None)
             }
-            EventKind::Unknown => (&beliefs, Some(LaneState::Unknown)),
+            EventKind::Unknown => (&exclusive_states, Some(LaneState::Unknown)),
             EventKind::Stopped => (
                 &[LaneState::Waiting, LaneState::Owner, LaneState::Unknown, LaneState::Paused],
                 Some(LaneState::Down),
@@ -340,13 +341,18 @@ fn lane(events: &[Event], node: &str, from: u64, to: u64) -> Lane {
             | EventKind::MissedHeartbeat => continue,
         };
 
-        end(&mut spans, at, ended);
+        for span in &mut spans {
+            if span.to > at && ended_states.contains(&span.state) {
+                span.to = at;
+            }
+        }
+
         let until = if let EventKind::Paused(Some(ms)) = event.kind {
             at.saturating_add(ms)
         } else {
             u64::MAX
         };
-        spans.extend(next.map(|state| Span { from: at, to: until, state }));
+        spans.extend(new_state.map(|state| Span { from: at, to: until, state }));
     }
 
     let clipped = spans.into_iter().filter(|span| span.to >= from);
@@ -364,20 +370,28 @@ fn lane(events: &[Event], node: &str, from: u64, to: u64) -> Lane {
     Lane { node: node.to_owned(), spans, heartbeats: heartbeats.collect() }
 }
 
+/// The periods in which the device holds data. Each lasts until the next change.
 fn contents(events: &[Event], from: u64, to: u64) -> Vec<Content> {
     let changes: Vec<(&Event, &String)> =
         events.iter().filter_map(|e| Some((e, e.content.as_ref()?))).collect();
-    let ends = changes.iter().skip(1).map(|(event, _)| event.at_ms).chain([to]);
-    let held = changes.iter().zip(ends).filter(|((_, text), end)| !text.is_empty() && *end > from);
-    held.map(|((event, text), end)| Content {
-        from: event.at_ms.max(from),
-        to: end,
-        node: event.node.clone(),
-        text: (*text).clone(),
-    })
-    .collect()
+
+    let mut contents = Vec::new();
+    for (index, &(event, text)) in changes.iter().enumerate() {
+        let end = changes.get(index + 1).map_or(to, |(next, _)| next.at_ms);
+        if !text.is_empty() && end > from {
+            contents.push(Content {
+                from: event.at_ms.max(from),
+                to: end,
+                node: event.node.clone(),
+                text: text.clone(),
+            });
+        }
+    }
+    contents
 }
 
+/// Divides the window into periods with the same owners. Before `known_from`, the device may have
+/// had an owner that was not recorded.
 fn owners(
     lanes: &[Lane],
     events: &[&Event],
@@ -431,16 +445,16 @@ impl Lane {
 fn calls(lanes: &[Lane], events: &[&Event]) -> Vec<Call> {
     let mut calls = Vec::new();
     for lane in lanes {
-        let own: Vec<&Event> = events
+        let node_events: Vec<&Event> = events
             .iter()
             .copied()
             .filter(|event| event.node == lane.node && event.kind != EventKind::Log)
             .collect();
         for (index, event) in
-            own.iter().enumerate().filter(|(_, event)| event.kind.is_device_call())
+            node_events.iter().enumerate().filter(|(_, event)| event.kind.is_device_call())
         {
-            let before = index.checked_sub(1).map(|before| own[before]);
-            let after = own.get(index + 1).copied();
+            let before = index.checked_sub(1).map(|before| node_events[before]);
+            let after = node_events.get(index + 1).copied();
             let is_poll = [before, after]
                 .iter()
                 .all(|other| other.is_some_and(|other| other.text == event.text));
@@ -463,28 +477,29 @@ fn calls(lanes: &[Lane], events: &[&Event]) -> Vec<Call> {
 }
 
 fn steps(lanes: &[Lane], events: &[&Event]) -> Vec<NumberedStep> {
-    let step = |(index, event): (usize, &&Event)| {
-        let label = event.kind.label(&event.node)?;
+    let mut steps = Vec::new();
+    for (index, event) in events.iter().enumerate() {
+        let Some(label) = event.kind.label(&event.node) else { continue };
+        // The same node's earlier events, newest first.
+        let earlier = || events[..index].iter().rev().filter(|other| other.node == event.node);
+
         let mut details = event.details.clone();
         if matches!(
             event.kind,
             EventKind::Won | EventKind::Failed | EventKind::Lost | EventKind::Paused(Some(_))
         ) {
-            let own = events[..index].iter().rev().filter(|other| other.node == event.node);
-            let mut since: Vec<String> = own
-                .take_while(|other| other.kind.label("").is_none())
+            let mut since_last_step: Vec<String> = earlier()
+                .take_while(|other| !other.kind.is_numbered_step())
                 .map(|other| other.text.clone())
                 .collect();
-            since.retain(|text| !text.is_empty());
-            since.dedup();
-            details.extend(since.into_iter().take(MAX_DETAILS).rev());
+            since_last_step.retain(|text| !text.is_empty());
+            since_last_step.dedup();
+            details.extend(since_last_step.into_iter().take(MAX_DETAILS).rev());
         }
 
-        let own_calls =
-            |other: &&&Event| other.node == event.node && other.kind == EventKind::Arbitrate;
         if event.kind == EventKind::Arbitrate {
-            let since =
-                events[..index].iter().rfind(own_calls).map_or(0, |previous| previous.at_ms + 1);
+            let last_attempt = earlier().find(|other| other.kind == EventKind::Arbitrate);
+            let since = last_attempt.map_or(0, |attempt| attempt.at_ms + 1);
             let lane = lanes.iter().find(|lane| lane.node == event.node);
             details.extend(lane.and_then(|lane| lane.missed_heartbeats(since..=event.at_ms)));
         }
@@ -493,9 +508,17 @@ fn steps(lanes: &[Lane], events: &[&Event]) -> Vec<NumberedStep> {
         let text = event.text.clone();
         let location = event.location.clone();
         let is_violation = event.kind == EventKind::Violation;
-        Some(NumberedStep { at: event.at_ms, node, label, text, details, is_violation, location })
-    };
-    events.iter().enumerate().filter_map(step).collect()
+        steps.push(NumberedStep {
+            at: event.at_ms,
+            node,
+            label,
+            text,
+            details,
+            is_violation,
+            location,
+        });
+    }
+    steps
 }
 
 impl Algorithm {
@@ -513,7 +536,7 @@ impl Algorithm {
         let last_step = outcome
             .log
             .iter()
-            .rfind(|line| line.kind.label("").is_some())
+            .rfind(|line| line.kind.is_numbered_step())
             .map_or(0, |line| line.at_ms);
 
         Ok(outcome.sequence(outcome.ended_ms.min(last_step + calibration.scale_ms / 2)))

@@ -34,7 +34,8 @@ impl Algorithm {
         Ok((!run.outcome.violations.is_empty()).then_some(run))
     }
 
-    /// The result is a counterexample only if its outcome has a violation.
+    /// Runs a schedule, and drops the steps after its first violation. The result is a real
+    /// counterexample only if its outcome has a violation.
     fn run_to_violation(
         &self,
         mut schedule: Schedule,
@@ -54,7 +55,7 @@ impl Algorithm {
         }
         schedule.steps.truncate(taken);
 
-        // Without a step that was removed, the violation may come later.
+        // Run a little longer, because removing a step may have delayed the violation.
         let end_ms = schedule.until_ms + 2 * calibration.scale_ms;
         testbed.run_while(end_ms.saturating_sub(testbed.now_ms()), |_| true);
         if self.is_real() && testbed.has_failed() {
@@ -203,14 +204,14 @@ impl Shrinker<'_> {
                 self.minimize(1, ms, |schedule, ms| set(schedule, Action::Pause { ms }))?;
             }
             Action::AtCall { calls, fault, ms } => {
-                let with = |count: u64, ms: u64| {
+                let resized = |count: u64, ms: u64| {
                     let count = u32::try_from(count).unwrap_or(calls.count);
                     Action::AtCall { calls: super::Calls { count, ..calls }, fault, ms }
                 };
                 let count = self.minimize(1, calls.count.into(), |schedule, count| {
-                    set(schedule, with(count, ms))
+                    set(schedule, resized(count, ms))
                 })?;
-                self.minimize(1, ms, |schedule, ms| set(schedule, with(count, ms)))?;
+                self.minimize(1, ms, |schedule, ms| set(schedule, resized(count, ms)))?;
             }
             Action::Call(_)
             | Action::Kill
@@ -234,9 +235,10 @@ impl Shrinker<'_> {
         used
     }
 
+    /// Numbers the remaining nodes from 1, preferably in order of appearance.
     fn renumber_nodes(&mut self) -> Result<(), Error> {
         let by_appearance = self.used_nodes();
-        // A flaw may depend on which node has the later clock.
+        // The fallback keeps their order, because a flaw may depend on which node's clock is ahead.
         let mut by_number = by_appearance.clone();
         by_number.sort_unstable();
 
@@ -257,7 +259,8 @@ impl Shrinker<'_> {
         Ok(())
     }
 
-    /// Bisects for a small value from `low` to `high`, which is the present one, and returns it.
+    /// Bisects between `low` and the current value, `high`. Returns the smallest value found that
+    /// still causes the violation.
     fn minimize(
         &mut self,
         mut low: u64,

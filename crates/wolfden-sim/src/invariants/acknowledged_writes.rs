@@ -32,9 +32,11 @@ pub(super) fn has_value(state: &ClusterState, name: &str) -> bool {
 /// Tracks acknowledged writes and the reads that must see them.
 #[derive(Debug, Default)]
 pub struct AcknowledgedWrites {
+    /// The value names of unanswered writes, by ticket.
     pending: VecMap<u64, String>,
     /// In order, so that a read can record how many there were when it began.
     acknowledged: Vec<String>,
+    /// For each unanswered read's ticket, the number of writes acknowledged before the read began.
     pending_reads: VecMap<u64, usize>,
     lineage: Lineage,
     force_count: u64,

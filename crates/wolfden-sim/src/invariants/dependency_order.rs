@@ -1,5 +1,5 @@
-//! `dependency_order`: a resource is brought online only when a provider of each of its sets is
-//! online on that node, and taken offline only when nothing that needs it runs there any more.
+//! `dependency_order`: a resource is brought online only when its dependencies are satisfied on
+//! that node, and taken offline only when nothing that needs it still runs there.
 
 use super::{CheckContext, Violation};
 use crate::world::invariant_facts::Fact;

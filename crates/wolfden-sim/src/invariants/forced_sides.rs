@@ -1,10 +1,10 @@
 //! The one exception to `one_host`: quorum was forced, and the forced side had no way to wait for
-//! the other one.
+//! the old side to stop.
 //!
-//! That is so if the other side still has quorum, or if the forced side cannot reach the quorum
-//! device, where the other one asks for grace. In every other case a forced side waits, and
-//! `one_host` holds. It always holds within a side. Only scenarios make the exception: storms force
-//! quorum as an administrator should.
+//! This happens if the old side still has quorum, or if the forced side cannot reach the quorum
+//! device, where the old side asks for grace. In every other case the forced side waits, and
+//! `one_host` holds. The invariant always holds within one side. Only scenarios allow this
+//! exception, because storms force quorum only when it is safe.
 
 use clusreg::{VecMap, VecSet};
 use wolfden_api::Time;
@@ -13,7 +13,8 @@ use wolfden_engine::Lineage;
 use crate::scenario::split_brain::SplitGroups;
 use crate::world::World;
 
-/// Tracks the lineages that go on beside a forced one, and the groups that run in both.
+/// Tracks the old lineages that keep running alongside a forced one, and the groups that run in
+/// both.
 #[derive(Debug, Default)]
 pub struct ForcedSides {
     /// The superseded lineages for which the forced one cannot wait.

@@ -32,9 +32,9 @@ pub fn unsettled(world: &World) -> String {
     problems
 }
 
-/// What must settle whatever an administrator has configured. Resources may wait to be started,
-/// since delays, dependencies between groups and affinity rules can make them wait for ever. A call
-/// with a long PendingTimeout may go on.
+/// Like [`unsettled`], but requires only what holds for any configuration. Resources may wait to be
+/// started, since delays, dependencies between groups and affinity rules can make them wait for
+/// ever. A call with a long PendingTimeout may still be pending.
 #[must_use]
 pub fn unsettled_under_any_policy(world: &World) -> String {
     let mut problems = describe_unsettled_nodes(world);
@@ -133,7 +133,8 @@ fn is_waiting_to_start(newest: &ClusterState, resource: &Resource) -> bool {
     let is_online =
         |id| newest.resources.get(&id).is_some_and(|r| r.state == ResourceState::Online);
 
-    // A group stays offline while each node is paused or no possible owner (MS-CMRP 3.1.4.2.25).
+    // A group stays offline if every node is paused or is not a possible owner (MS-CMRP
+    // 3.1.4.2.25).
     let is_host = |node: &Node| {
         !node.paused && newest.resource_excluding_node(resource.group, node.id).is_none()
     };

@@ -73,9 +73,10 @@ pub struct Invariants {
     pub pending_bounded: pending_timeout::PendingBounded,
     pub thresholds: restart_thresholds::RestartThresholds,
     pub majority_keeps_quorum: majority_keeps_quorum::MajorityKeepsQuorum,
-    /// `None`: not even a forced quorum excuses a group that runs twice.
+    /// If `None`, not even a forced quorum excuses a group that runs twice.
     pub forced_sides: Option<forced_sides::ForcedSides>,
-    /// `Some`: a violation is no error. The first of each invariant is kept here.
+    /// If `Some`, violations are not returned as errors. Instead, the first violation of each
+    /// invariant is collected here.
     pub tolerated: Option<Vec<Violation>>,
     /// Nothing is checked, since the run did not begin with an empty cluster.
     pub is_disabled: bool,
@@ -106,6 +107,7 @@ impl Invariants {
 
     fn check_step(&mut self, world: &World) -> Result<(), Violation> {
         let output = world.output();
+        // The `*_checked` counters include items that have since been removed from the lists.
         let first_observation = self.observations_checked.saturating_sub(output.observations_taken);
         let observations = &output.observations[first_observation.min(output.observations.len())..];
         let first_fact = self.facts_checked.saturating_sub(output.facts_taken);

@@ -16,8 +16,10 @@ use crate::machine::Machine;
 #[derive(Debug, Default)]
 pub struct Monotonicity {
     nodes: VecMap<NodeId, IncarnationMarks>,
-    /// By voter, lineage, and the number of times the store was restored from a backup.
+    /// Each store's term, commit index and snapshot index. The key is the voter, the lineage, and
+    /// the number of times that the store was restored from a backup.
     stores: VecMap<(VoterId, Lineage, u64), [u64; 3]>,
+    /// Each device's wipe count and ownership epoch.
     epochs: VecMap<Guid, (u64, u64)>,
 }
 
@@ -38,13 +40,14 @@ impl Monotonicity {
         }
 
         for (id, device) in cx.world.devices() {
-            let current = (device.wipe_count, device.epoch.map_or(0, |e| e.number));
-            let before = self.epochs.insert(*id, current).unwrap_or_default();
-            if current < before {
+            let epoch = device.epoch.map_or(0, |e| e.number);
+            let (old_wipe_count, old_epoch) =
+                self.epochs.insert(*id, (device.wipe_count, epoch)).unwrap_or_default();
+            if (device.wipe_count, epoch) < (old_wipe_count, old_epoch) {
                 return Err(regression(
                     "the ownership epoch of the quorum device",
-                    &before.1,
-                    &current.1,
+                    &old_epoch,
+                    &epoch,
                 ));
             }
         }
@@ -58,8 +61,7 @@ impl Monotonicity {
         }
 
         let hard = machine.stored.hard_state;
-        let last = machine.stored.snapshot.index;
-        let current = [hard.term, hard.commit, last];
+        let current = [hard.term, hard.commit, machine.stored.snapshot.index];
         let before = self
             .stores
             .entry((machine.voter, machine.lineage, machine.restore_count))
@@ -94,10 +96,11 @@ impl Monotonicity {
                 incarnation: machine.incarnation,
                 ..IncarnationMarks::default()
             };
-            if engine.term() < machine.confirmed.0 {
+            let (confirmed_term, _) = machine.confirmed;
+            if engine.term() < confirmed_term {
                 return Err(regression(
                     &format!("the term promised by node {id}"),
-                    &machine.confirmed.0,
+                    &confirmed_term,
                     &engine.term(),
                 ));
             }

@@ -21,6 +21,7 @@ const SLACK: Millis = Millis(7_000);
 /// Remembers which call is pending since when.
 #[derive(Debug, Default)]
 pub struct PendingBounded {
+    /// Each pending call's generation and the time when it was first seen, by node and resource.
     since: VecMap<(NodeId, Guid), (u64, Time)>,
     next_check: Time,
 }
@@ -35,16 +36,18 @@ impl PendingBounded {
 
         let before = std::mem::take(&mut self.since);
         for machine in world.machines().values() {
-            let engine =
-                machine.engine.as_ref().filter(|e| machine.is_responsive() && e.has_state());
-            let engine = engine.filter(|e| e.is_quorate(machine.clock(world.now())));
-            let state = engine.map(wolfden_engine::Engine::state);
+            let Some(engine) = &machine.engine else { continue };
+            if !engine.has_state() || !machine.is_quorate(world.now()) {
+                continue;
+            }
+
+            let state = engine.state();
             let is_up = |n: &wolfden_engine::state::Node| {
                 n.state == NodeState::Up && n.incarnation == machine.incarnation
             };
-            let Some(state) = state.filter(|s| s.nodes.get(&machine.id).is_some_and(is_up)) else {
+            if !state.nodes.get(&machine.id).is_some_and(is_up) {
                 continue;
-            };
+            }
 
             let owned = state.groups.values().filter(|group| group.owner == machine.id);
             for resource in owned.flat_map(|group| state.resources_of(group.id)) {
@@ -65,12 +68,12 @@ impl PendingBounded {
 
                 let resource_type =
                     || state.types.get(&wolfden_api::names::fold(&resource.config.type_name));
-                let limit = resource
+                let pending_timeout = resource
                     .config
                     .pending_timeout
                     .or_else(|| resource_type().map(|t| t.config.pending_timeout));
                 let limit = Millis(
-                    limit.unwrap_or_default().0
+                    pending_timeout.unwrap_or_default().0
                         + DEADLOCK_TIMEOUT.0
                         + SLACK.0
                         + state.longest_grace_timeout().0,

@@ -11,6 +11,7 @@ use crate::world::{Observation, World};
 /// Remembers what was refused.
 #[derive(Debug, Default)]
 pub struct RefusalChangesNothing {
+    /// The value names of unanswered writes, by ticket.
     pending: VecMap<u64, String>,
     refused: VecSet<String>,
 }

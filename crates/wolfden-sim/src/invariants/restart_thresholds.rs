@@ -55,8 +55,9 @@ impl RestartThresholds {
             // A forced cluster continues from the time of its old log, and later jumps to the
             // present. Failures age by that jump.
             let before = self.times.insert(lineage, (notice.at, cx.world.now()));
-            let has_jumped = |(at, now): (Time, Time)| {
-                notice.at.since(at).0 > cx.world.now().since(now).0 + MAX_CLOCK_SKEW.0
+            let has_jumped = |(cluster_time, world_time): (Time, Time)| {
+                notice.at.since(cluster_time).0
+                    > cx.world.now().since(world_time).0 + MAX_CLOCK_SKEW.0
             };
             if lineage != Lineage::default() && before.is_some_and(has_jumped) {
                 self.restarts.retain(|(key_lineage, _), _| *key_lineage != lineage);
@@ -148,20 +149,20 @@ impl RestartThresholds {
             else {
                 continue;
             };
-            let (applied, previous) = self.last_applied.entry(machine.id.0).or_default();
-            if std::mem::replace(applied, state.applied) == state.applied {
+            let (applied, resources) = self.last_applied.entry(machine.id.0).or_default();
+            if *applied == state.applied {
                 continue;
             }
+            *applied = state.applied;
 
-            let previous = std::mem::replace(previous, state.resources.clone());
+            let old_resources = std::mem::replace(resources, state.resources.clone());
             let counted = self.restarts.iter_mut().filter(|((key_lineage, _), times)| {
                 *key_lineage == machine.lineage && !times.is_empty()
             });
             for ((_, name), times) in counted {
                 let Some(resource) = state.find_resource(name) else { continue };
-                let previous = previous.get(&resource.id).map(|previous| &previous.failures);
-                let is_reset = previous.is_some_and(|previous| {
-                    previous.iter().all(|at| !resource.failures.contains(at))
+                let is_reset = old_resources.get(&resource.id).is_some_and(|old| {
+                    old.failures.iter().all(|at| !resource.failures.contains(at))
                 });
                 let recent = Millis(resource.config.restart_period.0 / RECENT_PERIOD_DIVISOR);
                 let is_recent =
@@ -174,6 +175,7 @@ impl RestartThresholds {
     }
 }
 
+/// Appends `now`, and drops the earlier times that are at least `period` old.
 fn push_in_window(times: &mut VecDeque<Time>, now: Time, period: Millis) {
     times.push_back(now);
     while times.front().is_some_and(|first| now.since(*first) >= period) && times.len() > 1 {

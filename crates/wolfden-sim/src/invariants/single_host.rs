@@ -22,9 +22,10 @@ pub struct SingleHost {
     next_full_check: Time,
     /// There were more than [`MAX_RESOURCES_FOR_FULL_CHECK`] resources at the last check.
     is_large: bool,
-    /// The resources of the newest state so far, with its log position. The services that run now
-    /// may all have older ones.
-    newest: ((Lineage, u64), SharedMap<Guid, Resource>),
+    /// The lineage and applied index of the newest state seen so far.
+    newest_position: (Lineage, u64),
+    /// That state's resources. They are kept because all running services may have older states.
+    newest_resources: SharedMap<Guid, Resource>,
 }
 
 impl SingleHost {
@@ -36,10 +37,11 @@ impl SingleHost {
     ) -> Result<(), Violation> {
         let world = cx.world;
         let newest_state = world.newest_state();
-        if let Some(state) =
-            newest_state.filter(|state| (state.quorum.lineage, state.applied) > self.newest.0)
+        if let Some(state) = newest_state
+            && (state.quorum.lineage, state.applied) > self.newest_position
         {
-            self.newest = ((state.quorum.lineage, state.applied), state.resources.clone());
+            self.newest_position = (state.quorum.lineage, state.applied);
+            self.newest_resources = state.resources.clone();
         }
 
         let is_call = |fact: &Fact| matches!(fact, Fact::Called(_));
@@ -53,7 +55,8 @@ impl SingleHost {
             && newest_state
                 .is_some_and(|state| state.resources.len() > MAX_RESOURCES_FOR_FULL_CHECK);
         let is_partial_check = self.is_large && world.now() < self.next_full_check;
-        let called = if is_partial_check && let Some(state) = newest_state {
+        // The resources to check, or `None` for all of them.
+        let subset = if is_partial_check && let Some(state) = newest_state {
             let groups = cx.facts.iter().filter_map(|fact| {
                 let Fact::Called(called) = fact else { return None };
                 state.groups.get(&called.group)
@@ -68,12 +71,13 @@ impl SingleHost {
         let mut hosts: VecMap<(Guid, Option<Lineage>), NodeId> = VecMap::new();
         for machine in world.machines().values() {
             let side = independent.contains(&machine.lineage).then_some(machine.lineage);
+            // One of these two iterators is always empty.
             let selected =
-                called.iter().flatten().filter_map(|id| Some((*id, machine.instances.get(*id)?)));
-            let all = machine.instances.iter().take_while(|_| called.is_none());
+                subset.iter().flatten().filter_map(|id| Some((*id, machine.instances.get(*id)?)));
+            let all = machine.instances.iter().take_while(|_| subset.is_none());
             for id in selected.chain(all).filter(|(_, i)| i.is_running).map(|(id, _)| *id) {
                 // Resources of one group share a host; a deleted resource counts as its own group.
-                let group = self.newest.1.get(&id).map_or(id, |r| r.group);
+                let group = self.newest_resources.get(&id).map_or(id, |r| r.group);
                 if let Some(other) = hosts.insert((group, side), machine.id)
                     && other != machine.id
                 {

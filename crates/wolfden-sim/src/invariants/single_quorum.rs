@@ -29,14 +29,16 @@ impl SingleQuorum {
                         log.resize(position + 1, None);
                     }
 
-                    let recorded = log[position].get_or_insert((term, digest));
-                    recorded.1 = recorded.1.or(digest);
-                    if recorded.0 != term || (digest.is_some() && recorded.1 != digest) {
+                    let (first_term, first_digest) = log[position].get_or_insert((term, digest));
+                    if first_digest.is_none() {
+                        *first_digest = digest;
+                    }
+                    if *first_term != term || (digest.is_some() && *first_digest != digest) {
                         let message = format!(
                             "entry {index} is committed on node {node} with term {term} and was \
                              committed with term {}{}",
-                            recorded.0,
-                            if recorded.0 == term { " and other contents" } else { "" }
+                            first_term,
+                            if *first_term == term { " and other contents" } else { "" }
                         );
                         return Err(Violation::new("one_quorum", message));
                     }

@@ -15,6 +15,7 @@ const SLACK: Millis = Millis(3_000);
 /// Tracks pending and answered requests.
 #[derive(Debug, Default)]
 pub struct SingleReply {
+    /// The node, its incarnation and the submission time of each unanswered request, by ticket.
     waiting: VecMap<u64, (NodeId, u64, Time)>,
     answered: VecSet<u64>,
     next_check: Time,

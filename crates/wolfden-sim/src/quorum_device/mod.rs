@@ -31,7 +31,8 @@ pub const CLOUD_TYPE: &str = Witness::CLOUD_TYPE;
 /// takeovers.
 const MAX_STORES: usize = 4;
 
-/// The pair in the ownership file (docs/internals/witness.md).
+/// The contents of the ownership file, which identifies the witness's host
+/// (docs/internals/witness.md).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Epoch {
     /// Counts the takeovers, over all voters.
@@ -49,7 +50,7 @@ pub struct Device {
     pub kind: Witness,
     /// Who has reserved it.
     pub record: Reservation<NodeId>,
-    /// The version of `record`, raised with every write: what a compare-and-swap compares.
+    /// The version of `record`, for compare-and-swap. Every write increments it.
     pub record_serial: u64,
     /// Who hosts the witness.
     pub epoch: Option<Epoch>,
@@ -110,8 +111,8 @@ impl Device {
         let path = Object::Resource(resource).parameters_key();
         let number =
             |name: &str| state.hive.dword(&path, name).map(u64::from).filter(|number| *number > 0);
-        let span_ms = |in_ms: &str, in_seconds: &str| {
-            number(in_ms).or_else(|| Some(number(in_seconds)? * 1_000))
+        let span_ms = |ms_property: &str, seconds_property: &str| {
+            number(ms_property).or_else(|| Some(number(seconds_property)? * 1_000))
         };
 
         let (configured, lab, real) = match kind {
@@ -195,8 +196,8 @@ impl Device {
 }
 
 impl Device {
-    /// Adds to a failure the event that the built-in type logs for it. `cause` is that of a failed
-    /// Online or of a lost device.
+    /// Attaches the event that the built-in resource type would log for a failed Online or a lost
+    /// device.
     pub(crate) fn explain(&self, cause: Cause, text: &str) -> Cause {
         let (problem, event) = match (self.kind, cause.code()) {
             (Witness::Cloud, Some(ERROR_NOT_READY)) => (

@@ -2,7 +2,7 @@
 
 use similar::{Algorithm, ChangeTag};
 
-/// Stands alone on a line, between the script and the expected log.
+/// The line that separates the script from the expected log.
 pub const SEPARATOR: &str = "---";
 /// Equal lines that are shown around a difference.
 const CONTEXT_LINES: usize = 3;
@@ -53,7 +53,7 @@ pub fn diff(expected: &[&str], actual: &[String]) -> Option<String> {
     }
 
     let lines = diff_lines(expected, actual);
-    let is_near = |index: usize| {
+    let is_near_change = |index: usize| {
         let from = index.saturating_sub(CONTEXT_LINES);
         lines[from..(index + CONTEXT_LINES + 1).min(lines.len())]
             .iter()
@@ -63,12 +63,12 @@ pub fn diff(expected: &[&str], actual: &[String]) -> Option<String> {
     let mut text = String::new();
     let mut is_gap = false;
     for (index, (mark, line)) in lines.iter().enumerate() {
-        if is_near(index) {
+        if is_near_change(index) {
             text.push_str(&format!("{mark} {line}\n"));
         } else if !is_gap {
             text.push_str("  ...\n");
         }
-        is_gap = !is_near(index);
+        is_gap = !is_near_change(index);
     }
     Some(text)
 }

@@ -220,7 +220,7 @@ pub fn run(text: &str) -> Report {
     run_with(text, None, |script| SimRunner::new(replicas_for(script)))
 }
 
-/// Like [`run`], where the type of a `witness` line can be loaded.
+/// Like [`run`], with a loader for the resource type of a `witness` line.
 #[must_use]
 pub fn run_with_loader(text: &str, loader: Loader) -> Report {
     run_with(text, Some(loader), |script| SimRunner::new(replicas_for(script)))

@@ -32,7 +32,8 @@ pub const MAX_SCRIPT_NODES: u32 = 64;
 const MAX_SCRIPT_NETWORKS: u32 = 4;
 /// The default timeout of `until`.
 pub const DEFAULT_UNTIL_TIMEOUT: Millis = Millis(60_000);
-/// The same with real timing, under which it takes a minute to lose a node and settle.
+/// The default timeout of `until` with real timing, where losing a node and settling takes a
+/// minute.
 const REAL_UNTIL_TIMEOUT: Millis = Millis(300_000);
 
 /// The parsed step, or an error at the token that was read last.
@@ -419,6 +420,7 @@ pub fn parse(text: &str) -> Result<Script, Vec<Failure>> {
 
         let code = strip_comment(raw);
         if code.is_empty() {
+            // Comments before the first step are the scenario's description.
             if script.steps.is_empty()
                 && let Some(comment) = raw.trim().strip_prefix('#')
             {
@@ -429,12 +431,12 @@ pub fn parse(text: &str) -> Result<Script, Vec<Failure>> {
 
         match parse_step(code, &mut symbols, &mut has_begun) {
             Ok(None) => {}
-            Ok(Some(ParsedLine { kind, sequel })) => {
+            Ok(Some(ParsedLine { kind, implied_steps })) => {
                 if kind == StepKind::Begin {
                     script.names = Names::of(&symbols);
                 }
                 script.steps.push(Step { line, text: code.trim_start().to_owned(), kind });
-                script.steps.extend(sequel.into_iter().map(|(text, kind)| Step {
+                script.steps.extend(implied_steps.into_iter().map(|(text, kind)| Step {
                     line,
                     text,
                     kind,
@@ -547,34 +549,41 @@ pub fn parse_steps(line: &str, names: Names) -> Result<Vec<Step>, Failure> {
         ..SymbolTable::default()
     };
 
-    let parsed = parse_step(strip_comment(line), &mut symbols, &mut true)
+    let mut has_begun = true;
+    let parsed = parse_step(strip_comment(line), &mut symbols, &mut has_begun)
         .map_err(|error| error.at_line(1))?;
     let parsed = parsed.expect("a declaration is refused after 'begin'");
-    let steps = [(line.to_owned(), parsed.kind)].into_iter().chain(parsed.sequel);
-    Ok(steps.map(|(text, kind)| Step { line: 1, text, kind }).collect())
+
+    let mut steps = vec![Step { line: 1, text: line.to_owned(), kind: parsed.kind }];
+    for (text, kind) in parsed.implied_steps {
+        steps.push(Step { line: 1, text, kind });
+    }
+    Ok(steps)
 }
 
-/// The step of a line, and the steps that it implies after it, each with its text.
+/// The steps of one line.
 struct ParsedLine {
     kind: StepKind,
-    sequel: Vec<(String, StepKind)>,
+    /// Further steps, each with its text. For example, `unplug n1 for 5s` implies a wait and
+    /// `plug n1`.
+    implied_steps: Vec<(String, StepKind)>,
 }
 
 /// Parses the rest of a line after its step: the `for SPAN` of `unplug`, or nothing.
 fn parse_end(kind: StepKind, tokens: &mut Tokens) -> Result<ParsedLine, SyntaxError> {
-    let mut sequel = Vec::new();
+    let mut implied_steps = Vec::new();
     if let StepKind::Action(Action::Fault(Fault::Cables { node, cut: true })) = &kind
         && tokens.accept("for")
     {
         let span = tokens.duration()?;
         let plug = Fault::Cables { node: node.clone(), cut: false };
-        sequel.push((format!("after {}ms", span.0), StepKind::Advance(Moment::After(span))));
-        sequel.push((plug.to_string(), StepKind::Action(Action::Fault(plug))));
+        implied_steps.push((format!("after {}ms", span.0), StepKind::Advance(Moment::After(span))));
+        implied_steps.push((plug.to_string(), StepKind::Action(Action::Fault(plug))));
     }
-    tokens.expect_end().map(|()| ParsedLine { kind, sequel })
+    tokens.expect_end().map(|()| ParsedLine { kind, implied_steps })
 }
 
-/// `None`: the line is a declaration.
+/// Parses one line. Returns `None` for a declaration, such as `timing real`, which is not a step.
 fn parse_step(
     line: &str,
     symbols: &mut SymbolTable,
@@ -628,7 +637,7 @@ fn parse_tokens(
     *has_begun |= verb.keyword == "begin";
     let device_count = symbols.devices.len();
     let kind = match &verb.parser {
-        // Including the verb, because `expect refused` parses an operation too.
+        // `parse_operation` consumes the verb itself, because `expect refused` also calls it.
         VerbParser::Operation => actions::parse_operation(tokens, symbols)
             .map(|operation| Some(StepKind::Action(Action::Operation(operation)))),
         VerbParser::Custom(parser) => {
@@ -645,12 +654,12 @@ fn parse_tokens(
 
             // Whichever verb has declared a quorum device, its site may follow.
             let device = symbols.devices.get(device_count).map(|(name, _)| name.clone());
-            let place = match device {
+            let site_step = match device {
                 Some(device) => sites::parse_device_site(device, tokens, symbols)?,
                 None => None,
             };
             let mut line = parse_end(kind, tokens)?;
-            line.sequel.extend(place);
+            line.implied_steps.extend(site_step);
             Ok(Some(line))
         }
         None => tokens.expect_end().map(|()| None),
@@ -658,6 +667,7 @@ fn parse_tokens(
     parsed.map_err(|error| error.with_syntax(matching_form(verb, tokens).unwrap_or(verb.syntax)))
 }
 
+/// Whether the line starts like a `cluster` command without the program name, as in `group move`.
 fn is_shell_noun_and_verb(tokens: &Tokens) -> bool {
     let (Some(noun), Some(verb)) = (tokens.get(0), tokens.get(1)) else { return false };
     admin_command::grammar()
@@ -665,7 +675,8 @@ fn is_shell_noun_and_verb(tokens: &Tokens) -> bool {
         .is_some_and(|noun| noun.find_subcommand(verb).is_some())
 }
 
-/// The one among the many forms of `expect` that has the line's second word.
+/// The one form of `expect` that matches the line's second word, so that an error need not list all
+/// forms.
 fn matching_form(verb: &Verb, tokens: &Tokens) -> Option<&'static str> {
     if verb.keyword != "expect" {
         return None;

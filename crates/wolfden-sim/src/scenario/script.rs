@@ -153,7 +153,7 @@ impl CustomWitness {
 pub enum WitnessMode {
     /// It is the cluster's witness, whose host is fenced by epochs as usual.
     Fenced,
-    /// The same without that check: whoever has won Arbitrate has the vote.
+    /// Like `Fenced`, but without the epoch check: whoever has won Arbitrate has the vote.
     Trusted,
     /// There is no cluster. The script calls the entry points.
     ByHand,
@@ -192,7 +192,7 @@ impl Script {
         }
     }
 
-    /// What its `witness` line declares.
+    /// The witness that the script's `witness` line declares.
     pub fn custom_witness_mut(&mut self) -> Option<&mut CustomWitness> {
         self.steps.iter_mut().find_map(|step| {
             let StepKind::Setup(Setup::CustomWitness(witness)) = &mut step.kind else {
@@ -202,7 +202,7 @@ impl Script {
         })
     }
 
-    /// Whether it has no cluster, and only calls the entry points of a custom witness.
+    /// Whether the script has no cluster, and only calls the entry points of a custom witness.
     #[must_use]
     pub fn is_by_hand(&self) -> bool {
         self.steps.iter().any(|step| {
@@ -233,7 +233,7 @@ impl Script {
         }
     }
 
-    /// What its cluster emulates; `None` if it forms none.
+    /// The Windows version and timing that the script's cluster emulates; `None` without a cluster.
     pub fn profile_mut(&mut self) -> Option<&mut Profile> {
         self.steps.iter_mut().find_map(|step| {
             let StepKind::Setup(Setup::Nodes { profile, .. }) = &mut step.kind else { return None };
@@ -372,7 +372,7 @@ pub enum Condition {
     Witness { on: Option<String> },
     /// A node is in contact with a majority of the votes, or is not.
     Quorum { node: String, has_quorum: bool },
-    /// A group's downtime since `begin` compares like this with `span`.
+    /// A group's downtime since `begin` is less than, equal to or greater than `span`.
     Outage { group: String, ordering: std::cmp::Ordering, span: Millis },
     /// A group has run on both sides of a forced quorum.
     SplitBrain {
@@ -381,7 +381,7 @@ pub enum Condition {
         /// For how long, in all.
         length: Option<super::split_brain::Length>,
     },
-    /// This invariant has been broken, and the run has gone on.
+    /// This invariant has been violated without stopping the run.
     Broken { invariant: String },
     /// A file or a folder exists. The path has the placeholders of `wolfden-test`, which alone can
     /// check it.

@@ -215,6 +215,7 @@ impl Runner for SimRunner {
             Ok(()) => {
                 Err(SimError::UnexpectedlyMet(self.transcript.describe_unexpected(condition)))
             }
+            // The simulator cannot check files, so the condition is unknown rather than false.
             Err(unknown @ Mismatch::NoFiles) => Err(unknown.into()),
             Err(_) => Ok(()),
         }
@@ -277,8 +278,8 @@ impl SimRunner {
         SimRunner { sabotage, ..SimRunner::default() }
     }
 
-    /// A runner that is at `begin` in the settled copy of a cluster. The invariants need the whole
-    /// history of a cluster, so they are not checked.
+    /// A runner that starts at `begin`, in a settled copy of a cluster. The invariants are not
+    /// checked, because they need the cluster's whole history.
     #[must_use]
     pub fn from_copy(mut world: World) -> SimRunner {
         world.measure_outages();

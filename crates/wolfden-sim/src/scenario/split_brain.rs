@@ -62,8 +62,8 @@ impl SplitBrain {
         entries
     }
 
-    /// How long a group has run on both sides in all, or with `None` the longest of any group.
-    /// `None`: never.
+    /// The total time for which a group has run on both sides, or `None` if it never has. Without a
+    /// `group`, returns the longest total of any group.
     #[must_use]
     pub fn length(&self, now: Time, group: Option<&str>) -> Option<Millis> {
         let total = |name: &String| {
@@ -77,7 +77,7 @@ impl SplitBrain {
     /// Checks that there has been a split brain, of this group and this length if they are given.
     ///
     /// # Errors
-    /// What is true instead.
+    /// If there has been no split brain, or its length is outside the limit.
     pub fn check(
         &self,
         now: Time,
@@ -94,7 +94,7 @@ impl SplitBrain {
     }
 }
 
-/// What is true instead of a condition on split brain.
+/// Why a condition on split brain does not hold.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum SplitBrainMismatch {
     #[error("there has been no split brain")]

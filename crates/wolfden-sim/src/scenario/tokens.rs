@@ -106,7 +106,8 @@ pub(super) struct Tokens {
     error_column: usize,
     /// The column after the last token.
     end_column: usize,
-    /// While an unfinished line is read: the words that were looked for at its end.
+    /// `Some` while completing an unfinished line. Collects the words that the parser tries at its
+    /// end.
     completions: Option<Vec<String>>,
 }
 
@@ -114,6 +115,7 @@ pub(super) struct Tokens {
 /// brackets.
 pub fn strip_comment(line: &str) -> &str {
     if is_shell_command(line) {
+        // The code before a `#` can be split only if that `#` is outside quotation marks.
         let mut before_hashes = line.match_indices(" #").map(|(index, _)| &line[..index]);
         return before_hashes.find(|code| shlex::split(code).is_some()).unwrap_or(line).trim_end();
     }
@@ -184,13 +186,16 @@ impl Tokens {
 
         let mut tokens: Vec<Token> = Vec::new();
         let mut text = String::new();
+        // Whether the current token has had any quotation marks. If so, it is kept even when empty.
         let mut quoted = false;
         let mut in_quotes = false;
         let mut in_bracket = false;
         let mut start_column = 1;
+        // The column of the latest quotation mark or opening bracket.
         let mut open_column = 1;
         let mut end_column = 1;
 
+        // The extra space ends the last token.
         for (index, c) in line.chars().chain([' ']).enumerate() {
             let column = index + 1;
             if text.is_empty() && !quoted {
@@ -251,7 +256,8 @@ impl Tokens {
         ParseError { column: self.error_column, kind }
     }
 
-    /// Never true of an unfinished line.
+    /// Whether all tokens are consumed. Always false during completion, so that the parser goes on
+    /// to try the optional words.
     pub(super) fn is_at_end(&self) -> bool {
         self.position >= self.tokens.len() && self.completions.is_none()
     }

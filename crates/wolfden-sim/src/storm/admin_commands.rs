@@ -12,7 +12,10 @@ use wolfden_engine::state::{ClusterState, Command, NodeCommand};
 use crate::quorum_device::{DISK_TYPE, SHARE_TYPE};
 use crate::rng::Rng;
 
+/// The resource types to choose from. `Simulated` is listed twice to make it more likely.
 const TYPES: [&str; 4] = ["Simulated", "Simulated", DISK_TYPE, "Own"];
+/// The id of a group or resource that does not exist.
+const MISSING_ID: Guid = Guid(0x99);
 const NUMBERS: [u32; 11] = [0, 1, 2, 3, 5, 12, 60, 111, 1_000, 3_000, u32::MAX];
 const CHECKPOINT_KEY: &str = "Software\\App";
 /// Values that the engine reads, beside the common properties.
@@ -78,11 +81,11 @@ impl CommandGenerator<'_> {
     }
 
     fn group(&mut self) -> Guid {
-        self.one_of(self.state.groups.keys().copied(), Guid(0x99))
+        self.one_of(self.state.groups.keys().copied(), MISSING_ID)
     }
 
     fn resource(&mut self) -> Guid {
-        self.one_of(self.state.resources.keys().copied(), Guid(0x99))
+        self.one_of(self.state.resources.keys().copied(), MISSING_ID)
     }
 
     /// An unused id, as a client would generate.
@@ -163,6 +166,7 @@ impl CommandGenerator<'_> {
             0 => Operation::CreateGroup {
                 id: self.new_id(),
                 name: self.name(),
+                // An ordinary group or a virtual machine.
                 group_type: Some(self.pick(&[9999, 111])),
             },
             1 => Operation::DeleteGroup { group: group.into(), force: self.random_bool() },

@@ -21,7 +21,8 @@ const MAX_OWNER_FAULT_DELAY_MS: u64 = 400;
 /// In storms of the kind `reconfiguring`, the longest delay between a configuration change and the
 /// next fault.
 const MAX_RECONFIGURE_FAULT_DELAY_MS: u64 = 20;
-/// A tick of engines in simulated clusters, ms: nodes that start whole ticks apart tick in step.
+/// The tick interval of simulated engines. Nodes that start a whole number of ticks apart tick in
+/// step.
 const TICK_MS: u64 = 25;
 
 /// The share of actions that back up or restore a store, in storms with backups.
@@ -31,7 +32,7 @@ const BACKUPS_PER_MILLE: u64 = 150;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Targets {
     pub(super) groups: Vec<Guid>,
-    /// With their first names.
+    /// Each resource's id and original name.
     pub(super) resources: Vec<(Guid, String)>,
     pub(super) device: Option<Guid>,
 }
@@ -72,10 +73,12 @@ impl ActionGenerator {
             return self.rng.between(1, MAX_RECONFIGURE_FAULT_DELAY_MS);
         }
 
-        let interval = match (self.is_burst, self.owner_fault_next) {
-            (true, _) => MAX_OWNER_FAULT_DELAY_MS / 4 * settings.time_scale(),
-            (false, true) => MAX_OWNER_FAULT_DELAY_MS / 2,
-            (false, false) => settings.action_interval_ms,
+        let interval = if self.is_burst {
+            MAX_OWNER_FAULT_DELAY_MS / 4 * settings.time_scale()
+        } else if self.owner_fault_next {
+            MAX_OWNER_FAULT_DELAY_MS / 2
+        } else {
+            settings.action_interval_ms
         };
         let delay = self.rng.between(1, interval * 2);
         if settings.rolling_crashes { delay.next_multiple_of(TICK_MS) } else { delay }
@@ -90,8 +93,8 @@ impl ActionGenerator {
     ) -> Option<Action> {
         let mut action = self.choose_action(settings, world, targets)?;
 
-        // The loss of only the service is harder for the cluster, because its resources keep
-        // running, so that comes more often.
+        // Extend a quarter of the service faults to the whole machine. The rest stay as they are,
+        // because losing only the service is harder for the cluster: its resources keep running.
         if let Action::Faults(faults) = &mut action
             && let [Fault::Service { kind: kind @ (KillService | FreezeService), .. }] =
                 faults.as_mut_slice()
@@ -118,10 +121,11 @@ impl ActionGenerator {
             return self.next_network_action(settings, world, node, other);
         }
         if settings.kind == Kind::SplitBrain {
-            return self.next_split_action(settings, world, targets, (node, other), group);
+            return self.next_split_action(settings, world, targets, node, other, group);
         }
 
         if settings.rolling_crashes {
+            // Only one node may be down at a time, so wait for a node that is still stopping.
             let is_stopping = |node: &Node| node.state == NodeState::Up && node.leaving;
             if world.newest_state()?.nodes.values().any(is_stopping)
                 && world.machines().values().all(|m| m.is_responsive())
@@ -146,8 +150,8 @@ impl ActionGenerator {
         if std::mem::take(&mut self.fault_next) {
             return Some(match self.rng.between(0, 3) {
                 0 if node != other => Fault::Link {
-                    a: name(world, node),
-                    b: name(world, other),
+                    a: node_name(world, node),
+                    b: node_name(world, other),
                     one_way: false,
                     cut: true,
                 }
@@ -174,12 +178,15 @@ impl ActionGenerator {
             } else {
                 StoreFault::RollBack
             };
-            return Some(Fault::Store { node: name(world, node), fault }.into());
+            return Some(Fault::Store { node: node_name(world, node), fault }.into());
         }
 
         let is_running = world.machines().get(&node).is_some_and(|m| m.engine.is_some());
         // After forced quorum, the other nodes start with prevent quorum, and no links are cut.
         let may_cut = settings.cuts && !self.has_forced && node != other;
+
+        // The width of each range is its weight. A choice that does not apply to this storm falls
+        // through to client reads or writes.
         match self.rng.between(0, 119) {
             0..=9 if settings.kills && is_running => Some(node_fault(world, KillService, node)),
             10..=24 if !is_running && self.has_forced => {
@@ -190,8 +197,8 @@ impl ActionGenerator {
             30..=39 => Some(node_fault(world, Thaw, node)),
             40..=47 if may_cut => Some(
                 Fault::Link {
-                    a: name(world, node),
-                    b: name(world, other),
+                    a: node_name(world, node),
+                    b: node_name(world, other),
                     one_way: self.rng.chance_permille(300),
                     cut: true,
                 }
@@ -227,14 +234,14 @@ impl ActionGenerator {
             }
             91..=93 if settings.false_reports => Some(
                 Fault::KillNodeMonitor {
-                    node: name(world, node),
+                    node: node_name(world, node),
                     is_core: self.rng.chance_permille(300),
                 }
                 .into(),
             ),
             94..=97 if settings.forced_quorum && may_force_quorum(world) => {
                 self.has_forced = true;
-                let node = name(world, node);
+                let node = node_name(world, node);
                 Some(Action::Faults(vec![
                     Fault::of_node(KillService, &node),
                     Fault::RepairLinks,
@@ -258,12 +265,14 @@ impl ActionGenerator {
         settings: &Settings,
         world: &World,
         targets: &Targets,
-        pair: (NodeId, NodeId),
+        node: NodeId,
+        other: NodeId,
         group: Guid,
     ) -> Option<Action> {
-        let (node, other) = pair;
         let host = world.machines().values().find(|m| m.hosted_witness.is_some()).map(|m| m.id);
         if self.faults_left == 0 {
+            // Between episodes, repair one fault per action. Start the next episode when all nodes
+            // are up and the witness has a host.
             let up = world.newest_state()?.up_nodes();
             self.is_burst = false;
 
@@ -361,7 +370,7 @@ impl ActionGenerator {
             },
         };
 
-        let part = NetworkPart::Link(name(world, a), name(world, b));
+        let part = NetworkPart::Link(node_name(world, a), node_name(world, b));
         Some(Fault::Network { network: network.name.clone(), part, cut: true }.into())
     }
 
@@ -431,7 +440,7 @@ impl ActionGenerator {
             1 => StoreFault::Slow(Millis(0)),
             _ => StoreFault::Slow(Millis(self.rng.between(10, 200))),
         };
-        Fault::Store { node: name(world, node), fault }.into()
+        Fault::Store { node: node_name(world, node), fault }.into()
     }
 
     /// A change of the votes, or of a timeout on which leases and fencing depend.
@@ -544,21 +553,21 @@ fn may_force_quorum(world: &World) -> bool {
     !world.machines().values().any(|m| is_active(m) || m.frozen || !m.isolated_until.is_empty())
 }
 
-/// Empty for a node that no longer has a machine.
-fn name(world: &World, node: NodeId) -> String {
+/// The node's name, or an empty string if the node no longer has a machine.
+fn node_name(world: &World, node: NodeId) -> String {
     world.machines().get(&node).map(|machine| machine.name.clone()).unwrap_or_default()
 }
 
 fn node_fault(world: &World, kind: ServiceFault, node: NodeId) -> Action {
-    Fault::of_node(kind, &name(world, node)).into()
+    Fault::of_node(kind, &node_name(world, node)).into()
 }
 
 fn restore_link(world: &World, a: NodeId, b: NodeId) -> Option<Action> {
-    (a != b).then(|| Fault::of_link(&name(world, a), &name(world, b), false).into())
+    (a != b).then(|| Fault::of_link(&node_name(world, a), &node_name(world, b), false).into())
 }
 
 fn cut_storage(world: &World, node: NodeId, cut: bool) -> Action {
-    Fault::Storage { nodes: vec![name(world, node)], cut }.into()
+    Fault::Storage { nodes: vec![node_name(world, node)], cut }.into()
 }
 
 fn device_fault(fault: DeviceFault) -> Action {

@@ -206,14 +206,15 @@ impl Settings {
     }
 
     fn for_slow_disks(self) -> Settings {
-        // A witness is checked after each of its flushes, so a lease that needs its vote cannot
-        // outlast a slow one.
         let kills = !self.seed.is_multiple_of(2);
-        let needs_witness = kills || self.nodes == 1 || self.model == Model::DiskOnly;
+        // A witness is checked after each of its flushes, so a lease that needs its vote cannot
+        // outlast a slow flush. Use node majority wherever that vote would be needed.
+        let would_need_witness = kills || self.nodes == 1 || self.model == Model::DiskOnly;
+        // From 1 to 4 seconds. The seed's lowest bit has already been used for `kills`.
         let max_disk_ms = 1_000 * (1 + self.seed / 2 % 4);
         Settings {
             nodes: self.nodes,
-            model: if needs_witness { Model::NodeMajority } else { self.model },
+            model: if would_need_witness { Model::NodeMajority } else { self.model },
             dynamic_quorum: self.dynamic_quorum,
             kills,
             rolling_crashes: false,

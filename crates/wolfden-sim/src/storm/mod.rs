@@ -1,4 +1,6 @@
-//! A storm: a safety phase with faults on, then a liveness phase with faults off.
+//! A storm is a randomized test that generates a cluster and its faults from a seed. The *safety
+//! phase* injects faults and checks every invariant. The *liveness phase* then stops the faults and
+//! requires the cluster to settle.
 //!
 //! The safety phase's actions are generated and recorded as it runs. The list can be replayed with
 //! parts omitted, which is how [`shrink`] finds the actions needed to violate an invariant.
@@ -79,8 +81,8 @@ pub struct Run {
     pub violated_at_ms: u64,
 }
 
-/// Everything must have settled this long after the faults ended, for each second of the detection
-/// time.
+/// Everything must have settled this long after the faults ended. The limit is multiplied by the
+/// failure detection time in seconds.
 pub const SETTLE_LIMIT: Millis = Millis(60_000);
 /// The most resources in a group.
 pub const MAX_RESOURCES_PER_GROUP: u64 = 3;
@@ -105,6 +107,7 @@ struct Storm {
     violation: Option<Violation>,
     targets: Targets,
     writes: u64,
+    /// The FNV-1a hash of all observations so far.
     digest: u64,
     trace: Option<String>,
     /// When the safety phase began.
@@ -157,7 +160,8 @@ pub fn run_with_actions(
 ) -> Run {
     let mut storm = Storm::new(&settings, sabotage, Replicas::Independent, trace);
     storm.build(&settings);
-    run_phases(storm, settings, actions).0
+    let (run, _world) = run_phases(storm, settings, actions);
+    run
 }
 
 /// Runs both phases of a storm whose cluster is built.
@@ -256,15 +260,15 @@ impl Storm {
             }
         }
 
-        let quarantine =
-            (!settings.quarantines).then_some((common::cluster::QUARANTINE_THRESHOLD, 0));
-        let heartbeats = [
+        let mut properties = vec![
             (common::cluster::SAME_SUBNET_DELAY, settings.heartbeat_delay),
             (common::cluster::SAME_SUBNET_THRESHOLD, settings.heartbeat_threshold),
         ];
-        let values = heartbeats
+        if !settings.quarantines {
+            properties.push((common::cluster::QUARANTINE_THRESHOLD, 0));
+        }
+        let values = properties
             .into_iter()
-            .chain(quarantine)
             .map(|(name, value)| (name.to_owned(), Some(Value::dword(value))));
         self.submit_setup(Operation::SetProperties {
             object: Object::Cluster,
@@ -311,7 +315,7 @@ impl Storm {
             self.world.kill_service(*id);
         }
 
-        // The monotonic clock of a running service never jumps.
+        // Change the clocks now, because the monotonic clock of a running service must never jump.
         if settings.skew {
             for id in &ids {
                 self.world.change_machine(*id, |machine| {
@@ -339,7 +343,7 @@ impl Storm {
         });
 
         if number == 1 && settings.seed.is_multiple_of(ISOLATION_EVERY_NTH_SEED) {
-            // It keeps running without a lease, and still must not run twice.
+            // This group keeps running without a lease, and still must not run twice.
             let values = vec![(
                 common::group::RESILIENCY_PERIOD.to_owned(),
                 Some(Value::dword(RESILIENCY_S)),
@@ -630,7 +634,8 @@ impl Storm {
 
         let start = self.world.now();
         let mut clear_at = start;
-        // What a majority has lost to restored backups is gone for good.
+        // A restored backup or a wiped device can lose the majority for good, so that only forcing
+        // quorum helps.
         let has_restored_backup =
             self.world.machines().values().any(|machine| machine.restore_count > 0);
         let mut may_force = has_restored_backup
@@ -641,7 +646,7 @@ impl Storm {
             liveness::unsettled
         };
 
-        // Settling takes a number of detection times and a number of flushes.
+        // The time needed to settle grows with both the failure detection time and the flush time.
         let mut scale =
             settings.time_scale().max(self.world.storm().fault_rates.max_disk_ms / 1_000);
         while self.violation.is_none() {

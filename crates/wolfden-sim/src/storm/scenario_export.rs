@@ -133,8 +133,8 @@ pub fn to_scenario(shrunk: &ShrunkStorm) -> String {
 /// An action in the scenario language; `None` if it cannot be expressed.
 fn action_line(action: &Action, names: &VecMap<Guid, String>) -> Option<String> {
     match action {
-        // A storm does not mind that a resource cannot fail while it is not running, but a scenario
-        // would stop there.
+        // Failing a resource that is not running is ignored in a storm, but is an error in a
+        // scenario.
         Action::Faults(faults) if matches!(faults[..], [Fault::Fail(_)]) => None,
         Action::Faults(_) => Some(action.to_string()),
         Action::Client(node, command) => request_line(node, command, names),

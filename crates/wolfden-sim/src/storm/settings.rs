@@ -108,9 +108,9 @@ impl Settings {
         };
 
         let has_witness = model.witness().is_some();
-        let storage = has_witness && rng.chance_permille(600);
-        let wipes = storage && rng.chance_permille(200);
-        let switches = has_witness && rng.chance_permille(250);
+        let storage_faults = has_witness && rng.chance_permille(600);
+        let wipes = storage_faults && rng.chance_permille(200);
+        let quorum_changes = has_witness && rng.chance_permille(250);
         Settings {
             seed,
             kind: Kind::Any,
@@ -141,11 +141,11 @@ impl Settings {
             failures: rng.chance_permille(600),
             false_reports: rng.chance_permille(300),
             skew: rng.chance_permille(300),
-            storage_faults: storage,
+            storage_faults,
             // A wiped disk-only quorum loses data for good, and the cluster cannot recover.
-            wipes: wipes && model != Model::DiskOnly && !switches,
+            wipes: wipes && model != Model::DiskOnly && !quorum_changes,
             disk_faults: rng.chance_permille(200),
-            quorum_changes: switches,
+            quorum_changes,
             forced_quorum: rng.chance_permille(100),
             rolling_crashes: false,
             backups: false,
@@ -156,14 +156,14 @@ impl Settings {
         }
     }
 
-    /// The detection time in whole seconds. The times of a storm are made for one second, and grow
-    /// with this.
+    /// The failure detection time, rounded up to whole seconds. A storm's durations are chosen for
+    /// a detection time of one second, and are multiplied by this factor.
     #[must_use]
     pub fn time_scale(&self) -> u64 {
         (u64::from(self.heartbeat_delay) * u64::from(self.heartbeat_threshold)).div_ceil(1_000)
     }
 
-    /// Every setting with its name, in the order in which they are printed: the one list of them.
+    /// Every setting with its name, in the order in which they are printed.
     #[must_use]
     pub fn to_pairs(&self) -> Vec<(&'static str, Value)> {
         let FaultRates {

@@ -126,6 +126,8 @@ impl Search<'_> {
     }
 
     fn shrink_settings(&mut self) {
+        // Each count is tried from the smallest up. A success lowers the setting, which skips the
+        // rest.
         for nodes in 2..self.settings.nodes {
             if self.settings.nodes > nodes {
                 self.try_settings(Settings { nodes, ..self.settings });

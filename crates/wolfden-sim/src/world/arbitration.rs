@@ -235,6 +235,9 @@ impl World {
     }
 
     /// Polls the reservation record, or completes the write that the last poll decided on.
+    ///
+    /// `pending_write` holds the record's serial number and the machine's monotonic time at that
+    /// poll. The write succeeds only if the serial number is unchanged.
     pub(super) fn step_arbitration(
         &mut self,
         node: NodeId,

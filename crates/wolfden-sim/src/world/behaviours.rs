@@ -1,7 +1,8 @@
 //! Which [`Behaviour`] a simulated resource has on which node.
 //!
-//! A resource has one behaviour for all nodes, whose failures are counted across them. A node that
-//! is singled out gets a copy of it, and counts by itself until the two are equal again.
+//! By default, a resource has one behaviour for all nodes, and its failures are counted across
+//! them. Changing the behaviour on one node gives that node a separate copy with its own count,
+//! until the two are equal again.
 
 use clusreg::VecMap;
 use wolfden_api::{Guid, NodeId};
@@ -18,7 +19,7 @@ pub(super) struct Behaviours {
 }
 
 impl World {
-    /// Changes the behaviour of a resource on these nodes; with none, on every node.
+    /// Changes the behaviour of a resource on these nodes, or on every node if `nodes` is empty.
     pub fn change_behaviour(
         &mut self,
         resource: Guid,
@@ -28,6 +29,7 @@ impl World {
         let common = self.behaviours.by_resource.entry(resource).or_insert(Behaviour::healthy());
         if nodes.is_empty() {
             change(common);
+            // Change the per-node copies too, and drop those that no longer differ.
             self.behaviours.by_node.retain(|(id, _), behaviour| {
                 if *id == resource {
                     change(behaviour);

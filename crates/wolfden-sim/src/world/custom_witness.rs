@@ -54,7 +54,8 @@ impl World {
         self.poll_custom_witness();
     }
 
-    /// Lets an algorithm run the quorum resource of a copy, before any node starts.
+    /// In a copy of a cluster, lets an algorithm run the quorum resource. Call this before any node
+    /// starts.
     pub(super) fn copy_custom_witness(
         &mut self,
         state: &ClusterState,
@@ -151,8 +152,8 @@ impl World {
         }
     }
 
-    /// Brings the testbed up to the world's time and faults, and the world up to what the type has
-    /// done.
+    /// Synchronizes the testbed with the world. Passes in the world's time and faults, and collects
+    /// the algorithm's log lines, results and pauses.
     pub(crate) fn poll_custom_witness(&mut self) {
         let Some(mut witness) = self.custom_witness.take() else { return };
         witness.testbed.run_until(self.now.since(witness.origin).0);
@@ -186,7 +187,8 @@ impl World {
         }
     }
 
-    /// An instance is killed with its service, as in a power failure.
+    /// Kills the testbed's instances whose service or resource is gone, and updates each node's
+    /// path to the device.
     fn update_testbed(&mut self, witness: &mut CustomWitness) {
         let open = witness.testbed.open_nodes();
         for node in open.iter().copied().map(NodeId) {
@@ -218,6 +220,7 @@ impl World {
 
     fn notify_service(&mut self, node: NodeId, resource: Guid, notification: Notification) {
         let (generation, status) = match notification {
+            // Ticket 0 marks a call that no service is waiting for.
             Notification::Returned { ticket: 0, .. }
             | Notification::Returned {
                 entry: Entry::Offline | Entry::Terminate | Entry::IsAlive,

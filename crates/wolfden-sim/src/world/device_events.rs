@@ -12,7 +12,7 @@ use crate::arbitration::sequence::{Event, EventKind};
 
 /// Older events are forgotten. At the pace of a lab's disk, these cover ten minutes.
 const MAX_DEVICE_EVENTS: usize = 4_000;
-/// This many heartbeats that arrived are recorded before those that did not.
+/// How many received heartbeats the diagram shows before the missed ones.
 const KEPT_HEARTBEATS: usize = 3;
 
 #[derive(Default)]
@@ -33,7 +33,7 @@ impl DeviceEvents {
 }
 
 impl World {
-    /// Starts the record, with the node that has the reservation now.
+    /// Starts recording. The first event names the node that holds the reservation now.
     pub fn record_device_events(&mut self) {
         self.recorders.device_events = Some(DeviceEvents::default());
         let held = self
@@ -57,14 +57,14 @@ impl World {
         self.recorders.device_events.iter().flat_map(|record| &record.events)
     }
 
-    /// Called when a message arrives.
+    /// Records the arrival of a message, if it is a heartbeat from a node that holds a reservation.
     pub(super) fn record_heartbeat(&mut self, from: NodeId, to: NodeId, message: &PeerMessage) {
         let Some(record) = &mut self.recorders.device_events else { return };
         if self.machines.get(&from).is_some_and(|machine| !machine.reservations.is_empty())
             && message.bodies.iter().any(|body| matches!(body, PeerBody::Heartbeat(_)))
         {
             let times = record.heartbeats.entry((from, to)).or_default();
-            // The same heartbeat comes by each network.
+            // The same heartbeat arrives once on each network.
             if times.last() != Some(&self.now.0) {
                 times.push(self.now.0);
             }
@@ -74,7 +74,8 @@ impl World {
         }
     }
 
-    /// Called when a node begins to arbitrate.
+    /// Records the holder's heartbeats that a node has missed. Called when the node begins to
+    /// arbitrate.
     pub(super) fn record_missed_heartbeats(&mut self, node: NodeId, resource: Guid) {
         let events = self.take_heartbeats(node, resource).unwrap_or_default();
         if let Some(record) = &mut self.recorders.device_events {
@@ -111,7 +112,7 @@ impl World {
         }
     }
 
-    /// Called after the write.
+    /// Records a write that has already been applied to the device.
     pub(super) fn record_write(&mut self, node: NodeId, resource: Guid, text: &str) {
         if self.recorders.device_events.is_some() {
             self.record_device_event(
@@ -124,7 +125,7 @@ impl World {
         }
     }
 
-    /// Ignores disks that are not the quorum resource.
+    /// Records an event, if recording is on and the device is the quorum resource.
     pub(super) fn record_device_event(
         &mut self,
         node: NodeId,

@@ -36,7 +36,8 @@ impl World {
         self.output.steps += 1;
         self.output.last_stepped = Some(id);
 
-        // A real node checks its storage path periodically, and so notices a cut about as late.
+        // Report the state of the storage path with each step. A real node checks its path
+        // periodically, so it notices a cut after a similar delay.
         let event = if engine.state().shared_volumes().next().is_none() {
             event
         } else {
@@ -223,13 +224,15 @@ impl World {
 
     /// Kills the monitor that hosts a resource on its owner. False if it is not open there.
     pub fn kill_monitor_of(&mut self, resource: Guid) -> bool {
-        let owner = self
-            .newest_state()
-            .and_then(|s| Some(s.groups.get(&s.resources.get(&resource)?.group)?.owner));
-        let monitor =
-            owner.and_then(|id| Some(self.machines.get(&id)?.instances.get(&resource)?.monitor));
-        let Some((id, monitor)) = owner.zip(monitor) else { return false };
-        self.kill_monitor(id, monitor, None);
+        let Some(state) = self.newest_state() else { return false };
+        let group =
+            state.resources.get(&resource).and_then(|record| state.groups.get(&record.group));
+        let Some(owner) = group.map(|group| group.owner) else { return false };
+        let instance =
+            self.machines.get(&owner).and_then(|machine| machine.instances.get(&resource));
+        let Some(monitor) = instance.map(|instance| instance.monitor) else { return false };
+
+        self.kill_monitor(owner, monitor, None);
         true
     }
 
@@ -301,8 +304,9 @@ impl World {
             }
         }
 
-        let after = machine.pending_writes.back().map_or(self.now, |(_, _, at)| *at);
-        let at = after.max(self.now + delay);
+        // Writes become durable in the order in which they were issued.
+        let previous_durable_at = machine.pending_writes.back().map_or(self.now, |(_, _, at)| *at);
+        let at = previous_durable_at.max(self.now + delay);
         machine.pending_writes.push_back((n, writes, at));
         let incarnation = machine.incarnation;
         self.schedule(at, SimEvent::Durable { node: id, incarnation, n });
@@ -432,6 +436,8 @@ impl World {
         let delay = if is_call_result { delay + behaviour.report_delay_ms } else { delay };
         let at = self.now + Millis(delay.max(1));
 
+        // Merge consecutive Open reports into one event, because a starting node opens every
+        // resource.
         if status == Status::Opened {
             match self.queue.last_pushed_at(at) {
                 Some(SimEvent::Opened {
@@ -469,12 +475,9 @@ impl World {
             .and_then(|s| s.resources.get(&resource)?.config.possible_owners.clone());
         let Some(possible) = possible else { return caller };
 
-        let other = self
-            .machines
-            .values()
-            .find(|m| !possible.contains(&m.id) && m.instances.contains_key(&resource));
-        let any = || self.machines.values().find(|m| !possible.contains(&m.id));
-        other.or_else(any).map_or(caller, |m| m.id)
+        let wrong_owners = || self.machines.values().filter(|m| !possible.contains(&m.id));
+        let with_instance = wrong_owners().find(|m| m.instances.contains_key(&resource));
+        with_instance.or_else(|| wrong_owners().next()).map_or(caller, |m| m.id)
     }
 }
 
@@ -482,9 +485,11 @@ impl World {
 /// first.
 fn take_online(reports: &mut Vec<(u64, Status)>) -> Option<u64> {
     let index = reports.iter().position(|(_, status)| *status == Status::Online)?;
-    Some(reports.remove(index).0)
+    let (delay_ms, _) = reports.remove(index);
+    Some(delay_ms)
 }
 
+/// Sabotage: changes the entries' timestamps, so that one node's log differs from the others.
 fn alter_entries(write: &mut Write) {
     let Write::Entries(entries) = write else { return };
     for entry in entries {
@@ -496,6 +501,7 @@ fn alter_entries(write: &mut Write) {
     }
 }
 
+/// Sabotage: adds a bogus item to a snapshot, so that one node's state differs from the others.
 fn alter_snapshot(message: &mut PeerMessage) {
     for body in &mut message.bodies {
         let PeerBody::Raft(raft) = body else { continue };

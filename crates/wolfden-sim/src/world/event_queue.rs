@@ -15,6 +15,7 @@ pub(super) struct EventQueue {
     slots: Vec<Option<SimEvent>>,
     free: Vec<usize>,
     next_sequence: u64,
+    /// The time and slot of the event that was pushed last.
     last: Option<(Time, usize)>,
 }
 

@@ -16,6 +16,7 @@ pub(super) enum SimEvent {
         to: NodeId,
         message: PeerMessage,
     },
+    /// The node's write batches up to number `n` reach its disk.
     Durable {
         node: NodeId,
         incarnation: u64,
@@ -274,15 +275,9 @@ impl World {
                     self.step(node, *event);
                 }
             }
-            SimEvent::Arbitration {
-                node,
-                incarnation,
-                resource,
-                attempt: number,
-                pending_write,
-            } => {
+            SimEvent::Arbitration { node, incarnation, resource, attempt, pending_write } => {
                 if self.is_current_incarnation(node, incarnation) {
-                    self.step_arbitration(node, resource, number, pending_write);
+                    self.step_arbitration(node, resource, attempt, pending_write);
                 }
             }
             SimEvent::Defend { node, incarnation, resource, tenure, write_started } => {
@@ -373,7 +368,7 @@ impl World {
             .iter()
             .filter(|(id, i)| i.is_running && *isolated.get(id).unwrap_or(&lease) <= now);
         let lost: Vec<(Guid, u64)> =
-            expired.map(|(id, i)| (*id, i.call.map_or(0, |c| c.0))).collect();
+            expired.map(|(id, i)| (*id, i.call.map_or(0, |(generation, _)| generation))).collect();
 
         let mut reservations = VecMap::new();
         let mut arbitrations = VecMap::new();

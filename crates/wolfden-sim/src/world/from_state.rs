@@ -21,10 +21,11 @@ use crate::sabotage::Sabotage;
 const MAX_START_JITTER_MS: u64 = 100;
 
 impl World {
-    /// The members of the copy start one after the other; nodes that were down stay down. Resources
-    /// are simulated, whatever their types, and so is the quorum resource, with an empty
-    /// reservation and a store of the witness that knows the state. The nodes run as
-    /// [`Replicas::Shared`](super::Replicas::Shared).
+    /// Creates a simulated copy of a cluster from its state.
+    ///
+    /// The members start one after the other, and nodes that were down stay down. All resources are
+    /// simulated, whatever their types. The quorum device starts unreserved, with an up-to-date
+    /// witness store. The nodes run as [`Replicas::Shared`](super::Replicas::Shared).
     #[must_use]
     pub fn from_state(seed: u64, state: &ClusterState) -> World {
         // The cluster continues to run; this is not a cold start. The first node that starts resets
@@ -90,7 +91,8 @@ impl World {
         world
     }
 
-    /// `None`: no node runs, or code outside the simulator takes part.
+    /// Captures what is needed to copy this world. Returns `None` if no node is running, or if the
+    /// world uses code outside the simulator.
     #[must_use]
     pub fn snapshot(&self) -> Option<Snapshot> {
         if self.has_host() || self.custom_witness.is_some() {
@@ -98,10 +100,12 @@ impl World {
         }
         let state = self.newest_state()?;
 
-        let devices = self
-            .devices
-            .iter()
-            .map(|(id, device)| (*id, device.kind, device.timing, device.is_broken));
+        let devices = self.devices.iter().map(|(id, device)| DeviceSnapshot {
+            resource: *id,
+            kind: device.kind,
+            timing: device.timing,
+            is_broken: device.is_broken,
+        });
         let running = self.machines.values().filter(|machine| machine.engine.is_some());
         Some(Snapshot {
             state: state.clone(),
@@ -117,8 +121,8 @@ impl World {
     }
 }
 
-/// What copies of a world are made from: its newest state, its sites, its cuts, and the times of
-/// its devices and resources.
+/// A template for copies of a world: its newest state, its sites, its cut connections, and the
+/// timing of its devices and resources.
 #[derive(Clone, Debug)]
 pub struct Snapshot {
     pub state: ClusterState,
@@ -126,11 +130,18 @@ pub struct Snapshot {
     sites: Sites,
     faults: ActiveFaults,
     behaviours: Behaviours,
-    /// Each with whether it is broken.
-    devices: Vec<(Guid, Witness, ArbitrationTiming, bool)>,
+    devices: Vec<DeviceSnapshot>,
     /// If the world continues a running cluster: the nodes whose services run, each with whether it
     /// is frozen.
     resumed: Option<Vec<(NodeId, bool)>>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct DeviceSnapshot {
+    resource: Guid,
+    kind: Witness,
+    timing: ArbitrationTiming,
+    is_broken: bool,
 }
 
 impl Snapshot {
@@ -150,7 +161,7 @@ impl Snapshot {
         copy.sites = self.sites.clone();
         copy.faults = self.faults.clone();
         copy.behaviours = self.behaviours.clone();
-        for (resource, kind, timing, is_broken) in self.devices.iter().copied() {
+        for &DeviceSnapshot { resource, kind, timing, is_broken } in &self.devices {
             let device = copy.devices.entry(resource).or_insert_with(|| Device::new(kind, timing));
             device.timing = timing;
             device.is_broken = is_resumed && is_broken;

@@ -148,6 +148,7 @@ fn next_check(timing: Timing, elapsed: Millis) -> (HealthCheck, Millis) {
         [timing.looks_alive, timing.is_alive].map(|interval| interval.0.max(1));
     let since_is_alive = elapsed.0 % is_alive_ms;
     let next_is_alive = elapsed.0 - since_is_alive + is_alive_ms;
+    // The LooksAlive interval restarts at each IsAlive.
     let next_looks_alive = elapsed.0 - since_is_alive % looks_alive_ms + looks_alive_ms;
     if next_looks_alive < next_is_alive {
         (HealthCheck::LooksAlive, Millis(next_looks_alive))

@@ -43,7 +43,7 @@ struct Service {
 struct RawCuts {
     connections: ActiveFaults,
     sites: Vec<String>,
-    /// Each with the name that its resource had when it was cut off.
+    /// The broken devices, each with the name that its resource had when it broke.
     devices: Vec<(Guid, String)>,
 }
 
@@ -66,7 +66,8 @@ impl World {
         }
         recorder.observe_faults(self);
 
-        // The lanes begin with the replicated state, so what comes before it is no incident.
+        // The history's lanes begin with the first replicated state, so the faults recorded above
+        // do not count as incidents.
         let mut machines: Vec<&Machine> = self.machines.values().collect();
         machines.sort_by_key(|machine| {
             Reverse((machine.lineage, self.state_of(machine.id).map(|state| state.applied)))
@@ -100,7 +101,8 @@ impl World {
         lanes.unwrap_or_default()
     }
 
-    /// The records from which the history is made, oldest first; of a very long one, the latest.
+    /// The records from which the history is computed, oldest first. A very long history keeps only
+    /// its latest records.
     #[must_use]
     pub fn history_records(&self) -> Vec<Record> {
         self.record_faults();
@@ -204,6 +206,7 @@ impl HistoryRecorder {
         self.observe_orphans(world);
     }
 
+    /// Records the resources that have stopped while their service was dead or frozen.
     fn observe_orphans(&mut self, world: &World) {
         for (node, resources) in &mut self.orphans {
             let machine = world.machines.values().find(|machine| machine.name == *node);
@@ -257,7 +260,7 @@ impl HistoryRecorder {
 
     fn add_cuts(&mut self, world: &World) {
         let name = |id: &NodeId| world.machines.get(id).map(|machine| machine.name.clone());
-        let ends = |(from, to): (NodeId, NodeId)| {
+        let link_names = |(from, to): (NodeId, NodeId)| {
             if from == to { None } else { name(&from).zip(name(&to)) }
         };
         let partial = world
@@ -268,8 +271,8 @@ impl HistoryRecorder {
             .filter(|link| !world.faults.cuts.contains(link));
 
         let cuts = Cuts {
-            links: world.faults.cuts.iter().copied().filter_map(ends).collect(),
-            partial_links: partial.filter_map(ends).collect(),
+            links: world.faults.cuts.iter().copied().filter_map(link_names).collect(),
+            partial_links: partial.filter_map(link_names).collect(),
             cables: world.faults.unplugged.iter().filter_map(|(node, _)| name(node)).collect(),
             storage: world.faults.storage_cuts.iter().filter_map(name).collect(),
             sites: self.cuts.sites.iter().cloned().collect(),

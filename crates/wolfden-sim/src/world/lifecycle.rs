@@ -310,7 +310,7 @@ impl World {
             let recorded = other.stored.peer_records.get(&voter);
             recorded.is_some_and(|recorded| !stored.log_position().covers(recorded.position))
         };
-        // One at a time: a rollback of all nodes could not be detected.
+        // Roll back only one node at a time, because a rollback of all nodes could not be detected.
         if self.machines.values().any(|other| other.is_rolled_back || other.rejoining.is_some()) {
             return;
         }
@@ -384,6 +384,7 @@ impl World {
 
         let may_ask = !is_waiting || self.sabotage.rejoins_twice;
         if may_ask && let Some((contact, incarnation)) = contact.map(|m| (m.id, m.incarnation)) {
+            // Record the ticket before submitting, because the reply can arrive within `submit`.
             let ticket = self.counters.next_ticket;
             let pending_request = Some((ticket, contact, incarnation, self.now));
             if !is_waiting

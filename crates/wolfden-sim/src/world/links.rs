@@ -44,18 +44,20 @@ impl World {
     /// Pulls or plugs in a machine's cable on one network, or all of its cables. Cables that it
     /// lacks are ignored.
     pub fn cut_cables(&mut self, node: NodeId, network: Option<Guid>, cut: bool) {
-        let is_meant = |id: &Guid| network.is_none_or(|network| network == *id);
-        let count = self.faults.unplugged.len();
+        let is_selected = |id: &Guid| network.is_none_or(|network| network == *id);
+        let count_before = self.faults.unplugged.len();
         if cut {
             let cables: Vec<_> =
-                self.networks_of(node).filter(is_meant).map(|network| (node, network)).collect();
+                self.networks_of(node).filter(is_selected).map(|network| (node, network)).collect();
             self.faults.unplugged.extend(cables);
         } else {
-            self.faults.unplugged.retain(|(other, network)| *other != node || !is_meant(network));
+            self.faults
+                .unplugged
+                .retain(|(other, network)| *other != node || !is_selected(network));
         }
 
         self.output.running_version += 1;
-        if self.faults.unplugged.len() != count
+        if self.faults.unplugged.len() != count_before
             && self.machines.get(&node).is_some_and(Machine::is_responsive)
         {
             self.step(node, self.media_sense(node));
@@ -78,10 +80,10 @@ impl World {
         }
     }
 
-    /// What a machine's adapters say about their cables.
+    /// The event that reports a machine's pulled cables to its engine.
     pub(super) fn media_sense(&self, node: NodeId) -> Event {
-        let own = self.faults.unplugged.iter().filter(|(other, _)| *other == node);
-        Event::MediaSense { disconnected: own.map(|(_, network)| *network).collect() }
+        let pulled = self.faults.unplugged.iter().filter(|(other, _)| *other == node);
+        Event::MediaSense { disconnected: pulled.map(|(_, network)| *network).collect() }
     }
 
     /// Whether a machine's cables are pulled on all networks that clients use.
@@ -117,21 +119,19 @@ impl World {
         let route = self
             .routes(from, to)
             .find(|route| network.is_none_or(|network| network == route.remote.id));
-        let ends = match route {
-            Some(route) => [(from, Some(route.local.id)), (to, Some(route.remote.id))],
-            None => [
-                (from, self.networks_of(from).next()),
-                (to, network.or_else(|| self.networks_of(to).next())),
-            ],
+        let (sender_network, receiver_network) = match route {
+            Some(route) => (Some(route.local.id), Some(route.remote.id)),
+            None => {
+                (self.networks_of(from).next(), network.or_else(|| self.networks_of(to).next()))
+            }
         };
 
-        let is_broken = |end, network| {
-            self.faults.unplugged.contains(&(end, network))
+        let is_broken = |node: NodeId, network: Option<Guid>| {
+            let Some(network) = network else { return false };
+            self.faults.unplugged.contains(&(node, network))
                 || self.faults.network_cuts.contains(&(from, to, network))
         };
-        !ends
-            .into_iter()
-            .any(|(end, network)| network.is_some_and(|network| is_broken(end, network)))
+        !is_broken(from, sender_network) && !is_broken(to, receiver_network)
     }
 
     /// The id of the cluster's network at this index.
@@ -143,7 +143,9 @@ impl World {
     /// Whether two machines can exchange messages by some route.
     #[must_use]
     pub fn is_connected(&self, a: NodeId, b: NodeId) -> bool {
-        let works = |at_a, at_b| self.can_deliver(a, b, at_b) && self.can_deliver(b, a, at_a);
+        let works = |network_a, network_b| {
+            self.can_deliver(a, b, network_b) && self.can_deliver(b, a, network_a)
+        };
         works(None, None)
             || self.routes(a, b).any(|route| works(Some(route.local.id), Some(route.remote.id)))
     }
@@ -153,8 +155,11 @@ impl World {
     pub fn is_fully_connected(&self) -> bool {
         let unplugged: VecSet<NodeId> =
             self.faults.unplugged.iter().map(|(node, _)| *node).collect();
-        let with_cable = unplugged.iter().flat_map(|a| self.machines.keys().map(move |b| (*a, *b)));
-        let mut pairs = self.faults.network_cuts.iter().map(|(a, b, _)| (*a, *b)).chain(with_cable);
+        // Only pairs with a pulled cable or a cut network need to be checked for another route.
+        let unplugged_pairs =
+            unplugged.iter().flat_map(|a| self.machines.keys().map(move |b| (*a, *b)));
+        let mut pairs =
+            self.faults.network_cuts.iter().map(|(a, b, _)| (*a, *b)).chain(unplugged_pairs);
         self.faults.cuts.is_empty() && pairs.all(|(a, b)| self.is_connected(a, b))
     }
 

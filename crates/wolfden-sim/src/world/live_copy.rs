@@ -1,4 +1,4 @@
-//! A world that continues a running cluster, under the conditions that are in force there.
+//! A simulated copy of a live cluster, including the cluster's active faults and measured timings.
 //!
 //! The members continue in the incarnations that the state knows, and take over what is online. Had
 //! they restarted, failure counts would be reset, groups would fail back and paused nodes would
@@ -70,10 +70,12 @@ impl World {
         self.take_observations();
     }
 
-    /// Machines whose services can go on in the incarnations that the state knows.
+    /// A world whose services have not started, but can resume with the incarnations recorded in
+    /// `state`.
     pub(super) fn for_resuming(seed: u64, state: &ClusterState) -> World {
         let mut resumed = state.clone();
-        // The engines number their requests from the beginning.
+        // The new engines number their requests from the beginning, so forget the old request
+        // numbers.
         resumed.outcomes.clear();
         resumed.done_below.clear();
         World { is_resumed: true, ..World::with_stores(seed, &resumed) }
@@ -102,6 +104,8 @@ impl World {
         // members have resumed.
         if !conditions.lacks_quorum {
             world.break_paths(state, conditions);
+            // The owner of an online device must reach it to take its reservation again. The second
+            // call of `break_paths` below brings these faults back.
             for (id, device) in world.devices.iter_mut() {
                 let Some(held) =
                     state.resources.get(id).filter(|held| held.state == ResourceState::Online)
@@ -166,8 +170,8 @@ impl World {
         }
     }
 
-    /// Lets what the state shows as online on this node run there. False while the node is not
-    /// ready for that.
+    /// Marks the resources that the state shows as online on this node as running there. Returns
+    /// false if the node is not ready yet.
     fn adopt_online_resources(&mut self, node: NodeId) -> bool {
         let Some(machine) = self.machines.get_mut(&node) else { return true };
         let Some(resources) = machine.engine.as_mut().and_then(Engine::adopt_online_resources)
@@ -237,20 +241,24 @@ impl World {
     fn break_paths(&mut self, state: &ClusterState, conditions: &Conditions) {
         let id_of = |name: &str| state.find_node(name).map(|node| node.id);
         for link in &conditions.cut_links {
-            let Some((from, to)) = id_of(&link.from).zip(id_of(&link.to)) else { continue };
-            match link.network {
-                Some(number) => self
-                    .faults
-                    .network_cuts
-                    .extend(lab_network(state, number).map(|network| (from, to, network))),
-                None => self.faults.cuts.extend([(from, to)]),
+            let Some(from) = id_of(&link.from) else { continue };
+            let Some(to) = id_of(&link.to) else { continue };
+            let Some(number) = link.network else {
+                self.faults.cuts.insert((from, to));
+                continue;
+            };
+            if let Some(network) = lab_network(state, number) {
+                self.faults.network_cuts.insert((from, to, network));
             }
         }
 
-        let cables = conditions.unplugged.iter();
-        self.faults.unplugged.extend(
-            cables.filter_map(|(node, number)| id_of(node).zip(lab_network(state, *number))),
-        );
+        for (name, number) in conditions.unplugged.iter() {
+            if let Some(node) = id_of(name)
+                && let Some(network) = lab_network(state, *number)
+            {
+                self.faults.unplugged.insert((node, network));
+            }
+        }
         if conditions.source == ConditionSource::Nodes {
             let both_ways =
                 |&(a, b, network): &(NodeId, NodeId, Guid)| [(a, b, network), (b, a, network)];
@@ -272,6 +280,7 @@ impl World {
     /// Gives a resource one of its measured times, unless it has a behaviour already.
     pub fn set_call_times(&mut self, resource: &Resource, conditions: &Conditions) {
         let Some(measured) = conditions.resources.get(&resource.config.name) else { return };
+        // Seed 1 uses the first sample, seed 2 the second, and so on, wrapping around.
         let index = usize::try_from(self.random.seed.wrapping_sub(1)).unwrap_or(0);
         let pick = |samples: &[u64]| samples.get(index.checked_rem(samples.len())?).copied();
 
@@ -352,8 +361,8 @@ fn node_ids(state: &ClusterState, names: &[String]) -> Vec<NodeId> {
 fn lab_network(state: &ClusterState, number: u8) -> Option<Guid> {
     let networks = &state.config.networks;
     let address = format!("127.{number}.0.1");
-    let is_meant = |network: &&Network| {
+    let is_match = |network: &&Network| {
         networks.len() == 1 || network.subnet.is_some_and(|net| net.contains(&address))
     };
-    networks.iter().find(is_meant).map(|network| network.id)
+    networks.iter().find(is_match).map(|network| network.id)
 }

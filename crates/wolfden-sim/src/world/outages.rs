@@ -63,7 +63,8 @@ pub(super) struct OutageMeter {
     /// [`super::Output::running_version`] when the groups were last observed.
     seen_version: u64,
     duration_ms: u64,
-    /// Every node reports a removal, and reports it again when it replays its log.
+    /// The removals counted so far. Every node reports a removal, and reports it again when it
+    /// replays its log.
     removals: VecSet<NoticePosition>,
     false_removals: u64,
     partition_removals: u64,
@@ -125,7 +126,8 @@ impl World {
         }
     }
 
-    /// Starts again from zero with the same groups, which no node may know at present.
+    /// Resets the totals, but keeps the same groups. Unlike [`World::measure_outages`], this also
+    /// works while no node is running.
     pub fn reset_outages(&mut self) {
         let Some(mut meter) = self.recorders.outage_meter.take() else { return };
         meter.update(self);
@@ -201,6 +203,7 @@ impl OutageMeter {
         }
     }
 
+    /// Adds a period to the totals, assuming that each group stayed as it was last observed.
     fn count(&mut self, Millis(span_ms): Millis) {
         if span_ms == 0 {
             return;

@@ -1,4 +1,5 @@
-//! When a run has finished. Scenarios, forecasts, validation and studies all use this rule.
+//! Decides when a simulation has settled. Scenarios, forecasts, validation and studies all use this
+//! rule.
 //!
 //! A world has settled when nothing is [`Pending`]. These timers are deliberately not awaited,
 //! because they can be hours away: the retry of a failed resource, a failback window, quarantine,
@@ -175,6 +176,7 @@ impl World {
         quorate.filter_map(|m| self.state_of(m.id)).max_by_key(|s| (s.quorum.lineage, s.applied))
     }
 
+    /// How long nothing must have happened before the world counts as settled.
     fn quiet_time(&self) -> Millis {
         Millis(
             self.newest_state().map_or(0, |state| state.config.detection_time().0)
@@ -207,6 +209,7 @@ fn pending_in_state(state: &ClusterState) -> Option<Pending> {
     state.expirable_timeouts_index().map(|_| Pending::PreviousTimeouts)
 }
 
+/// What a machine's monitors and devices have yet to do, as a phrase that follows the node's name.
 fn pending_monitor_activity(
     world: &World,
     machine: &Machine,
@@ -258,6 +261,7 @@ fn can_be_quorate(world: &World) -> bool {
         && quorum::quorum_status(&votes, &reachable, access) == QuorumStatus::Quorate
 }
 
+/// How a node's membership has yet to change, as a phrase that follows the node's name.
 fn pending_node_activity(
     world: &World,
     state: &ClusterState,
@@ -265,13 +269,17 @@ fn pending_node_activity(
 ) -> Option<&'static str> {
     let quorate = machine.is_quorate(world.now);
     if quorate && machine.lineage < state.quorum.lineage {
-        // The other side of a split brain goes on by itself until it hears of the forced one.
-        let is_heard = |other: &Machine| {
+        // The old side of a split brain keeps running until it can reach a node of the forced side.
+        let is_reachable_forced_node = |other: &Machine| {
             other.lineage > machine.lineage
                 && other.is_responsive()
                 && world.is_connected(machine.id, other.id)
         };
-        return world.machines.values().any(is_heard).then_some("has not given way yet");
+        return world
+            .machines
+            .values()
+            .any(is_reachable_forced_node)
+            .then_some("has not given way yet");
     }
     if quorate && world.state_of(machine.id).is_none_or(|local| local.applied != state.applied) {
         return Some("is behind");

@@ -22,8 +22,8 @@ pub(super) fn follow_configuration(sites: &mut Sites, state: &ClusterState) {
 }
 
 impl World {
-    /// The parser accepts every site that a script has named, even if the change was refused or the
-    /// nodes have left.
+    /// Fails if the site does not exist. The parser cannot know that: it accepts every site that a
+    /// script has named, even if the change was refused or the nodes have left.
     pub(super) fn require_site(&self, name: &str) -> Result<(), SimError> {
         match self.sites.find_site(name) {
             Some(_) => Ok(()),

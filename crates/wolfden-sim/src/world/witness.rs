@@ -54,6 +54,8 @@ struct Batch {
 }
 
 /// A queued operation on the witness's store.
+///
+/// `copied` is `None` until the previous store has been read, and `Some(None)` if there was none.
 #[derive(Clone, Debug)]
 enum Task {
     /// Raise the epoch.
@@ -235,7 +237,7 @@ impl World {
                 return;
             };
 
-            let is_take = matches!(
+            let is_takeover = matches!(
                 witness.queue.front(),
                 Some(Task::RaiseEpoch { .. } | Task::CopyStore { .. })
             );
@@ -244,35 +246,38 @@ impl World {
                 Some(Task::CopyStore { .. } | Task::RaiseEpoch { copied: Some(_), .. })
             );
 
-            if witness.batch.is_none() && !is_take && !witness.queue.is_empty() {
+            if witness.batch.is_none() && !is_takeover && !witness.queue.is_empty() {
                 let tasks = Vec::from(std::mem::take(&mut witness.queue));
                 let is_written = !tasks.iter().any(Task::is_flush);
-                let heartbeat = tasks.iter().rev().find_map(Task::heartbeat).zip(witness.epoch);
+                let heartbeat = tasks.iter().rev().find_map(Task::heartbeat);
                 let device = witness.device;
                 witness.batch = Some(Batch { tasks, is_written });
-                if let Some((heartbeat, epoch)) = heartbeat {
+                if let Some(heartbeat) = heartbeat
+                    && let Some(epoch) = witness.epoch
+                {
                     // The host heartbeat is written first; the ownership is read some time later.
                     let Some(device) = self.reachable_device_mut(node, device) else {
                         self.lose_witness(node, "the quorum device cannot be reached");
                         return;
                     };
                     device.host_heartbeats.insert(epoch.number, heartbeat);
+                    // Keep the previous epoch's heartbeat, and drop older ones.
                     device.host_heartbeats.retain(|number, _| number + 1 >= epoch.number);
                     continue;
                 }
             }
-            if witness.batch.is_none() && !is_take {
+            if witness.batch.is_none() && !is_takeover {
                 return;
             }
 
             let device = witness.device;
             let number = witness.number;
             let batch = witness.batch.as_ref();
-            let is_flush = batch.is_some_and(|b| !b.is_written);
+            let is_flush_pending = batch.is_some_and(|b| !b.is_written);
             let has_flush = batch.is_some_and(|b| b.tasks.iter().any(Task::is_flush));
             let is_slow = self.devices.get(&device).is_some_and(|d| d.max_latency_ms > 0)
                 || self.is_device_distant(node, device);
-            if !is_take && !has_flush && !is_slow {
+            if !is_takeover && !has_flush && !is_slow {
                 self.run_witness_task(node);
                 continue;
             }
@@ -283,7 +288,7 @@ impl World {
                     wait.0 += self.access_time(node, device).0;
                 }
             }
-            if is_flush {
+            if is_flush_pending {
                 let rates = self.storm.fault_rates;
                 let flush_ms = self.random.devices.between(rates.min_disk_ms, rates.max_disk_ms);
                 wait = wait.max(Millis(flush_ms));
@@ -306,8 +311,9 @@ impl World {
             return;
         };
 
-        // While the service is frozen, a flush is either already with the device, or is written
-        // after the thaw. Everything else needs the process.
+        // While the service is frozen, a flush has either already been sent to the device, or is
+        // written after the thaw. The parity of `number` picks one case, so that both are
+        // simulated. All other tasks need a running process.
         let is_with_device = witness.batch.as_ref().is_some_and(|b| !b.is_written)
             && witness.number.is_multiple_of(2);
         if !is_responsive && !is_with_device {

@@ -11,14 +11,16 @@ use crate::arbitration::{CallFault, DeviceCall};
 const ONE_WAY_MS: u64 = 1;
 
 pub(super) struct Call {
+    /// The id with which the waiting thread is woken.
     wait: u64,
     request: DeviceRequest,
     location: String,
+    /// The injected fault, and its duration in milliseconds.
     fault: Option<(CallFault, u64)>,
 }
 
 impl Call {
-    /// The length of its fault, if that is of this kind.
+    /// The duration of the call's fault, if the fault is of this kind.
     fn fault_ms(&self, kind: CallFault) -> Option<u64> {
         self.fault.filter(|(fault, _)| *fault == kind).map(|(_, ms)| ms)
     }
@@ -44,8 +46,8 @@ impl Testbed {
         let fault = node.take_fault(request.is_write());
         let call = Call { wait, request, location, fault };
         let pause_ms = call.fault_ms(CallFault::PauseBefore);
-        let arrives_ms =
-            made_ms + pause_ms.or(call.fault_ms(CallFault::DelayRequest)).unwrap_or(0) + ONE_WAY_MS;
+        let delay_ms = pause_ms.or(call.fault_ms(CallFault::DelayRequest)).unwrap_or(0);
+        let arrives_ms = made_ms + delay_ms + ONE_WAY_MS;
         self.outcome.calls.push(DeviceCall { node: id, number, made_ms, arrives_ms });
 
         if let Some(ms) = pause_ms {

@@ -9,9 +9,9 @@ use super::{Event, NO_TICKET, Notification, Testbed};
 use crate::arbitration::Attempt;
 use crate::arbitration::sequence::EventKind;
 
-/// How long a challenger waits after a failure, and how much longer each next node does, so that
-/// they fall out of step.
+/// How long a challenger waits after a failure.
 const RETRY_MS: u64 = 1_000;
+/// The extra wait per node id, so that challengers do not keep retrying at the same time.
 const RETRY_STAGGER_MS: u64 = 37;
 /// The default of LooksAlivePollInterval.
 const HEALTH_CHECK_MS: u64 = 5_000;
@@ -34,7 +34,7 @@ impl Testbed {
             // Before it becomes the witness, the resource is brought online without Arbitrate.
             Entry::Online => {
                 let is_free = self.instances().all(|(_, instance)| is_unused(instance));
-                instance.is_idle() && !instance.is_online && (instance.believes() || is_free)
+                instance.is_idle() && !instance.is_online && (instance.claims_device() || is_free)
             }
             Entry::Offline | Entry::IsAlive => instance.is_idle() && instance.is_online,
         }
@@ -62,7 +62,7 @@ impl Testbed {
         {
             let instance = state.number;
             let (kind, name) = match entry {
-                Entry::Arbitrate if state.believes() => {
+                Entry::Arbitrate if state.claims_device() => {
                     (EventKind::Arbitrate, "Arbitrate on the owner")
                 }
                 Entry::Arbitrate => (EventKind::Arbitrate, "Arbitrate"),
@@ -92,6 +92,7 @@ impl Testbed {
     pub(super) fn on_returned(&mut self, id: u32, entry: Entry, mut code: u32, is_defending: bool) {
         let Some(instance) = self.instance(id) else { return };
         let Some(call) = instance.finish(entry) else { return };
+        // An Arbitrate that won after it was aborted must give the device back.
         if entry == Entry::Arbitrate && code == ERROR_SUCCESS && call.is_aborted {
             instance.queued.push_front((Entry::Release, NO_TICKET));
             code = ERROR_OPERATION_ABORTED;
@@ -100,7 +101,7 @@ impl Testbed {
         let has_succeeded = code == ERROR_SUCCESS;
         let kind = match entry {
             Entry::Arbitrate if has_succeeded => EventKind::Won,
-            Entry::Arbitrate | Entry::IsAlive if !has_succeeded && instance.believes() => {
+            Entry::Arbitrate | Entry::IsAlive if !has_succeeded && instance.claims_device() => {
                 EventKind::Lost
             }
             Entry::Arbitrate => EventKind::Failed,
@@ -148,14 +149,16 @@ impl Testbed {
 
         if code != ERROR_SUCCESS {
             self.end_ownership(id, "owned the device and has failed another Arbitrate");
-        } else if !self.believes(id) {
+        } else if !self.claims_device(id) {
             self.begin_ownership(id, call.began_ms);
         }
 
         let has_healthy_owner = self.has_healthy_owner();
         let Some(instance) = self.instance(id) else { return };
         instance.is_unreleased |= code == ERROR_SUCCESS;
-        instance.is_challenging &= code != ERROR_SUCCESS && !has_healthy_owner;
+        if code == ERROR_SUCCESS || has_healthy_owner {
+            instance.is_challenging = false;
+        }
         if instance.is_challenging && !instance.is_retry_due {
             instance.is_retry_due = true;
             self.schedule(now_ms + RETRY_MS + RETRY_STAGGER_MS * u64::from(id), id, Event::Retry);
@@ -184,7 +187,7 @@ impl Testbed {
     }
 
     pub(super) fn on_resource_failed(&mut self, id: u32) {
-        if self.believes(id) {
+        if self.claims_device(id) {
             self.on_lost(id);
         }
         if let Some(instance) = self.instance(id) {

@@ -1,5 +1,8 @@
-//! Checks the [`Invariant`]s, in virtual and in real time. A state counts only if time passes in
-//! it.
+//! Checks the [`Invariant`]s, in virtual and in real time. A state that lasts for no time at all is
+//! ignored.
+//!
+//! A *stall* is a pause or a slow device call. A stalled owner cannot know that it has lost the
+//! device, so it is *excused* for overlapping with the new owner until shortly after the stall.
 
 use super::Testbed;
 use super::node::{Instance, Node};
@@ -9,7 +12,7 @@ use crate::arbitration::{Invariant, Violation};
 const REACTION_CALLS: u64 = 10;
 /// The time that those calls take on a nearby device.
 const REACTION_MS: u64 = 20;
-/// The same in real time, where the node also has to wait for a processor.
+/// The reaction time in real time, where the node also has to wait for a processor.
 const REAL_REACTION_MS: u64 = 500;
 /// The reports of two real monitors can overtake each other, so a shorter overlap proves nothing.
 const REAL_RESOLUTION_MS: u64 = 50;
@@ -21,7 +24,7 @@ pub(super) struct Watch {
     contested_since: Option<u64>,
     /// Since when there have been two owners, excused or not.
     overlap_since: Option<u64>,
-    /// The overlap of the recorded violation of [`Invariant::OneOwner`] goes on.
+    /// Whether the overlap that violated [`Invariant::OneOwner`] is still in progress.
     is_overlapping: bool,
 }
 
@@ -37,7 +40,7 @@ impl Watch {
 }
 
 impl Testbed {
-    /// Advances the time, in which nothing happens.
+    /// Advances the clock over a period without events, and checks the invariants for that period.
     pub(super) fn pass_time(&mut self, until_ms: u64) {
         if until_ms > self.now_ms {
             self.check_one_owner(until_ms);
@@ -55,7 +58,7 @@ impl Testbed {
     pub(super) fn is_contested(&self) -> bool {
         // A former owner may keep the device until it is told to release it.
         let may_hold = |instance: &Instance| {
-            instance.believes()
+            instance.claims_device()
                 || instance.is_online
                 || (instance.is_unreleased && !instance.is_trying())
         };
@@ -92,9 +95,10 @@ impl Testbed {
         self.count("tenures");
     }
 
-    /// A node says that it no longer has the device. `how` continues the node's name.
+    /// Records that a node no longer claims the device. In a violation, `how` follows the node's
+    /// name.
     pub(super) fn end_ownership(&mut self, id: u32, how: &str) {
-        let Some(instance) = self.instance(id).filter(|instance| instance.believes()) else {
+        let Some(instance) = self.instance(id).filter(|instance| instance.claims_device()) else {
             return;
         };
         instance.owner_since = None;
@@ -134,8 +138,10 @@ impl Testbed {
                 (self.excused_until(node, instance), node.initiator.node.as_str())
             })
             .collect();
+        // The violation begins when two owners are no longer excused, which is when the second
+        // excuse expires.
         owners.sort_unstable();
-        let first = owners[0].1;
+        let (_, first) = owners[0];
         let (excused_until, second) = owners[1];
 
         let resolution_ms = if self.is_real() { REAL_RESOLUTION_MS } else { 0 };
@@ -192,7 +198,7 @@ impl Testbed {
     }
 
     fn owners(&self) -> impl Iterator<Item = (&Node, &Instance)> {
-        self.instances().filter(|(_, instance)| instance.believes())
+        self.instances().filter(|(_, instance)| instance.claims_device())
     }
 
     pub(super) fn instances(&self) -> impl Iterator<Item = (&Node, &Instance)> {

@@ -1,7 +1,9 @@
-//! Nodes that run an algorithm against one device, with a queue of events of their own.
+//! The testbed: a small discrete-event simulator of nodes that run an arbitration algorithm against
+//! one device.
 //!
-//! A schedule drives it alone; a [`World`](crate::World) drives it for its witness. The type's code
-//! takes no virtual time.
+//! It is driven either by a [`Schedule`], or by a [`World`](crate::World) that uses the algorithm
+//! as its witness. The algorithm's code takes no virtual time. An *instance* is the resource as
+//! opened on one node.
 
 mod device_calls;
 mod entry_points;
@@ -86,6 +88,7 @@ pub(crate) struct Testbed {
     pub(super) arrivals: u64,
     /// How often Arbitrate has returned, an owner has lost the device, or a pause has begun.
     pub(super) changes: u64,
+    /// How many commands have been sent to the library.
     exchanges: usize,
     /// The numbers of the exchanges in which the code has waited in real time.
     pub(super) blocked: Vec<usize>,
@@ -98,14 +101,19 @@ pub(crate) struct Testbed {
 
 impl Testbed {
     pub(crate) fn new(algorithm: Algorithm, time_max_ms: u64, detail: Detail) -> Testbed {
-        let monitors = match &algorithm.host {
-            Host::Real(start) => start(&algorithm.properties).map(Some),
-            Host::Simulated(_) => Ok(None),
-        };
+        let mut monitors = None;
+        let mut error = None;
+        if let Host::Real(start) = &algorithm.host {
+            match start(&algorithm.properties) {
+                Ok(started) => monitors = Some(started),
+                Err(failure) => error = Some(failure),
+            }
+        }
+
         Testbed {
             algorithm,
-            error: monitors.as_ref().err().cloned(),
-            monitors: monitors.unwrap_or(None),
+            error,
+            monitors,
             now_ms: 0,
             device: DeviceState::default(),
             logged_content: String::new(),
@@ -143,6 +151,7 @@ impl Testbed {
     pub(super) fn run_step(&mut self, step: Step) {
         self.run_until(step.at_ms);
         self.apply(step.node, step.action);
+        // Handle the events that the action has scheduled for the same instant.
         self.run_until(step.at_ms);
     }
 
@@ -217,7 +226,7 @@ impl Testbed {
     /// called.
     pub(super) fn awaits_release(&self, id: u32) -> bool {
         let instance = self.nodes.get(&id).and_then(|node| node.instance.as_ref());
-        instance.is_some_and(|instance| instance.is_unreleased && !instance.believes())
+        instance.is_some_and(|instance| instance.is_unreleased && !instance.claims_device())
     }
 
     /// Whether a node is inside Arbitrate, and will try again if that fails.
@@ -231,11 +240,14 @@ impl Testbed {
     }
 
     /// Whether a node believes that it owns the device.
-    pub(super) fn believes(&self, id: u32) -> bool {
-        self.nodes.get(&id).and_then(|node| node.instance.as_ref()).is_some_and(Instance::believes)
+    pub(super) fn claims_device(&self, id: u32) -> bool {
+        self.nodes
+            .get(&id)
+            .and_then(|node| node.instance.as_ref())
+            .is_some_and(Instance::claims_device)
     }
 
-    /// Sets whether a node reaches the device, and what distance adds to the round trip of its next
+    /// Sets whether a node is cut off from the device, and the extra round-trip time of its next
     /// call.
     pub(crate) fn set_path(&mut self, id: u32, is_cut: bool, distance_ms: u64) {
         let node = self.node(id);
@@ -367,6 +379,7 @@ impl Testbed {
             let Some((_, (id, event))) = self.queue.pop_first() else { break };
             let node = self.node(id);
 
+            // A request that has already left a paused node still reaches the device.
             if node.paused_until > at && !matches!(event, Event::Arrive(_)) {
                 node.deferred.push(event);
             } else {
@@ -401,6 +414,7 @@ impl Testbed {
         self.exchange(id, Command::Wake { instance, wait, outcome, now_ms });
     }
 
+    /// Sends a command to the library, and handles the reports in its reply.
     fn exchange(&mut self, id: u32, command: Command) {
         self.exchanges += 1;
         match self.algorithm.send(command) {
@@ -467,6 +481,8 @@ impl Testbed {
         *self.outcome.counts.entry(name).or_default() += 1;
     }
 
+    /// Records that a fault has affected a node, which may now lose the device without violating
+    /// [`Invariant::OwnerKeeps`].
     fn disturb(&mut self, id: u32) {
         if let Some(instance) = self.instance(id) {
             instance.is_undisturbed = false;
@@ -521,10 +537,11 @@ impl Testbed {
             return;
         }
 
-        let content =
-            Some(describe_device(&self.device)).filter(|content| *content != self.logged_content);
-        if let Some(content) = &content {
-            self.logged_content.clone_from(content);
+        let description = describe_device(&self.device);
+        let mut content = None;
+        if description != self.logged_content {
+            self.logged_content.clone_from(&description);
+            content = Some(description);
         }
 
         if kind == EventKind::Arbitrate {

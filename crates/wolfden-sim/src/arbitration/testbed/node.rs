@@ -1,4 +1,4 @@
-//! A node of the testbed: its clock, its faults, and the calls and beliefs of its instance.
+//! A node of the testbed: its clock, its faults, and the state of its resource instance.
 
 use std::collections::VecDeque;
 
@@ -17,7 +17,7 @@ pub(super) struct Node {
     pub(super) initiator: Initiator,
     pub(super) instance: Option<Instance>,
     pub(super) is_cut: bool,
-    /// What distance adds to a round trip.
+    /// The extra round-trip time to the device.
     pub(super) distance_ms: u64,
     pub(super) paused_until: u64,
     /// The events that wait for the end of its pause.
@@ -26,18 +26,18 @@ pub(super) struct Node {
     pub(super) delayed_until: u64,
     /// How many device calls it has made.
     pub(super) calls: u32,
-    /// Where in the source the latest of them was made, since Arbitrate was last called.
+    /// `FILE:LINE` of the latest device call since Arbitrate was last called.
     pub(super) location: Option<String>,
     pub(super) call_faults: Vec<PendingFault>,
-    /// The device's time and its own when its drift was last set.
+    /// The device's time and the node's time when the node's clock or drift was last set.
     clock_base: (u64, u64),
-    /// Its milliseconds in a million of the device's.
+    /// How far the node's clock advances while the device's clock advances by a million.
     clock_rate: u128,
 }
 
 /// A fault that waits for its device calls.
 pub(super) struct PendingFault {
-    /// Those that remain, counted from now.
+    /// The calls that are still to be affected, counted from the next call.
     pub(super) calls: Calls,
     pub(super) fault: CallFault,
     pub(super) ms: u64,
@@ -46,7 +46,7 @@ pub(super) struct PendingFault {
 /// The resource, opened on a node.
 #[derive(Default)]
 pub(super) struct Instance {
-    /// As the library knows it.
+    /// The library's id for this instance.
     pub(super) number: u64,
     /// The entry points that wait for others, each with its ticket.
     pub(super) queued: VecDeque<(Entry, u64)>,
@@ -128,7 +128,7 @@ impl Node {
         local_ms.saturating_add(saturate(u128::from(now_ms - since_ms) * self.clock_rate / MILLION))
     }
 
-    /// The first time at which its clock shows this.
+    /// The earliest device time at which the node's clock shows `local_ms`.
     pub(super) fn time_of(&self, local_ms: u64) -> u64 {
         let (since_ms, base_ms) = self.clock_base;
         since_ms.saturating_add(saturate(
@@ -151,6 +151,7 @@ fn acquires(entry: Entry) -> bool {
     matches!(entry, Entry::Arbitrate | Entry::Online)
 }
 
+/// Whether calling `entry` aborts a running or queued call of `other`.
 fn aborts(entry: Entry, other: Entry) -> bool {
     (entry == Entry::Terminate && acquires(other))
         || (entry == Entry::Release && other == Entry::Arbitrate)
@@ -162,7 +163,7 @@ impl Instance {
     }
 
     /// Whether it believes that it owns the device.
-    pub(super) fn believes(&self) -> bool {
+    pub(super) fn claims_device(&self) -> bool {
         self.owner_since.is_some()
     }
 
@@ -189,9 +190,11 @@ impl Instance {
             || self.queued.iter().any(|(entry, _)| *entry == Entry::Arbitrate)
     }
 
-    /// Returns the calls that will no longer be made.
+    /// Queues a call. Returns the queued calls that it aborts, with their tickets.
     pub(super) fn enqueue(&mut self, entry: Entry, ticket: u64) -> Vec<(Entry, u64)> {
-        self.is_challenging &= acquires(entry) || entry == Entry::IsAlive;
+        if !acquires(entry) && entry != Entry::IsAlive {
+            self.is_challenging = false;
+        }
         for call in &mut self.running {
             call.is_aborted |= aborts(entry, call.entry);
         }
@@ -203,7 +206,7 @@ impl Instance {
         dropped
     }
 
-    /// The next entry point, if it may begin now.
+    /// Marks the next queued call as running and returns its entry point, unless it has to wait.
     pub(super) fn start_next(&mut self, now_ms: u64, is_undisturbed: bool) -> Option<Entry> {
         let &(entry, ticket) = self.queued.front()?;
         let may_overlap = matches!(entry, Entry::Release | Entry::Terminate);
@@ -214,7 +217,7 @@ impl Instance {
         self.queued.pop_front();
         self.running.push(RunningCall { entry, ticket, began_ms: now_ms, is_aborted: false });
 
-        if acquires(entry) && !self.believes() && !self.is_online {
+        if acquires(entry) && !self.claims_device() && !self.is_online {
             self.is_undisturbed = is_undisturbed;
         }
         if matches!(entry, Entry::Release | Entry::Offline | Entry::Terminate) {

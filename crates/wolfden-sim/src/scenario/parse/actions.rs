@@ -48,7 +48,8 @@ pub(super) fn parse_operation(
         }
         "join" => {
             let name = match super::setup::parse_new_name(tokens, symbols, "node") {
-                // It may have been evicted by then. The cluster refuses a member that is up.
+                // An existing name is allowed, because the node may have been evicted before this
+                // line runs. The cluster refuses a member that is up.
                 Err(SyntaxError::DuplicateName { name }) if symbols.nodes.find(&name).is_some() => {
                     name
                 }
@@ -534,9 +535,10 @@ pub(super) fn parse_behaviour_line(tokens: &mut Tokens, symbols: &SymbolTable) -
         return Err(SyntaxError::BehaviourOfDevice { device: resource });
     }
 
-    let keywords: Vec<&str> = BEHAVIOURS.iter().map(|m| m.0).collect();
+    let keywords: Vec<&str> = BEHAVIOURS.iter().map(|&(word, _)| word).collect();
     let keyword = tokens.one_of("a resource behaviour", &keywords)?;
-    let syntax = BEHAVIOURS.iter().find(|m| m.0 == keyword).map_or("", |m| m.1);
+    let syntax =
+        BEHAVIOURS.iter().find(|&&(word, _)| word == keyword).map_or("", |&(_, syntax)| syntax);
     let fault = match keyword.as_str() {
         "crashes" => Ok(Fault::Crash(resource)),
         _ => parse_behaviour(&keyword, tokens).and_then(|behaviour| {

@@ -38,7 +38,7 @@ pub(super) fn parse_witness(tokens: &mut Tokens, symbols: &mut SymbolTable) -> P
 
     if mode != WitnessMode::ByHand {
         symbols.resources.push(name.clone());
-        // Its kind is known only when its type has been loaded.
+        // The witness's kind is unknown until its type is loaded, so register it as both kinds.
         symbols
             .devices
             .extend([Witness::Disk, Witness::FileShare].map(|kind| (name.clone(), kind)));

@@ -1,4 +1,4 @@
-//! What an editor needs of the language: its words, and which of them may come next.
+//! Editor support: the scenario language's keywords, and completion of the next word.
 //!
 //! There is no second grammar. The parser reads the unfinished line and notes every word that it
 //! looks for at its end.
@@ -24,10 +24,9 @@ pub fn keywords() -> impl Iterator<Item = Keyword> {
     verbs.chain(actions::BEHAVIOURS.iter().map(|&(word, syntax)| Keyword { word, syntax }))
 }
 
-/// The words and names that may follow `text`, which is a script up to the place where a word
-/// begins. Names are quoted where they need it. Empty in a comment, after a mistake in the same
-/// line, and where only a number, a time or a new name may follow. Mistakes in earlier lines are
-/// ignored.
+/// The words and names that may follow `text`, which is a script up to the start of a word. Names
+/// are quoted where necessary. The result is empty in a comment, after a mistake in the same line,
+/// and where only a number, a time or a new name may follow. Mistakes in earlier lines are ignored.
 #[must_use]
 pub fn complete(text: &str) -> Vec<String> {
     let (earlier, line) = text.rsplit_once('\n').unwrap_or(("", text));
@@ -50,7 +49,7 @@ pub fn complete(text: &str) -> Vec<String> {
     if is_first_word {
         suggest_first_words(&mut tokens, &symbols, has_begun);
     } else {
-        // An unfinished line is an error, as a rule.
+        // An unfinished line usually fails to parse. Only the collected suggestions matter.
         let _ = parse_tokens(&mut tokens, &mut symbols, &mut has_begun);
     }
     tokens.into_completions()
@@ -61,6 +60,7 @@ fn suggest_first_words(tokens: &mut Tokens, symbols: &SymbolTable, has_begun: bo
         let other_section = if has_begun { Section::Before } else { Section::After };
         let is_in_section = verb.section != other_section;
         let is_declaration = matches!(verb.parser, VerbParser::Declaration(_));
+        // Apart from declarations, `nodes` must come first, and may appear only once.
         is_in_section && (is_declaration || symbols.nodes.is_empty() == (verb.keyword == "nodes"))
     });
     tokens.suggest(verbs.map(|verb| verb.keyword));

@@ -105,10 +105,9 @@ pub(super) fn parse_expect(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pa
 
 /// Accepts a keyword, unless a group or a resource has that name.
 fn accept_unless_name(tokens: &mut Tokens, symbols: &SymbolTable, keyword: &'static str) -> bool {
-    tokens
-        .peek_name()
-        .is_some_and(|word| symbols.groups.find(word).or(symbols.resources.find(word)).is_none())
-        && tokens.accept(keyword)
+    let Some(word) = tokens.peek_name() else { return false };
+    let is_name = symbols.groups.find(word).is_some() || symbols.resources.find(word).is_some();
+    !is_name && tokens.accept(keyword)
 }
 
 fn parse_file(tokens: &mut Tokens) -> Result<Condition, SyntaxError> {
@@ -221,6 +220,8 @@ fn parse_cluster_condition(
     Ok(None)
 }
 
+/// Parses a condition that starts with a node, group or resource. The word `is` is required in
+/// `until Web is Online`, but optional in `expect Web Online`.
 fn parse_object_condition(
     tokens: &mut Tokens,
     symbols: &SymbolTable,

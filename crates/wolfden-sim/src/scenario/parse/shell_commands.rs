@@ -36,20 +36,22 @@ pub(super) fn parse(
         let kind =
             StepKind::Action(Action::Operation(AdminRequest { commands: vec![line], from: None }));
         symbols.learn(&kind);
-        return Ok(ParsedLine { kind, sequel: Vec::new() });
+        return Ok(ParsedLine { kind, implied_steps: Vec::new() });
     };
 
     let mut parsed = parse_short_form(&fault, symbols)?;
     if let Some(seconds) = line.wait.filter(|seconds| *seconds > 0 && takes_time(&parsed.kind)) {
         let until = format!("until settled within {}ms", MAX_WAIT.0.min(u64::from(seconds) * 1000));
         let kind = parse_short_form(&until, symbols)?.kind;
-        parsed.sequel.push((until, kind));
+        parsed.implied_steps.push((until, kind));
     }
     Ok(parsed)
 }
 
+/// Parses the scenario line that a `cluster` command was translated to, such as `kill n1`.
 fn parse_short_form(line: &str, symbols: &mut SymbolTable) -> Result<ParsedLine, SyntaxError> {
-    let parsed = parse_step(line, symbols, &mut true).map_err(|error| error.kind)?;
+    let mut has_begun = true;
+    let parsed = parse_step(line, symbols, &mut has_begun).map_err(|error| error.kind)?;
     Ok(parsed.expect("it is not a declaration"))
 }
 

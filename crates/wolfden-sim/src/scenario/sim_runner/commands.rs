@@ -124,6 +124,7 @@ impl SimRunner {
     }
 }
 
+/// Converts an administrator's command to a command of the replicated state machine.
 fn translate(world: &mut World, command: &AdminCommand) -> Result<Command, RequestError> {
     let new_id = if command.new_name().is_some() { world.next_guid() } else { Guid(0) };
     let state = world

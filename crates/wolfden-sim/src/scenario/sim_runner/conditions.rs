@@ -38,11 +38,10 @@ impl SimRunner {
                 let state = quorate_state(world)?;
                 let volume =
                     state.find_group(volume).and_then(|group| state.shared_volume(group.id));
-                let actual = volume
-                    .zip(state.find_node(node))
-                    .map_or("not a shared volume", |(volume, node)| {
-                        state.volume_state(volume, node.id).name()
-                    });
+                let actual = match (volume, state.find_node(node)) {
+                    (Some(volume), Some(node)) => state.volume_state(volume, node.id).name(),
+                    _ => "not a shared volume",
+                };
                 if actual == expected { Ok(()) } else { Err(Mismatch::VolumeState(actual)) }
             }
             Condition::Runs { node, resource } => check_running(world, node, resource.as_deref()),
@@ -141,6 +140,7 @@ fn check_votes(state: &ClusterState, nodes: &[String], witness: bool) -> Result<
         .map(|id| state.node_name(*id).clone())
         .collect();
 
+    // The script may list the nodes in any order.
     let mut expected = nodes.to_vec();
     expected.sort_by_key(|name| actual.iter().position(|p| p == name));
     let holds = actual == expected && votes.witness_has_vote() == witness;

@@ -23,13 +23,17 @@ impl SimRunner {
     /// The first violation of each invariant that has not ended the run.
     #[must_use]
     pub fn broken_invariants(&self) -> Vec<Violation> {
-        let own =
-            self.world.iter().flat_map(|world| world.custom_witness_result().unwrap_or_default());
-        let own = own.map(|violation| Violation {
-            invariant: violation.invariant.name(),
-            message: violation.text.clone(),
-        });
-        own.chain(self.invariants.tolerated.iter().flatten().cloned()).collect()
+        let mut broken = Vec::new();
+        if let Some(world) = &self.world {
+            for violation in world.custom_witness_result().unwrap_or_default() {
+                broken.push(Violation {
+                    invariant: violation.invariant.name(),
+                    message: violation.text.clone(),
+                });
+            }
+        }
+        broken.extend(self.invariants.tolerated.iter().flatten().cloned());
+        broken
     }
 
     pub(super) fn check_broken(&self, invariant: &str) -> Result<(), Mismatch> {

@@ -81,7 +81,7 @@ pub enum SimError {
     NotByHand,
 }
 
-/// What is true instead of a condition.
+/// The actual state of the cluster when a condition does not hold.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Mismatch {
     #[error("there are no nodes yet")]
@@ -139,8 +139,10 @@ pub enum Mismatch {
 /// Describes who has a vote, for a failure message.
 #[must_use]
 pub fn describe_votes(nodes: &[String], witness: bool) -> String {
-    let voters: Vec<String> =
-        nodes.iter().cloned().chain(witness.then(|| "witness".to_owned())).collect();
+    let mut voters = nodes.to_vec();
+    if witness {
+        voters.push("witness".to_owned());
+    }
     format!("the voters are {}", join_or(&voters, "nobody"))
 }
 
