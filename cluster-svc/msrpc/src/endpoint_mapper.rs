@@ -1,5 +1,8 @@
 //! The endpoint mapper (DCE 1.1 RPC, appendix O), for reading only: `ept_map` tells a client on
 //! which port an interface listens, and `ept_lookup` lists the interfaces.
+//!
+//! An endpoint is described by a *protocol tower*, which has one *floor* for each protocol layer:
+//! the interface, the transfer syntax, RPC, TCP and IP.
 
 use std::net::SocketAddrV4;
 
@@ -99,6 +102,7 @@ fn ept_lookup(
 
     let count = u32::try_from(page.len()).unwrap_or(u32::MAX);
     let mut writer = Writer::default();
+    // The handle and the number of entries, then the array's maximum count, offset and length.
     (next, count, max_entries, 0u32, count).encode(&mut writer);
     for _ in &page {
         writer.align(4);
@@ -122,15 +126,15 @@ fn matches_interface(
     option: u32,
 ) -> bool {
     let major_and_minor = |version: u32| (version & 0xFFFF, version >> 16);
-    let served = major_and_minor(version);
-    let wanted = major_and_minor(wanted_version);
+    let (major, minor) = major_and_minor(version);
+    let (wanted_major, wanted_minor) = major_and_minor(wanted_version);
     id == wanted_id
         && match option {
             VERSION_ALL => true,
-            VERSION_COMPATIBLE => served.0 == wanted.0 && served.1 >= wanted.1,
-            VERSION_EXACT => served == wanted,
-            VERSION_MAJOR_ONLY => served.0 == wanted.0,
-            VERSION_UP_TO => served <= wanted,
+            VERSION_COMPATIBLE => major == wanted_major && minor >= wanted_minor,
+            VERSION_EXACT => version == wanted_version,
+            VERSION_MAJOR_ONLY => major == wanted_major,
+            VERSION_UP_TO => (major, minor) <= (wanted_major, wanted_minor),
             _ => false,
         }
 }
@@ -160,6 +164,7 @@ fn new_tower(interface: Syntax, address: SocketAddrV4) -> Vec<u8> {
 }
 
 fn write_tower(tower: &[u8], writer: &mut Writer) {
+    // NDR puts the size of the byte array before the structure, which has its own length field.
     writer.length(tower.len());
     writer.length(tower.len());
     writer.bytes.extend(tower);
@@ -187,6 +192,7 @@ fn ept_map(
     let count = u32::from(result_tower.is_some());
 
     let mut writer = Writer::default();
+    // The handle and the number of towers, then the array's maximum count, offset and length.
     (Handle::default(), count, max_towers, 0u32, count).encode(&mut writer);
     if let Some(tower) = &result_tower {
         writer.referent(true);

@@ -1,4 +1,5 @@
-//! NDR 2.0, little-endian, 32-bit. A method's parameters are a tuple of these types, and so are its
+//! Network Data Representation (NDR) 2.0, the wire encoding of RPC calls, in its little-endian,
+//! 32-bit form. A method's parameters are a tuple of the types in this module, and so are its
 //! results.
 
 /// A client sent data that cannot be decoded.
@@ -304,9 +305,11 @@ pub struct OutputBuffer(pub u32, pub Vec<u8>);
 
 impl Encode for OutputBuffer {
     fn encode(&self, writer: &mut Writer) {
-        (self.0, 0u32).encode(writer);
-        writer.length(self.1.len());
-        writer.bytes.extend(&self.1);
+        let OutputBuffer(buffer_size, bytes) = self;
+        let offset = 0u32;
+        (*buffer_size, offset).encode(writer);
+        writer.length(bytes.len());
+        writer.bytes.extend(bytes);
     }
 }
 

@@ -1,5 +1,5 @@
-//! The server side of NTLMv2 (MS-NLMP) with extended session security, bare or in SPNEGO, and
-//! sealed messages.
+//! The server side of NTLMv2 authentication (MS-NLMP) with extended session security, either bare
+//! or wrapped in SPNEGO. Also signs and *seals* (encrypts) the messages that follow.
 
 use hmac::{Hmac, KeyInit, Mac};
 use md4::Md4;
@@ -44,9 +44,10 @@ const KEY_EXCHANGE: u32 = 0x4000_0000;
 const EXTENDED_SESSION_SECURITY: u32 = 0x0008_0000;
 /// Flags that the challenge always sets: target info, and target type server.
 const REQUIRED_FLAGS: u32 = 0x0082_0000;
-/// Unicode, request target, sign, seal, NTLM, always sign, server, extended, target info, version,
-/// 128, exchange, 56.
-const SUPPORTED_FLAGS: u32 = 0xE28A_8235 & !0x0001_0000 | 0x0002_0000;
+/// The negotiate flags that the server accepts: Unicode, request target, sign, seal, NTLM, always
+/// sign, target type server, extended session security, target info, version, 128-bit keys, key
+/// exchange and 56-bit keys.
+const SUPPORTED_FLAGS: u32 = 0xE28A_8235;
 /// The MsvAvFlags attribute, its bit that announces a message integrity code, and the MIC's
 /// position in the message.
 const AV_FLAGS: u16 = 6;
@@ -149,6 +150,7 @@ impl Acceptor {
     /// # Errors
     /// Authentication failed.
     pub fn step(&mut self, token: &[u8]) -> Result<Vec<u8>, AuthError> {
+        // A bare NTLM message starts with the signature. In a SPNEGO token, DER headers precede it.
         let offset = token
             .windows(SIGNATURE.len())
             .position(|part| part == SIGNATURE)
@@ -222,6 +224,7 @@ impl Acceptor {
         }
         info.extend([0; 4]);
 
+        // The header refers to a payload field by its length, maximum length and 32-bit offset.
         let field = |length: usize, offset: usize| {
             [u16_le(length).to_vec(), u16_le(length).to_vec(), u16_le(offset).to_vec(), vec![0, 0]]
                 .concat()
@@ -242,6 +245,7 @@ impl Acceptor {
 
     /// Verifies an AUTHENTICATE message and derives the session keys.
     fn authenticate(&mut self, message: &[u8]) -> Result<Sealer, AuthError> {
+        // Returns the payload field whose length and position are stored at `offset` in the header.
         let field = |offset: usize| {
             let length = message.get(offset..offset + 2)?;
             let start = read_u32(message, offset + 4)?;
@@ -349,6 +353,7 @@ fn hmac_md5(key: &[u8], parts: &[&[u8]]) -> [u8; 16] {
 fn find_der<'a>(mut bytes: &'a [u8], path: &[u8]) -> Option<&'a [u8]> {
     let (wanted_tag, path) = path.split_first()?;
     while let [tag, first, ..] = *bytes {
+        // A length above 127 follows in one byte (0x81) or in two (0x82).
         let (head, length) = match first {
             0x81 => (3, usize::from(*bytes.get(2)?)),
             0x82 => (4, usize::from(u16::from_be_bytes([*bytes.get(2)?, *bytes.get(3)?]))),
@@ -466,8 +471,8 @@ impl Sealer {
         pdu.extend(signature);
     }
 
-    /// Signs the clear text, then seals the body. The checksum goes through the same cipher after
-    /// it.
+    /// Encrypts the body, `start..trailer`, and appends a signature of the plaintext. The body and
+    /// the signature's checksum share one key stream, so the body must be encrypted first.
     pub fn seal(&mut self, pdu: &mut Vec<u8>, start: usize, trailer: usize) {
         let plaintext = pdu.clone();
         self.outgoing.cipher.apply_keystream(&mut pdu[start..trailer]);

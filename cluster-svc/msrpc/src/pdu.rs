@@ -1,4 +1,5 @@
-//! A connection: binding to an interface, fragmented requests and responses, faults.
+//! The state of one DCE/RPC connection, which exchanges protocol data units (PDUs). Handles binding
+//! to an interface, fragmented requests and responses, and faults.
 //!
 //! The caller reads [`HEADER_BYTES`], gets the length of the complete PDU from [`pdu_length`], and
 //! passes the PDU to [`Connection::receive`]. Bytes to send are appended to a buffer.
@@ -148,6 +149,7 @@ struct SecurityTrailer {
 pub struct Connection {
     interfaces: &'static [Syntax],
     port: u16,
+    /// The interface that is bound to each presentation context id.
     bound: BTreeMap<u16, Syntax>,
     max_fragment: u16,
     group: u32,
@@ -157,6 +159,7 @@ pub struct Connection {
     is_public: bool,
     trailer: Option<SecurityTrailer>,
     sealer: Option<Sealer>,
+    /// The encoded parameters from the request fragments received so far.
     stub: Vec<u8>,
 }
 
@@ -198,8 +201,8 @@ impl Connection {
         }
     }
 
-    /// Lets anybody call, as an endpoint mapper does. A client that authenticates all the same is
-    /// checked, and is answered at the level that it chose.
+    /// Allows unauthenticated calls, as an endpoint mapper does. If a client authenticates anyway,
+    /// its credentials are checked, and responses use the level that it chose.
     #[must_use]
     pub fn public(self) -> Connection {
         Connection { is_public: true, ..self }
@@ -346,25 +349,25 @@ impl Connection {
         out: &mut Vec<u8>,
     ) -> Result<(), ProtocolError> {
         let mut reader = Reader::new(&pdu[HEADER_BYTES..]);
-        let (send, receive, group) = <(u16, u16, u32)>::decode(&mut reader)?;
-        let [contexts, ..] = reader.array::<4>()?;
+        let (client_max_send, client_max_receive, group) = <(u16, u16, u32)>::decode(&mut reader)?;
+        let [context_count, ..] = reader.array::<4>()?;
         if kind == BIND {
-            self.max_fragment = receive.clamp(MIN_FRAGMENT_BYTES, MAX_FRAGMENT_BYTES);
+            self.max_fragment = client_max_receive.clamp(MIN_FRAGMENT_BYTES, MAX_FRAGMENT_BYTES);
             if group != 0 {
                 self.group = group;
             }
         }
 
         let mut results = Writer::default();
-        results.bytes.extend([contexts, 0, 0, 0]);
-        for _ in 0..contexts {
+        results.bytes.extend([context_count, 0, 0, 0]);
+        for _ in 0..context_count {
             let id = u16::decode(&mut reader)?;
-            let [syntaxes, _] = reader.array::<2>()?;
+            let [syntax_count, _] = reader.array::<2>()?;
             let interface = (reader.array()?, u32::decode(&mut reader)?);
-            let transfer_syntaxes =
-                (0..syntaxes).map(|_| Ok((reader.array::<16>()?, u32::decode(&mut reader)?)));
-            let transfer_syntaxes =
-                transfer_syntaxes.collect::<Result<Vec<Syntax>, DecodeError>>()?;
+            let mut transfer_syntaxes: Vec<Syntax> = Vec::new();
+            for _ in 0..syntax_count {
+                transfer_syntaxes.push((reader.array()?, u32::decode(&mut reader)?));
+            }
 
             let (result, reason, (chosen, version)) =
                 if transfer_syntaxes.iter().any(|(id, _)| id.starts_with(&FEATURE_NEGOTIATION)) {
@@ -386,8 +389,9 @@ impl Connection {
         }
 
         let mut body = Writer::default();
-        (receive.min(MAX_FRAGMENT_BYTES), send.min(MAX_FRAGMENT_BYTES), self.group)
-            .encode(&mut body);
+        let max_send = client_max_receive.min(MAX_FRAGMENT_BYTES);
+        let max_receive = client_max_send.min(MAX_FRAGMENT_BYTES);
+        (max_send, max_receive, self.group).encode(&mut body);
         let port = if kind == BIND { format!("{}\0", self.port) } else { String::new() };
         u16::try_from(port.len()).unwrap_or(0).encode(&mut body);
         body.bytes.extend(port.as_bytes());

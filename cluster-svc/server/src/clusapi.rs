@@ -28,7 +28,7 @@ use crate::http::{self, large_responses};
 use crate::requests::{self, RequestHandler, refusal_response};
 use crate::rest::{Authenticator, Principal};
 
-/// The requests of a client that may only read: a name, or the input of a control code.
+/// Limits the request size for read-only clients, which send only names and control code inputs.
 const READER_FRAMES: FrameCodec = FrameCodec::with_limit(512 << 10);
 /// How long a connection may go without a complete request. libclusapi reconnects for the next one.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(600);
@@ -106,15 +106,16 @@ impl ClusapiService {
             if principal.require_write_access().is_ok() { rpc::FRAMES } else { READER_FRAMES };
         loop {
             let read = wolfden_node::net::frames::read::<Request>(&mut connection, frames);
-            let request =
-                match principal.while_valid(tokio::time::timeout(IDLE_TIMEOUT, read)).await.ok() {
-                    Some(Ok(Ok(Some(request)))) => request,
-                    Some(Ok(Ok(None) | Err(FrameError::Io(_))) | Err(_)) | None => return,
-                    Some(Ok(Err(error))) => {
-                        tracing::warn!("a program that calls clusapi: {error}");
-                        return;
-                    }
-                };
+            let read = tokio::time::timeout(IDLE_TIMEOUT, read);
+            let Ok(Ok(received)) = principal.while_valid(read).await else { return };
+            let request = match received {
+                Ok(Some(request)) => request,
+                Ok(None) | Err(FrameError::Io(_)) => return,
+                Err(error) => {
+                    tracing::warn!("a program that calls clusapi: {error}");
+                    return;
+                }
+            };
 
             let frame = match principal.require_write_access() {
                 Err(refusal) if !request.is_allowed_with_read_access() => {

@@ -60,7 +60,7 @@ struct Inner {
 }
 
 impl FakeBackend {
-    /// Three nodes up; the group Web on n1 with two resources, offline.
+    /// Creates a cluster with three nodes up. The group Web has two resources and is offline on n1.
     #[must_use]
     pub fn new() -> Arc<FakeBackend> {
         FakeBackend::on_node(NodeId(1))
@@ -110,7 +110,7 @@ impl FakeBackend {
         })
     }
 
-    /// With a disk and a share, both online on n1.
+    /// Like [`FakeBackend::new`], with a disk and a file share that are both online on n1.
     #[must_use]
     pub fn with_storage() -> Arc<FakeBackend> {
         let fake = FakeBackend::new();
@@ -118,8 +118,8 @@ impl FakeBackend {
         fake
     }
 
-    /// With the disk as the witness, which votes on n1 beside nodes 1 and 2; node 3 has given up
-    /// its vote.
+    /// Like [`FakeBackend::with_storage`], with the disk as the witness. The voters are n1, n2 and
+    /// the witness, which n1 hosts.
     #[must_use]
     pub fn with_witness() -> Arc<FakeBackend> {
         let fake = FakeBackend::with_storage();
@@ -167,7 +167,7 @@ impl FakeBackend {
         });
     }
 
-    /// The node loses contact with the majority, or finds it again.
+    /// Sets whether the node has quorum.
     pub fn set_quorate(&self, quorate: bool) {
         self.mutate(|inner| inner.status.quorate = quorate);
     }
@@ -298,7 +298,7 @@ impl Backend for FakeBackend {
         }
     }
 
-    /// The fixture has no engine that could be recorded.
+    /// Returns no records, because the fixture has no engine.
     fn records(&self, cursor: RecordCursor) -> NodeRecords {
         NodeRecords { node: self.node_info().name, now: 0, next: cursor, records: Vec::new() }
     }
@@ -415,7 +415,8 @@ impl Backend for FakeBackend {
     }
 }
 
-/// The token of the fake cluster. It names no authority, so clients send it without TLS.
+/// The token of the fake cluster. It identifies no certificate authority, so clients send it
+/// without TLS.
 pub const TOKEN: &str = "wolfden-of-the-fake";
 
 /// The fixed token of the fake cluster.

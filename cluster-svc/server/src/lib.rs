@@ -9,6 +9,8 @@
 //! | `http` | HTTP connections: limits, timeouts and large responses |
 //! | `startup` | `cluster-svc run`: starts a node and all its endpoints as a process |
 //! | `witness_server` | `cluster witness serve`: the blobs of a Cloud Witness; it needs no node |
+//!
+//! A citation such as "reference 05.3" names a chapter and section in `docs/reference/windows`.
 #![forbid(unsafe_code)]
 
 pub mod clusapi;

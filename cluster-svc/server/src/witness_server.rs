@@ -37,7 +37,8 @@ pub struct WitnessServer {
     blobs: PathBuf,
     key: AccountKey,
     key_text: String,
-    /// One for each blob that was asked for, so that the flush of one does not delay the others.
+    /// One lock for each blob that has been accessed, so that flushing a blob does not delay
+    /// others.
     locks: Mutex<BTreeMap<PathBuf, Arc<Mutex<()>>>>,
     _folder_lock: LockedFile,
 }
@@ -117,6 +118,7 @@ impl WitnessServer {
             .spawn(move || runtime.block_on(serve))
     }
 
+    /// Executes an authenticated request for `/ACCOUNT/CONTAINER` or `/ACCOUNT/CONTAINER/BLOB`.
     fn execute(&self, head: &RequestHead<'_>, body: &[u8]) -> Result<Response, Rejection> {
         let names: Vec<&str> = head.path.split('/').skip(1).collect();
         let is_allowed =
@@ -131,12 +133,17 @@ impl WitnessServer {
         }
 
         let path = names.iter().fold(self.blobs.clone(), |path, name| path.join(name));
-        match (names.len(), head.query) {
-            (2, "restype=container") if head.method == Method::PUT => create_container(&path),
-            (3, _) if !path.parent().is_some_and(Path::is_dir) => {
-                Err(Rejection(StatusCode::NOT_FOUND, "ContainerNotFound"))
+        match names.as_slice() {
+            [_account, _container]
+                if head.query == "restype=container" && head.method == Method::PUT =>
+            {
+                create_container(&path)
             }
-            (3, _) => {
+            [_account, _container, _blob] => {
+                if !path.parent().is_some_and(Path::is_dir) {
+                    return Err(Rejection(StatusCode::NOT_FOUND, "ContainerNotFound"));
+                }
+
                 let lock = Arc::clone(
                     self.locks
                         .lock()
@@ -152,7 +159,7 @@ impl WitnessServer {
     }
 }
 
-/// Nothing of a body is read before the signature is checked.
+/// Authenticates and executes a request. The body is not read until the signature has been checked.
 async fn handle(State(server): State<Arc<WitnessServer>>, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     let account = parts.uri.path().split('/').nth(1).unwrap_or_default();
@@ -241,6 +248,7 @@ fn put_blob(
     Ok((StatusCode::CREATED, [("etag", properties.etag)]).into_response())
 }
 
+/// Checks that the request names the blob's current lease, or that neither has a lease.
 fn check_lease(head: &RequestHead<'_>, lease: Option<&str>) -> Result<(), Rejection> {
     let code = match (head.header(LEASE_ID_HEADER), lease) {
         (given, lease) if given == lease.unwrap_or_default() => return Ok(()),

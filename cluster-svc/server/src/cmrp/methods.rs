@@ -1,5 +1,8 @@
-//! The methods of the MS-CMRP interface, by opnum. Each closure's signature defines the wire
-//! format: parameters in, results out.
+//! The methods of the MS-CMRP interface, selected by operation number (opnum).
+//!
+//! Each method is a closure that is passed to `Dispatcher::invoke`. The closure's signature defines
+//! the wire format: its argument is the tuple of input parameters, and it returns the tuple of
+//! results. Except in `CallResult`, a `u32` error is a Win32 error code.
 
 mod access;
 mod cluster;
@@ -53,7 +56,8 @@ enum HandleTarget {
     Service,
 }
 
-/// The handles of an association group: every connection of it may use them.
+/// The open handles of an association group, which is a set of one client's connections. Every
+/// connection in the group may use these handles.
 #[derive(Default)]
 pub(super) struct HandleTable {
     targets: Mutex<BTreeMap<Handle, HandleTarget>>,
@@ -160,8 +164,8 @@ impl Dispatcher {
         handle
     }
 
-    /// Closes a handle, if it is of the kind that the method closes. Returns what the handle is
-    /// now, and the Win32 code.
+    /// Closes a handle, if it is of the kind that the method closes. Returns the handle's new value
+    /// (null on success) and the Win32 code.
     fn close_handle(
         &mut self,
         handle: Handle,
@@ -208,7 +212,7 @@ impl Dispatcher {
         self.session.request(request).map_err(|code| match code {
             // A client would retry after RPC_S_CALL_FAILED, but the change may have been applied.
             RPC_S_CALL_FAILED if !request.is_read_only() => ERROR_TIMEOUT,
-            // The protocol's code for a server that can only read, on which a client tries another
+            // In MS-CMRP, this code means that the server is read-only, so the client tries another
             // node.
             ERROR_CLUSTER_NO_QUORUM => ERROR_SHARING_PAUSED,
             code => code,
@@ -237,8 +241,8 @@ impl Dispatcher {
         }
     }
 
-    /// The objects related to `id`, for each bit of `relations` that is set in `mask`, each with
-    /// its bit.
+    /// Lists the objects related to `id` by each of the `relations` whose bit is set in `mask`.
+    /// Each object is paired with the bit that selected it.
     fn related(
         &self,
         id: &Id,
@@ -292,7 +296,7 @@ impl Dispatcher {
         })
     }
 
-    /// The object behind a handle, as an operation names it.
+    /// Resolves a handle with write access to the object reference that an [`Operation`] takes.
     fn object(&self, handle: Handle, kind: Kind) -> Result<object::Object, u32> {
         self.writable_id(handle, kind)?.to_object().ok_or(ERROR_INVALID_HANDLE)
     }
@@ -321,13 +325,13 @@ impl Dispatcher {
     }
 }
 
-/// Refuses the type of an enumeration unless it consists of one or more bits of `kinds`.
+/// Checks that an enumeration's `mask` is not empty and contains only bits listed in `kinds`.
 fn check_enum_mask<T>(mask: u32, kinds: &[(u32, T)]) -> Result<(), u32> {
     let defined: u32 = kinds.iter().map(|(bit, _)| bit).sum();
     if mask == 0 || mask & !defined != 0 { Err(ERROR_INVALID_PARAMETER) } else { Ok(()) }
 }
 
-/// The results of a method whose flags are checked before it is executed.
+/// Runs `execute` if the flags passed their `check`. Returns `rpc_status` and the Win32 code.
 fn with_checked_flags(check: Result<(), u32>, execute: impl FnOnce() -> (u32, u32)) -> (u32, u32) {
     match check {
         Ok(()) => execute(),

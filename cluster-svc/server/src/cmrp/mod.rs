@@ -46,7 +46,7 @@ const SERVICE_MANAGER: Syntax = (
     ],
     2,
 );
-/// The clients that have authenticated; further ones are disconnected.
+/// The connection pool for authenticated clients. When it is full, new clients are disconnected.
 const CLIENTS: Pool = Pool { clients: "clients of the cluster protocol", connections: 64 };
 /// How long a connection may be idle.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(3600);
@@ -234,6 +234,7 @@ impl ForeignClients {
         Ok(Some(CmrpAddresses { address: local_address, mapper }))
     }
 
+    /// Binds `address`. Returns `None` instead of an error if the endpoint is optional.
     fn listen(
         &self,
         address: SocketAddrV4,
@@ -346,7 +347,7 @@ impl Shared {
                     dispatcher.call(request.opnum, &request.stub, user)
                 };
 
-                // A call that waits for a notification may have outlasted a rotation.
+                // The token may have been rotated while the call waited for a notification.
                 if self.users.accounts() != accounts {
                     return Ok(());
                 }

@@ -1,4 +1,8 @@
 //! MS-CMRP structures with their own wire encoding.
+//!
+//! In NDR, a pointer inside a structure is written as a placeholder (`Writer::referent`), and the
+//! data that it points to follows the whole structure or array. Lists are therefore written in two
+//! passes.
 
 use msrpc::ndr::{Bytes, Decode, DecodeError, Encode, OutputBuffer, Reader, Writer};
 use wolfden_api::rpc::{Event, Kind, Object};
@@ -6,6 +10,7 @@ use wolfden_api::rpc::{Event, Kind, Object};
 /// A group or resource of a list, with its property lists.
 pub(super) struct EnumEntry {
     pub(super) object: Object,
+    /// The writable and the read-only common properties.
     pub(super) properties: [Vec<u8>; 2],
 }
 
@@ -20,15 +25,15 @@ impl Encode for ObjectList {
         writer.length(entries.len());
         writer.length(entries.len());
         for EnumEntry { object, properties } in entries {
-            writer.referent(true);
-            writer.referent(true);
+            writer.referent(true); // Name
+            writer.referent(true); // Id
             if object.id.kind == Kind::Group {
                 object.state.encode(writer);
-                writer.referent(true);
+                writer.referent(true); // Owner
                 writer.u32(object.flags);
             } else {
-                writer.referent(true);
-                writer.referent(true);
+                writer.referent(true); // OwnerName
+                writer.referent(true); // OwnerId
             }
             for list in properties {
                 writer.length(list.len());
@@ -37,15 +42,13 @@ impl Encode for ObjectList {
         }
 
         for EnumEntry { object, properties } in entries {
-            let owner = if object.id.kind == Kind::Group {
-                [Some(&object.owner), None]
+            object.name.as_str().encode(writer);
+            object.id.id.as_str().encode(writer);
+            if object.id.kind == Kind::Group {
+                object.owner.as_str().encode(writer);
             } else {
-                [Some(&object.parent_name), Some(&object.parent)]
-            };
-            let texts =
-                [Some(&object.name), Some(&object.id.id)].into_iter().chain(owner).flatten();
-            for text in texts {
-                text.as_str().encode(writer);
+                object.parent_name.as_str().encode(writer);
+                object.parent.as_str().encode(writer);
             }
             for list in properties {
                 Bytes(list.clone()).encode(writer);
@@ -57,15 +60,18 @@ impl Encode for ObjectList {
 /// `dwSize` of CLUSTER_OPERATIONAL_VERSION_INFO.
 const OPERATIONAL_VERSION_INFO_BYTES: u32 = 20;
 
-/// `[out] PCLUSTER_OPERATIONAL_VERSION_INFO*`: highest and lowest version.
-pub(super) struct OperationalVersions(pub(super) u32, pub(super) u32);
+/// `[out] PCLUSTER_OPERATIONAL_VERSION_INFO*`.
+pub(super) struct OperationalVersions {
+    pub(super) highest: u32,
+    pub(super) lowest: u32,
+}
 
 impl Encode for OperationalVersions {
     fn encode(&self, writer: &mut Writer) {
         writer.referent(true);
         let flags = 0u32;
         let reserved = 0u32;
-        (OPERATIONAL_VERSION_INFO_BYTES, self.0, self.1, flags, reserved).encode(writer);
+        (OPERATIONAL_VERSION_INFO_BYTES, self.highest, self.lowest, flags, reserved).encode(writer);
     }
 }
 
@@ -77,8 +83,8 @@ pub(super) struct SecurityDescriptor {
 }
 
 impl SecurityDescriptor {
-    /// Its bytes, if they are a descriptor in self-relative form whose parts begin inside it
-    /// (MS-DTYP 2.4.6).
+    /// Returns the bytes if they are a self-relative security descriptor whose offsets are all in
+    /// bounds (MS-DTYP 2.4.6).
     pub(super) fn into_valid_bytes(self) -> Option<Vec<u8>> {
         const REVISION: u8 = 1;
         const SE_SELF_RELATIVE: u16 = 0x8000;
@@ -106,7 +112,7 @@ impl SecurityDescriptor {
         if pointer == 0 {
             return Ok(SecurityDescriptor { bytes: None, size });
         }
-        let (_, _, used) = <(u32, u32, u32)>::decode(reader)?;
+        let (_max_count, _offset, used) = <(u32, u32, u32)>::decode(reader)?;
         let bytes = reader.take(usize::try_from(used).unwrap_or(usize::MAX))?.to_vec();
         Ok(SecurityDescriptor { bytes: Some(bytes), size })
     }
@@ -160,6 +166,7 @@ impl Encode for Notifications {
             (event.object_type, event.flags).encode(writer);
             writer.referent(!event.buffer.is_empty());
             writer.length(event.buffer.len());
+            // Pointers to the four strings that are written below.
             for _ in 0..4 {
                 writer.referent(true);
             }
@@ -176,7 +183,8 @@ impl Encode for Notifications {
     }
 }
 
-/// `[size_is(, *count)] PNOTIFICATION_DATA_ASYNC_RPC*`: the same for registrations of version 1.
+/// `[size_is(, *count)] PNOTIFICATION_DATA_ASYNC_RPC*`: version 1 events with the client's
+/// registration keys.
 pub(super) struct NotificationsV1(pub(super) Vec<(u32, Event)>);
 
 impl Encode for NotificationsV1 {

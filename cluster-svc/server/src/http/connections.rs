@@ -1,4 +1,5 @@
-//! The connection on which a request has arrived: its pool, and whether it is in use.
+//! Tracks the connection on which a request arrived: whether it is in use, and which pool it
+//! belongs to. Each kind of client has its own *pool*, which limits its number of connections.
 //!
 //! Every connection begins unauthenticated ([`wolfden_os::admission`]). The code that checks a
 //! request's credentials calls [`assign_pool`]. A connection without a pool is closed after a few
@@ -34,7 +35,8 @@ pub(crate) const PAGES: Pool = Pool { clients: "dashboards", connections: 128 };
 pub(crate) const READERS: Pool =
     Pool { clients: "clients with read-only tokens", connections: 128 };
 
-/// Marks a request that a lab or a node passes on for a reader, so that it counts as the reader's.
+/// Marks a request that a lab or a node forwards for a client with a read-only token, so that the
+/// limits for such clients apply to it.
 pub const READER_HEADER: &str = "x-wolfden-reader";
 
 tokio::task_local! {
@@ -63,8 +65,8 @@ pub fn is_serving_reader() -> bool {
         .unwrap_or(false)
 }
 
-/// Wraps the task that serves this task's connection after an upgrade, so that the connection keeps
-/// its place.
+/// Wraps the task that takes over the current connection after an HTTP upgrade. The connection
+/// stays in its pool and counts as busy until that task ends.
 pub(crate) fn keep_connection<F: Future<Output = ()>>(task: F) -> impl Future<Output = ()> {
     let request = CONNECTION.try_with(ConnectionHandle::begin_request).ok();
     async move {
@@ -87,7 +89,7 @@ fn too_busy(refused: Refused) -> Response<Body> {
     response
 }
 
-/// Handle of one connection; dropping the last clone frees its place.
+/// A handle to one connection. Dropping the last clone frees the connection's slot in its pool.
 #[derive(Clone)]
 pub(super) struct ConnectionHandle(Arc<Connection>);
 

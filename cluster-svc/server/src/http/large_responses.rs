@@ -3,7 +3,7 @@
 //! A response covering the whole cluster or registry can be many megabytes, and a client may read
 //! it slowly or never. So clients share one copy ([`ResponseCache`]), and the total buffered is
 //! limited: further requests wait a while and are then refused. Small responses bypass all this.
-//! Readers have a budget and a worker of their own, so that they delay nobody else.
+//! Clients with read-only tokens have a separate budget and worker, so that they delay nobody else.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock, Mutex, PoisonError, Weak};
@@ -146,9 +146,13 @@ fn too_busy() -> Refusal {
     Refusal::new(RPC_S_SERVER_TOO_BUSY, text)
 }
 
-/// A cached response and the state version that it was built from. It lives while a client is
-/// reading it.
-type CacheEntry = (u64, Weak<BudgetedBuffer>);
+/// A cached response.
+struct CacheEntry {
+    /// The version of the state from which the response was built.
+    version: u64,
+    /// The response lives only while a client is reading it.
+    buffer: Weak<BudgetedBuffer>,
+}
 
 /// Responses that are being downloaded, shared with clients that ask for the same.
 #[derive(Clone, Default)]
@@ -172,15 +176,15 @@ impl ResponseCache {
     ) -> Result<Bytes, Refusal> {
         let buffer = get_or_build(estimated_bytes, || self.find(key, version), render).await?;
         let mut entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
-        entries.retain(|_, (_, buffer)| buffer.strong_count() > 0);
-        entries.insert(key.to_owned(), (version, Arc::downgrade(&buffer)));
+        entries.retain(|_, entry| entry.buffer.strong_count() > 0);
+        entries.insert(key.to_owned(), CacheEntry { version, buffer: Arc::downgrade(&buffer) });
         drop(entries);
         Ok(buffer.into_bytes())
     }
 
     fn find(&self, key: &str, version: u64) -> Option<Arc<BudgetedBuffer>> {
         let entries = self.entries.lock().unwrap_or_else(PoisonError::into_inner);
-        entries.get(key).filter(|(cached_version, _)| *cached_version == version)?.1.upgrade()
+        entries.get(key).filter(|entry| entry.version == version)?.buffer.upgrade()
     }
 }
 

@@ -5,8 +5,9 @@
 //!
 //! - Connections that have not authenticated are limited in number, time and memory, and a new one
 //!   displaces the oldest.
-//! - The others are in one pool for each kind of client ([`assign_pool`]). In a full pool a new one
-//!   evicts the longest idle; if all are active it gets 503 with an explanation.
+//! - Authenticated connections belong to one pool for each kind of client ([`assign_pool`]). In a
+//!   full pool, a new connection evicts the one that has been idle longest. If none is idle, the
+//!   new connection gets a 503 response with an explanation.
 //! - No connection uses the last descriptors ([`open_file_limit`]).
 //! - A client that stalls in sending a request or reading its response is disconnected.
 //! - Large responses are built a few at a time, shared, and kept within a budget
@@ -150,7 +151,7 @@ pub async fn serve_with_tls(
 ) -> io::Result<()> {
     let connections = MAX_UNAUTHENTICATED.min(open_file_limit::unauthenticated_share());
     let admission = Admission::new(Limits { connections, ..Limits::DEFAULT });
-    // Each connection holds a receiver.
+    // Each connection holds a receiver, so the channel closes when the last connection does.
     let (open_connections, _) = watch::channel(());
     let rejection_permits = Arc::new(Semaphore::new(MAX_CONCURRENT_REJECTIONS));
 
@@ -283,7 +284,7 @@ async fn serve_connection(
                 }
                 return;
             }
-            // It is idle or unauthenticated, so no request is cut short.
+            // Only idle or unauthenticated connections expire, so no request is cut short.
             () = handle.admitted().expired() => return,
             () = shutdown_requested(&mut shutdown), if !is_closing => {}
         }

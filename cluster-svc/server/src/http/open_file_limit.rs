@@ -31,7 +31,7 @@ pub(crate) fn is_outside_reserve(socket: &impl AsFd) -> bool {
 }
 
 /// How many descriptors the unauthenticated connections of one listener may use. A node has several
-/// listeners, and together they must leave room for its owner.
+/// listeners, and together they must leave enough descriptors for authenticated clients.
 pub(crate) fn unauthenticated_share() -> usize {
     const DIVISOR: u64 = 8;
     usize::try_from(getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX) / DIVISOR)

@@ -31,8 +31,9 @@ impl PeerSocket {
         self.addresses.is_some()
     }
 
-    /// The id of the user who owns the client's socket. `None` off loopback, without Linux's
-    /// extras, and once the client has closed. The first call reads the table of all sockets.
+    /// The id of the user who owns the client's socket. `None` if the connection is not over
+    /// loopback, the Linux-only features are disabled, or the client has disconnected. The first
+    /// call reads the table of all sockets.
     #[must_use]
     pub fn user(&self) -> Option<u32> {
         if let Some(user) = self.user.get() {

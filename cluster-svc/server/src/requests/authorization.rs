@@ -1,9 +1,9 @@
-//! The authority under which a request runs, so that it is checked again when the change is
-//! applied.
+//! Remembers the token with which a request was authenticated, so that the token can be checked
+//! again when the request's change is applied.
 //!
-//! A change waits between its authentication and its commit, for as long as its node is cut off or
-//! its client is slow. On a network it is therefore committed with a condition that a rotation of
-//! the cluster secret makes false.
+//! Any amount of time can pass between authentication and commit, if the node is cut off or the
+//! client is slow. A node that serves a network therefore commits each change together with a
+//! condition that fails if the cluster secret has been rotated in the meantime.
 
 use std::cell::Cell;
 
@@ -21,6 +21,7 @@ tokio::task_local! {
 struct Authorization {
     /// The cluster token when the client authenticated.
     token: Token,
+    /// Whether the request is abandoned when the token is revoked. See [`outlive_rotation`].
     is_cancellable: Cell<bool>,
 }
 
@@ -77,8 +78,8 @@ pub(super) async fn submit(
         _ => return node.submit(command).await,
     };
 
-    // 1. The state is read before the secrets: a rotation that it contains shows in them.
-    // 2. A rotation that it does not contain makes the condition false.
+    // Read the state before the secrets, so that no rotation is missed. `is_retired` detects a
+    // rotation that this state already includes, and any later rotation makes `batch` fail.
     let state = node.state().await?;
     let batch = secret_rotation::unless_rotated(&state.hive);
     let secrets = node.secrets();
@@ -94,8 +95,8 @@ pub(super) async fn submit(
     }
 }
 
-/// The refusal of a request that came with the token from before a rotation. Its code makes
-/// libclusapi connect anew.
+/// The refusal for a request whose token has been replaced by a rotation. Its error code makes
+/// libclusapi reconnect.
 pub(crate) fn rotated() -> Refusal {
     let text =
         "The cluster secret was rotated during this request. Send it again with the new token.";

@@ -25,9 +25,9 @@ use wolfden_view::{DiskView, SharedVolumeView};
 
 use super::backend::Backend;
 
-/// The type whose resources are disks of this kind.
+/// The resource type that represents a disk.
 pub(crate) const PHYSICAL_DISK: &str = "Physical Disk";
-/// A pool is a folder among the disks too.
+/// A storage pool is emulated by a folder next to those of the disks, so it also uses a disk.
 const STORAGE_POOL: &str = "Storage Pool";
 
 /// Handles STORAGE_GET_AVAILABLE_DISKS(_EX). `None` for any other code, or if the type is not of
@@ -164,22 +164,23 @@ async fn with_used_folders<T: Send + 'static>(
     access_storage(read).await
 }
 
+/// Runs `read` on another thread, with a timeout, because access to the shared storage can hang.
 async fn access_storage<T: Send + 'static>(
     read: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Refusal> {
     let result =
         tokio::task::spawn_blocking(move || shared_storage::call(shared_storage::TIMEOUT, read))
             .await;
-    let hangs = || {
+    let timed_out = || {
         Refusal::new(
             win32::ERROR_NOT_READY,
             "The shared storage does not answer; check its server.",
         )
     };
-    result.ok().flatten().ok_or_else(hangs)
+    result.ok().flatten().ok_or_else(timed_out)
 }
 
-/// How a resource names its disk; `None` if its type has none.
+/// The properties that identify a resource's disk; `None` if its type does not use a disk.
 fn selector(state: &ClusterState, resource: &Resource) -> Option<DiskSelector> {
     let key = Object::Resource(resource.id).parameters_key();
     let text = |name: &str| state.hive.sz(&key, name).unwrap_or_default();

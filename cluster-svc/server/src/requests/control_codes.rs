@@ -1,16 +1,17 @@
 //! Control codes (reference 05.3). `wolfden_api::codes::routing` routes them for all interfaces:
 //!
 //! 1. Most codes of a resource or a resource type go to its library, on the node that owns the
-//!    resource. What the library and the monitor do not process (ERROR_INVALID_FUNCTION) the
-//!    Cluster service processes itself.
-//! 2. Codes of all other objects, and the few of a resource that no library can know, are the
-//!    service's alone.
-//! 3. Internal codes are sent by the service alone: a program that sends one gets
+//!    resource. If neither the library nor the monitor handles a code (ERROR_INVALID_FUNCTION), the
+//!    Cluster service handles it.
+//! 2. The service alone handles the codes of all other objects, and the few resource codes that ask
+//!    for information that no library has.
+//! 3. Only the service may send internal codes. A program that sends one gets
 //!    ERROR_INVALID_FUNCTION.
 //!
-//! A registry checkpoint is added on the node that owns the resource, because it keeps a key of
-//! that node's own registry. Crypto checkpoints keep keys of a cryptographic service that exists on
-//! Windows only: adding one is refused with ERROR_CALL_NOT_IMPLEMENTED, and there are none to list.
+//! A registry checkpoint is added on the node that owns the resource, because the checkpoint saves
+//! a key of that node's local registry. Crypto checkpoints need a cryptographic service that exists
+//! only on Windows, so adding one fails with ERROR_CALL_NOT_IMPLEMENTED and the list is always
+//! empty.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -134,12 +135,14 @@ pub(super) async fn control_as(
     as_user: bool,
 ) -> Result<ControlOutcome, RequestError> {
     let snapshot = backend.snapshot().await?;
+    // Fails if the object does not exist.
     snapshot.state.name_of(target)?;
     if object(code) != object_number(target.kind()) {
         return Ok(no_output(win32::ERROR_INVALID_FUNCTION));
     }
 
-    // An address type cannot check this: the roles of the networks are the service's.
+    // The library of an IP address cannot check this, because only the service knows each network's
+    // role.
     if matches!(operation(code), operation::SET_PRIVATE | operation::VALIDATE_PRIVATE)
         && let Ok(values) = properties::parse_updates(input)
         && let Err(refusal) = snapshot.state.check_address_network(target, &values)
@@ -153,17 +156,17 @@ pub(super) async fn control_as(
         return Ok(outcome);
     }
 
-    let for_monitor = if as_user { code | CONTROL_AS_USER } else { code };
+    let monitor_code = if as_user { code | CONTROL_AS_USER } else { code };
     let library_outcome = match (route(code), target) {
         (Route::Notification | Route::Unsupported, _) => {
             return Ok(no_output(win32::ERROR_INVALID_FUNCTION));
         }
         (Route::Library(fallback), Object::Resource(id)) => {
-            resource_control(backend, &snapshot.state, *id, host, (for_monitor, fallback), input)
+            resource_control(backend, &snapshot.state, *id, host, monitor_code, fallback, input)
                 .await?
         }
         (Route::Library(fallback), Object::ResourceType(name)) => {
-            type_control(backend, &snapshot.state, name, host, (for_monitor, fallback), input)
+            type_control(backend, &snapshot.state, name, host, monitor_code, fallback, input)
                 .await?
         }
         (Route::Library(_) | Route::Service, _) => None,
@@ -186,7 +189,7 @@ pub(super) async fn control_as(
         property_list::add_final_end_mark(output);
     }
 
-    // Neither a library nor its monitor knows whether a resource belongs to the core.
+    // Neither a library nor its monitor knows whether a resource is a core resource.
     if let ControlOutcome::Completed(win32::ERROR_SUCCESS, output) = &mut outcome
         && code == CLUSCTL_RESOURCE_GET_FLAGS
         && let Some(flags) = output.first_chunk_mut::<4>()
@@ -225,7 +228,8 @@ async fn resource_control(
     state: &ClusterState,
     id: Guid,
     host: Option<NodeId>,
-    (code, fallback): (u32, Fallback),
+    code: u32,
+    fallback: Fallback,
     input: &[u8],
 ) -> Result<Option<ControlOutcome>, RequestError> {
     // Common properties do not need the library.
@@ -283,7 +287,8 @@ async fn type_control(
     state: &ClusterState,
     name: &str,
     host: Option<NodeId>,
-    (code, fallback): (u32, Fallback),
+    code: u32,
+    fallback: Fallback,
     input: &[u8],
 ) -> Result<Option<ControlOutcome>, RequestError> {
     if let Some(host) = host.filter(|host| *host != backend.node_info().node) {
@@ -323,19 +328,19 @@ fn is_served_from_registry(operation: u32) -> bool {
 
 /// CLUSTER_QUORUM_VALUE: 1 if the cluster would lose quorum without this voter, otherwise 0.
 fn check_voter_down(state: &ClusterState, voter_id: &str) -> Result<u32, u32> {
-    let node = voter_id.parse().ok().map(NodeId).filter(|id| state.nodes.contains_key(id));
-    let witness =
+    let lost_node = voter_id.parse().ok().map(NodeId).filter(|id| state.nodes.contains_key(id));
+    let lost_witness =
         state.quorum_resource().filter(|resource| same(&resource.id.to_string(), voter_id));
     // An empty id removes no voter.
-    if !voter_id.is_empty() && node.is_none() && witness.is_none() {
+    if !voter_id.is_empty() && lost_node.is_none() && lost_witness.is_none() {
         return Err(win32::ERROR_INVALID_PARAMETER);
     }
 
     let votes = state.votes_in_force();
     let up = state.up_nodes();
     let remaining = votes.voters().into_iter().filter(|voter| match voter {
-        Voter::Node(id) => up.contains(id) && node != Some(*id),
-        Voter::Witness(_) => witness.is_none(),
+        Voter::Node(id) => up.contains(id) && lost_node != Some(*id),
+        Voter::Witness(_) => lost_witness.is_none(),
     });
     Ok(u32::from(remaining.count() < votes_needed(&votes)))
 }
@@ -449,7 +454,7 @@ fn read_control(
         operation::GET_NETWORK if is_kind(&[Kind::NetInterface]) => {
             text(&objects::network_name(state, &info.type_name))
         }
-        // There is no domain, so the FQDN is the plain name.
+        // The FQDN is the cluster's name, followed by the DNS domain if the environment sets one.
         operation::GET_FQDN if is_kind(&[Kind::Cluster]) => match std::env::var("USERDNSDOMAIN") {
             // The PowerShell modules take the domain from the same variable.
             Ok(domain) if !domain.is_empty() => text(&format!("{}.{domain}", info.name)),
@@ -468,7 +473,7 @@ fn read_control(
         operation::GET_REGISTRY_CHECKPOINTS | operation::GET_CRYPTO_CHECKPOINTS
             if is_kind(&[Kind::Resource, Kind::ResourceType]) =>
         {
-            // No type here asks for checkpoints of all its resources.
+            // Resource types never have checkpoints, and there are no crypto checkpoints.
             let checkpoints = match target {
                 Object::Resource(id) if operation == operation::GET_REGISTRY_CHECKPOINTS => {
                     state.checkpoints(*id)

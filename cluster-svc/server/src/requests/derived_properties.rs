@@ -1,7 +1,7 @@
 //! Private properties that Windows fills in by itself: a disk's identity and an address's network.
 //!
-//! They are derived on every read instead of being stored, so they cannot outlast a new `DiskPath`
-//! or `Address`.
+//! They are derived on every read instead of being stored, so they do not become stale when
+//! `DiskPath` or `Address` changes.
 
 use std::collections::BTreeMap;
 

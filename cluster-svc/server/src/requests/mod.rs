@@ -138,7 +138,7 @@ impl RequestHandler {
         Ok(Response::Nodes(addresses))
     }
 
-    /// Encrypts or decrypts data with the key of this name of a resource.
+    /// Encrypts or decrypts data with the encryption key named `key` of the resource `target`.
     async fn crypt(
         &self,
         target: &rpc::Id,
@@ -148,6 +148,7 @@ impl RequestHandler {
     ) -> Result<Response, Refusal> {
         let snapshot = self.backend.snapshot().await?;
         let object = resolve_id(target)?;
+        // Fails if the object does not exist.
         snapshot.state.name_of(&object)?;
         let Object::Resource(resource) = object else {
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, "Only resources have keys."));
@@ -252,6 +253,7 @@ pub(crate) fn estimate_response_bytes(state: &ClusterState, request: &Request) -
     let all_objects_bytes = (state.resources.len() + state.groups.len()) * OBJECT_BYTES;
     match request {
         Request::List(Kind::Resource | Kind::Group) | Request::Related { .. } => all_objects_bytes,
+        // In `.reg` text, a byte of data takes two hex digits and a comma.
         Request::Export => 3 * state.hive.bytes(),
         Request::ReadKey { path } => {
             let key = state.hive.key(path);

@@ -1,4 +1,4 @@
-//! A real node's backend: the driver's handle.
+//! Implements [`Backend`] for a real node, by delegating to its [`NodeHandle`].
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -19,11 +19,11 @@ use wolfden_view::{LocalStatus, NodeInfo, NodeProcesses};
 use super::backend::{Backend, BoxFuture, NodeSnapshot, NumberedNotice};
 use crate::http::is_serving_reader;
 
-/// How many control codes of readers a node passes to its monitors at a time. Their queues are
-/// short, and resource libraries send control codes too.
+/// How many control codes from read-only clients a node passes to its monitors at a time. The
+/// monitors' queues are short, and resource libraries send control codes too.
 const MAX_READER_CONTROLS: usize = 8;
 
-/// Makes a control call. A reader's call first waits for its turn.
+/// Makes a control call. A read-only client first waits for one of [`MAX_READER_CONTROLS`] turns.
 async fn control_in_turn<T: Send + 'static>(
     is_reader: bool,
     call: impl Future<Output = Result<T, RequestError>> + Send + 'static,
@@ -34,7 +34,8 @@ async fn control_in_turn<T: Send + 'static>(
     }
 
     let turn = TURNS.acquire().await.expect("the semaphore is never closed");
-    // The call stays in the monitor's queue if the client hangs up, and so keeps its turn.
+    // The call stays in the monitor's queue even if the client disconnects. A separate task
+    // therefore holds the turn until the call has finished.
     let task = tokio::spawn(async move {
         let _turn = turn;
         call.await

@@ -40,10 +40,13 @@ pub(super) struct NotificationHub {
     newest: watch::Sender<u64>,
 }
 
+/// The most recent notifications.
 #[derive(Default)]
 struct Ring {
+    /// The items with their sequence numbers, oldest first.
     items: VecDeque<(u64, NotificationItem)>,
     newest: u64,
+    /// Whether the task that collects updates is running.
     is_watching: bool,
     last_request: Option<tokio::time::Instant>,
 }
@@ -65,6 +68,7 @@ impl NotificationHub {
         wait_ms: u32,
     ) -> NotificationBatch {
         let was_watching = self.ensure_started();
+        // Nothing was collected while the task was stopped, so the client cannot resume at `after`.
         let after = if was_watching { after } else { None };
         let Some(after) = after else {
             return NotificationBatch {
@@ -81,15 +85,13 @@ impl NotificationHub {
 
         let ring = self.lock_ring();
         let oldest = ring.items.front().map_or(ring.newest + 1, |(number, _)| *number);
-        let is_lost = after > ring.newest || after + 1 < oldest;
-        let undelivered = ring
-            .items
-            .range(ring.items.partition_point(|(number, _)| *number <= after)..)
-            .take(MAX_BATCH_ITEMS);
+        let has_gap = after > ring.newest || after + 1 < oldest;
+        let first_undelivered = ring.items.partition_point(|(number, _)| *number <= after);
+        let undelivered = ring.items.range(first_undelivered..).take(MAX_BATCH_ITEMS);
         let last = undelivered.clone().next_back().map_or(ring.newest, |(number, _)| *number);
         NotificationBatch {
             last,
-            has_gap: is_lost,
+            has_gap,
             items: undelivered.map(|(_, item)| item.clone()).collect(),
         }
     }
@@ -264,7 +266,7 @@ fn added_events(object: &Object) -> Vec<Event> {
     }
 }
 
-/// An object entered a state.
+/// The events that report that an object has entered `state`.
 fn state_events(object: &Object, state: i32) -> Vec<Event> {
     let kind = object.id.kind;
     let state_event =
@@ -284,11 +286,16 @@ fn state_events(object: &Object, state: i32) -> Vec<Event> {
 fn key_changes(old: &Hive, new: &Hive) -> Vec<KeyChange> {
     let command = |command, name: &str, value| RegCommand { command, name: name.to_owned(), value };
     let no_value = || RegValue { kind: 0, bytes: Vec::new() };
-    let change = |difference| {
+
+    let mut changes = Vec::new();
+    for difference in old.diff(new) {
         let (path, commands) = match difference {
             Difference::Removed { path } => {
-                // The deletion of a key implies that of its subkeys.
-                new.key(path.rsplit_once('\\').map_or("", |(parent, _)| parent))?;
+                // Deleting a key implies deleting its subkeys, so report only the topmost key.
+                let parent = path.rsplit_once('\\').map_or("", |(parent, _)| parent);
+                if new.key(parent).is_none() {
+                    continue;
+                }
                 (path, vec![command(RegCommand::DELETE_KEY, "", no_value())])
             }
             Difference::Put { path } => {
@@ -305,10 +312,11 @@ fn key_changes(old: &Hive, new: &Hive) -> Vec<KeyChange> {
                 (path, commands)
             }
         };
-        (!commands.is_empty()).then_some(KeyChange { path, commands })
-    };
-
-    old.diff(new).into_iter().filter_map(change).collect()
+        if !commands.is_empty() {
+            changes.push(KeyChange { path, commands });
+        }
+    }
+    changes
 }
 
 /// Translates a key change into notification port events: name changed, value changed.

@@ -82,6 +82,8 @@ pub(super) fn describe(state: &ClusterState, object: &Object) -> Result<ObjectIn
                 ..base
             }
         }
+        // Reachability is tracked only if there are several networks. With a single network, the
+        // states of the network and its interfaces follow from which nodes are up.
         Object::Network(_) => {
             let reported = state
                 .find_network_if_multiple(&object.id())
@@ -92,13 +94,12 @@ pub(super) fn describe(state: &ClusterState, object: &Object) -> Result<ObjectIn
         Object::NetInterface(_) => {
             let parent = text("Node");
             let node = parent.parse().ok().and_then(|id| state.nodes.get(&NodeId(id)));
-            let reported = state.find_network_if_multiple(&text("Network")).zip(node);
-            let reported =
-                reported.map(|(network, node)| state.interface_state(network, node.id) as i32);
+            let state_code = match (state.find_network_if_multiple(&text("Network")), node) {
+                (Some(network), Some(node)) => state.interface_state(network, node.id) as i32,
+                _ => link_state_code(node.is_some_and(|node| node.state == NodeState::Up)),
+            };
             ObjectInfo {
-                state: reported.unwrap_or_else(|| {
-                    link_state_code(node.is_some_and(|node| node.state == NodeState::Up))
-                }),
+                state: state_code,
                 parent_name: node.map(|node| node.config.name.clone()).unwrap_or_default(),
                 type_name: text("Network"),
                 parent,
@@ -125,7 +126,7 @@ pub(super) fn network_name(state: &ClusterState, id: &str) -> String {
     network.and_then(|network| state.name_of(&network).ok()).unwrap_or_else(|| id.to_owned())
 }
 
-/// The objects that have the given relation to `target`.
+/// The objects that have the given relation to `target`. Fails if `target` does not exist.
 pub(super) fn related(
     state: &ClusterState,
     target: &Object,
@@ -184,6 +185,7 @@ pub(super) fn related(
             .filter(|group| group.owner == *id)
             .map(|group| Object::Group(group.id))
             .collect(),
+        // The reverse of a group's preferred owners: the groups that prefer this node.
         (Object::Node(id), Relation::Nodes) => {
             let prefers = |group: &&Group| group.config.preferred_owners.contains(id);
             state.groups.values().filter(prefers).map(|group| Object::Group(group.id)).collect()
@@ -192,6 +194,7 @@ pub(super) fn related(
             interfaces(state, |info| info.parent == target.id())
         }
         (Object::Network(_), Relation::Members | Relation::Interfaces) => {
+            // An interface's `type_name` holds the id of its network.
             interfaces(state, |info| same(&info.type_name, &target.id()))
         }
         (Object::GroupSet(_) | Object::AffinityRule(_), Relation::Members) => {

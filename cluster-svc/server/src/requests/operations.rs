@@ -39,7 +39,7 @@ async fn check_library_file(backend: &dyn Backend, dll_name: String) -> Result<(
     let checked = tokio::task::spawn_blocking(move || {
         wolfden_node::library_file::check(&dll_name, &node_dir)
     });
-    // If the task has panicked, the loader decides later.
+    // If the check panicked, accept the file. An invalid library will fail to load later.
     checked.await.unwrap_or(Ok(()))
 }
 
@@ -96,6 +96,7 @@ fn assign_id(operation: &mut Operation) -> Option<Object> {
             Some(Object::GroupSet(*id))
         }
         Operation::CreateSet { set: Object::AffinityRule(id), name, .. } => {
+            // An affinity rule's id is its name.
             id.clone_from(name);
             Some(Object::AffinityRule(id.clone()))
         }

@@ -1,9 +1,9 @@
-//! Properties: common ones of every object, and private ones of those without a resource library
-//! (reference 04.1).
+//! Reads and writes the common properties of all objects, and the private properties of objects
+//! that have no resource library (reference 04.1).
 //!
-//! Common properties are those of the engine's table, stored as values of the object's own key, or
-//! known to the service alone. Private ones are the values of its `Parameters` key, without any
-//! table. Clients read and write both as property lists.
+//! Common properties are defined in the engine's property table. They are either stored in the
+//! object's registry key or computed by the service. Private properties are arbitrary values in the
+//! object's `Parameters` key. Clients read and write both kinds as property lists.
 
 use resapi_sys_mock::property_list::{self, Format};
 use resapi_sys_mock::wide;
@@ -154,9 +154,10 @@ pub(super) async fn set_or_validate(
         matches!(operation, operation::VALIDATE_COMMON | operation::VALIDATE_PRIVATE);
     if !validate_only && !values.is_empty() {
         let object = object.clone();
-        let change = match is_common {
-            true => Operation::SetProperties { object, values },
-            false => Operation::SetPrivate { object, values },
+        let change = if is_common {
+            Operation::SetProperties { object, values }
+        } else {
+            Operation::SetPrivate { object, values }
         };
         super::execute(backend, [change]).await?;
     }

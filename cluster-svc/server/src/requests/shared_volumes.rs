@@ -26,8 +26,8 @@ const VOLUME_INFO_BYTES: u32 = 640;
 const FRIENDLY_NAME_UNITS: usize = 260;
 const VOLUME_NAME_UNITS: usize = 50;
 
-/// MS-CMRP 3.1.4.3.1.48, .52 and .53, and the disk's description; `None` for any other code, or if
-/// the target is not a shared volume.
+/// Handles the shared volume control codes (MS-CMRP 3.1.4.3.1.48, .52 and .53) and GET_DISK_INFO.
+/// Returns `None` for any other code, or if the target is not a shared volume.
 pub(super) async fn control(
     backend: &dyn Backend,
     state: &ClusterState,
@@ -68,9 +68,9 @@ pub(super) async fn control(
         // A disk has only one volume, so the name in the input is not needed.
         CLUSCTL_RESOURCE_ENABLE_SHARED_VOLUME_DIRECTIO
         | CLUSCTL_RESOURCE_DISABLE_SHARED_VOLUME_DIRECTIO => {
-            let switch =
-                Value::dword((code == CLUSCTL_RESOURCE_DISABLE_SHARED_VOLUME_DIRECTIO).into());
-            let values = vec![(REDIRECTED_ACCESS.to_owned(), Some(switch))];
+            let is_redirected = code == CLUSCTL_RESOURCE_DISABLE_SHARED_VOLUME_DIRECTIO;
+            let values =
+                vec![(REDIRECTED_ACCESS.to_owned(), Some(Value::dword(is_redirected.into())))];
             execute(
                 backend,
                 [Operation::SetPrivate { object: Object::Group(volume.group.id), values }],
@@ -83,7 +83,7 @@ pub(super) async fn control(
     Ok(Some(ControlOutcome::Completed(win32::ERROR_SUCCESS, output)))
 }
 
-/// Empty if the disk cannot be found.
+/// The name of a disk's volume; empty if the disk cannot be found.
 async fn volume_name(backend: &dyn Backend, state: &ClusterState, disk: &Object) -> String {
     available_disks::identity(backend, state, disk)
         .await

@@ -1,4 +1,4 @@
-//! The states of objects as the numbers of Windows, which clusapi, notifications and metrics
+//! Converts object states to the numeric Windows codes that clusapi, notifications and metrics
 //! report.
 
 use resapi_sys_mock::abi::{
@@ -9,11 +9,11 @@ use wolfden_engine::state::{GroupState, Node, NodeState, ResourceState};
 
 /// CLUSTER_NODE_STATE.
 pub(crate) fn node_state_code(node: &Node) -> i32 {
-    match (node.state, node.paused) {
-        (NodeState::Up, false) => 0,
-        (NodeState::Down, _) => 1,
-        (NodeState::Up, true) => 2,
-        (NodeState::Joining, _) => 3,
+    match node.state {
+        NodeState::Up if node.paused => 2,
+        NodeState::Up => 0,
+        NodeState::Down => 1,
+        NodeState::Joining => 3,
     }
 }
 
@@ -45,8 +45,8 @@ pub(crate) fn resource_state_code(state: ResourceState) -> i32 {
     }
 }
 
-/// CLUSTER_NETWORK_STATE or CLUSTER_NETINTERFACE_STATE, where all that is known is whether a node
-/// that uses it is up.
+/// CLUSTER_NETWORK_STATE or CLUSTER_NETINTERFACE_STATE, based only on whether a node that uses the
+/// network or interface is up.
 pub(super) fn link_state_code(is_up: bool) -> i32 {
     /// ClusterNetworkUp and ClusterNetInterfaceUp.
     const UP: i32 = 3;

@@ -47,7 +47,7 @@ use crate::requests::authorization;
 
 /// How often an open request or connection checks whether its read-only token was revoked.
 const REVOCATION_CHECK_INTERVAL: Duration = Duration::from_secs(2);
-/// How many waiting pieces of an event stream are sent after one check of its credential.
+/// How many queued chunks of an event stream are sent after one check of its credential.
 const CHUNKS_PER_CHECK: usize = 256;
 
 pub use wolfden_engine::state::READ_ONLY_TOKENS_KEY;
@@ -97,7 +97,7 @@ pub enum Principal {
 /// is rotated.
 #[derive(Clone)]
 pub struct TokenSession {
-    /// Has seen the token of this session, and no later one.
+    /// `token` is marked as seen in this watch, so any unseen change is a rotation.
     tokens: TokenWatch,
     token: Token,
 }
@@ -260,7 +260,8 @@ impl Authenticator {
         let address = strip_port(host);
         let is_public =
             self.public_url().is_some_and(|url| url.host().eq_ignore_ascii_case(address));
-        // A published port may have any address. DNS rebinding needs a name.
+        // A container's published port may have any IP address. Accepting all of them is safe,
+        // because DNS rebinding needs a host name.
         let is_published = self.0.exposure.listen.is_some() && address.parse::<IpAddr>().is_ok();
         if is_public || is_published {
             return true;
@@ -337,6 +338,8 @@ impl Authenticator {
     }
 }
 
+/// Middleware that identifies the client, checks its access, and runs the request for as long as
+/// the client's credential stays valid.
 async fn authenticate(
     State(auth): State<Authenticator>,
     mut request: Request,
@@ -390,7 +393,7 @@ async fn authenticate(
     match principal.while_valid(next.run(request)).await {
         Ok(response) => principal.end_stream_on_revocation(response),
         Err(AuthError::Unverified) => unverified_response(),
-        // It may have been committed before the rotation.
+        // The outcome is unknown: the change may have been committed before the rotation.
         Err(AuthError::Invalid) if may_change => {
             ApiError::from(RequestError::unknown(text)).into_response()
         }
@@ -413,8 +416,9 @@ pub(super) fn unverified_response() -> Response {
     .into_response()
 }
 
-/// Other schemes are ignored, because a proxy that asks for a password may pass that on. A scheme's
-/// name is case-insensitive (RFC 9110, 11.1).
+/// The bearer token in the Authorization header. Other schemes are ignored, because a proxy that
+/// asks for a password may forward it in that header. A scheme's name is case-insensitive (RFC
+/// 9110, 11.1).
 fn bearer_token(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = header_str(headers, AUTHORIZATION.as_str())?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("Bearer").then_some(token.trim())
@@ -572,7 +576,7 @@ fn check_same_origin(
         .unwrap_or_default();
     let (scheme, own_host) = auth.origin();
     if !auth.is_own_host(host) {
-        let served = match auth.0.host {
+        let advice = match auth.0.host {
             None => {
                 "only loopback names such as 127.0.0.1 and localhost are. Use http://127.0.0.1 \
                  with the port, start the lab with --public-url"
@@ -582,8 +586,8 @@ fn check_same_origin(
                 format!("only those to the address of this node are. Use {scheme}{own_host}")
             }
         };
-        let subject = format!("Requests to '{host}' are not served: {served}, or send the token.");
-        return Err(Refusal::new(win32::ERROR_ACCESS_DENIED, subject).with_fact("Host", host));
+        let text = format!("Requests to '{host}' are not served: {advice}, or send the token.");
+        return Err(Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Host", host));
     }
 
     let refuse = |subject: String, origin: &str| {

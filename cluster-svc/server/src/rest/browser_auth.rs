@@ -7,9 +7,9 @@
 //!    change.
 //!
 //! A browser sends a cookie for 127.0.0.1 to servers on any port, including those of other local
-//! users. So the cookie names the user whose browser followed the link, and counts only on that
-//! user's connections. Where the system does not tell users apart, a cookie stolen that way gives
-//! only read access.
+//! users. So the cookie names the user whose browser followed the link, and is accepted only on
+//! that user's connections. If the operating system cannot identify a connection's user, a cookie
+//! stolen that way gives only read access.
 //!
 //! The cookie is valid as long as the cluster token, so an open page survives a restart. The key is
 //! not: while the server was down, someone else may have had its port, and with it the browser's
@@ -33,9 +33,9 @@ use super::exposure::PublicUrl;
 use crate::http::PeerSocket;
 use crate::requests::authorization;
 
-/// Header in which the dashboard sends its CSRF token with each change.
+/// The header in which the dashboard sends its key, a CSRF token, with each change.
 const KEY_HEADER: &str = "x-wolfden-key";
-/// The role in a cookie that came from a link of the owner.
+/// The role in a cookie that was obtained through one of the owner's one-time links.
 const OWNER: &str = "owner";
 /// Maximum number of unused links; beyond it the oldest becomes invalid.
 const MAX_LINKS: usize = 100;
@@ -47,12 +47,11 @@ const LOGIN_HINT: &str = "<p>To open its dashboard, use the link that the comman
     dashboard</code> prints.</p>";
 
 /// Unused links, oldest first.
-#[derive(Debug, Default)]
-pub(super) struct PendingLinks(VecDeque<PendingLink>);
+pub(super) type PendingLinks = VecDeque<PendingLink>;
 
 #[derive(Debug)]
-struct PendingLink {
-    /// Its code, as an HMAC under the token that was valid when it was issued.
+pub(super) struct PendingLink {
+    /// The HMAC of the link's code, keyed with the cluster token at the time the link was issued.
     digest: String,
     /// Other users may see the link, so it works only on the owner's connections.
     is_owner_only: bool,
@@ -167,11 +166,11 @@ impl Authenticator {
     fn add_link(&self, base: &str, is_owner_only: bool) -> String {
         let code = wolfden_os::random::token();
         let mut links = self.links();
-        if links.0.len() >= MAX_LINKS {
-            links.0.pop_front();
+        if links.len() >= MAX_LINKS {
+            links.pop_front();
         }
         let token = authorization::token().map_or_else(|| self.token(), |token| token.text);
-        links.0.push_back(PendingLink { digest: hmac_hex(&token, &code), is_owner_only });
+        links.push_back(PendingLink { digest: hmac_hex(&token, &code), is_owner_only });
         format!("{base}/?token={code}")
     }
 
@@ -187,14 +186,14 @@ impl Authenticator {
         let is_valid = {
             let mut links = self.links();
             let digest = hmac_hex(&token, code);
-            let index = links.0.iter().position(|pending| secrets_equal(&pending.digest, &digest));
-            if index.is_some_and(|index| links.0[index].is_owner_only && !is_owner(peer)) {
+            let index = links.iter().position(|pending| secrets_equal(&pending.digest, &digest));
+            if index.is_some_and(|index| links[index].is_owner_only && !is_owner(peer)) {
                 let text = format!(
                     "<h1>This link works only for the user who started the cluster</h1>{LOGIN_HINT}"
                 );
                 return html_response(StatusCode::UNAUTHORIZED, None, &text);
             }
-            index.and_then(|index| links.0.remove(index)).is_some()
+            index.and_then(|index| links.remove(index)).is_some()
         };
 
         if is_valid {
@@ -215,6 +214,7 @@ impl Authenticator {
             Ok(Principal::Owner(_) | Principal::Page(_)) | Err(AuthError::Invalid) => {}
         }
 
+        // The link is used or unknown, but a browser that is already logged in does not need it.
         if self.authenticate_cookie(headers, peer).await.is_ok() {
             return html_response(StatusCode::OK, Some("/"), "");
         }
@@ -276,12 +276,12 @@ impl Authenticator {
 
     /// `USER.ROLE.MAC`, where the role is [`OWNER`] or the digest of a read-only token.
     fn cookie(&self, token: &str, user: &str, role: &str) -> String {
-        format!(
-            "{user}.{role}.{}",
-            hmac_hex(token, &format!("cookie {} {user} {role}", self.origin().1))
-        )
+        let (_scheme, host) = self.origin();
+        let mac = hmac_hex(token, &format!("cookie {host} {user} {role}"));
+        format!("{user}.{role}.{mac}")
     }
 
+    /// The key that a page must send with each change. It differs for every run of the server.
     fn csrf_token(&self, token: &str) -> String {
         hmac_hex(token, &format!("key {} {}", self.port(), self.incarnation()))
     }

@@ -11,8 +11,8 @@ use wolfden_view::values::from_json;
 /// Checks properties against the table and turns them into values for the engine.
 ///
 /// # Errors
-/// 87 for an unknown name or a number out of range, 5089 for a property that only the service sets,
-/// 5895 for a value of another type, 13 for one that does not fit its type.
+/// A name is unknown or a number is out of range (Win32 error 87), a property is read-only (5089),
+/// a value has the wrong type (5895), or a value does not fit its type (13).
 pub(super) fn parse(
     kind: Kind,
     properties: &JsonProperties,

@@ -38,7 +38,7 @@ pub(super) enum UnfinishedBuild {
     Running {
         last_line: String,
     },
-    /// It has failed or was interrupted.
+    /// The build failed or was interrupted.
     Failed {
         last_lines: String,
     },

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use url::{Position, Url};
 
-/// The default is a server that is reached only at its own address.
+/// Additional addresses at which browsers reach a server. By default, there are none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Exposure {
     /// `--listen`: the address to listen on, besides 127.0.0.1.

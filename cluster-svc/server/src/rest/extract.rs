@@ -135,7 +135,7 @@ pub(super) fn parse<T: DeserializeOwned + 'static>(body: &[u8]) -> Result<T, Ref
 /// # Errors
 /// The body is not JSON, or does not have the shape of `T`.
 pub fn parse_json_body<T: DeserializeOwned + 'static>(body: &[u8]) -> serde_json::Result<T> {
-    // serde would read an array as the fields of a struct, in their order.
+    // Reject arrays unless `T` is a list: serde would read one as the fields of a struct, in order.
     if body.trim_ascii_start().starts_with(b"[") && TypeId::of::<T>() != TypeId::of::<Vec<String>>()
     {
         return Err(serde::de::Error::custom("expected an object"));

@@ -1,10 +1,10 @@
 //! Collects the records of all nodes into one [`History`](wolfden_view::history::History), for a
 //! lab and for a node.
 //!
-//! Each node keeps its own records, so they are fetched only when somebody asks, and only what is
-//! new. That uses the REST API, which works without quorum and across a partition of the cluster
-//! network. The history is built on another thread and shared among clients, and building it takes
-//! a bounded share of the time however many ask.
+//! Each node keeps its own records, and new ones are fetched only when a client requests the
+//! history. Fetching uses the REST API, which works without quorum and across a partition of the
+//! cluster network. The history is built on another thread and shared among clients, so that
+//! building it uses a bounded share of CPU time regardless of the number of clients.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -20,17 +20,17 @@ use wolfden_view::history::{Fact, HistoryBuilder, NodeRecords, Record, RecordCur
 
 use super::to_json_bytes;
 
-/// After this time without an answer a node counts as not answering.
+/// How long a node has to return its records before it is marked as not answering.
 const FETCH_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a request waits for the nodes. A later answer counts for the next request.
+/// How long a request waits for the nodes. Records that arrive later appear in the next response.
 const REQUEST_WAIT: Duration = Duration::from_secs(1);
-/// How often the nodes are asked while a stream is open, and how long it waits for them.
+/// How often the nodes are polled while a stream is open, and how long each poll waits for them.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
-/// With many nodes the interval is this much for each.
+/// In a large cluster, the poll interval is this duration multiplied by the number of nodes.
 const POLL_INTERVAL_PER_NODE: Duration = Duration::from_millis(15);
-/// A history is not built again before this many times the duration of its last build have passed.
+/// A built history is reused for this many times as long as it took to build.
 const BUILD_PAUSE_FACTOR: u32 = 4;
-/// A stream pauses 1 ms for this many bytes that it has sent.
+/// Limits a stream's bandwidth: after each update, it pauses for 1 ms per this many bytes sent.
 const STREAM_BYTES_PER_MS: u64 = 1000;
 /// A stream repeats an unchanged history after this time, in addition to ten times its pause.
 const REPEAT_INTERVAL: Duration = Duration::from_secs(2);
@@ -72,13 +72,13 @@ struct Build {
     reusable_until: Instant,
 }
 
-/// What must not wait for a build.
+/// State that has its own lock, so that it stays accessible while a history is being built.
 #[derive(Default)]
 struct Pending {
     /// Records that are not in the store yet.
     records: Vec<Record>,
-    /// Nodes that are being asked.
-    asked: BTreeSet<String>,
+    /// Nodes from which records are being fetched.
+    fetching: BTreeSet<String>,
     /// Nodes that did not answer last time; nobody waits for them.
     not_answering: BTreeSet<String>,
     /// When the streams may ask the nodes again.
@@ -92,7 +92,7 @@ impl HistoryCollector {
         HistoryCollector { clock, store: Arc::default(), pending: Arc::default() }
     }
 
-    /// Adds a fact that holds from now on.
+    /// Records a fact with the current time.
     pub fn record(&self, fact: Fact) {
         self.pending().records.push(Record { at: self.clock.record_time().0, fact });
     }
@@ -109,14 +109,16 @@ impl HistoryCollector {
         let sent_at = self.clock.record_time().0;
         let answer = timeout(FETCH_TIMEOUT, source.fetch(node, cursor)).await.ok().flatten();
         let received_at = self.clock.record_time().0;
+        // The source may no longer expect this node to answer.
         let is_missing = answer.is_none() && source.nodes().await.iter().any(|name| name == node);
 
         let mut store = self.lock_store().await;
+        // If the cursor has moved, a concurrent fetch has already added records from that position.
         if let Some(records) = answer
             && store.builder.cursor(node) == cursor
         {
-            let is_back = self.pending().not_answering.remove(node);
-            if is_back || !records.records.is_empty() {
+            let has_recovered = self.pending().not_answering.remove(node);
+            if has_recovered || !records.records.is_empty() {
                 store.revision += 1;
             }
             // The node read its clock between `sent_at` and `received_at`. Only a reading outside
@@ -143,8 +145,8 @@ impl HistoryCollector {
         .await
     }
 
-    /// The `History` as JSON: at once, after each change, and now and then without one. It never
-    /// ends.
+    /// An endless stream of the `History` as JSON. It yields immediately, after each change, and
+    /// periodically while nothing changes.
     pub fn updates<S: RecordSource>(
         self,
         source: Arc<S>,
@@ -155,6 +157,7 @@ impl HistoryCollector {
         })
     }
 
+    /// Waits for the history that a stream should send after `last`.
     async fn next_update(&self, source: &Arc<impl RecordSource>, last: Option<Build>) -> Build {
         let Some(last) = last else {
             self.collect(source).await;
@@ -169,6 +172,7 @@ impl HistoryCollector {
             self.poll(source).await;
             let is_repeat_due = Instant::now() >= repeat_at;
             if is_repeat_due || self.lock_store().await.revision != last.revision {
+                // `build` may return a cached history that does not include the change yet.
                 let build = self.build().await;
                 if is_repeat_due || build.revision != last.revision {
                     return build;
@@ -178,7 +182,7 @@ impl HistoryCollector {
         }
     }
 
-    /// Collects for the streams, unless one of them has just done so.
+    /// Fetches new records for a stream, unless another stream has just done so.
     async fn poll(&self, source: &Arc<impl RecordSource>) {
         let nodes = source.nodes().await;
         let now = Instant::now();
@@ -190,6 +194,7 @@ impl HistoryCollector {
         self.collect_within(source, nodes, POLL_INTERVAL).await;
     }
 
+    /// Starts a fetch from each node that has none in progress, and waits up to `wait` for them.
     async fn collect_within(
         &self,
         source: &Arc<impl RecordSource>,
@@ -198,7 +203,7 @@ impl HistoryCollector {
     ) {
         let mut tasks = Vec::new();
         for node in nodes {
-            if !self.pending().asked.insert(node.clone()) {
+            if !self.pending().fetching.insert(node.clone()) {
                 continue;
             }
 
@@ -207,17 +212,18 @@ impl HistoryCollector {
             let source = Arc::clone(source);
             let task = tokio::spawn(async move {
                 collector.collect_from(&*source, &node).await;
-                collector.pending().asked.remove(&node);
+                collector.pending().fetching.remove(&node);
             });
             if is_awaited {
                 tasks.push(task);
             }
         }
 
-        // The tasks go on after the time is up.
+        // The tasks keep running after the timeout.
         drop(timeout(wait, join_all(tasks)).await);
     }
 
+    /// Builds the history, or returns the last build if it is still reusable.
     async fn build(&self) -> Build {
         self.on_other_thread(|store, now| {
             let started = Instant::now();

@@ -16,10 +16,10 @@ macro_rules! lab_routes {
         }
 
         impl LabRoute {
-            /// All of them.
+            /// Every lab route.
             pub const ALL: &[LabRoute] = &[$(LabRoute::$variant),+];
 
-            /// Its method, its path without the API's prefix, and its summary.
+            /// The route's method, its path without the API's prefix, and its summary.
             fn definition(self) -> (Method, &'static str, &'static str) {
                 match self {
                     $(LabRoute::$variant => (Method::$method, $path, $summary),)+
@@ -55,19 +55,21 @@ lab_routes! {
 }
 
 impl LabRoute {
-    /// Its path, with the API's prefix.
+    /// The route's path, with the API's prefix.
     #[must_use]
     pub fn path(self) -> String {
-        super::route_table::full_path(self.definition().1)
+        let (_, path, _) = self.definition();
+        super::route_table::full_path(path)
     }
 
-    /// Its method.
+    /// The route's HTTP method.
     #[must_use]
     pub fn method(self) -> MethodFilter {
-        self.definition().0.filter()
+        let (method, ..) = self.definition();
+        method.filter()
     }
 
-    /// Its entry in `openapi.json`.
+    /// The route's entry in `openapi.json`.
     #[cfg(test)]
     pub(super) fn description(self) -> super::route::Route {
         use wolfden_view::{Accepted, lab, lab_client, request};

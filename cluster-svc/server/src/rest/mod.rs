@@ -3,18 +3,17 @@
 //! Its JSON is defined in `wolfden-view`. A request goes through four steps: `auth` requires the
 //! cluster token or a page cookie; `consistency` ensures that the node has caught up; `extract`
 //! parses and validates path, query and body; the handler resolves names to ids and calls the
-//! node's [`backend::Backend`]. The response is a *view* or a *refusal*. All this runs on its own
-//! thread, and whole-cluster responses on yet another, because heartbeats depend on the node's
-//! thread.
+//! node's [`backend::Backend`]. The response is a *view* (the JSON form of some state) or a
+//! *refusal* (an error, see [`crate::http::error`]). Requests are served on a separate thread, and
+//! large responses are built on further threads, so that they never delay the node's heartbeats.
 //!
 //! | file | what |
 //! |---|---|
 //! | `route`, `route_table` | the description of each route: its request, response and handler |
-//! | `lab_routes` | the routes that a lab adds; it has their handlers |
+//! | `lab_routes` | the routes that a lab adds; their handlers are in the lab's crate |
 //! | `handlers` | one module per kind of object; `objects` has what all share: name, properties, control codes |
 //! | `change_plan`, `forward` | committing a change; forwarding a request to another node |
 //! | `history_collector` | collects the records of all nodes into one history; a lab uses it too |
-//! | `error` | refusals as HTTP responses |
 //! | `openapi` | the description generated from the routes |
 //! | `browser_auth` | one-time links to the dashboard, its cookie and its key |
 //! | `dashboard` | every other path: the embedded dashboard |

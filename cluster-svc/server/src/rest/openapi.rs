@@ -22,6 +22,8 @@ pub(super) async fn show(request_headers: HeaderMap) -> Response {
     )
 }
 
+// Outside tests, `ToSchema` and `Type` are empty placeholders, so that routes compile without
+// utoipa.
 #[cfg(not(test))]
 pub(super) trait ToSchema {}
 

@@ -44,18 +44,18 @@ use crate::http::error::ApiResult;
 use crate::requests::control_codes::{control_code, operation};
 use crate::requests::derived_properties;
 
-/// How long a read waits for libraries; for all resources, [`READ_TIMEOUT_PER_RESOURCE`] longer for
-/// each.
+/// How long a read waits for libraries. A read of all resources adds [`READ_TIMEOUT_PER_RESOURCE`]
+/// for each resource.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
 const READ_TIMEOUT_PER_RESOURCE: Duration = Duration::from_millis(10);
-/// The upper limit of the two together, well below a client's timeout.
+/// The limit of that total, well below a client's timeout.
 const MAX_READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// How many resources of one node are asked at a time.
 const CONCURRENT_READS_PER_NODE: usize = 8;
 
-/// How long a library has for its property table. It may have to be loaded first.
+/// How long a library may take to return its property table, including the time to load it.
 const TABLE_TIMEOUT: Duration = Duration::from_secs(30);
-/// Text properties of simulated types themselves, which no library declares.
+/// String properties of simulated resource types that no library declares, as (type, property).
 const SIMULATED_TYPE_PROPERTIES: [(&str, &str); 2] =
     [("Virtual Machine", "MigrationExcludeNetworks"), ("Virtual Machine", "MigrationNetworkOrder")];
 const NO_TABLE_NOTE: &str = "Its library does not describe its properties. These are the ones that \
@@ -68,11 +68,12 @@ const STORED_NOTE: &str = "The properties are stored; the resource uses them the
 /// The private properties of one object.
 pub(super) struct PrivateProperties {
     pub(super) views: BTreeMap<String, PropertyView>,
-    /// Why only what is stored is known.
+    /// If the library did not respond, explains why only the stored values are shown.
     pub(super) note: Option<String>,
 }
 
 impl PrivateProperties {
+    /// The values in the cluster registry, for an object whose library did not respond.
     pub(super) fn only_stored(
         state: &ClusterState,
         object: &Object,
@@ -119,6 +120,8 @@ pub(super) async fn read_all_resources(api: &Api) -> ApiResult<BTreeMap<Guid, Pr
     join_all(by_owner.into_values().map(read_queue)).await.into_iter().flatten().collect()
 }
 
+/// Reads an object's private properties. Falls back to the stored values if the library fails or
+/// has not responded by `deadline`.
 async fn read_until(api: &Api, object: Object, deadline: Instant) -> ApiResult<PrivateProperties> {
     let ask = async {
         match &object {
@@ -138,9 +141,10 @@ async fn read_until(api: &Api, object: Object, deadline: Instant) -> ApiResult<P
     };
 
     // A timeout alone would still send the request after the deadline.
-    let mut answer = match Instant::now() < deadline {
-        true => tokio::time::timeout_at(deadline, ask).await.ok(),
-        false => None,
+    let mut answer = if Instant::now() < deadline {
+        tokio::time::timeout_at(deadline, ask).await.ok()
+    } else {
+        None
     };
     if let Some(Ok(described)) = &mut answer {
         fill_in_derived_values(api, &object, described).await?;
@@ -164,7 +168,7 @@ async fn fill_in_derived_values(
     object: &Object,
     described: &mut [Description],
 ) -> ApiResult<()> {
-    // Most resources have none, and need no snapshot.
+    // Most resources have no derived properties, and need no snapshot.
     if !described.iter().any(|property| derived_properties::NAMES.contains(&property.name.as_str()))
     {
         return Ok(());
@@ -180,7 +184,8 @@ async fn fill_in_derived_values(
     Ok(())
 }
 
-/// What the object's library says of its private properties; nothing for an object without one.
+/// Asks the object's library to describe its private properties. Returns an empty list for an
+/// object that has no library.
 async fn describe(api: &Api, object: &Object, hop: Hop) -> ApiResult<Vec<Description>> {
     let output_of = |code: u32| async move {
         let reply = api.control(object, code, Vec::new(), hop).await?;
@@ -199,7 +204,7 @@ async fn describe(api: &Api, object: &Object, hop: Hop) -> ApiResult<Vec<Descrip
 
             let declared = SIMULATED_TYPE_PROPERTIES
                 .iter()
-                .filter(|(of_type, _)| same(of_type, type_name))
+                .filter(|(simulated_type, _)| same(simulated_type, type_name))
                 .map(|(_, name)| {
                     let empty = property_list::Value::Sz(String::new());
                     Description {
@@ -223,10 +228,11 @@ fn stored(state: &ClusterState, object: &Object) -> Vec<(String, Value)> {
         .collect()
 }
 
-/// Completes what a library says with what is stored.
-fn complete(mut described: Vec<Description>, stored: &[(String, Value)]) -> Vec<Description> {
+/// Merges the stored values into a library's descriptions. A value that the library reported takes
+/// precedence, and a stored property that the library did not describe is appended.
+fn merge_stored(mut described: Vec<Description>, stored: &[(String, Value)]) -> Vec<Description> {
     for description in described.iter_mut().filter(|description| !description.is_read_only) {
-        // What a library reports while nothing is stored is its default.
+        // If a property has no stored value, the value that the library reports is its default.
         if description.default.is_none()
             && !stored.iter().any(|(name, _)| same(name, &description.name))
         {
@@ -238,7 +244,9 @@ fn complete(mut described: Vec<Description>, stored: &[(String, Value)]) -> Vec<
         let value = property_list::Value::from_registry(value.kind.0, &value.data)
             .unwrap_or_else(|| property_list::Value::Binary(value.data.clone()));
         match described.iter_mut().find(|description| same(&description.name, name)) {
-            Some(description) => _ = description.value.get_or_insert(value),
+            Some(description) => {
+                description.value.get_or_insert(value);
+            }
             None => described.push(Description::from_value(name, value)),
         }
     }
@@ -281,22 +289,22 @@ fn to_views(
         (name, view)
     };
 
-    complete(described, stored).into_iter().map(view).collect()
+    merge_stored(described, stored).into_iter().map(view).collect()
 }
 
 fn to_choice(Choice { name, number }: Choice) -> ChoiceView {
     ChoiceView { value: number.map_or_else(|| name.as_str().into(), Json::from), name }
 }
 
-/// Reads what can be set on the resources of a type, without creating one.
+/// Describes the properties that can be set on resources of a type, without creating a resource.
 ///
 /// # Errors
 /// There is no such type. A library that does not answer only causes a note.
 pub(super) async fn read_table(api: &Api, resource_type: &str) -> ApiResult<PropertyTableView> {
-    let found = api.read_state(|context| {
+    let exact_name = api.read_state(|context| {
         lookup::resource_type(context.state, resource_type).map(|found| found.config.name.clone())
     });
-    let object = &Object::ResourceType(found.await??);
+    let object = &Object::ResourceType(exact_name.await??);
     let output_of = |code: u32| async move {
         let reply = api.control(object, code, Vec::new(), Hop::first()).await.ok()?;
         (reply.code == win32::ERROR_SUCCESS).then_some(reply.output)
@@ -312,10 +320,9 @@ pub(super) async fn read_table(api: &Api, resource_type: &str) -> ApiResult<Prop
                 Description::combine(Vec::new(), &[formats, Vec::new(), Vec::new()])
             }
         };
-        Some((
-            described,
-            output_of(CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES).await.unwrap_or_default(),
-        ))
+        let dependency_list =
+            output_of(CLUSCTL_RESOURCE_TYPE_GET_REQUIRED_DEPENDENCIES).await.unwrap_or_default();
+        Some((described, dependency_list))
     };
 
     let deadline = Instant::now() + TABLE_TIMEOUT;
@@ -332,14 +339,14 @@ pub(super) async fn read_table(api: &Api, resource_type: &str) -> ApiResult<Prop
     let is_quorum_capable = bits.map(|bits| bits & CLUS_CHAR_QUORUM != 0);
 
     let note = answer.is_none().then(|| NO_TABLE_NOTE.to_owned());
-    let (described, required) = answer.unwrap_or_default();
+    let (described, dependency_list) = answer.unwrap_or_default();
 
     let describe_required = |entry: &property_list::Entry<'_>| match entry.syntax {
         syntax::NAME => wide::decode(entry.data).map(|name| format!("a resource of type '{name}'")),
         syntax::RESCLASS => Some("a resource of a certain class, such as a disk".to_owned()),
         _ => None,
     };
-    let required = property_list::parse_values(&required).unwrap_or_default();
+    let required = property_list::parse_values(&dependency_list).unwrap_or_default();
     let required_dependencies = required.iter().filter_map(describe_required).collect();
     let named = required.iter().filter(|entry| entry.syntax == syntax::NAME);
     let required_dependency_types = named.filter_map(|entry| wide::decode(entry.data)).collect();
@@ -367,14 +374,14 @@ fn to_field(description: Description) -> FieldView {
         description;
     let default = if is_required { None } else { default.map(|value| value.to_registry()) };
     let default = default.map(|(kind, data)| value_text(&Value { kind: ValueType(kind), data }));
-    let is_largest = default == Some(u32::MAX.to_string());
+    let default_means_unset = default == Some(u32::MAX.to_string());
 
     FieldView {
         name,
         kind: type_name(registry_type(format)),
         required: is_required,
-        default: default.filter(|text| !text.is_empty() && !is_largest),
-        default_note: is_largest.then(|| "not set".to_owned()),
+        default: default.filter(|text| !text.is_empty() && !default_means_unset),
+        default_note: default_means_unset.then(|| "not set".to_owned()),
         minimum: range.as_ref().map(|range| *range.start()),
         maximum: range.as_ref().map(|range| *range.end()),
         maximum_name: None,
@@ -404,7 +411,8 @@ fn registry_type(format: Format) -> ValueType {
 /// take effect only after a restart.
 ///
 /// # Errors
-/// The library's error code, with its reason; 5050 if the node that must call the library is down.
+/// The library's error code, with its reason; `ERROR_CLUSTER_NODE_DOWN` if the node that must call
+/// the library is down.
 pub(super) async fn set(
     api: &Api,
     object: &Object,
@@ -414,9 +422,9 @@ pub(super) async fn set(
     let read_stored = || api.read_state(|context| stored(context.state, object));
     let described = describe(api, object, hop).await?;
     let before = read_stored().await?;
-    let known = complete(described, &before);
+    let descriptions = merge_stored(described, &before);
 
-    let mut entries = to_entries(properties, &known)?;
+    let mut entries = to_entries(properties, &descriptions)?;
     let state = api.backend.snapshot().await?.state;
     if has_type(&state, object, ["Network Name", "Distributed Network Name"]) {
         complete_network_names(&mut entries);
@@ -425,7 +433,7 @@ pub(super) async fn set(
 
     let code = control_code(object.kind(), operation::SET_PRIVATE);
     let reply = api.control(object, code, property_list::build(entries.clone()), hop).await?;
-    // Another node may have stored them.
+    // The library may have stored the values through another node.
     api.catch_up(consistency::CATCH_UP_TIMEOUT).await;
     let after = read_stored().await?;
 
@@ -441,9 +449,10 @@ pub(super) async fn set(
             );
             return Err(RequestError::unknown(text).into());
         }
-        _ => return Err(refused_by_library(reply, &entries, &known).into()),
+        _ => return Err(refused_by_library(reply, &entries, &descriptions).into()),
     };
 
+    // A property to be deleted may only have been reset (see `deletion_value`). Remove it now.
     let is_deleted =
         |name: &str| properties.iter().any(|(given, json)| json.is_null() && same(given, name));
     let values: Vec<_> = after
@@ -471,7 +480,7 @@ fn has_type(state: &ClusterState, object: &Object, types: [&str; 2]) -> bool {
         .is_some_and(|resource| types.iter().any(|name| same(name, &resource.config.type_name)))
 }
 
-/// If only one of Name and DnsName is set, the other follows it.
+/// If only one of Name and DnsName is being set, derives the other from it.
 fn complete_network_names(entries: &mut Vec<(String, property_list::Value)>) {
     use property_list::Value::Sz;
     let given =
@@ -484,8 +493,8 @@ fn complete_network_names(entries: &mut Vec<(String, property_list::Value)>) {
     entries.push((name.to_owned(), Sz(value)));
 }
 
-/// Refuses what the cluster registry would refuse. A library stores the properties one by one, and
-/// would stop halfway.
+/// Checks on a copy of the cluster registry that all entries can be stored. A library stores the
+/// properties one by one, so a failure there would leave a partial change.
 fn check_storable(
     state: &ClusterState,
     object: &Object,
@@ -503,26 +512,25 @@ fn check_storable(
     })
 }
 
-/// The entries of the property list for a SET. The value of a known property is converted to its
-/// format; of others the format follows from JSON.
+/// Converts JSON properties to the entries of a SET_PRIVATE_PROPERTIES list. A described property
+/// is converted to its declared format. For other properties, the format is inferred from the JSON.
 ///
 /// # Errors
-/// As [`wolfden_view::values`]; 87 for the deletion of a required number.
+/// A value cannot be converted (see [`wolfden_view::values`]), or a required number is deleted.
 fn to_entries(
     properties: &JsonProperties,
-    known: &[Description],
+    descriptions: &[Description],
 ) -> Result<Vec<(String, property_list::Value)>, Refusal> {
     let entry = |(name, json): (&String, &Json)| {
-        let description = known.iter().find(|description| same(&description.name, name));
+        let description = descriptions.iter().find(|description| same(&description.name, name));
         let name = description.map_or(name, |description| &description.name);
         let value = match description {
-            _ if json.is_null() => Some(deletion(description)?),
-            Some(known) => {
-                let json = named_number(known, json)?.map_or_else(|| json.clone(), Json::from);
-                in_format(
-                    known.format,
-                    &from_json_lenient(name, registry_type(known.format), &json)?,
-                )
+            _ if json.is_null() => Some(deletion_value(description)?),
+            Some(description) => {
+                let json =
+                    named_number(description, json)?.map_or_else(|| json.clone(), Json::from);
+                let value = from_json_lenient(name, registry_type(description.format), &json)?;
+                in_format(description.format, &value)
             }
             None => {
                 let value = from_json_inferred(name, json)?;
@@ -542,11 +550,11 @@ fn to_entries(
     properties.iter().map(entry).collect()
 }
 
-/// The number that a name among a property's choices stands for; `None` if `json` is no word, or no
-/// numbers are named.
+/// If `json` is the name of one of a numeric property's choices, returns that choice's number.
+/// Returns `None` if the property has no such choices, or if `json` is not a name.
 ///
 /// # Errors
-/// 87 for any other word.
+/// `ERROR_INVALID_PARAMETER` for a name that is not among the choices.
 fn named_number(description: &Description, json: &Json) -> Result<Option<u32>, Refusal> {
     let Description { name, choices, .. } = description;
     let Some(text) = json.as_str() else { return Ok(None) };
@@ -565,6 +573,7 @@ fn named_number(description: &Description, json: &Json) -> Result<Option<u32>, R
     }
 }
 
+/// Converts a registry value to a property list value of this format; `None` if it does not fit.
 fn in_format(format: Format, value: &Value) -> Option<property_list::Value> {
     match format {
         Format::Word => value
@@ -575,10 +584,10 @@ fn in_format(format: Format, value: &Value) -> Option<property_list::Value> {
     }
 }
 
-/// What a library is sent to delete a property: an empty value (reference 04.1). Property tables
-/// refuse an empty number, so a number is set to its default where that is known, and [`set`]
+/// The value that asks a library to delete a property, which is normally empty (reference 04.1).
+/// Property tables reject an empty number, so a number is set to its default, if known, and [`set`]
 /// deletes the stored value afterwards.
-fn deletion(description: Option<&Description>) -> Result<property_list::Value, Refusal> {
+fn deletion_value(description: Option<&Description>) -> Result<property_list::Value, Refusal> {
     let empty = |format: Format| property_list::Value::Other {
         syntax: format.list_value(),
         data: Vec::new(),
@@ -598,26 +607,29 @@ fn deletion(description: Option<&Description>) -> Result<property_list::Value, R
     Ok(default.clone().unwrap_or_else(|| empty(*format)))
 }
 
+/// The error for entries that a library rejected. It gives the library's reason, or else a declared
+/// rule that an entry breaks, or else a list of the writable properties.
 fn refused_by_library(
     reply: ControlReply,
     entries: &[(String, property_list::Value)],
-    known: &[Description],
+    descriptions: &[Description],
 ) -> Refusal {
     let names = entries.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>().join(", ");
     let refusal = |text: String| Refusal::new(reply.code, text).with_fact("Properties", &names);
-    let broken_rule = || {
-        entries
-            .iter()
-            .find_map(|(name, value)| broken_rule(known.iter().find(|d| d.name == *name)?, value))
+    let first_broken_rule = || {
+        entries.iter().find_map(|(name, value)| {
+            let description = descriptions.iter().find(|description| description.name == *name)?;
+            broken_rule(description, value)
+        })
     };
-    if let Some(reason) = reply.reason.clone().or_else(broken_rule) {
+    if let Some(reason) = reply.reason.clone().or_else(first_broken_rule) {
         let text =
             format!("The resource library refused to set {names}: {reason}. Nothing was changed.");
         return refusal(text).with_fact("Reason", reason);
     }
 
     let writable: Vec<&str> =
-        known.iter().filter(|d| !d.is_read_only).map(|d| d.name.as_str()).collect();
+        descriptions.iter().filter(|d| !d.is_read_only).map(|d| d.name.as_str()).collect();
     let hint = if writable.is_empty() {
         String::new()
     } else {

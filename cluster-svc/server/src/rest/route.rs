@@ -36,7 +36,8 @@ pub(super) struct Route {
     /// One-line summary for OpenAPI.
     pub(super) summary: String,
     pub(super) consistency: Consistency,
-    /// Query parameters beyond `wait`, which every change has, and `consistent` of a read.
+    /// Query parameters other than `wait`, which changes accept, and `consistent`, which reads
+    /// accept.
     pub(super) query: &'static [&'static str],
     pub(super) body: BodySchema,
     pub(super) response: BodySchema,
@@ -98,7 +99,7 @@ pub(super) enum BodySchema {
     Stream,
     /// An accepted change: 202.
     Accepted,
-    /// The same with a body of this type.
+    /// An accepted change (202) with a body of this type.
     #[cfg(test)]
     AcceptedAs(Type),
     /// A single value of this type, or null.

@@ -1,5 +1,5 @@
 //! How this node starts: it forms a cluster, joins one, resumes from its folder, or rejoins because
-//! that folder has changed.
+//! that folder was restored from an older copy. A *sponsor* is a member through which a node joins.
 
 use std::path::Path;
 
@@ -23,7 +23,7 @@ use wolfden_node::store::{backup, fork_cluster};
 use super::error::{BootstrapError, RestoredFolder, SecretError, ServiceError};
 use super::{RunOptions, rejoin};
 
-/// What a restore means for credentials.
+/// The part of a message that explains the effect of a restore on the cluster's credentials.
 pub(super) const CREDENTIALS_REVOKED: &str =
     "it has a new secret, and all earlier tokens are revoked";
 
@@ -151,7 +151,7 @@ async fn rebuild(
     init_member(folders, options, address, &membership, secrets)
 }
 
-/// What the options and the folder say that this node is.
+/// Decides whether this node applies to join as a new node, a returning member or a replacement.
 fn join_claim(
     options: &RunOptions,
     stored_identity: Option<&Identity>,
@@ -161,7 +161,8 @@ fn join_claim(
         return JoinClaim::Replacing;
     }
     let Some(identity) = stored_identity else {
-        // The identity file is lost. A lab knows its nodes, so there the whole folder may be lost.
+        // Without an identity file, a remaining store shows that this was a member. A lab rebuilds
+        // only its own nodes, so its `--rebuild` is trusted even if the whole folder is lost.
         let was_node = (options.lab && options.rebuild) || folders.store.exists();
         return if was_node { JoinClaim::Returning { voter: None } } else { JoinClaim::New };
     };
@@ -172,6 +173,7 @@ fn join_claim(
         return JoinClaim::New;
     }
 
+    // A copied or rolled-back folder must not claim the voter id of the original.
     let provenance = copy_detection::detect(&folders.directory, identity);
     let is_original = matches!(provenance, Ok(Provenance::Original | Provenance::Moved(_)))
         && !identity.is_rolled_back;
@@ -304,7 +306,7 @@ fn join_secrets(
 }
 
 fn read_secret_file(file: &Path) -> Result<Secret, SecretError> {
-    /// What is read of a member's identity file.
+    /// The only field that is needed from a member's identity file.
     #[derive(Deserialize)]
     struct Member {
         secret: Secret,

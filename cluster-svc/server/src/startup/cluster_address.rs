@@ -1,5 +1,5 @@
-//! The REST API at the cluster's own addresses: those of the core group, on the node where they are
-//! online.
+//! Serves the REST API at the cluster's own IP addresses. These belong to the core group, so they
+//! are served by whichever node has them online.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -25,6 +25,7 @@ pub(super) async fn serve(
     log: LogWriter,
 ) {
     let mut servers: BTreeMap<SocketAddr, HttpServer> = BTreeMap::new();
+    // The addresses for which a failure has already been logged.
     let mut reported = BTreeSet::new();
     while let Ok(hosts) =
         node.read(|engine, _| engine.state().cluster_addresses_on(engine.config().node)).await

@@ -20,6 +20,7 @@ pub(super) fn resolve(
     directory: &Path,
 ) -> Result<ForeignClients, ServiceError> {
     let file = directory.join(FILE_NAME);
+    // Only the `cluster node` commands set `in_words`. Other launchers do not use saved options.
     if !options.in_words {
         return Ok(options.foreign.clone());
     }

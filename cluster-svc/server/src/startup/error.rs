@@ -45,10 +45,12 @@ pub(super) enum Launcher {
 
 impl Launcher {
     pub(super) fn from_options(options: &RunOptions) -> Launcher {
-        match (options.lab, options.in_words) {
-            (true, _) => Launcher::Lab,
-            (false, true) => Launcher::Machine,
-            (false, false) => Launcher::Service,
+        if options.lab {
+            Launcher::Lab
+        } else if options.in_words {
+            Launcher::Machine
+        } else {
+            Launcher::Service
         }
     }
 }
@@ -115,7 +117,7 @@ pub(super) enum ServiceError {
 pub(super) enum BindError {
     #[error("cannot listen on {address}: {source}")]
     Address { address: SocketAddr, source: io::Error },
-    /// At one of the node's further interfaces.
+    /// Binding failed on an interface other than the node's first.
     #[error("cannot listen on {}, port {}: {source}", address.ip(), address.port())]
     Interface { address: SocketAddr, source: io::Error },
     #[error("no single port is free on all of {}; use other addresses", interfaces.join(", "))]
@@ -227,9 +229,10 @@ impl ServiceError {
 
     /// `None` if the error does not come from damaged data.
     fn damage(&self) -> Option<Damage> {
-        let (ServiceError::Start(error) | ServiceError::ForceQuorum(error)) = self else {
-            return matches!(self, ServiceError::MissingIdentity { .. })
-                .then_some(Damage::Identity);
+        let error = match self {
+            ServiceError::Start(error) | ServiceError::ForceQuorum(error) => error,
+            ServiceError::MissingIdentity { .. } => return Some(Damage::Identity),
+            _ => return None,
         };
         match error {
             StartError::Identity(error) => {
@@ -314,7 +317,7 @@ impl ServiceError {
         }
     }
 
-    /// In the options of `cluster-svc run`.
+    /// The remedy in terms of the options of `cluster-svc run`.
     fn remedy_for_service(&self) -> &'static str {
         match (self.damage(), self) {
             (Some(Damage::Store), _) => {
@@ -349,7 +352,7 @@ impl ServiceError {
         }
     }
 
-    /// In the commands of a machine (docs/guides/disaster-recovery.md).
+    /// The remedy in terms of the `cluster node` commands (docs/guides/disaster-recovery.md).
     fn remedy_for_machine(&self) -> &'static str {
         match (self.damage(), self) {
             (Some(Damage::Store), _) => {

@@ -45,8 +45,9 @@ pub(super) fn reusable_interfaces(interfaces: &[String], requested: SocketAddr) 
     if is_compatible { interfaces.to_vec() } else { Vec::new() }
 }
 
-/// Listens for other nodes: at `requested`, or on one port of all `interfaces`. Loopback addresses
-/// that this computer lacks share a listener on 127.0.0.1.
+/// Listens for other nodes at `requested`, or on the same port of all `interfaces` if there are
+/// any. `last` is the address that the previous run used. Loopback addresses that this computer
+/// lacks share a listener on 127.0.0.1.
 pub(super) async fn listen(
     requested: SocketAddr,
     interfaces: &[String],
@@ -67,6 +68,9 @@ pub(super) async fn listen(
     // A lab leaves the port to the system.
     let requested_port = if requested.ip() == *first { requested.port() } else { 0 };
     let mut last = last.map(|last| SocketAddr::new(loopback_fallback(last.ip()), last.port()));
+
+    // A port that is free on the first host may be in use on another, so try several. Only the
+    // first attempt reuses the previous port.
     for _ in 0..PORT_ATTEMPTS {
         let mut listeners = vec![bind(SocketAddr::new(*first, requested_port), last.take()).await?];
         let port = listeners[0].local_addr()?.port();

@@ -225,6 +225,7 @@ pub struct ReadyLine {
 pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
     let process_args: Vec<OsString> = std::env::args_os().collect();
+    // The program and its subcommand, such as `cluster-svc run`. A restart must repeat them.
     let leading_args = &process_args[..process_args.len().saturating_sub(arguments.len())];
     let args = std::iter::once(OsString::from("cluster-svc run")).chain(arguments);
     let options = match RunOptions::try_parse_from(args) {
@@ -347,7 +348,8 @@ struct PreparedService {
     setup: NodeOptions,
     log_thread: LogThread,
     api_listener: TcpListener,
-    public: Option<(TcpListener, SocketAddr)>,
+    /// The listener for clients on other machines; `None` for a node on loopback.
+    public: Option<PublicEndpoint>,
     ready: ReadyLine,
     ready_message: String,
     token: Token,
@@ -370,6 +372,7 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
         LogWriter::open(&log_file, clock).map_err(ServiceError::at_path(&log_file))?;
     let service_lock = ServiceLock::acquire(&folders.run, options.lab, &log).await?;
 
+    // An unreadable identity is not an error if it is about to be replaced.
     let stored_identity = Identity::load(&folders.directory);
     let is_replaced = options.rebuild || options.replace || options.restore.is_some();
     let mut stored_identity =
@@ -385,28 +388,19 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
             .collect();
     }
 
-    let last_address = |address: fn(&Identity) -> &String| {
-        stored_identity.as_ref().map(address).and_then(|address_text| address_text.parse().ok())
-    };
-    let stored_interfaces = || {
-        stored_identity.as_ref().map(|stored_identity| {
-            listen_addresses::reusable_interfaces(&stored_identity.interfaces, options.listen)
-        })
-    };
-    let interfaces = if options.interface.is_empty() {
-        stored_interfaces().unwrap_or_default()
-    } else {
-        options.interface.clone()
+    let last_peer_address = stored_identity.as_ref().and_then(|stored| stored.address.parse().ok());
+    let last_api_address =
+        stored_identity.as_ref().and_then(|stored| stored.api_address.parse().ok());
+    let interfaces = match &stored_identity {
+        Some(stored) if options.interface.is_empty() => {
+            listen_addresses::reusable_interfaces(&stored.interfaces, options.listen)
+        }
+        _ => options.interface.clone(),
     };
 
-    let listeners = listen_addresses::listen(
-        options.listen,
-        &interfaces,
-        last_address(|identity| &identity.address),
-    )
-    .await?;
-    let api_listener =
-        listen_addresses::bind(options.api, last_address(|identity| &identity.api_address)).await?;
+    let listeners =
+        listen_addresses::listen(options.listen, &interfaces, last_peer_address).await?;
+    let api_listener = listen_addresses::bind(options.api, last_api_address).await?;
     let address =
         listen_addresses::primary_address(&interfaces, listeners[0].local_addr()?).to_string();
     let api_address = api_listener.local_addr()?.to_string();
@@ -422,6 +416,7 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
 
     let prevent_quorum =
         options.prevent_quorum || (identity.prevents_quorum_at_next_start && !options.force_quorum);
+    // `--setup` exits without running the node, so save the option for the first real start.
     identity.prevents_quorum_at_next_start = prevent_quorum && options.setup;
     let foreign = cmrp_options::resolve(options, &folders.directory)?;
 
@@ -469,7 +464,6 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
         public_port: public.as_ref().map(|public| public.address.port()),
     };
 
-    let public = public.map(|public| (public.listener, public.address));
     Ok(PreparedService {
         setup,
         log_thread,
@@ -482,8 +476,8 @@ async fn prepare(options: &RunOptions) -> Result<PreparedService, ServiceError> 
     })
 }
 
-/// Puts the credentials of local programs in place, and returns the token. The nodes of a lab have
-/// the lab's.
+/// Writes the credential files that local programs use, and returns the cluster token. The nodes of
+/// a lab share the lab's token.
 fn prepare_credentials(
     options: &RunOptions,
     folders: &NodeDirs,
@@ -546,7 +540,7 @@ async fn serve(
     let read_only_check = read_only_token_check(Arc::new(handle.clone()));
     let mut servers = Vec::new();
     let is_on_network = public.is_some();
-    if let Some((listener, address)) = public {
+    if let Some(PublicEndpoint { listener, address }) = public {
         let node = handle.clone();
         let tokens = tokens.clone();
         let read_only_check = Arc::clone(&read_only_check);
@@ -606,7 +600,8 @@ async fn serve(
     let restart = match result?? {
         NodeExit::Rejoin(rejoin) => Some(RestartArgs::rejoin(options, &rejoin)),
         NodeExit::Restart(mode) => Some(RestartArgs::start(options, mode)),
-        // On one machine, whoever started the services can start them again.
+        // A networked node waits in standby for `cluster start`. In a cluster on one machine, the
+        // process exits, because whoever started the services can start them again.
         NodeExit::ClusterStopped(stopped) => {
             is_on_network.then(|| RestartArgs::standby(options, &stopped))
         }
@@ -625,11 +620,16 @@ const RESPONSE_DRAIN_TIMEOUT: Duration = Duration::from_millis(300);
 /// How long flushing the cluster log may take at shutdown.
 const LOG_FLUSH_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// All routes of the node, behind authentication. `lab` is the storage path that a lab may cut.
-fn routes(handle: NodeHandle, auth: &Authenticator, lab: Option<StoragePath>) -> axum::Router {
+/// All routes of the node, behind authentication. With `lab_storage`, the node's path to the shared
+/// storage, they include the routes through which a lab injects faults.
+fn routes(
+    handle: NodeHandle,
+    auth: &Authenticator,
+    lab_storage: Option<StoragePath>,
+) -> axum::Router {
     let routes = crate::clusapi::router(handle.clone(), auth)
         .merge(crate::rest::router(handle.clone(), auth));
-    match lab {
+    match lab_storage {
         Some(storage) => routes.merge(auth.protect(lab_endpoints::routes(handle, storage))),
         None => routes,
     }
@@ -647,8 +647,9 @@ fn create_shared_dir(options: &RunOptions, folders: &NodeDirs) -> std::io::Resul
     let prepare = move || {
         use wolfden_os::private_files::{check_no_other_writer, prepare_user_dir};
         prepare_user_dir(&path)?;
-        // A folder that an administrator has named or mounted may belong to anybody. The default
-        // folder may not, if others can write to its parent, as in /tmp.
+        // A folder that an administrator has specified or mounted is trusted. But if other users
+        // can write to the default folder's parent, as in /tmp, check that they cannot write to the
+        // folder itself.
         if is_default
             && path
                 .parent()

@@ -25,10 +25,10 @@ use wolfden_node::store::node_dirs::NodeDirs;
 use super::RunOptions;
 use super::error::{BindError, ServiceError};
 
-/// How often the addresses in the authority's file are compared with those of the cluster.
+/// How often the addresses in the CA certificate file are compared with those of the cluster.
 const ADDRESS_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// After how long that file is written again, so that a copy of it is valid for nearly its whole
-/// time.
+/// How often the CA certificate file is renewed, so that a copy taken at any time has nearly its
+/// full lifetime left.
 const AUTHORITY_RENEWAL_INTERVAL: Duration = Duration::from_secs(24 * 3600);
 /// How long the join token that is printed for a new cluster is valid.
 pub const JOIN_TOKEN_LIFETIME: Duration = Duration::from_secs(24 * 3600);
@@ -119,19 +119,25 @@ fn write_authority(
 /// Where clients on the network reach the cluster: the addresses of its nodes and of its core
 /// group.
 fn endpoint_addresses(state: &ClusterState) -> BTreeSet<IpAddr> {
-    let nodes =
-        state.nodes.values().filter_map(|node| node.config.address.parse::<SocketAddr>().ok());
-    let core = state
-        .resources
-        .values()
-        .filter(|resource| state.groups.get(&resource.group).is_some_and(|group| group.is_core()));
-    let core = core.filter_map(|resource| {
-        state.hive.sz(&format!("Resources\\{}\\Parameters", resource.id), "Address")
-    });
+    let mut addresses: BTreeSet<IpAddr> = BTreeSet::new();
+    for node in state.nodes.values() {
+        if let Ok(address) = node.config.address.parse::<SocketAddr>() {
+            addresses.insert(address.ip());
+        }
+    }
 
-    let addresses =
-        nodes.map(|address| address.ip()).chain(core.filter_map(|address| address.parse().ok()));
-    addresses.filter(|address| !address.is_loopback()).collect()
+    for resource in state.resources.values() {
+        if !state.groups.get(&resource.group).is_some_and(|group| group.is_core()) {
+            continue;
+        }
+        let key = format!("Resources\\{}\\Parameters", resource.id);
+        if let Some(address) = state.hive.sz(&key, "Address").and_then(|text| text.parse().ok()) {
+            addresses.insert(address);
+        }
+    }
+
+    addresses.retain(|address| !address.is_loopback());
+    addresses
 }
 
 /// Writes the name and password of the cluster's file servers into a node's directory.
@@ -141,8 +147,8 @@ pub(super) fn write_file_server_login(directory: &Path, token: &Token) -> Result
 }
 
 /// On each rotation of the cluster secret, publishes the new token to the servers and rewrites the
-/// credentials of local programs. Keeps the authority's file in step with the secret and with the
-/// cluster's addresses.
+/// credentials of local programs. Also rewrites the CA certificate file when the secret or the
+/// cluster's addresses change.
 pub(super) async fn keep_credentials_current(
     node: NodeHandle,
     directory: PathBuf,
@@ -159,7 +165,8 @@ pub(super) async fn keep_credentials_current(
     };
 
     let mut secrets = node.secrets();
-    let mut exported = None;
+    let mut exported_secret: Option<Secret> = None;
+    let mut exported_addresses: BTreeSet<IpAddr> = BTreeSet::new();
     let mut exported_at = tokio::time::Instant::now();
     loop {
         let secret = secrets.borrow_and_update().current.clone();
@@ -178,13 +185,14 @@ pub(super) async fn keep_credentials_current(
         let Ok(addresses) = node.read(|engine, _| endpoint_addresses(engine.state())).await else {
             return;
         };
-        let current = (secret, addresses);
-        let is_outdated = exported.as_ref() != Some(&current)
+        let is_outdated = exported_secret.as_ref() != Some(&secret)
+            || exported_addresses != addresses
             || exported_at.elapsed() > AUTHORITY_RENEWAL_INTERVAL;
         // A node that has just joined knows no addresses yet.
-        if !current.1.is_empty() && is_outdated {
-            report(write_authority(&directory, &current.0, &current.1));
-            exported = Some(current);
+        if !addresses.is_empty() && is_outdated {
+            report(write_authority(&directory, &secret, &addresses));
+            exported_secret = Some(secret);
+            exported_addresses = addresses;
             exported_at = tokio::time::Instant::now();
         }
 
@@ -202,24 +210,26 @@ pub(super) fn ready_text(
     clock: Clock,
 ) -> String {
     let Identity { name, address, .. } = identity;
-    let mut text = match (options.form, options.join.is_empty()) {
-        _ if options.restore.is_some() => format!(
+    let mut text = if options.restore.is_some() {
+        format!(
             "Node {name} was restored, and is now the cluster's only active member; {}.\n\
              Rejoin the other machines with a token from `cluster node token`.\n",
             super::bootstrap::CREDENTIALS_REVOKED
-        ),
-        _ if options.force_quorum => format!(
+        )
+    } else if options.force_quorum {
+        format!(
             "Node {name} forces quorum. Changes that it has missed are lost; if one of them \
              revoked a token or rotated the secret, run `cluster rotate-secret`.\n"
-        ),
-        (true, _) => format!("Node {name} has formed the cluster {}.\n", options.cluster_name),
-        (false, false) => format!("Node {name} has joined the cluster.\n"),
-        (false, true) => {
-            format!(
-                "Node {name} is looking for its cluster; `cluster status` shows whether it is \
-                 still a member.\n"
-            )
-        }
+        )
+    } else if options.form {
+        format!("Node {name} has formed the cluster {}.\n", options.cluster_name)
+    } else if !options.join.is_empty() {
+        format!("Node {name} has joined the cluster.\n")
+    } else {
+        format!(
+            "Node {name} is looking for its cluster; `cluster status` shows whether it is \
+             still a member.\n"
+        )
     };
 
     if options.setup {
@@ -235,7 +245,7 @@ pub(super) fn ready_text(
         );
     }
 
-    // Output that is not a terminal is a log, where no credential belongs.
+    // Output that does not go to a terminal is probably logged, so it must not contain a token.
     if options.form && !std::io::stdout().is_terminal() {
         text.push_str("To add a node, get a join token with `cluster node token`.\n");
     } else if options.form {

@@ -1,7 +1,8 @@
-//! Restarts of the service: into standby, out of it, and to rejoin.
+//! Restarts the service to enter standby, to leave standby, or to rejoin the cluster.
 //!
-//! Automatic rejoin is for a node superseded by forced quorum (event 5396), or whose store has lost
-//! acknowledged writes.
+//! A node rejoins automatically if its store has lost acknowledged writes, or if quorum was forced
+//! without it (event 5396). Forcing quorum starts a new *lineage*: a branch of the cluster's
+//! history that supersedes the old one. A *sponsor* is a member through which a node joins.
 //!
 //! The process re-executes itself with `--rejoin`. It keeps its PID, parent and output streams, so
 //! a supervisor sees one continuous service, but nothing of the previous incarnation remains. It
@@ -62,7 +63,7 @@ impl RestartArgs {
         RestartArgs { args }
     }
 
-    /// For standby, after the cluster has stopped with these incarnations.
+    /// The arguments for standby. `stopped` are the incarnations that stopped with the cluster.
     pub(super) fn standby(options: &RunOptions, stopped: &[u64]) -> RestartArgs {
         let RestartArgs { mut args } = RestartArgs::start(options, StartMode::Normal);
         args.push("--standby".into());
@@ -72,7 +73,7 @@ impl RestartArgs {
         RestartArgs { args }
     }
 
-    /// For a rejoin, with the links that are cut now.
+    /// The arguments for a rejoin. Links that a lab has cut stay cut.
     pub(super) fn rejoin(options: &RunOptions, rejoin: &Rejoin) -> RestartArgs {
         let RestartArgs { mut args } = RestartArgs::start(options, StartMode::Normal);
         for (node, link) in &rejoin.links {
@@ -118,7 +119,8 @@ pub(super) async fn rejoin(
 ) -> Membership {
     let mut last_warning = String::new();
     let secrets = identity.secrets();
-    // A store that was rolled back may be an old image of a machine that still runs.
+    // A rolled-back store may be an old image of a machine that is still running, so it must not
+    // claim that machine's voter id.
     let voter = if identity.is_rolled_back { None } else { Some(identity.voter) };
     let claim = JoinClaim::Returning { voter };
     let former_cluster = Some(identity.cluster_id());

@@ -1,5 +1,5 @@
-//! The access level of a handle (MS-CMRP 3.1.4.2.116). Every client is entitled to all, and gets
-//! what it asks for.
+//! The access level of a handle (MS-CMRP 3.1.4.2.116). Every client is entitled to full access, so
+//! a handle gets the level that the client requests.
 
 use wolfden_api::codes::win32::ERROR_INVALID_PARAMETER;
 
@@ -19,17 +19,19 @@ pub(super) enum Access {
 }
 
 impl Access {
-    /// The level that `dwDesiredAccess` asks for. The right to change cannot be had without the
-    /// right to read.
+    /// The level that `dwDesiredAccess` requests. Change access without read access is invalid.
     pub(super) fn from_desired(mask: u32) -> Result<Access, u32> {
         let has_any = |bits: u32| mask & bits != 0;
         if has_any(MAXIMUM_ALLOWED | GENERIC_ALL | GENERIC_EXECUTE | GENERIC_WRITE) {
             return Ok(Access::All);
         }
-        match (has_any(CLUSAPI_READ_ACCESS | GENERIC_READ), has_any(CLUSAPI_CHANGE_ACCESS)) {
-            (true, true) => Ok(Access::All),
-            (false, true) => Err(ERROR_INVALID_PARAMETER),
-            (_, false) => Ok(Access::Read),
+
+        if !has_any(CLUSAPI_CHANGE_ACCESS) {
+            Ok(Access::Read)
+        } else if has_any(CLUSAPI_READ_ACCESS | GENERIC_READ) {
+            Ok(Access::All)
+        } else {
+            Err(ERROR_INVALID_PARAMETER)
         }
     }
 

@@ -74,8 +74,8 @@ impl Dispatcher {
 
                 let vendor = Some("Wolfden".to_owned());
                 let service_pack = Some(String::new());
-                let versions =
-                    OperationalVersions(windows.cluster_version(), windows.cluster_version());
+                let version = windows.cluster_version();
+                let versions = OperationalVersions { highest: version, lowest: version };
                 (windows.os_version(), vendor, service_pack, versions, RPC_S_OK, code)
             }),
             opnum::GET_QUORUM_RESOURCE => {
@@ -127,7 +127,8 @@ impl Dispatcher {
         })
     }
 
-    /// Node majority has no resource, so the handle is not looked at (MS-CMRP 3.1.4.2.7).
+    /// Sets the quorum resource. Node majority, which a special `size` selects, has no resource, so
+    /// the handle is then ignored (MS-CMRP 3.1.4.2.7).
     fn set_quorum(&self, handle: Handle, path: String, size: u32) -> (u32, u32) {
         if size == NODE_MAJORITY_SIZE {
             return self.execute(Ok(Operation::SetQuorum {
@@ -180,7 +181,7 @@ impl Dispatcher {
         Ok(entries)
     }
 
-    /// A network without a stored role has the default, which includes internal use.
+    /// Whether a network carries cluster traffic. The default role includes internal use.
     fn is_internal_network(&self, network: &rpc::Object) -> Result<bool, u32> {
         let name = common::network::ROLE.to_owned();
         match self.send_request(&Request::ReadValue { path: network.key.clone(), name }) {

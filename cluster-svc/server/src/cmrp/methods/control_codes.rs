@@ -1,5 +1,6 @@
-//! Control codes: the caller passes its buffer size and gets the required size. Each kind of object
-//! has a method whose code goes to its owner, and one that names the node.
+//! MS-CMRP methods that send control codes. The caller passes its buffer size and gets the required
+//! size. Each kind of object has two methods: one sends the code to the object's owner node, and
+//! the other (`NODE_..._CONTROL`) to a node that the caller chooses.
 
 use msrpc::ndr::{Bytes, Handle, OutputBuffer};
 use wolfden_api::codes::control::fit_output;
@@ -24,7 +25,7 @@ impl Dispatcher {
                     let type_id =
                         this.find_object(Kind::ResourceType, name).map(|object| object.id);
                     this.send_control(
-                        this.check_control_access(&[cluster, host], control.0).and(type_id),
+                        this.check_control_access(&[cluster, host], &control).and(type_id),
                         this.host_node(host),
                         control,
                     )
@@ -36,7 +37,7 @@ impl Dispatcher {
                     let type_id =
                         this.find_object(Kind::ResourceType, name).map(|object| object.id);
                     this.send_control(
-                        this.check_control_access(&[cluster], control.0).and(type_id),
+                        this.check_control_access(&[cluster], &control).and(type_id),
                         Ok(None),
                         control,
                     )
@@ -52,7 +53,7 @@ impl Dispatcher {
                 stub,
                 |this, (handle, host, control): (Handle, Handle, ControlInput)| {
                     let target = this
-                        .check_control_access(&[handle, host], control.0)
+                        .check_control_access(&[handle, host], &control)
                         .and(this.any_object_id(handle));
                     this.send_control(target, this.host_node(host), control)
                 },
@@ -66,7 +67,7 @@ impl Dispatcher {
             | opnum::GROUP_SET_CONTROL => {
                 self.invoke(stub, |this, (handle, control): (Handle, ControlInput)| {
                     let target = this
-                        .check_control_access(&[handle], control.0)
+                        .check_control_access(&[handle], &control)
                         .and(this.any_object_id(handle));
                     this.send_control(target, Ok(None), control)
                 })
@@ -75,8 +76,9 @@ impl Dispatcher {
         })
     }
 
-    /// A control code that modifies needs all access on each handle of the call.
-    fn check_control_access(&self, handles: &[Handle], code: u32) -> Result<(), u32> {
+    /// Checks that every handle has full access, if the control code modifies the cluster.
+    fn check_control_access(&self, handles: &[Handle], control: &ControlInput) -> Result<(), u32> {
+        let &(code, ..) = control;
         if !wolfden_api::codes::control::is_modify(code) {
             return Ok(());
         }
@@ -97,27 +99,27 @@ impl Dispatcher {
         host: Result<Option<u32>, u32>,
         control: ControlInput,
     ) -> ControlOutput {
-        let (code, input, _, buffer_size) = control;
-        let input = input.unwrap_or_default().0;
-        let fit = |output| fit_output(code, output, buffer_size);
-        let no_output =
-            |required, code| (OutputBuffer(buffer_size, Vec::new()), 0, required, RPC_S_OK, code);
+        let (code, input, _input_size, buffer_size) = control;
+        let Bytes(input) = input.unwrap_or_default();
+        let no_output = |required, status| {
+            (OutputBuffer(buffer_size, Vec::new()), 0, required, RPC_S_OK, status)
+        };
 
         let request = target.and_then(|target| {
             Ok(Request::Control { target, host: host?, code, input, as_user: false })
         });
         match request.and_then(|request| self.send_request(&request)) {
-            Ok(Response::ControlResult { code, output }) => {
-                let output = fit(output);
+            Ok(Response::ControlResult { code: status, output }) => {
+                let output = fit_output(code, output, buffer_size);
                 let size = u32::try_from(output.len()).unwrap_or(u32::MAX);
-                if code == ERROR_SUCCESS && size > buffer_size {
+                if status == ERROR_SUCCESS && size > buffer_size {
                     no_output(size, ERROR_MORE_DATA)
                 } else {
-                    (OutputBuffer(buffer_size, output), size, size, RPC_S_OK, code)
+                    (OutputBuffer(buffer_size, output), size, size, RPC_S_OK, status)
                 }
             }
             Ok(_) => no_output(0, RPC_S_CALL_FAILED),
-            Err(code) => no_output(0, code),
+            Err(status) => no_output(0, status),
         }
     }
 }

@@ -77,18 +77,18 @@ impl Dispatcher {
         })
     }
 
-    /// Adds or removes one dependency. `kinds` are those of the dependent and of the provider.
+    /// Adds or removes one dependency.
     fn call_change_provider(
         &mut self,
-        kinds: (Kind, Kind),
+        (dependent_kind, provider_kind): (Kind, Kind),
         change: fn(Object) -> ProviderChange,
         stub: &[u8],
     ) -> CallResult {
         self.invoke(stub, |this, (dependent, provider): (Handle, Handle)| {
-            let operation = this.object(dependent, kinds.0).and_then(|dependent| {
+            let operation = this.object(dependent, dependent_kind).and_then(|dependent| {
                 Ok(Operation::SetProviders {
                     dependent,
-                    change: change(this.object(provider, kinds.1)?),
+                    change: change(this.object(provider, provider_kind)?),
                 })
             });
             this.execute(operation)

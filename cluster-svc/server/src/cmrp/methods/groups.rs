@@ -167,7 +167,8 @@ impl Dispatcher {
         })
     }
 
-    /// Reads the MULTI_SZ of node ids of ApiSetGroupNodeList, with the codes of MS-CMRP 3.1.4.2.55.
+    /// Parses the MULTI_SZ of node ids that ApiSetGroupNodeList receives. MS-CMRP 3.1.4.2.55
+    /// prescribes the error codes.
     fn parse_node_list(&self, units: &[u16]) -> Result<Vec<NodeRef>, u32> {
         match units {
             [] | [_] => return Ok(Vec::new()),
@@ -178,6 +179,7 @@ impl Dispatcher {
         let find = |id: &[u16]| {
             let id = String::from_utf16_lossy(id);
             match self.find_object(Kind::Node, id.clone()) {
+                // The lookup also accepts a node's name, but this list must contain ids.
                 Ok(node) if node.id.id == id => Ok(node.id.to_ref()),
                 Ok(_) | Err(ERROR_CLUSTER_NODE_NOT_FOUND) => Err(ERROR_ASSERTION_FAILURE),
                 Err(code) => Err(code),

@@ -92,17 +92,13 @@ impl Dispatcher {
 
                     match result {
                         Ok(items) => {
-                            let list = |text: fn(&Object) -> &String| {
-                                EnumList(Some(
-                                    items
-                                        .iter()
-                                        .map(|(kind, object)| (*kind, text(object).clone()))
-                                        .collect(),
-                                ))
-                            };
-                            let ids = list(|object| &object.id.id);
-                            let names = list(|object| &object.name);
-                            (ids, names, RPC_S_OK, ERROR_SUCCESS)
+                            let mut ids = Vec::new();
+                            let mut names = Vec::new();
+                            for (kind, object) in items {
+                                ids.push((kind, object.id.id));
+                                names.push((kind, object.name));
+                            }
+                            (EnumList(Some(ids)), EnumList(Some(names)), RPC_S_OK, ERROR_SUCCESS)
                         }
                         Err(code) => (EnumList(None), EnumList(None), RPC_S_OK, code),
                     }
@@ -129,7 +125,7 @@ impl Dispatcher {
                     this.related_names(this.object_id(handle, Network), &relations, kinds)
                 })
             }
-            // Version 3 of the protocol has retired it (MS-CMRP 3.1.4.2.87).
+            // This method is obsolete in version 3 of the protocol (MS-CMRP 3.1.4.2.87).
             opnum::SET_NETWORK_PRIORITY_ORDER => self
                 .invoke(stub, |_, (_count, _ids): (u32, StringArray)| {
                     (RPC_S_OK, ERROR_CALL_NOT_IMPLEMENTED)

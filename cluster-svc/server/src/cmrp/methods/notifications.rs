@@ -61,6 +61,7 @@ pub(super) enum PortKind {
 #[derive(Default)]
 pub(super) struct NotificationPort {
     last_sequence: u64,
+    /// Each subscription has a key, chosen by the client, that is returned with its events.
     registrations: Vec<(u32, Subscription)>,
     queue: VecDeque<(u32, Event)>,
     /// For a batch port: the registry key below which changes are reported.
@@ -206,7 +207,7 @@ impl Dispatcher {
         (RPC_S_OK, added.err().unwrap_or(ERROR_SUCCESS))
     }
 
-    /// A registration of version 1 for an object. Returns the object as it is now.
+    /// Registers a version 1 filter for an object. Returns the object in its current state.
     fn register_object(
         &self,
         kind: Kind,
@@ -273,14 +274,15 @@ impl Dispatcher {
             }
             opnum::ADD_NOTIFY_KEY => self.invoke(
                 stub,
-                |this, (port, key, name, filter, with_subtree): (Handle, Handle, u32, u32, i32)| {
-                    let scope = this.key_path(key).map(|path| Scope::Key(path, with_subtree != 0));
-                    this.register(port, name, Ok(Filter::V1(filter)), scope)
+                |this, (port, reg_key, key, filter, subtree): (Handle, Handle, u32, u32, i32)| {
+                    let scope = this.key_path(reg_key).map(|path| Scope::Key(path, subtree != 0));
+                    this.register(port, key, Ok(Filter::V1(filter)), scope)
                 },
             ),
             opnum::ADD_NOTIFY_V2 => {
                 self.invoke(stub, |this, params: (Handle, Handle, u32, u64, u32, u32, i32)| {
                     let (port, object, object_type, flags, key, version, is_targeted) = params;
+                    // The handle may refer to either a registry key or a cluster object.
                     let scope = match (this.key_path(object), this.any_object_id(object)) {
                         (Ok(path), _) => Ok(Scope::Key(path, flags & v2::REGISTRY_SUBTREE != 0)),
                         (_, Ok(id)) if is_targeted != 0 && id.kind != Kind::Cluster => {

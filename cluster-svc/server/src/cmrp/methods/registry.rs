@@ -14,7 +14,7 @@ use super::{CallResult, Dispatcher, HandleTarget, RPC_S_OK, opnum};
 
 /// Upper bound on the zero-padded output buffer, whatever size the client requests.
 const MAX_BUFFER_BYTES: u32 = 1 << 20;
-/// In place of the index of the command of a batch that failed.
+/// The index of the failed command that is reported when no particular command of a batch failed.
 const NO_FAILED_COMMAND: i32 = -1;
 
 impl Dispatcher {
@@ -65,11 +65,12 @@ impl Dispatcher {
         security: Option<SecurityAttributes>,
     ) -> Result<(u32, String), u32> {
         let path = self.subkey_path(base, &name)?;
-        let descriptor =
-            security.map(|attributes| attributes.0).filter(|descriptor| descriptor.bytes.is_some());
-        let descriptor = descriptor
-            .map(|given| given.into_valid_bytes().ok_or(ERROR_INVALID_SECURITY_DESCR))
-            .transpose()?;
+        let descriptor = match security {
+            Some(SecurityAttributes(descriptor)) if descriptor.bytes.is_some() => {
+                Some(descriptor.into_valid_bytes().ok_or(ERROR_INVALID_SECURITY_DESCR)?)
+            }
+            _ => None,
+        };
 
         let is_new = self.send_request(&Request::ReadKey { path: path.clone() }).is_err();
         let (_, code) = self.change_key(
@@ -275,8 +276,9 @@ impl Dispatcher {
                     let base = this.key_path(key).map_err(|code| (NO_FAILED_COMMAND, code));
                     let changed = base.and_then(|base| {
                         let mut commands = commands?;
-                        // A lone deletion stands for ClusterRegDeleteValue, which refuses a missing
-                        // value. A batch does not.
+                        // The service treats a lone deletion as ClusterRegDeleteValue, which fails
+                        // if the value is missing. A batch must succeed in that case, so send the
+                        // command twice.
                         if let [only] = commands.as_slice()
                             && only.command == RegCommand::DELETE_VALUE
                         {
@@ -332,11 +334,12 @@ impl Dispatcher {
             let Response::Values(values) = self.send_request(&Request::ReadMany(reads))? else {
                 return Err(RPC_S_CALL_FAILED);
             };
-            for (command, values) in commands.iter_mut().zip(values) {
-                match values {
+            for (command, result) in commands.iter_mut().zip(values) {
+                match result {
                     Ok(Some(value)) => command.value = value,
                     Ok(None) => {}
                     Err(code) => {
+                        // A failed read carries its Win32 code in place of the value's type.
                         command.command = RegCommand::READ_ERROR;
                         command.value = RegValue { kind: code, bytes: Vec::new() };
                     }

@@ -264,8 +264,8 @@ impl Dispatcher {
         })
     }
 
-    /// A failed resource becomes Offline too, but the protocol answers ERROR_RESOURCE_FAILED
-    /// (MS-CMRP 3.1.4.2.19), where OfflineClusterResource succeeds.
+    /// Takes a resource offline. A failed resource goes offline too, but the protocol then returns
+    /// ERROR_RESOURCE_FAILED (MS-CMRP 3.1.4.2.19), whereas OfflineClusterResource succeeds.
     fn offline_resource(&self, handle: Handle, flags: u32, input: &[u8]) -> (u32, u32) {
         let state = self.get_object(handle, Kind::Resource).map(|resource| resource.state);
         let force = flags & FORCE != 0;
@@ -300,6 +300,7 @@ impl Dispatcher {
         }
     }
 
+    /// Adds a disk to the Cluster Shared Volumes, or removes it.
     fn change_csv_state(&mut self, handle: Handle, state: u32) -> (u32, u32) {
         self.execute_on(handle, Kind::Resource, |resource| {
             if state == SHARED {

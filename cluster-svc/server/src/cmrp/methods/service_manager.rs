@@ -23,8 +23,10 @@ const OWN_PROCESS: u32 = 0x10;
 const RUNNING: u32 = 4;
 /// SERVICE_ACCEPT_STOP.
 const ACCEPT_STOP: u32 = 1;
-/// SERVICE_AUTO_START and SERVICE_ERROR_NORMAL.
-const START_AND_ERROR_CONTROL: (u32, u32) = (2, 1);
+/// SERVICE_AUTO_START.
+const AUTO_START: u32 = 2;
+/// SERVICE_ERROR_NORMAL.
+const ERROR_CONTROL_NORMAL: u32 = 1;
 /// Program, load order group, dependencies, account and display name.
 const CONFIG_STRINGS: [&str; 5] = ["cluster-svc", "", "", "LocalSystem", "Cluster Service"];
 /// Size of QUERY_SERVICE_CONFIGW without its strings.
@@ -42,15 +44,13 @@ impl Encode for ServiceConfig {
             return;
         }
 
-        (OWN_PROCESS, START_AND_ERROR_CONTROL.0, START_AND_ERROR_CONTROL.1).encode(writer);
-        for _ in 0..2 {
-            writer.referent(true);
-        }
-        // dwTagId.
-        writer.u32(0);
-        for _ in 2..5 {
-            writer.referent(true);
-        }
+        (OWN_PROCESS, AUTO_START, ERROR_CONTROL_NORMAL).encode(writer);
+        writer.referent(true); // lpBinaryPathName
+        writer.referent(true); // lpLoadOrderGroup
+        writer.u32(0); // dwTagId
+        writer.referent(true); // lpDependencies
+        writer.referent(true); // lpServiceStartName
+        writer.referent(true); // lpDisplayName
 
         for text in CONFIG_STRINGS {
             writer.align(4);
@@ -116,10 +116,12 @@ impl Dispatcher {
                 self.invoke(stub, |this, (handle, buffer_size): (Handle, u32)| {
                     let units: usize = CONFIG_STRINGS.iter().map(|text| text.len() + 1).sum();
                     let needed = u32::try_from(CONFIG_BYTES + 2 * units).unwrap_or(u32::MAX);
-                    let code = match this.is_service(handle) {
-                        false => ERROR_INVALID_HANDLE,
-                        true if buffer_size < needed => ERROR_INSUFFICIENT_BUFFER,
-                        true => ERROR_SUCCESS,
+                    let code = if !this.is_service(handle) {
+                        ERROR_INVALID_HANDLE
+                    } else if buffer_size < needed {
+                        ERROR_INSUFFICIENT_BUFFER
+                    } else {
+                        ERROR_SUCCESS
                     };
                     (ServiceConfig { is_filled: code == ERROR_SUCCESS }, needed, code)
                 })

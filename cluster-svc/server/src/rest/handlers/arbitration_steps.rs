@@ -73,6 +73,7 @@ pub(in crate::rest) async fn show(
 
         // All times are RFC 3339 in UTC, so they sort as text. The sort is stable.
         view.steps.sort_by(|a, b| a.time.cmp(&b.time));
+        // Several nodes can report the same replicated notice.
         let mut seen_ids = BTreeSet::new();
         view.steps.retain(|step| step.id.as_ref().is_none_or(|id| seen_ids.insert(id.clone())));
     }

@@ -46,13 +46,16 @@ pub(in crate::rest) async fn put(
     let account = account_name.unwrap_or_else(|| DEFAULT_ACCOUNT.to_owned());
     let endpoint = endpoint.unwrap_or_else(|| DEFAULT_ENDPOINT.to_owned());
     let state = api.backend.snapshot().await?.state;
-    let is_same_place = |id: &Guid| {
+
+    // Unless the request names a new resource, reuse one with the same account and endpoint. Prefer
+    // the current quorum resource.
+    let uses_same_account = |id: &Guid| {
         CloudSettings::read(&state.hive, *id)
-            .is_some_and(|found| found.account_name == account && found.endpoint == endpoint)
+            .is_some_and(|stored| stored.account_name == account && stored.endpoint == endpoint)
     };
-    let chosen = state.chosen_quorum_resource().map(|resource| resource.id);
+    let quorum_resource = state.chosen_quorum_resource().map(|resource| resource.id);
     let existing = if name.is_none() {
-        chosen.into_iter().chain(state.resources.keys().copied()).find(is_same_place)
+        quorum_resource.into_iter().chain(state.resources.keys().copied()).find(uses_same_account)
     } else {
         None
     };
@@ -77,6 +80,8 @@ pub(in crate::rest) async fn put(
     .await
 }
 
+/// The operation that creates the witness resource in the core group. The default name is the first
+/// unused one of "Cloud Witness", "Cloud Witness (2)" and so on.
 fn create(state: &ClusterState, id: Guid, name: Option<String>) -> Result<Operation, Refusal> {
     let no_group = || Refusal::new(win32::ERROR_GROUP_NOT_FOUND, "The cluster has no core group.");
     let group = GroupRef::from(
@@ -104,13 +109,13 @@ fn configure(
     delay_ms: Option<u32>,
 ) -> Vec<Operation> {
     let id = settings.resource;
-    let values = [
-        ("AccountName", Value::sz(&settings.account_name)),
-        ("EndPointInfo", Value::sz(&settings.endpoint)),
+    let mut values = vec![
+        ("AccountName".to_owned(), Some(Value::sz(&settings.account_name))),
+        ("EndPointInfo".to_owned(), Some(Value::sz(&settings.endpoint))),
     ];
-    let values =
-        values.into_iter().chain(delay_ms.map(|delay| ("ArbitrationDelayMs", Value::dword(delay))));
-    let values = values.map(|(name, value)| (name.to_owned(), Some(value))).collect();
+    if let Some(delay_ms) = delay_ms {
+        values.push(("ArbitrationDelayMs".to_owned(), Some(Value::dword(delay_ms))));
+    }
 
     let mut operations = vec![
         Operation::SetPrivate { object: Object::Resource(id), values },

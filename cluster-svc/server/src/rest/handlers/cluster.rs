@@ -87,8 +87,8 @@ async fn stop(
     QueryParams(query): QueryParams<WaitQuery>,
     JsonBody(Empty {}): JsonBody<Empty>,
 ) -> ApiResult<AcceptedResponse> {
-    // A node cannot outlast its own stop, so its response says that the change is pending. A lab
-    // waits.
+    // `wait` is only validated: a node cannot wait for its own shutdown, so it reports the change
+    // as pending. Only a lab can wait.
     query.seconds()?;
     stop_cluster(&api).await
 }

@@ -1,7 +1,6 @@
-//! `/commands`: carries out a command of the program `cluster`, as the route of its operation
-//! would.
+//! `/commands`: runs a `cluster` command line, with the same effect as the equivalent REST route.
 //!
-//! Only the shared grammar is accepted, so a request cannot reach local commands such as
+//! Only an [`AdminCommand`] is accepted, so a request cannot run local commands such as
 //! `dll build`.
 
 use std::time::Duration;
@@ -56,6 +55,7 @@ async fn run(
     hop: Hop,
     JsonBody(body): JsonBody<RunCommand>,
 ) -> ApiResult<Response> {
+    // The query's `wait` is only validated. The command's own `--wait` decides how long to wait.
     query.seconds()?;
     let line = parse(&body)?;
     if let Some(preparation) = line.preparation() {

@@ -193,12 +193,12 @@ async fn on_all_nodes(
     Ok(Json(view))
 }
 
-/// A fault that several nodes have is listed once.
+/// Adds a fault to the list. If the same fault is already listed for other nodes, extends that
+/// entry's nodes instead.
 fn merge(faults: &mut Vec<EntryPointFault>, new: EntryPointFault) {
-    match faults
-        .iter_mut()
-        .find(|old| **old == EntryPointFault { nodes: old.nodes.clone(), ..new.clone() })
-    {
+    let is_same_except_nodes =
+        |old: &EntryPointFault| *old == EntryPointFault { nodes: old.nodes.clone(), ..new.clone() };
+    match faults.iter_mut().find(|old| is_same_except_nodes(old)) {
         Some(old) => {
             old.nodes.extend(new.nodes);
             old.nodes.sort();

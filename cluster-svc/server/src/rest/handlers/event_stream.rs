@@ -60,7 +60,7 @@ struct Subscriber {
     backlog: Vec<NumberedNotice>,
     next_snapshot: Instant,
     is_snapshot_due: bool,
-    /// Held until the next one, which keeps it in the cache for other subscribers.
+    /// Holding the latest snapshot keeps it in the cache for other subscribers.
     last_snapshot: Bytes,
 }
 
@@ -74,18 +74,18 @@ pub(in crate::rest) async fn subscribe(
     let changes = api.backend.changed();
     let mut backlog =
         if resume.is_some() { notices_after(&*api.backend, resume) } else { Vec::new() };
-    let last_sent = api.backend.history(None, 1).last().map(|(number, _)| *number).or(Some(0));
+    let last_sent = Some(api.backend.history(None, 1).last().map_or(0, |(number, _)| *number));
     backlog.reverse();
 
     // Build the first snapshot now, so that a stopped node yields an error response and not an
     // empty stream.
-    let (first, is_final) = snapshot_event(&api).await?;
+    let first = snapshot_event(&api).await?;
     let node = api.backend.node_info().name.into();
 
     let histories = query.history.then(|| api.history.clone().updates(Arc::new(api.clone())));
     let histories = stream::iter(histories).flatten();
     let histories = histories.map(|json| {
-        Some(Bytes::from([&b"event: history\ndata: "[..], &json[..], &b"\n\n"[..]].concat()))
+        Bytes::from([&b"event: history\ndata: "[..], &json[..], &b"\n\n"[..]].concat())
     });
 
     let subscriber = Subscriber {
@@ -95,24 +95,22 @@ pub(in crate::rest) async fn subscribe(
         last_sent,
         backlog,
         next_snapshot: Instant::now() + MIN_SNAPSHOT_INTERVAL,
-        is_snapshot_due: !is_final,
-        last_snapshot: first.clone(),
+        is_snapshot_due: first.needs_refresh,
+        last_snapshot: first.bytes.clone(),
     };
-    let events = stream::unfold((Some(first), subscriber), |(first, mut subscriber)| async move {
-        let event = match first {
-            Some(first) => first,
-            None => subscriber.next_event().await?,
-        };
-        Some((Some(event), (None, subscriber)))
+    let later_events = stream::unfold(subscriber, |mut subscriber| async move {
+        let event = subscriber.next_event().await?;
+        Some((event, subscriber))
     });
+    let events = stream::iter([first.bytes]).chain(later_events);
 
-    // The histories never end, so `None` marks the end of the other events.
-    let events = stream::select(events.chain(stream::iter([None])), histories);
-    let events =
-        events.scan((), |(), event| std::future::ready(event.map(Ok::<Bytes, Infallible>)));
+    // The response must end when `events` does, but `histories` never ends. So mark the end of
+    // `events` with `None`, at which `scan` stops the merged stream.
+    let merged = stream::select(events.map(Some).chain(stream::iter([None])), histories.map(Some));
+    let body = merged.scan((), |(), event| std::future::ready(event.map(Ok::<Bytes, Infallible>)));
     let headers =
         [(header::CONTENT_TYPE, "text/event-stream"), (header::CACHE_CONTROL, "no-cache")];
-    Ok((headers, Body::from_stream(events)).into_response())
+    Ok((headers, Body::from_stream(body)).into_response())
 }
 
 impl Subscriber {
@@ -135,10 +133,10 @@ impl Subscriber {
             if self.is_snapshot_due && Instant::now() >= self.next_snapshot {
                 self.next_snapshot = Instant::now() + MIN_SNAPSHOT_INTERVAL;
                 match snapshot_event(&self.api).await {
-                    Ok((snapshot, is_final)) => {
-                        self.is_snapshot_due = !is_final;
-                        self.last_snapshot = snapshot.clone();
-                        return Some(snapshot);
+                    Ok(snapshot) => {
+                        self.is_snapshot_due = snapshot.needs_refresh;
+                        self.last_snapshot = snapshot.bytes.clone();
+                        return Some(snapshot.bytes);
                     }
                     Err(error) if error == NodeStoppedError.into() => return None,
                     // The server is busy: try again with the next snapshot.
@@ -161,15 +159,22 @@ impl Subscriber {
     }
 }
 
-/// The `snapshot` event for the current state, and whether it is final. It is not final if it is
-/// marked stale although the node has quorum: another one is then due even if nothing changes.
-async fn snapshot_event(api: &Api) -> ApiResult<(Bytes, bool)> {
+/// An encoded `snapshot` event.
+struct SnapshotEvent {
+    bytes: Bytes,
+    /// The snapshot is marked as stale although the node has quorum, so another one is due even if
+    /// nothing changes.
+    needs_refresh: bool,
+}
+
+/// The `snapshot` event for the current state.
+async fn snapshot_event(api: &Api) -> ApiResult<SnapshotEvent> {
     let is_stale = api.catch_up(SNAPSHOT_CATCH_UP_TIMEOUT).await != Freshness::Current;
     let version = *api.backend.changed().borrow();
     let node_snapshot = api.backend.snapshot().await?;
     let node_info = api.backend.node_info();
     let peers = api.backend.peers();
-    let is_final = !is_stale || !node_snapshot.status.quorate;
+    let needs_refresh = is_stale && node_snapshot.status.quorate;
 
     let estimated_bytes =
         (node_snapshot.state.resources.len() + node_snapshot.state.groups.len()) * OBJECT_BYTES;
@@ -185,7 +190,8 @@ async fn snapshot_event(api: &Api) -> ApiResult<(Bytes, bool)> {
         snapshot.cluster.stale = is_stale;
         encode_event("snapshot", None, &snapshot)
     };
-    Ok((api.cache.get_or_build(cache_key, version, estimated_bytes, render).await?, is_final))
+    let bytes = api.cache.get_or_build(cache_key, version, estimated_bytes, render).await?;
+    Ok(SnapshotEvent { bytes, needs_refresh })
 }
 
 /// Encodes a server-sent event. Compact JSON has no newlines, so one `data:` line is enough.

@@ -57,9 +57,9 @@ enum EventLog {
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LogQuery {
-    /// How many of the last lines.
+    /// How many lines to return from the end of the log.
     pub tail: Option<usize>,
-    /// Whose log; by default that of the node that answers.
+    /// The node whose log to return; by default, the responding node.
     pub node: Option<String>,
 }
 
@@ -79,7 +79,7 @@ pub(in crate::rest) async fn events(
     let after = query.after.as_deref().map(parse_cursor).transpose()?;
     let node = api.backend.node_info().name;
     let matches_query = |view: &NoticeView| {
-        parse_level(&view.level) >= min_level
+        min_level.is_none_or(|min_level| parse_level(&view.level) >= Some(min_level))
             && query.subject.as_ref().is_none_or(|wanted| {
                 view.subject.as_ref().is_some_and(|subject| same(&subject.name, wanted))
             })
@@ -105,8 +105,11 @@ pub(in crate::rest) async fn events(
     Ok(Json(newest))
 }
 
-/// The events of a log from the notice at index `first` on; earlier notices give the context.
-/// As on Windows, an event of a role or resource belongs to the node that owned it.
+/// The entries of a Windows event log for `notices[first..]`. Earlier notices only provide context.
+///
+/// The Operational log has the notices whose ids are in `ENGINE_EVENTS`, and events derived from
+/// state changes. The System log has all other notices with an event id. As on Windows, an event of
+/// a role or resource belongs to the node that owned it.
 fn event_log(
     log: EventLog,
     notices: &[NumberedNotice],
@@ -158,6 +161,7 @@ pub(super) fn notices_after(backend: &dyn Backend, after: Option<Cursor>) -> Vec
     notices.split_off(first_unseen(&notices, after))
 }
 
+/// The index of the first notice that follows the position `after`.
 fn first_unseen(notices: &[NumberedNotice], after: Option<Cursor>) -> usize {
     let Some(after) = after else { return 0 };
     let last_seen =
@@ -197,19 +201,17 @@ pub(in crate::rest) async fn log(
         };
         let (to, name) = api.read_state(find).await??;
         if to != this_node.node {
-            // The folders of a lab's nodes are side by side, so the log of a node that is down can
-            // be read too.
+            // In a lab, each log is at LAB/NODE/log/cluster.log. Reading the file directly also
+            // works while the other node is down.
             let lab_dir = if this_node.lab { path.ancestors().nth(3) } else { None };
-            let Some(sibling) = lab_dir
-                .map(|dir| dir.join(name).join("log/cluster.log"))
-                .filter(|log| log.exists())
-            else {
+            let peer_log = lab_dir.map(|dir| dir.join(name).join("log/cluster.log"));
+            let Some(peer_log) = peer_log.filter(|log| log.exists()) else {
                 let request = PeerRequest { to, hop, method: Method::GET, uri: &uri, body: None };
                 let (status, body) = api.send_to_peer(&request).await?;
                 let content_type = if status.is_success() { TEXT } else { "application/json" };
                 return Ok((status, [(header::CONTENT_TYPE, content_type)], body).into_response());
             };
-            path = sibling;
+            path = peer_log;
         }
     }
 

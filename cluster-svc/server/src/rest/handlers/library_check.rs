@@ -1,8 +1,8 @@
-//! `/dll/check`: `cluster dll inspect` and `cluster dll test` for dashboard users.
-//! `/arbitration/test` likewise.
+//! `/dll/check` and `/arbitration/test`: the dashboard's equivalents of `cluster dll inspect`,
+//! `cluster dll test` and `cluster arbitration test`.
 //!
-//! All run a library's code, which a Cluster service should not do. A lab runs them as child
-//! processes; a standalone node responds with the command to use.
+//! These commands run a library's code, which a Cluster service should not do. A lab runs them as
+//! child processes; a standalone node responds with the command to use.
 
 use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
@@ -22,7 +22,7 @@ pub(in crate::rest) async fn refuse(JsonBody(check): JsonBody<LibraryCheck>) -> 
     Refusal::new(win32::ERROR_NOT_SUPPORTED, text).into()
 }
 
-/// The same for `cluster arbitration test`.
+/// Like [`refuse`], for `/arbitration/test`.
 pub(in crate::rest) async fn refuse_arbitration_test(
     JsonBody(test): JsonBody<ArbitrationTest>,
 ) -> ApiError {

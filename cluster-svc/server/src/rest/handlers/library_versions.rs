@@ -84,9 +84,9 @@ async fn reload(
         let deadline = Instant::now() + RELOAD_TIMEOUT;
         loop {
             let libraries = local_libraries(&api, Some(&config.name)).await?;
-            let is_done =
-                libraries.iter().all(|library| library.in_use || library.newest != Some(false));
-            if is_done || Instant::now() >= deadline {
+            let awaits_reload =
+                libraries.iter().any(|library| !library.in_use && library.newest == Some(false));
+            if !awaits_reload || Instant::now() >= deadline {
                 return ApiResult::Ok(libraries);
             }
             tokio::time::sleep(RELOAD_POLL_INTERVAL).await;

@@ -1,6 +1,6 @@
 //! `/metrics` for Prometheus. Names, labels and types are those of windows_exporter's `mscluster`
-//! collector, so that its dashboards work here too. As there, a value that the cluster does not
-//! have is left out.
+//! collector, so that its dashboards work here too. Like that collector, this module omits a metric
+//! for which the cluster has no value.
 
 use std::collections::BTreeMap;
 use std::fmt::{Display, Write};
@@ -63,21 +63,22 @@ const RESOURCE_PROPERTIES: &str = "deadlock_timeout embedded_failure_action is_a
     restart_period restart_threshold retry_period_on_failure";
 const NETWORK_PROPERTIES: &str = "metric role";
 
-/// Two names of the collector have a unit that `promtool check metrics` rejects. Each with the name
-/// that is used instead, and its unit in milliseconds.
+/// Metrics whose unit `promtool check metrics` rejects. Each entry has the collector's name, the
+/// name that is used instead, and the original unit in milliseconds.
 const NON_BASE_UNITS: [(&str, &str, u32); 2] = [
     ("clus_svc_regroup_tick_in_milliseconds", "clus_svc_regroup_tick_seconds", 1),
     ("shutdown_timeout_in_minutes", "shutdown_timeout_seconds", 60_000),
 ];
 
-/// A name of the collector in which `promtool check metrics` takes "sec" for an abbreviated unit,
-/// and the name that is used instead.
-const IPSEC_NAMES: (&str, &str) = ("netft_ip_sec_enabled", "netft_ipsec_enabled");
+/// `promtool check metrics` mistakes the "sec" in this name for an abbreviated unit, so
+/// [`IPSEC_NAME`] is used instead.
+const COLLECTOR_IPSEC_NAME: &str = "netft_ip_sec_enabled";
+const IPSEC_NAME: &str = "netft_ipsec_enabled";
 
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(in crate::rest) struct MetricsQuery {
-    /// Also export the collector's names of [`NON_BASE_UNITS`] and [`IPSEC_NAMES`].
+    /// Also export the original names in [`NON_BASE_UNITS`], and [`COLLECTOR_IPSEC_NAME`].
     all_names: bool,
 }
 
@@ -108,10 +109,11 @@ pub(in crate::rest) async fn show(
     Ok(bytes_response(CONTENT_TYPE, api.render_bulk(render).await?))
 }
 
-/// Class and subclass, by the folded name of a resource type.
+/// Class and subclass, by the case-folded name of a resource type.
 type Classes = BTreeMap<String, [u32; 2]>;
 
-/// Asks one resource of each type. Asking the type would load its library into the shared monitor.
+/// Finds the class of each resource type by querying one of its resources. Querying the type itself
+/// would load its library into the shared monitor.
 async fn resource_classes(api: &Api) -> ApiResult<Classes> {
     let by_type = |resource: &Resource| (fold(&resource.config.type_name), resource.id);
     let resources: BTreeMap<String, Guid> =
@@ -135,9 +137,9 @@ fn cluster_metrics(context: ViewContext<'_>, metrics: &mut Metrics, all_names: b
     let mut cluster =
         metrics.object(context, Object::Cluster, "cluster", &[("name", &state.config.name)]);
     cluster.properties(CLUSTER_PROPERTIES);
-    cluster.properties(IPSEC_NAMES.1);
+    cluster.properties(IPSEC_NAME);
     if all_names {
-        cluster.properties(IPSEC_NAMES.0);
+        cluster.properties(COLLECTOR_IPSEC_NAME);
     }
 
     for (original, in_seconds, unit_ms) in NON_BASE_UNITS {
@@ -175,7 +177,7 @@ fn cluster_metrics(context: ViewContext<'_>, metrics: &mut Metrics, all_names: b
     );
     cluster.gauge("max_number_of_nodes", "How many nodes the cluster can have.", limits::NODES);
 
-    // The rest is Wolfden's own.
+    // The remaining metrics are specific to Wolfden.
     let epoch = quorum.witness.and_then(|witness| witness.epoch).unwrap_or(0);
     cluster.gauge(
         "quorate",
@@ -341,7 +343,7 @@ struct Metrics {
 }
 
 impl Metrics {
-    /// Begins the samples of one object. `prefix` is the part of their names that says its kind.
+    /// Begins the samples of one object. Their names start with `windows_mscluster_{prefix}_`.
     fn object<'a>(
         &'a mut self,
         context: ViewContext<'a>,

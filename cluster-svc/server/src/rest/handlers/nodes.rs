@@ -142,8 +142,15 @@ async fn wait_until_down(api: &Api, node: NodeId, seconds: u32) -> Accepted {
         })
     };
     let mut changes = api.backend.changed();
-    let down = async { while is_up().await == Ok(true) && changes.changed().await.is_ok() {} };
-    let timed_out = tokio::time::timeout(Duration::from_secs(seconds.into()), down).await.is_err();
+    let until_down = async {
+        while is_up().await == Ok(true) {
+            if changes.changed().await.is_err() {
+                break;
+            }
+        }
+    };
+    let timed_out =
+        tokio::time::timeout(Duration::from_secs(seconds.into()), until_down).await.is_err();
 
     let pending = is_up().await != Ok(false);
     Accepted {

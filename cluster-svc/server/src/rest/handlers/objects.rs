@@ -50,20 +50,20 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
     routes
 }
 
-/// Whether the path of a request is that of an object's control codes.
+/// Whether `path` is an object's control code route, such as `/api/v1/groups/Web/control`.
 pub(in crate::rest) fn is_control_path(path: &str) -> bool {
     let Some(object) = path.strip_prefix(PREFIX).and_then(|path| path.strip_suffix("/control"))
     else {
         return false;
     };
 
-    let is_named = |(_, pattern, _): &(Kind, &str, &str)| {
+    let matches_object = |(_, pattern, _): &(Kind, &str, &str)| {
         let name =
             pattern.split_once('{').and_then(|(collection, _)| object.strip_prefix(collection));
         // A lab's proxy would read a backslash as a slash.
         name.is_some_and(|name| !name.contains(['/', '\\']))
     };
-    object == "/cluster" || NAMED_OBJECTS.iter().any(is_named)
+    object == "/cluster" || NAMED_OBJECTS.iter().any(matches_object)
 }
 
 /// The common routes below `path`, which has `N` parameters: the name of the object, or none for
@@ -162,10 +162,13 @@ pub(super) fn batch_with_properties(
     object: Object,
     values: Option<Vec<(String, Option<wolfden_api::registry::Value>)>>,
 ) -> Vec<Operation> {
-    let set = values
-        .filter(|values| !values.is_empty())
-        .map(|values| Operation::SetProperties { object, values });
-    first.into_iter().chain(set).collect()
+    let mut operations = Vec::from_iter(first);
+    if let Some(values) = values
+        && !values.is_empty()
+    {
+        operations.push(Operation::SetProperties { object, values });
+    }
+    operations
 }
 
 async fn set_parameters(
@@ -221,7 +224,7 @@ impl Api {
     /// Sends a control code to an object, forwarding it if another node must handle it.
     ///
     /// # Errors
-    /// 5050 if that node is down, or the Resource Monitor's refusal.
+    /// That node is down (`ERROR_CLUSTER_NODE_DOWN`), or the Resource Monitor refused the call.
     pub(in crate::rest) async fn control(
         &self,
         object: &Object,
@@ -264,8 +267,8 @@ impl Api {
         Ok(ControlReply { code, output: BASE64.decode(output).unwrap_or_default(), reason })
     }
 
-    /// Sends a resource a control code that only reads and has no input: on its owner, or on this
-    /// node while the owner is not up, since a resource is open on all its possible owners.
+    /// Sends a read-only control code without input to a resource on its owner node. If the owner
+    /// is not up, this node handles the code, since a resource is open on all its possible owners.
     pub(in crate::rest) async fn query_library(
         &self,
         resource: Guid,
@@ -282,9 +285,10 @@ impl Api {
                 .is_some_and(|node| node.state == NodeState::Up)
         });
 
-        match is_owner_up.await? {
-            true => self.control(&Object::Resource(resource), code, Vec::new(), Hop::first()).await,
-            false => Ok(self.backend.control(resource, code, Vec::new()).await?),
+        if is_owner_up.await? {
+            self.control(&Object::Resource(resource), code, Vec::new(), Hop::first()).await
+        } else {
+            Ok(self.backend.control(resource, code, Vec::new()).await?)
         }
     }
 }

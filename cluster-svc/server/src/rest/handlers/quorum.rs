@@ -1,9 +1,9 @@
 //! `/quorum`: who votes, and SetClusterQuorumResource.
 //!
-//! A resource can be the quorum resource when its library says so: its characteristics have
-//! CLUS_CHAR_QUORUM, and its class tells a disk from a share. Only a Resource Monitor knows both,
-//! so the library is asked here, on the node that owns the resource. The state machine checks the
-//! rest.
+//! A resource can be the quorum resource if its characteristics include CLUS_CHAR_QUORUM, and its
+//! class distinguishes a disk from a share. The state machine knows neither value, so this module
+//! queries the library on the node that owns the resource. The state machine checks everything
+//! else.
 
 use axum::Json;
 use axum::extract::State;
@@ -76,7 +76,7 @@ pub(super) async fn set_quorum(
 /// Asks the resource's library which kind of witness it can be.
 ///
 /// # Errors
-/// 5021 when it cannot be the quorum resource.
+/// `ERROR_NOT_QUORUM_CAPABLE` if the resource cannot be the quorum resource.
 async fn witness_kind(api: &Api, id: Guid, name: &str, hop: Hop) -> Result<Witness, ApiError> {
     let object = &Object::Resource(id);
     let send_control = |code| async move {

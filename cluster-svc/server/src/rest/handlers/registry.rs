@@ -96,11 +96,11 @@ pub(in crate::rest) async fn show(
 
     let version = state.applied;
     let estimated_bytes = TEXT_PER_BYTE * state.hive.bytes();
-    let subject = format!("registry {path}");
+    let cache_key = format!("registry {path}");
     let write = move || reg_text::export(&state.hive, &path).into_bytes();
     Ok(bytes_response(
         "text/plain; charset=utf-8",
-        api.cache.get_or_build(&subject, version, estimated_bytes, write).await?,
+        api.cache.get_or_build(&cache_key, version, estimated_bytes, write).await?,
     ))
 }
 
@@ -206,10 +206,10 @@ pub(in crate::rest) async fn delete(
     })
     .await??;
 
-    let operation = match (query.value, query.tree) {
-        (Some(name), _) => Operation::DeleteRegistryValue { key: path, name },
-        (None, true) => Operation::Registry { batch: Batch::at("").delete_tree(path) },
-        (None, false) => Operation::Registry { batch: Batch::at("").delete_key(path) },
+    let operation = match query.value {
+        Some(name) => Operation::DeleteRegistryValue { key: path, name },
+        None if query.tree => Operation::Registry { batch: Batch::at("").delete_tree(path) },
+        None => Operation::Registry { batch: Batch::at("").delete_key(path) },
     };
     commit(&api, wait, operation).await
 }

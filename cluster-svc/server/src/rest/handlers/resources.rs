@@ -212,9 +212,10 @@ async fn list(
     State(api): State<Api>,
     QueryParams(query): QueryParams<DetailsQuery>,
 ) -> ApiResult<Response> {
-    let mut private = match query.with.parameters {
-        true => private_properties::read_all_resources(&api).await?,
-        false => Default::default(),
+    let mut private = if query.with.parameters {
+        private_properties::read_all_resources(&api).await?
+    } else {
+        Default::default()
     };
 
     let render = move |context: ViewContext<'_>| {
@@ -247,8 +248,8 @@ async fn show(
     Ok(Json(view.await??))
 }
 
-/// `private` is `None` if it was not asked for, or the resource was created while the libraries
-/// were asked.
+/// A resource's view with the requested `details`. `private` is `None` if private properties were
+/// not requested, or if the resource was created while the libraries were being queried.
 fn detailed_view(
     context: ViewContext<'_>,
     resource: &Resource,
@@ -258,13 +259,18 @@ fn detailed_view(
     let object = Object::Resource(resource.id);
     let only_stored =
         || PrivateProperties::only_stored(context.state, &object, "the resource is new");
-    let private = details.parameters.then(|| private.unwrap_or_else(only_stored));
-    let (parameters, note) = private.map(|private| (private.views, private.note)).unzip();
+    let mut parameters = None;
+    let mut parameters_note = None;
+    if details.parameters {
+        let private = private.unwrap_or_else(only_stored);
+        parameters = Some(private.views);
+        parameters_note = private.note;
+    }
 
     ResourceView {
         properties: details.properties.then(|| wolfden_view::properties(context, &object)),
         parameters,
-        parameters_note: note.flatten(),
+        parameters_note,
         ..ResourceView::new(context, resource)
     }
 }
@@ -321,8 +327,8 @@ fn resolve_expression(state: &ClusterState, text: &str) -> Result<String, Refusa
 }
 
 /// Creates a resource with its common properties, then sets its private ones, which its resource
-/// library checks. When these are not set the resource is deleted again, so that a refusal leaves
-/// nothing behind.
+/// library checks. If that fails, the resource is deleted again, so that a refusal leaves nothing
+/// behind.
 async fn create(
     State(api): State<Api>,
     QueryParams(query): QueryParams<WaitQuery>,

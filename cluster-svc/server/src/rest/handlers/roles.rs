@@ -92,12 +92,17 @@ async fn apply(
     };
     let mut plan = planned.await.map_err(failed)??;
 
+    // One entry for each step that has succeeded.
     let mut notes = Vec::new();
-    while !query.dry_run && plan.problems.is_empty() && notes.len() < plan.steps.len() {
-        let step = &plan.steps[notes.len()];
-        match commands::execute(&api, &step.command, step.id).await {
-            Ok(accepted) => notes.push(accepted.note),
-            Err(error) => plan.problems.push(step.problem(&error.refusal)),
+    if !query.dry_run && plan.problems.is_empty() {
+        for step in &plan.steps {
+            match commands::execute(&api, &step.command, step.id).await {
+                Ok(accepted) => notes.push(accepted.note),
+                Err(error) => {
+                    plan.problems.push(step.problem(&error.refusal));
+                    break;
+                }
+            }
         }
     }
 

@@ -178,7 +178,7 @@ async fn rotate_secret(
     }))
 }
 
-/// The refusal for the loser of two rotations at once.
+/// The refusal for a rotation that a concurrent rotation has superseded.
 fn superseded() -> Refusal {
     let text = "Another rotation of the secret started at the same time and superseded this one. \
         Run `cluster token` on a node to get the valid token. If you do not know who started the \
@@ -191,7 +191,7 @@ struct Member {
     id: NodeId,
     name: String,
     is_up: bool,
-    /// It is being evicted.
+    /// The node is being evicted.
     is_leaving: bool,
 }
 
@@ -294,8 +294,8 @@ impl Distribution<'_> {
         }
     }
 
-    /// The node's name, if it has not switched to the new secret by `deadline`. This node now only
-    /// talks to nodes that have, so any response counts.
+    /// The node's name, if it has not switched to the new secret by `deadline`. This node can now
+    /// connect only to nodes that have switched, so a successful request proves that the node has.
     async fn name_if_behind(&self, node: Member, deadline: Instant) -> Option<String> {
         while self.send_to(node.id).await.is_err() {
             if Instant::now() >= deadline {

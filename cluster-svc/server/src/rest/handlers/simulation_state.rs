@@ -1,6 +1,6 @@
-//! `/simulations/state`: the replicated state with the faults in force and the times of resources,
-//! for a simulation that continues this cluster. The responding node asks the others for what only
-//! they know.
+//! `/simulations/state`: the starting point for a simulation of this cluster. It consists of the
+//! replicated state, the active faults and the measured durations of resource calls. The responding
+//! node collects the parts that are not replicated from the other nodes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -47,57 +47,56 @@ pub(in crate::rest) async fn show(
         notices_after(&*api.backend, None).iter().map(|(_, notice)| &**notice),
     );
 
-    let mut own = NodeReport::new(context);
+    let mut local_report = NodeReport::new(context);
     for resource in state.resources.values() {
         let name = &resource.config.name;
-        if measured.get(name).is_none_or(|known| known.online_ms.is_empty())
-            && let Some(ms) = traced_online_ms(&api.backend.trace(resource.id, 0).0)
-        {
-            own.resources.entry(name.clone()).or_default().online_ms.push(ms);
+        // If the notices do not show how long Online takes, fall back to this node's trace.
+        if measured.get(name).is_none_or(|timings| timings.online_ms.is_empty()) {
+            let (records, _revision) = api.backend.trace(resource.id, 0);
+            if let Some(ms) = traced_online_ms(&records) {
+                local_report.resources.entry(name.clone()).or_default().online_ms.push(ms);
+            }
         }
     }
     for fault in api.backend.faults(None).await? {
-        let known = own.resources.entry(state.resource_name(fault.resource)).or_default();
-        known.faults.push(fault_view(fault, &node_info.name));
+        let entry = local_report.resources.entry(state.resource_name(fault.resource)).or_default();
+        entry.faults.push(fault_view(fault, &node_info.name));
     }
 
     if hop.is_forwarded() {
-        return Ok(Json(own).into_response());
+        return Ok(Json(local_report).into_response());
     }
 
-    let mut reports = peer_reports(&api, context, &own).await;
-    reports.insert(node_info.name.clone(), own);
+    let mut reports = peer_reports(&api, context, &local_report).await;
+    reports.insert(node_info.name.clone(), local_report);
     let conditions = Conditions::from_reports(context, &reports, measured);
 
-    // The encoded state, its base64, and the JSON around that.
+    // The factor allows for the encoded state, its Base64 form, and the JSON that contains it.
     let estimated_bytes = 4 * (state.hive.bytes() + state.resources.len() * OBJECT_BYTES);
     let write = move || to_json_bytes(&SimulationState::new(&state, conditions));
     Ok(bytes_response("application/json", large_responses::build(estimated_bytes, write).await?))
 }
 
-/// The reports of the other nodes that answer. In a lab, nodes that this node does not hear are not
-/// asked, because the lab supplies the information about them.
+/// The reports of the other nodes that respond. In a lab, nodes that are down or out of contact are
+/// skipped, because the lab supplies the information about them.
 async fn peer_reports(
     api: &Api,
     context: ViewContext<'_>,
-    own: &NodeReport,
+    local_report: &NodeReport,
 ) -> BTreeMap<String, NodeReport> {
     let uri: Uri = format!("{PREFIX}/simulations/state?consistent=false")
         .parse()
         .expect("it is a valid address");
-    let is_asked = |node: &&Node| {
-        let is_expected = node.state == NodeState::Up && own.hears.contains(&node.config.name);
-        node.id != context.node_info.node && (is_expected || !context.node_info.lab)
+    let should_query = |node: &&Node| {
+        let is_in_contact =
+            node.state == NodeState::Up && local_report.hears.contains(&node.config.name);
+        node.id != context.node_info.node
+            && (is_in_contact || !context.node_info.lab)
+            && context.peers.contains_key(&node.id)
     };
 
     let mut requests = Vec::new();
-    for node in context
-        .state
-        .nodes
-        .values()
-        .filter(is_asked)
-        .filter(|node| context.peers.contains_key(&node.id))
-    {
+    for node in context.state.nodes.values().filter(should_query) {
         let name = node.config.name.clone();
         let request = PeerRequest {
             to: node.id,

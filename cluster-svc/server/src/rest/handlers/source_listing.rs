@@ -1,7 +1,7 @@
 //! `/resources/{resource}/trace/source`: the source code around a warning or a finding.
 //!
-//! A node reads a file only at a location that its own trace of the resource has. The request is a
-//! POST, so that a read-only token cannot make it.
+//! A node reads a source file only if its own trace of the resource refers to that location. The
+//! route uses POST so that clients with read-only tokens cannot use it.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -84,6 +84,7 @@ async fn show(
     Ok(Json(listing.map_err(failed)??).into_response())
 }
 
+/// Reads the lines around a `location` of the form `PATH:LINE`.
 fn read_listing(location: &str) -> Result<SourceView, Refusal> {
     let not_found = |text: String| Refusal::new(win32::ERROR_FILE_NOT_FOUND, text);
     let parsed = location

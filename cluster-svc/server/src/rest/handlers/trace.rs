@@ -43,8 +43,8 @@ const PEER_TIMEOUT: Duration = Duration::from_secs(2);
 /// How often a stream looks for new records.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// After this long without news a stream sends an event without records, so that both sides detect
-/// a dead connection.
+/// After this long without new records, a stream sends an empty event, so that both sides detect a
+/// dead connection.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(2);
 
 pub(in crate::rest) fn routes() -> Vec<Route> {
@@ -108,8 +108,8 @@ async fn show(
     })
 }
 
-/// The stream ends when this node stops, or when the resource has been deleted and nothing more
-/// happens.
+/// Streams the trace as server-sent events. The stream ends when this node stops, or when the
+/// resource has been deleted and no more records arrive.
 async fn subscribe(
     State(api): State<Api>,
     PathParams(name): PathParams<String>,
@@ -161,8 +161,8 @@ impl Api {
     }
 }
 
-/// The address of something below a resource, for a request to another node. `rest` needs no
-/// escaping.
+/// The URI `/api/v1/resources/{resource}/{rest}`, for a request to another node. `rest` must not
+/// need escaping.
 pub(super) fn resource_uri(resource: Guid, rest: &str) -> Uri {
     format!("{PREFIX}/resources/{resource}/{rest}")
         .parse()
@@ -184,8 +184,8 @@ async fn read(
         cursor.revisions.retain(|node, _| *node == this_node.node);
     } else {
         let name = state.resources.get(&resource).map_or("", |resource| &resource.config.name);
-        // Before the nodes are asked: an event should not come earlier than the calls that led to
-        // it.
+        // Read the events before querying the nodes, so that a client never receives an event
+        // before the calls that caused it.
         view.records = new_events(api, name, cursor);
         let uri = resource_uri(resource, &format!("trace?after={cursor}"));
         for (node, response) in
@@ -216,10 +216,11 @@ async fn read(
 fn new_events(api: &Api, resource: &str, cursor: &mut TraceCursor) -> Vec<TraceRecordView> {
     let mut records = Vec::new();
     for (_, notice) in notices_after(&*api.backend, cursor.last_event) {
-        let Some(position) = notice.position.map(Cursor).filter(|at| Some(*at) > cursor.last_event)
-        else {
+        let Some(position) = notice.position.map(Cursor) else { continue };
+        if cursor.last_event.is_some_and(|last| position <= last) {
             continue;
-        };
+        }
+
         cursor.last_event = Some(position);
         let subject = notice.subject.as_ref().map(subject_parts);
         if subject.is_some_and(|(kind, name)| kind == "Resource" && same(name, resource)) {
@@ -239,7 +240,8 @@ fn event_view(position: Cursor, notice: &Notice) -> TraceRecordView {
         node: None,
         process_id: None,
         thread_id: None,
-        // The end of its millisecond, so that it follows the call that led to it.
+        // An event's time is in milliseconds. Use the end of that millisecond, so that the event
+        // sorts after the call that caused it.
         start_us: notice.at.0.saturating_mul(1_000).saturating_add(999),
         duration_us: None,
         result: None,
@@ -288,7 +290,8 @@ fn record_view(state: &ClusterState, node: &str, stored: StoredRecord) -> TraceR
     }
 }
 
-/// A handle of the Cluster API knows only the id of its resource or group.
+/// Replaces the resource and group ids in a call's arguments with names. The trace has ids because
+/// a Cluster API handle does not know its object's name.
 fn with_object_names(state: &ClusterState, arguments: &str) -> String {
     let name_of = |argument: &str| {
         let id: Guid = argument.parse().ok()?;

@@ -108,12 +108,17 @@ fn schema_type(shape: BodySchema) -> Option<Type> {
     }
 }
 
+/// The OpenAPI operation object of a route.
 fn describe(route: &Route) -> Value {
     let in_path = route.path.split('/').filter_map(|s| s.strip_prefix('{')?.strip_suffix('}'));
     let is_change = matches!(route.response, BodySchema::Accepted | BodySchema::AcceptedAs(_));
-    let consistent = (route.consistency == Consistency::Preferred).then_some("consistent");
-    let wait = (is_change && !route.query.contains(&"wait")).then_some("wait");
-    let in_query = route.query.iter().copied().chain(consistent).chain(wait);
+    let mut in_query = route.query.to_vec();
+    if route.consistency == Consistency::Preferred {
+        in_query.push("consistent");
+    }
+    if is_change && !route.query.contains(&"wait") {
+        in_query.push("wait");
+    }
 
     let parameter = |name: &str, location: &str| {
         json!({
@@ -125,7 +130,7 @@ fn describe(route: &Route) -> Value {
     };
     let parameters: Vec<Value> = in_path
         .map(|n| parameter(n, "path"))
-        .chain(in_query.map(|n| parameter(n, "query")))
+        .chain(in_query.into_iter().map(|n| parameter(n, "query")))
         .collect();
 
     let (status, description) = if is_change { ("202", "Accepted") } else { ("200", "Answered") };
@@ -160,7 +165,8 @@ fn describe(route: &Route) -> Value {
     operation
 }
 
-/// A name means the same in every route; `after` is a cursor, which is text.
+/// The schema of a parameter. A parameter's name determines its type in every route. `after` is a
+/// cursor, and therefore a string.
 fn parameter_schema(name: &str, location: &str) -> Value {
     match (location, name) {
         ("query", "wait") => json!({ "type": "integer", "minimum": 0, "maximum": MAX_WAIT_S }),
@@ -179,6 +185,7 @@ fn parameter_schema(name: &str, location: &str) -> Value {
     }
 }
 
+/// The method and the words of the path, such as `post_groups_group_move`.
 fn operation_id(route: &Route) -> String {
     let segments = route.path.split(|c: char| !c.is_ascii_alphanumeric()).filter(|w| !w.is_empty());
     [route.method.as_str()].into_iter().chain(segments).collect::<Vec<_>>().join("_")
