@@ -74,7 +74,7 @@ pub fn check_typed(resource_type: &str, property: &str, text: &str) -> Result<()
 /// A unicast IPv4 address.
 ///
 /// # Errors
-/// What to write instead, as in all functions below.
+/// Returns advice on what to write instead, as do all the functions below.
 pub fn ipv4_address(text: &str) -> Result<Ipv4Addr, &'static str> {
     let address: Ipv4Addr =
         text.trim().parse().map_err(|_| "write four numbers from 0 to 255, such as 127.0.10.1")?;
@@ -87,7 +87,7 @@ pub fn ipv4_address(text: &str) -> Result<Ipv4Addr, &'static str> {
 /// The prefix length of a mask, in bits.
 ///
 /// # Errors
-/// Unless it is some ones followed by zeros.
+/// If the mask is not a run of one bits followed by zero bits.
 pub fn subnet_mask(text: &str) -> Result<u32, &'static str> {
     let bits = text.trim().parse::<Ipv4Addr>().map_or(0, u32::from);
     let prefix = bits.leading_ones();
@@ -98,7 +98,7 @@ pub fn subnet_mask(text: &str) -> Result<u32, &'static str> {
 /// A unicast IPv6 address.
 ///
 /// # Errors
-/// Also for a link-local one.
+/// If the address is malformed, unspecified, multicast or link-local.
 pub fn ipv6_address(text: &str) -> Result<Ipv6Addr, &'static str> {
     let address: Ipv6Addr =
         text.trim().parse().map_err(|_| "write an IPv6 address, such as fd00::7")?;
@@ -147,7 +147,7 @@ pub fn share_name(text: &str) -> Result<&str, &'static str> {
 /// `Q`, `Q:` or `Q:\` as a lower-case letter.
 ///
 /// # Errors
-/// For anything else, and for the letters of Wine.
+/// If the text has another form, or Wine reserves the letter.
 pub fn drive_letter(text: &str) -> Result<char, &'static str> {
     let letter = text
         .trim()

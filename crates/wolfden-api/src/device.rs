@@ -16,11 +16,11 @@ pub const MAX_RECORD_BYTES: usize = 4_096;
 /// While this file is in a node's run directory, the node cannot reach any disk, share or other
 /// device.
 pub const CUT_FILE: &str = "storage.cut";
-/// Beside [`CUT_FILE`]: the single devices that the node cannot reach. Each has two lines: the id
-/// of its resource, and its [`folder_name`].
+/// A file next to [`CUT_FILE`] that lists individual devices that the node cannot reach. Each
+/// device has two lines: its resource's id, and its [`folder_name`].
 pub const CUT_DEVICES_FILE: &str = "devices.cut";
-/// Beside [`CUT_FILE`]: the link to the site of the storage as text, or [`UNREACHABLE`]. Absent if
-/// the link is ideal.
+/// A file next to [`CUT_FILE`] that holds the quality of the link to the storage's site, or
+/// [`UNREACHABLE`]. The file is absent if the link is ideal.
 pub const LINK_FILE: &str = "storage.link";
 /// The text of [`LINK_FILE`] while that site is out of reach.
 pub const UNREACHABLE: &str = "unreachable";
@@ -49,8 +49,8 @@ pub struct Initiator {
 pub enum DeviceRequest {
     /// Answered with the text of the record, which is empty if it was never written. Never refused.
     Read { record: String },
-    /// Answered with [`DeviceAnswer::Conflict`] while another has the reservation, the lock or the
-    /// lease.
+    /// Answered with [`DeviceAnswer::Conflict`] while another initiator has the reservation, the
+    /// lock or the lease.
     Write { record: String, text: String },
     /// As `Write`, but refused unless the record holds `expected`.
     CompareAndSwap { record: String, expected: String, text: String },
@@ -86,7 +86,7 @@ pub enum DeviceAnswer {
     Refused,
     /// What was read.
     Text(String),
-    /// Nothing was written, because this node has the reservation, the lock or the lease.
+    /// Nothing was written, because the named node has the reservation, the lock or the lease.
     Conflict(String),
     /// Nothing was written: it would exceed [`MAX_RECORDS`] or [`MAX_RECORD_BYTES`].
     Full,
@@ -97,14 +97,14 @@ pub enum DeviceAnswer {
 pub struct Lease {
     pub holder: Initiator,
     pub duration_ms: u64,
-    /// The first millisecond, by the device's clock, in which it no longer runs.
+    /// When the lease expires, by the device's clock.
     pub expires_ms: u64,
 }
 
 /// All that a device holds. The default is a new device.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DeviceState {
-    /// By name; none is empty.
+    /// The records by name. Empty records are not stored.
     pub records: BTreeMap<String, String>,
     /// The node that has the reservation.
     pub reservation: Option<String>,
@@ -120,8 +120,8 @@ impl DeviceState {
         request: &DeviceRequest,
         now_ms: u64,
     ) -> DeviceAnswer {
-        let is_reserved = self.reservation.as_ref() == Some(&sender.node);
-        let is_leased = self.lease.as_ref().is_some_and(|lease| lease.holder == *sender);
+        let holds_reservation = self.reservation.as_ref() == Some(&sender.node);
+        let holds_lease = self.lease.as_ref().is_some_and(|lease| lease.holder == *sender);
 
         match request {
             DeviceRequest::Read { record } => {
@@ -131,14 +131,16 @@ impl DeviceState {
             DeviceRequest::CompareAndSwap { record, expected, text } => {
                 self.write(sender, record, Some(expected), text, now_ms)
             }
-            DeviceRequest::Reserve => done_if(is_reserved || self.reservation.is_none(), || {
-                self.reservation = Some(sender.node.clone())
-            }),
-            DeviceRequest::Release => done_if(is_reserved, || self.reservation = None),
+            DeviceRequest::Reserve => {
+                done_if(holds_reservation || self.reservation.is_none(), || {
+                    self.reservation = Some(sender.node.clone())
+                })
+            }
+            DeviceRequest::Release => done_if(holds_reservation, || self.reservation = None),
             DeviceRequest::Reset => done_if(true, || self.reservation = None),
             DeviceRequest::Preempt { holder } => {
-                let is_expected =
-                    is_reserved || self.reservation.as_ref().is_none_or(|node| node == holder);
+                let is_expected = holds_reservation
+                    || self.reservation.as_ref().is_none_or(|node| node == holder);
                 done_if(is_expected, || self.reservation = Some(sender.node.clone()))
             }
             DeviceRequest::ReadReservation => {
@@ -153,7 +155,7 @@ impl DeviceState {
                 done_if(self.lock.as_ref() == Some(sender), || self.lock = None)
             }
             DeviceRequest::AcquireLease { duration_ms } => {
-                done_if(is_leased || self.lease_holder(now_ms).is_none(), || {
+                done_if(holds_lease || self.lease_holder(now_ms).is_none(), || {
                     let expires_ms = now_ms.saturating_add(*duration_ms);
                     self.lease = Some(Lease {
                         holder: sender.clone(),
@@ -162,12 +164,12 @@ impl DeviceState {
                     });
                 })
             }
-            DeviceRequest::RenewLease => done_if(is_leased, || {
+            DeviceRequest::RenewLease => done_if(holds_lease, || {
                 if let Some(lease) = &mut self.lease {
                     lease.expires_ms = now_ms.saturating_add(lease.duration_ms);
                 }
             }),
-            DeviceRequest::ReleaseLease => done_if(is_leased, || self.lease = None),
+            DeviceRequest::ReleaseLease => done_if(holds_lease, || self.lease = None),
         }
     }
 
@@ -188,13 +190,15 @@ impl DeviceState {
         text: &str,
         now_ms: u64,
     ) -> DeviceAnswer {
-        let other = [self.lock.as_ref(), self.lease_holder(now_ms)]
-            .into_iter()
-            .flatten()
-            .find(|holder| *holder != sender);
-        let reserved_by = self.reservation.as_ref().filter(|node| **node != sender.node);
-        if let Some(node) = reserved_by.or(other.map(|holder| &holder.node)) {
+        if let Some(node) = &self.reservation
+            && *node != sender.node
+        {
             return DeviceAnswer::Conflict(node.clone());
+        }
+        for holder in [self.lock.as_ref(), self.lease_holder(now_ms)].into_iter().flatten() {
+            if holder != sender {
+                return DeviceAnswer::Conflict(holder.node.clone());
+            }
         }
 
         let present = self.records.get(record);
@@ -215,6 +219,7 @@ impl DeviceState {
     }
 }
 
+/// Makes the change if the condition holds, and otherwise refuses the request.
 fn done_if(condition: bool, change: impl FnOnce()) -> DeviceAnswer {
     if !condition {
         return DeviceAnswer::Refused;

@@ -1,7 +1,7 @@
 //! Values as text, in fields of the form `LENGTH:TEXT,` (netstrings).
 //!
-//! For what a resource library exchanges with its device and with the simulator. Such a library
-//! depends on no other crates than ours, so it has no serde.
+//! A resource library uses this encoding to communicate with its device and with the simulator. The
+//! library cannot use serde, because it has no third-party dependencies.
 
 use std::collections::BTreeMap;
 
@@ -53,6 +53,7 @@ impl<'a> FieldReader<'a> {
     }
 }
 
+/// Implements [`Fields`] as a single field, using `Display` and `FromStr`.
 macro_rules! for_parsed {
     ($($kind:ty),+) => {$(
         impl Fields for $kind {

@@ -12,7 +12,7 @@
 //! | [`device`] | the device that a quorum-capable type arbitrates on |
 //! | [`fields`] | values as text, without serde |
 //! | [`link`] | latency, jitter and loss between sites |
-//! | [`simulation`] | how the simulator runs such a type |
+//! | [`simulation`] | how the simulator runs a quorum-capable type |
 //! | [`call`] | resource entry points, call outcomes, failure causes |
 //! | [`Operation`] | every change that a client can ask for |
 //! | [`object`] | objects by id, and their keys in the cluster registry |

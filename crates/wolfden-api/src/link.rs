@@ -25,7 +25,7 @@ pub const MAX_DELAY_MS: u64 = 60_000;
 pub struct LinkQuality {
     /// The least time that a message takes, one way.
     pub latency_ms: u64,
-    /// It takes up to this much longer, uniformly distributed.
+    /// The greatest additional delay. The delay is uniformly distributed.
     pub jitter_ms: u64,
     /// The share of messages that are lost, each independently, in parts per million.
     pub loss_ppm: u32,
@@ -97,10 +97,10 @@ impl LinkQuality {
     pub fn random_round_trip_ms(self, random: &mut impl FnMut() -> u64) -> u64 {
         let mut waited_ms = 0;
         for attempt in 0..MAX_RETRANSMISSIONS {
-            if let Some((there, back)) =
-                self.random_delay_ms(random).zip(self.random_delay_ms(random))
-            {
-                return waited_ms + there + back;
+            let request_ms = self.random_delay_ms(random);
+            let response_ms = self.random_delay_ms(random);
+            if let (Some(request_ms), Some(response_ms)) = (request_ms, response_ms) {
+                return waited_ms + request_ms + response_ms;
             }
             waited_ms += (RETRANSMISSION_TIMEOUT_MS + 2 * self.latency_ms) << attempt;
         }

@@ -20,7 +20,7 @@ use std::cmp::Ordering;
 /// resource depends on (reference 09.2).
 pub const NETWORK_NAME_VARIABLE: &str = "_CLUSTER_NETWORK_NAME_";
 
-/// All variables with that name.
+/// All environment variables that are set to the client-facing name.
 pub const NETWORK_NAME_VARIABLES: [&str; 4] =
     ["COMPUTERNAME", NETWORK_NAME_VARIABLE, "_CLUSTER_NETWORK_HOSTNAME_", "_CLUSTER_NETWORK_FQDN_"];
 

@@ -20,7 +20,7 @@ use crate::{Guid, NodeId, rpc};
 pub enum Operation {
     // ---- the cluster ----
     /// Stop-Cluster: every group goes offline on its owner, then all services stop. The next start
-    /// begins where this ends.
+    /// resumes from the resulting state.
     StopCluster,
     /// ClusterUpgradeFunctionalLevel: all nodes emulate one version of Windows, so this only checks
     /// that they are up.
@@ -276,11 +276,12 @@ impl From<&str> for TypeRef {
 /// What a pause does with the groups of its node (MS-CMRP 3.1.4.2.125).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DrainMode {
-    /// They stay.
+    /// The groups stay on the node.
     None,
-    /// They move away; one that a policy keeps from moving stays, and the drain fails (`-Drain`).
+    /// The groups move. If a policy prevents a move, that group stays and the drain fails
+    /// (`-Drain`).
     Normal,
-    /// All of them move away, even to a node that cannot run them (`-Drain -ForceDrain`).
+    /// All groups move, even to a node that cannot run them (`-Drain -ForceDrain`).
     Forced,
 }
 
@@ -335,7 +336,7 @@ impl Failback {
 pub enum ProviderChange {
     Add(Object),
     Remove(Object),
-    /// All that the expression names, in the text form of reference 03.4, with names or ids.
+    /// Replaces all providers with those in an expression of names or ids (reference 03.4).
     All(String),
 }
 

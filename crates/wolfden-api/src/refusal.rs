@@ -71,7 +71,8 @@ const UNKNOWN_OUTCOME_HINT: &str =
     "The request may have taken effect, or may do so later; check before you retry.";
 
 impl RequestError {
-    /// An unknown outcome. The reason is a sentence, or the whole message of another node.
+    /// An unknown outcome. `reason` is a sentence, or another node's complete error message, from
+    /// which the hint is removed so that it is not shown twice.
     #[must_use]
     pub fn unknown(reason: impl Into<String>) -> RequestError {
         let reason = reason.into();

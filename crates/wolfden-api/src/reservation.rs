@@ -1,6 +1,6 @@
-//! Shared disk ownership: persistent reservations as a pure state machine (reference 07.4). These
-//! are the rules of the built-in disk and share wherever they run: the resource types add files and
-//! threads, the simulator virtual time. `N` is what a driver names a node by.
+//! Shared disk ownership: persistent reservations as a pure state machine (reference 07.4). The
+//! built-in disk and share types run these rules with files and threads, and the simulator runs
+//! them in virtual time. The type parameter `N` identifies a node.
 //!
 //! Every node that wants the disk registers a key. One registrant may reserve it and becomes the
 //! *holder*. The holder defends by incrementing a counter in the record once per interval. A
@@ -273,6 +273,7 @@ fn challenge_wait_ms(interval_ms: u64) -> u64 {
 pub struct Challenge<N = String> {
     contender: Contender<N>,
     timing: ArbitrationTiming,
+    /// The holder as first observed, and the time of that observation.
     watched: Option<(Holder<N>, u64)>,
 }
 
@@ -332,8 +333,8 @@ impl<N: Clone + Ord> Challenge<N> {
         let taken = match victim {
             Some(holder) => proposed.preempt(&self.contender, holder, self.timing.interval_ms),
             None => {
-                // A reservation of its own begins a new tenure too: whoever watches the old one
-                // must see a change.
+                // Even if this contender is already the holder, start a new tenure, so that other
+                // challengers see a change.
                 proposed.holder = None;
                 proposed.reserve(&self.contender, self.timing.interval_ms)
             }

@@ -37,7 +37,7 @@ pub enum Command {
     },
     /// Calls an entry point on a new thread.
     Call { instance: u64, entry: Entry, now_ms: u64 },
-    /// Ends a wait, unless it has ended.
+    /// Wakes the thread whose wait has the id `wait`. Does nothing if that wait is already over.
     Wake { instance: u64, wait: u64, outcome: Outcome, now_ms: u64 },
     /// Terminates and closes the instance, whose requests no longer reach the device.
     Destroy { instance: u64 },

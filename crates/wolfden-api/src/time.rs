@@ -18,7 +18,7 @@ pub struct Time(pub u64);
 pub struct Millis(pub u64);
 
 impl Time {
-    /// The span since `earlier`; zero when `earlier` lies ahead.
+    /// The span since `earlier`, or zero if `earlier` is actually later.
     #[must_use]
     pub fn since(self, earlier: Time) -> Millis {
         Millis(self.0.saturating_sub(earlier.0))
@@ -84,6 +84,7 @@ impl Millis {
             _ => return None,
         };
 
+        // Avoid floating point: `1.5s` is computed as 15 * 1000 / 10.
         let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
         let scale = 10_u64.checked_pow(u32::try_from(fraction.len()).ok()?)?;
         let scaled_ms = format!("{whole}{fraction}").parse::<u64>().ok()?.checked_mul(unit_ms)?;
@@ -94,6 +95,7 @@ impl Millis {
     #[must_use]
     pub fn to_text(self) -> String {
         let Millis(ms) = self;
+        // The span in tenths of `unit`, rounded to the nearest tenth.
         let tenths = |unit: u64| ms.saturating_add(unit / 20) / (unit / 10);
         match ms {
             0..1_000 => format!("{ms} ms"),

@@ -54,7 +54,7 @@ pub enum AdminCommand {
     Network(NetworkChange),
     Disk(DiskChange),
     Lab(LabChange),
-    /// Of a group or a group set.
+    /// A change to the dependencies of a group or a group set.
     Dependency(Kind, DependencyVerb),
     /// With [`Kind::Cluster`], the object's name is empty.
     Object(Kind, ObjectChange),

@@ -27,15 +27,15 @@ pub struct ClusterView {
     pub id: String,
     /// The responding node.
     pub answered_by: String,
-    /// An internal: which node leads the replicated log, as far as this one knows. Nothing that the
-    /// cluster does depends on it.
+    /// The node that leads the replicated log, as far as this node knows. This is an implementation
+    /// detail; the cluster's behaviour does not depend on it.
     pub leader: Option<String>,
     /// This node is in contact with a majority of votes.
     pub quorate: bool,
-    /// It is not, but keeps its groups running and starts none, for example while it arbitrates for
-    /// the witness.
+    /// This node has no contact with a majority, but keeps its groups running and starts none, for
+    /// example while it arbitrates for the witness.
     pub in_grace: bool,
-    /// Why this node is no member any more, and how it can join again. Absent for a member.
+    /// Why this node is no longer a member, and how it can join again. Absent for a member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expulsion: Option<String>,
     /// The response may be out of date, because this node is not in contact with a majority.

@@ -43,8 +43,8 @@ pub struct LocalStatus {
     pub prevent_quorum: bool,
     /// How often the node's thread was busy for longer than each of several thresholds.
     pub busy_counts: Vec<u64>,
-    /// What the nodes have seen of the quorum device; `None` in a simulation, where all have the
-    /// same.
+    /// The nodes' reports on whether they reach the quorum device; `None` in a simulation, where
+    /// all nodes have the same device.
     pub reach_reports: Option<wolfden_engine::ReachReports>,
 }
 

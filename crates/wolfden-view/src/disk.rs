@@ -10,11 +10,11 @@ use wolfden_engine::state::{ClusterState, Node, Resource, ResourceState, SharedV
 pub struct DiskView {
     /// Its position among the disks of the shared directory, from 1; null for a folder elsewhere.
     pub number: Option<u32>,
-    /// What `DiskPath` of a Physical Disk calls it.
+    /// The disk's name, as used in the `DiskPath` property of a Physical Disk.
     pub name: String,
-    /// What `DiskIdGuid` calls it: a GUID in braces.
+    /// A GUID in braces, as used in the `DiskIdGuid` property.
     pub id: String,
-    /// What `DiskSignature` calls it.
+    /// The signature, as used in the `DiskSignature` property.
     pub signature: u32,
     /// As in `\\?\Volume{GUID}\`.
     pub volume_name: String,

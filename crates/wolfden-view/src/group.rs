@@ -1,4 +1,4 @@
-//! A group, and where it would go.
+//! The JSON views of a group, and of the node that a failover would choose for it.
 
 use serde::{Deserialize, Serialize};
 use wolfden_api::object::Object;
@@ -53,7 +53,7 @@ pub struct GroupView {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct MovingView {
-    /// Where to.
+    /// The destination node.
     pub to: String,
     /// `Manual`, `Failure`, `NodeDown`, `Drain` or `Failback`.
     pub kind: String,

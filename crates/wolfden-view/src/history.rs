@@ -9,9 +9,9 @@
 //! 2. A [`HistoryBuilder`] takes the records of all, in any order, and folds them forwards in time
 //!    into a [`History`].
 //!
-//! A node's own records say what runs on it. Where they are missing, the replicated state does, for
-//! as long as the node is a member that others hear. Beyond that the history says *unknown*:
-//! without a lab, nobody can tell a dead node from one that is cut off.
+//! A node's own records determine what runs on it. Where they are missing, the replicated state is
+//! used, for as long as the node is a member that others hear. Beyond that, the state is *unknown*:
+//! without a lab, a dead node cannot be distinguished from one that is cut off.
 
 mod builder;
 mod fold;

@@ -14,7 +14,8 @@ pub struct LabView {
     pub directory: String,
     /// The lab's own process. It exits when everything else of the lab has.
     pub process_id: u32,
-    /// In the order in which they came. An evicted node is among them only while it has processes.
+    /// In the order in which they were added. An evicted node is listed only while it has
+    /// processes.
     pub nodes: Vec<LabNodeView>,
     /// The names of the nodes that were evicted from the cluster, and can join it again.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -44,13 +45,13 @@ pub struct LabView {
 }
 
 impl LabView {
-    /// The node with this name, in any case.
+    /// The node with this name, ignoring case.
     #[must_use]
     pub fn node(&self, name: &str) -> Option<&LabNodeView> {
         self.nodes.iter().find(|node| wolfden_api::names::same(&node.name, name))
     }
 
-    /// Whether the node with this name, in any case, was evicted.
+    /// Whether the node with this name, ignoring case, was evicted.
     #[must_use]
     pub fn is_evicted(&self, name: &str) -> bool {
         self.evicted_nodes.iter().any(|evicted| wolfden_api::names::same(evicted, name))
@@ -102,7 +103,7 @@ pub struct LinkView {
     pub from: String,
     pub to: String,
     pub cut: bool,
-    /// Networks on which alone it is cut.
+    /// The networks on which the link is cut individually.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schema(value_type = Vec<u32>))]
     pub cut_on: Vec<u8>,
@@ -115,7 +116,7 @@ pub struct LinkView {
 pub struct SiteView {
     pub name: String,
     pub nodes: Vec<String>,
-    /// The witness stands here, with all other disks and shares.
+    /// The witness and all other disks and shares are located at this site.
     pub witness: bool,
     /// It has lost its power.
     pub down: bool,
@@ -132,7 +133,7 @@ pub struct SiteLinkView {
     pub quality: LinkQuality,
 }
 
-/// What a link does to each message, in each direction. What is left out is 0.
+/// The delay and loss of a link, in each direction. Omitted fields are 0.
 // It describes `LinkQuality`, whose crate does not depend on utoipa.
 #[cfg(feature = "schema")]
 #[derive(Debug, Default, Deserialize, utoipa::ToSchema)]
@@ -141,7 +142,7 @@ pub struct SiteLinkView {
 pub struct LinkQualitySchema {
     /// The least time that a message takes, one way.
     pub latency_ms: u64,
-    /// It takes up to this much longer.
+    /// A message takes up to this much longer.
     pub jitter_ms: u64,
     /// The share of messages that are lost, in parts per million.
     pub loss_ppm: u32,
@@ -152,8 +153,8 @@ pub struct LinkQualitySchema {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(tag = "Action", deny_unknown_fields)]
 pub enum SiteAction {
-    /// Creates the site unless it exists, and moves these nodes there, and with `witness` all disks
-    /// and shares.
+    /// Creates the site unless it exists, and moves these nodes there. With `witness`, also moves
+    /// all disks and shares.
     #[serde(rename_all = "PascalCase")]
     Place {
         #[serde(default)]
@@ -175,9 +176,9 @@ pub enum SiteAction {
         to: Option<String>,
         cut: bool,
     },
-    /// It loses its power.
+    /// Cuts the site's power.
     Kill,
-    /// It gets its power back, and its nodes start.
+    /// Restores the site's power, and starts its nodes.
     Start,
 }
 
@@ -265,10 +266,10 @@ pub struct CableChange {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub struct StorageChange {
-    /// The node whose paths to all disks and shares are meant.
+    /// The node whose paths to all disks and shares are cut or restored.
     #[serde(default)]
     pub node: Option<String>,
-    /// The name of a disk or witness resource, whose paths from all nodes are meant.
+    /// The name of a disk or witness resource, whose paths from all nodes are cut or restored.
     #[serde(default)]
     pub device: Option<String>,
     pub cut: bool,

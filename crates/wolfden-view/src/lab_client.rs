@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-/// The counts are since the start of the lab.
+/// What the demo's client has sent and observed since the lab started.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
@@ -22,9 +22,9 @@ pub struct ClientView {
     pub unverified: u64,
     /// Requests without an acknowledgement. The entry is then sent again.
     pub failed: u64,
-    /// The latest, oldest first; with `?after=N` only those of a greater number.
+    /// The latest requests, oldest first; with `?after=N`, only those with a number greater than N.
     pub requests: Vec<ClientRequest>,
-    /// The latest, oldest first.
+    /// The latest outages, oldest first.
     pub outages: Vec<ClientOutage>,
 }
 

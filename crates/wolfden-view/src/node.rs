@@ -1,4 +1,4 @@
-//! A node.
+//! The JSON view of a node.
 
 use serde::{Deserialize, Serialize};
 use wolfden_engine::state::{ClusterState, DrainStatus, Node};
@@ -17,7 +17,8 @@ pub struct NodeView {
     pub id: String,
     /// `Up`, `Down`, `Paused` or `Joining`.
     pub state: NodeState,
-    /// An internal: it leads the replicated log, as far as the responding node knows.
+    /// Whether it leads the replicated log, as far as the responding node knows. This is an
+    /// implementation detail.
     pub leader: bool,
     /// It owns the quorum resource.
     pub quorum_owner: bool,
@@ -32,8 +33,7 @@ pub struct NodeView {
     /// Time until its quarantine expires, ms; null if it is not quarantined or must be released
     /// manually.
     pub quarantine_ends_ms: Option<u64>,
-    /// 1: quorum was forced elsewhere while this node was away; it has to join, and must not form a
-    /// cluster.
+    /// 1 if quorum was forced without this node. The node has to join, and must not form a cluster.
     pub needs_prevent_quorum: u32,
     /// `NotInitiated`, `InProgress`, `Completed` or `Failed`.
     pub drain_status: String,

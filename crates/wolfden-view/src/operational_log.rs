@@ -84,6 +84,7 @@ pub struct Event<'a> {
 }
 
 impl Event<'_> {
+    /// The parts of the message, which alternate between literal text and parameter names.
     fn template(&self) -> impl Iterator<Item = &'static str> {
         MESSAGES
             .iter()
@@ -229,7 +230,8 @@ pub fn derive<'a>(
                     && from.is_active()
                     && role.all(ResourceState::is_stopped)
                 {
-                    // Only now is it known that the whole role was meant.
+                    // Only now is it clear that the whole role was going offline, so backdate that
+                    // event.
                     log(role.pending_since, ROLE_GOING_OFFLINE, role.owner, &[name]);
                     log(index, ROLE_OFFLINE, role.owner, &[name]);
                 }

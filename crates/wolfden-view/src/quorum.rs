@@ -261,12 +261,16 @@ fn voter_view(
     let vote =
         votes.nodes.get(&node.id).copied().unwrap_or(NodeVote { weight: false, dynamic: false });
     let is_up = up.contains(&node.id);
-    let reason = match (votes.has_vote(node.id), vote.weight, is_up) {
-        (true, _, _) => None,
-        (false, false, _) if node.config.weight == 1 => Some("only the disk has a vote"),
-        (false, false, _) => Some("NodeWeight 0"),
-        (false, true, false) => Some("not up"),
-        (false, true, true) => Some("vote removed to keep the total odd"),
+    let reason = if votes.has_vote(node.id) {
+        None
+    } else if !vote.weight && node.config.weight == 1 {
+        Some("only the disk has a vote")
+    } else if !vote.weight {
+        Some("NodeWeight 0")
+    } else if !is_up {
+        Some("not up")
+    } else {
+        Some("vote removed to keep the total odd")
     };
 
     let last_heard_ms = || local.last_heard.get(&node.id).map(|at| local.now.since(*at).0);
@@ -299,13 +303,14 @@ fn witness_view(
     let not_reached_by: Vec<WitnessProblemView> =
         missing_reach(context).into_iter().map(problem_view).collect();
 
-    let reason = match (has_vote, healthy) {
-        (true, _) => None,
-        (false, _) if local.quorate && not_reached_by.iter().any(|node| node.problem.is_some()) => {
-            Some("not reachable from every node")
-        }
-        (false, true) => Some("not needed, because the number of node votes is odd"),
-        (false, false) => Some("not usable"),
+    let reason = if has_vote {
+        None
+    } else if local.quorate && not_reached_by.iter().any(|node| node.problem.is_some()) {
+        Some("not reachable from every node")
+    } else if healthy {
+        Some("not needed, because the number of node votes is odd")
+    } else {
+        Some("not usable")
     };
 
     WitnessView {
@@ -331,7 +336,8 @@ fn explanation(
 ) -> Vec<String> {
     let ViewContext { state, local, .. } = context;
 
-    // What the votes say of the next failure presumes that the survivors reach the witness.
+    // Predictions about the next failure assume that the survivors reach the witness, so they are
+    // left out if a node does not.
     let misses_witness = missing_reach(context).iter().any(|(_, report)| report.problem.is_some());
     let explain = if misses_witness && votes.witness_has_vote() {
         quorum::explain_present

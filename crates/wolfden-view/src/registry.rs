@@ -77,7 +77,7 @@ pub struct PropertyView {
     /// `REG_SZ`, `REG_DWORD` and so on.
     #[serde(rename = "Type")]
     pub kind: String,
-    /// Its default; null when it has none, or its library does not tell.
+    /// Its default; null if it has none, or its library does not report one.
     #[cfg_attr(feature = "schema", schema(value_type = serde_json::Value))]
     pub default: Json,
     /// Only the service or the resource library sets it.

@@ -31,8 +31,8 @@ pub type TextValues = BTreeMap<String, String>;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub struct RoleDraft {
-    /// A GUID. The client draws that of a new object, so that applying a draft twice creates it
-    /// once.
+    /// A GUID. The client generates the id of a new object, so that applying a draft twice creates
+    /// the object only once.
     pub id: String,
     pub name: String,
     /// Node names, in order.
@@ -70,9 +70,9 @@ pub struct ResourceDraft {
 #[serde(rename_all = "PascalCase", deny_unknown_fields)]
 pub struct RoleChange {
     pub draft: RoleDraft,
-    /// The role as it was read. Only what the draft has differently is changed, so what others have
-    /// changed since then stays. A resource is deleted only if it is in here and not in the draft.
-    /// Null for a new role.
+    /// The role as it was when editing began; null for a new role. Only the differences between
+    /// this and the draft are applied, so other users' changes are kept. A resource is deleted only
+    /// if it is listed here and missing from the draft.
     pub base: Option<RoleDraft>,
     /// Bring the role online afterwards.
     pub start: bool,
@@ -88,9 +88,9 @@ pub struct RolePlanView {
     /// How many steps were carried out. If not all were, `Problems` says why, and the draft can be
     /// applied again.
     pub done: usize,
-    /// Nothing is carried out while planning finds one.
+    /// Errors in the draft. No step is carried out if planning finds any.
     pub problems: Vec<RoleFinding>,
-    /// What is allowed, but may not do what is meant.
+    /// Settings that are allowed, but may not have the intended effect.
     pub warnings: Vec<RoleFinding>,
     /// The role afterwards, as a configuration document in TOML; empty while there are problems.
     pub document: String,
@@ -155,7 +155,7 @@ pub struct FieldView {
     pub default_note: Option<String>,
     pub minimum: Option<u64>,
     pub maximum: Option<u64>,
-    /// The word for the largest value, if that is no quantity: `never`.
+    /// The label for the largest value, if that value has a special meaning, such as `never`.
     pub maximum_name: Option<String>,
     /// What a number counts, such as `ms`.
     pub unit: Option<String>,

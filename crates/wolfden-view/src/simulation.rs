@@ -68,14 +68,14 @@ pub struct Conditions {
     pub silent: Vec<String>,
 }
 
-/// Who has told the [`Conditions`].
+/// Where the [`Conditions`] come from.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 pub enum ConditionSource {
-    /// Nobody: the cluster is only described, and has no faults. Only `resources` counts.
+    /// A description of a cluster, which has no faults. Only `resources` is used.
     #[default]
     Configuration,
-    /// The nodes, by whom they hear and whether they reach the witness.
+    /// The nodes' reports of which nodes they hear, and whether they reach the witness.
     Nodes,
     /// A lab, which knows every fault that it has injected.
     Lab,
@@ -88,7 +88,7 @@ pub enum ConditionSource {
 pub struct CutLink {
     pub from: String,
     pub to: String,
-    /// The lab's number of the network on which alone it is cut.
+    /// The lab's number of the network, if the link is cut on only that network.
     pub network: Option<u8>,
 }
 
@@ -100,7 +100,7 @@ pub struct ResourceConditions {
     /// From the call of Online until the resource was online, in ms, newest first; empty if it was
     /// never measured.
     pub online_ms: Vec<u64>,
-    /// The same for Offline.
+    /// The durations of Offline, in the same form.
     pub offline_ms: Vec<u64>,
     /// `online_ms` is an estimate, made for the trial of a draft.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -248,10 +248,10 @@ impl Conditions {
         }
 
         for (name, reported) in reports.values().flat_map(|report| &report.resources) {
-            let known = resources.entry(name.clone()).or_default();
-            known.faults.extend(reported.faults.iter().cloned());
-            if known.online_ms.is_empty() {
-                known.online_ms.clone_from(&reported.online_ms);
+            let merged = resources.entry(name.clone()).or_default();
+            merged.faults.extend(reported.faults.iter().cloned());
+            if merged.online_ms.is_empty() {
+                merged.online_ms.clone_from(&reported.online_ms);
             }
         }
 
@@ -293,7 +293,7 @@ pub fn measure_calls<'a>(
     state: &ClusterState,
     notices: impl IntoIterator<Item = &'a Notice>,
 ) -> BTreeMap<String, ResourceConditions> {
-    let mut called: BTreeMap<Guid, (ResourceState, Time)> = BTreeMap::new();
+    let mut last_change: BTreeMap<Guid, (ResourceState, Time)> = BTreeMap::new();
     let mut resources: BTreeMap<String, ResourceConditions> = BTreeMap::new();
     for notice in notices {
         let Some(Change::Resource { resource, to, .. }) = notice.change else { continue };
@@ -301,13 +301,14 @@ pub fn measure_calls<'a>(
             continue;
         }
 
-        let Some((call, at)) = called.insert(resource, (to, notice.at)) else { continue };
+        let Some((call, at)) = last_change.insert(resource, (to, notice.at)) else { continue };
         let Some(record) = state.resources.get(&resource) else { continue };
 
         let is_online = (call, to) == (ResourceState::OnlineCallIssued, ResourceState::Online);
         if is_online || (call, to) == (ResourceState::OfflineCallIssued, ResourceState::Offline) {
-            let known = resources.entry(record.config.name.clone()).or_default();
-            let samples = if is_online { &mut known.online_ms } else { &mut known.offline_ms };
+            let measured = resources.entry(record.config.name.clone()).or_default();
+            let samples =
+                if is_online { &mut measured.online_ms } else { &mut measured.offline_ms };
             samples.insert(0, notice.at.since(at).0);
             samples.truncate(MAX_SAMPLES);
         }

@@ -22,8 +22,8 @@ pub struct TraceView {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct TraceRecordView {
-    /// `<node>.<process>.<number>`, or the id of an event. A call that was in progress comes again,
-    /// with the same id.
+    /// `<node>.<process>.<number>`, or the id of an event. A call that was in progress is sent
+    /// again, with the same id.
     pub id: String,
     /// The call or worker inside of which it happened; for a worker, the call that created it. It
     /// may have been dropped.
@@ -44,22 +44,22 @@ pub struct TraceRecordView {
     pub start_us: u64,
     /// Null while a call or worker is in progress, and for the other kinds.
     pub duration_us: Option<u64>,
-    /// What a call returned, for people; null likewise.
+    /// What a call returned, as text. Null while the call is in progress, and for the other kinds.
     pub result: Option<String>,
-    /// The same as a Win32 code, if the function has one.
+    /// The result as a Win32 code, if the function returns one.
     pub code: Option<u32>,
-    /// As of an event. `Error` for a call that failed.
+    /// The level, with the same values as for events. `Error` for a call that failed.
     pub level: String,
-    /// Of a status report.
+    /// The checkpoint of a status report.
     pub checkpoint: Option<u32>,
     /// Where in the library: `file:line`, or module and offset.
     pub location: Option<String>,
 }
 
-/// `EntryPoint`, `Worker` and `ApiCall` take time. `Status` is SetResourceStatus, `Log` is
-/// LogEvent, `Monitor` a line of the Resource Monitor, `Guard` a warning of the call guard,
-/// `Finding` one of the verifier, `Fault` an injected fault that takes effect, and `Event` what the
-/// cluster made of it all.
+/// The kind of a trace record. `EntryPoint`, `Worker` and `ApiCall` have a duration. `Status` is a
+/// call of SetResourceStatus, and `Log` a call of LogEvent. `Monitor` is a line from the Resource
+/// Monitor, `Guard` a warning from the call guard, and `Finding` a finding of the verifier. `Fault`
+/// is an injected fault that took effect, and `Event` is a cluster event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 pub enum TraceRecordKind {
@@ -169,13 +169,13 @@ pub struct EntryPointFault {
     /// For `Fail`, and only then: the Win32 code.
     #[serde(default)]
     pub code: Option<u32>,
-    /// For `Delay`, and only then.
+    /// The length of the delay. Only for `Delay`.
     #[serde(default)]
     pub delay_ms: Option<u32>,
     /// Only the next call on each node.
     #[serde(default)]
     pub once: bool,
-    /// In a request, none means all.
+    /// The nodes on which the fault applies. In a request, an empty list means all nodes.
     #[serde(default)]
     pub nodes: Vec<String>,
 }

@@ -70,7 +70,7 @@ const MONITOR_FALLBACK: [u32; 8] = [
 
 const UNKNOWN_OPERATION: u32 = operation(CLUSCTL_RESOURCE_UNKNOWN);
 
-/// Common properties lie between these operations (reference 05.4).
+/// The range of operation numbers that concern common properties (reference 05.4).
 const FIRST_COMMON: u32 = 0x51;
 const LAST_COMMON: u32 = 0x69;
 

@@ -9,6 +9,6 @@ mod value;
 pub use batch::{Batch, Command, Comparison};
 pub use value::{LIST_SEPARATOR, Value, ValueType};
 
-/// The value in the key of a disk resource that holds the signature of its device. It is true of
-/// this cluster's storage only, so an import leaves it alone.
+/// The name of the value that holds a disk resource's device signature. The signature is specific
+/// to this cluster's storage, so an import does not change it.
 pub const DEVICE_SIGNATURE: &str = "DeviceSignature";

@@ -9,7 +9,7 @@ use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-/// Between the strings of a list on one line.
+/// Separates the strings of a list that is written on one line.
 pub const LIST_SEPARATOR: char = ';';
 
 /// The type of a value: one of the `REG_*` numbers of Windows, or any other number (reference
@@ -171,8 +171,8 @@ impl Value {
 }
 
 impl fmt::Display for Value {
-    /// One line: the text of strings, the number of numbers, lists separated by `;`, hexadecimal
-    /// for the rest.
+    /// Formats the value on one line. Lists are separated by `;`, and data that is neither text nor
+    /// a number is shown in hexadecimal.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(text) = self.as_sz() {
             return f.write_str(&text);
@@ -218,7 +218,7 @@ fn push_utf16(data: &mut Vec<u8>, text: &str) {
     data.extend_from_slice(&[0, 0]);
 }
 
-/// Bytes go out as one piece: compact and fast in a binary format.
+/// Serializes the data as a byte string rather than a sequence, which is faster in a binary format.
 fn write_bytes<S: Serializer>(bytes: &[u8], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_bytes(bytes)
 }

@@ -4,7 +4,7 @@
 use super::{Event, Id, KeyChange, Kind, RegCommand, RegValue, object_type};
 use crate::names;
 
-/// Bits of version 1 about keys: value, name, attributes.
+/// The version 1 filter bits for changes to a key's values, name and attributes.
 const REGISTRY_KINDS: u32 = 0x70;
 /// CLUSTER_CHANGE_REGISTRY_SUBTREE.
 const SUBTREE: u32 = 0x80;
@@ -100,7 +100,7 @@ fn concerns_object(event: &Event, id: &Id) -> bool {
     event.object_type == wanted_type && (event.id == id.id || event.parent == id.id)
 }
 
-/// The path of a key below another, without regard to case; `None` when it is elsewhere.
+/// `path` relative to `base`, ignoring case. `None` if `path` is outside `base`.
 fn relative_path(base: &str, path: &str) -> Option<String> {
     let mut rest = path;
     for name in base.split('\\').filter(|name| !name.is_empty()) {

@@ -37,14 +37,14 @@ impl AdminCommand {
             Self::StopCluster => Operation::StopCluster,
             Self::UpdateFunctionalLevel => Operation::UpdateLevel,
             Self::SetQuorum(options) => options.settings(state).operation(state, None)?,
-            Self::Node(change) => return Ok(of_node(change).into_iter().collect()),
-            Self::Group(change) => of_group(change, new_id),
-            Self::Resource(change) => return of_resource(change, state, new_id, table),
+            Self::Node(change) => return Ok(node_operation(change).into_iter().collect()),
+            Self::Group(change) => group_operation(change, new_id),
+            Self::Resource(change) => return resource_operations(change, state, new_id, table),
             Self::Restype(TypeChange::Unregister(Named { name })) => {
                 Operation::DeleteType { name: TypeRef::Name(name) }
             }
-            Self::GroupSet(change) => of_group_set(change, state, new_id)?,
-            Self::AffinityRule(change) => of_affinity_rule(change, state)?,
+            Self::GroupSet(change) => group_set_operation(change, state, new_id)?,
+            Self::AffinityRule(change) => affinity_rule_operation(change, state)?,
             Self::Network(NetworkChange::Priority { networks }) => {
                 Operation::SetNetworkPriorities {
                     networks: networks.into_iter().map(NetworkRef::Name).collect(),
@@ -56,7 +56,7 @@ impl AdminCommand {
             Self::Disk(DiskChange::Unshare { resource }) => {
                 Operation::UnshareDisk { resource: ResourceRef::Name(resource) }
             }
-            Self::Dependency(kind, verb) => of_dependency(kind, verb, state)?,
+            Self::Dependency(kind, verb) => dependency_operation(kind, verb, state)?,
             Self::Object(kind, ObjectChange::Rename { name, new_name }) => {
                 Operation::Rename { object: state.find_object(kind, &name)?, name: new_name }
             }
@@ -71,7 +71,7 @@ impl AdminCommand {
     }
 }
 
-fn of_node(change: NodeChange) -> Option<Operation> {
+fn node_operation(change: NodeChange) -> Option<Operation> {
     let node = NodeRef::Name;
     Some(match change {
         NodeChange::Pause { name, drain, force, target } => Operation::PauseNode {
@@ -80,7 +80,7 @@ fn of_node(change: NodeChange) -> Option<Operation> {
             target: target.map(node),
         },
         NodeChange::Drain { name, force, target } => {
-            return of_node(NodeChange::Pause { name, drain: true, force, target });
+            return node_operation(NodeChange::Pause { name, drain: true, force, target });
         }
         NodeChange::Resume { name, failback } => {
             Operation::ResumeNode { node: node(name), failback: failback.into() }
@@ -93,7 +93,7 @@ fn of_node(change: NodeChange) -> Option<Operation> {
     })
 }
 
-fn of_group(change: GroupChange, new_id: Guid) -> Operation {
+fn group_operation(change: GroupChange, new_id: Guid) -> Operation {
     let group = GroupRef::Name;
     let options = ChangeOptions::ignoring_locks;
     match change {
@@ -122,7 +122,7 @@ fn of_group(change: GroupChange, new_id: Guid) -> Operation {
     }
 }
 
-fn of_resource(
+fn resource_operations(
     change: ResourceChange,
     state: &ClusterState,
     new_id: Guid,
@@ -179,7 +179,7 @@ fn of_resource(
             options: ChangeOptions::default(),
         },
         ResourceChange::Call { name, entry_point } => {
-            return Ok(of_call(resource(name), entry_point).into_iter().collect());
+            return Ok(call_operation(resource(name), entry_point).into_iter().collect());
         }
         ResourceChange::Fault(_) => return Ok(Vec::new()),
         ResourceChange::Depend { name, expression } => Operation::SetDependencies {
@@ -206,7 +206,7 @@ fn of_resource(
     Ok(vec![operation])
 }
 
-fn of_call(resource: ResourceRef, entry_point: CallableEntryPoint) -> Option<Operation> {
+fn call_operation(resource: ResourceRef, entry_point: CallableEntryPoint) -> Option<Operation> {
     // The dependents return with the next Online.
     let options = ChangeOptions { keep_persistent_state: true, ..ChangeOptions::default() };
     match entry_point {
@@ -223,7 +223,7 @@ fn of_call(resource: ResourceRef, entry_point: CallableEntryPoint) -> Option<Ope
     }
 }
 
-fn of_group_set(
+fn group_set_operation(
     change: GroupSetChange,
     state: &ClusterState,
     new_id: Guid,
@@ -243,7 +243,7 @@ fn of_group_set(
     })
 }
 
-fn of_affinity_rule(
+fn affinity_rule_operation(
     change: AffinityRuleChange,
     state: &ClusterState,
 ) -> Result<Operation, Refusal> {
@@ -262,7 +262,7 @@ fn of_affinity_rule(
     })
 }
 
-fn of_dependency(
+fn dependency_operation(
     kind: Kind,
     verb: DependencyVerb,
     state: &ClusterState,

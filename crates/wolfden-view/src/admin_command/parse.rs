@@ -302,7 +302,7 @@ impl<T: Subcommand> DependentVerb<T> {
     }
 }
 
-/// The forms of shared verbs that only the program `cluster` can carry out.
+/// Why this form of a command can run only in a shell; `None` if it can run anywhere.
 fn why_shell_only(command: &AdminCommand) -> Option<&'static str> {
     use CallableEntryPoint::{IsAlive, LooksAlive};
     match command {

@@ -59,10 +59,10 @@ impl AdminCommand {
             Self::StartCluster => Words::new("start"),
             Self::StopCluster => Words::new("stop"),
             Self::UpdateFunctionalLevel => Words::new("update-functional-level"),
-            Self::SetQuorum(options) => of_quorum(options),
-            Self::Node(change) => of_node(change),
-            Self::Group(change) => of_group(change),
-            Self::Resource(change) => of_resource(change),
+            Self::SetQuorum(options) => quorum_words(options),
+            Self::Node(change) => node_words(change),
+            Self::Group(change) => group_words(change),
+            Self::Resource(change) => resource_words(change),
             Self::Restype(TypeChange::Unregister(Named { name })) => on("restype unregister", name),
             Self::GroupSet(change) => match change {
                 GroupSetChange::Create { name } => on("group-set create", name),
@@ -91,7 +91,7 @@ impl AdminCommand {
                 on("disk share", resource).args(volume)
             }
             Self::Disk(DiskChange::Unshare { resource }) => on("disk unshare", resource),
-            Self::Lab(change) => of_lab(change),
+            Self::Lab(change) => lab_words(change),
             Self::Dependency(kind, verb) => match verb {
                 DependencyVerb::Depend { name, expression } => {
                     on_object(*kind, "depend", name).args(expression)
@@ -119,7 +119,7 @@ impl AdminCommand {
 }
 
 /// The options of a cloud witness are left out, because [`CommandLine::parse`] refuses them.
-fn of_quorum(options: &SetQuorum) -> Words {
+fn quorum_words(options: &SetQuorum) -> Words {
     Words::new("quorum set")
         .flag("--node-majority", options.node_majority)
         .option("--node-and-disk-majority", &options.node_and_disk_majority)
@@ -130,7 +130,7 @@ fn of_quorum(options: &SetQuorum) -> Words {
         .option("--max-log-size", options.max_log_size.map(|kb| kb.to_string()))
 }
 
-fn of_node(change: &NodeChange) -> Words {
+fn node_words(change: &NodeChange) -> Words {
     match change {
         NodeChange::Pause { name, drain, force, target } => on("node pause", name)
             .flag("--drain", *drain)
@@ -151,7 +151,7 @@ fn of_node(change: &NodeChange) -> Words {
     }
 }
 
-fn of_group(change: &GroupChange) -> Words {
+fn group_words(change: &GroupChange) -> Words {
     match change {
         GroupChange::Create { name, group_type } => {
             on("group create", name).option("--type", group_type.map(|number| number.to_string()))
@@ -174,7 +174,7 @@ fn of_group(change: &GroupChange) -> Words {
     }
 }
 
-fn of_resource(change: &ResourceChange) -> Words {
+fn resource_words(change: &ResourceChange) -> Words {
     match change {
         ResourceChange::Create {
             name,
@@ -234,11 +234,12 @@ fn of_resource(change: &ResourceChange) -> Words {
     }
 }
 
-fn of_lab(change: &LabChange) -> Words {
+fn lab_words(change: &LabChange) -> Words {
     let (verb, arguments) = change.verb_and_arguments();
     Words::new(&format!("lab {verb}")).args(arguments)
 }
 
+/// Begins a command that acts on one named object, such as `group delete Web`.
 fn on(verb: &str, name: &String) -> Words {
     Words::new(verb).args([name])
 }

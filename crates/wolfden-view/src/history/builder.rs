@@ -1,4 +1,8 @@
-//! Collects records from several sources, and keeps them folded in the order of their times.
+//! Collects records from several sources, and folds them: applies them to a [`HistoryState`] in
+//! chronological order.
+//!
+//! A record that arrives late invalidates every fold that has passed its time. The builder
+//! therefore keeps older folds from which it can start again.
 
 use std::collections::BTreeMap;
 use std::ops::Bound::{Excluded, Unbounded};
@@ -21,8 +25,8 @@ const USUAL_DELAY_MS: u64 = 3_000;
 const MAX_CLOCK_ERROR_MS: u64 = 5_000;
 /// A lab asks a node for its last records at most this long before killing the node.
 const LAST_ANSWER_MS: u64 = 250;
-/// A heartbeat that precedes the end of its sender by at most this much was simply the last one
-/// before that end.
+/// If a node was killed or frozen less than this long after its last heartbeat, its silence is
+/// dated from that fault instead of the heartbeat.
 const LAST_HEARTBEAT_MS: u64 = 2_000;
 
 /// Orders records: by time, then by arrival.
@@ -60,17 +64,18 @@ struct Source {
     cursor: RecordCursor,
     /// Its records are complete up to this time. `None`: it has never answered.
     until: Option<u64>,
-    /// The least by which an answer of this incarnation was older than the time of its arrival, ms.
+    /// The smallest difference so far between an answer's arrival and the node's time in that
+    /// answer. It estimates how far the clock of this incarnation is behind.
     lag_ms: Option<i64>,
-    /// The [`Fact::RecordsEnd`] that stands for its missing answer.
+    /// The [`Fact::RecordsEnd`] that was inserted because the node did not answer.
     end: Option<Position>,
 }
 
 impl HistoryBuilder {
     /// Adds a record.
     pub fn add(&mut self, record: Record) {
-        // What a node has recorded since its last answer ends with it, or stays out of reach until
-        // it is thawed.
+        // A node's records since its last answer are lost when it exits, and cannot be fetched
+        // while it is frozen.
         if let Fact::Process { node, state } = &record.fact
             && *state != Process::Running
             && let Some(answered_at) = self.sources.get(node).and_then(|source| source.until)
@@ -88,11 +93,12 @@ impl HistoryBuilder {
             }
             _others => None,
         };
-        if let Some(known) = key.and_then(|key| self.versions.get(&key).copied()) {
-            if known.0 <= record.at {
+        if let Some(duplicate) = key.and_then(|key| self.versions.get(&key).copied()) {
+            let (recorded_at, _) = duplicate;
+            if recorded_at <= record.at {
                 return;
             }
-            self.remove(known);
+            self.remove(duplicate);
         }
 
         let position = self.insert(record);
@@ -120,24 +126,25 @@ impl HistoryBuilder {
     pub fn add_node_records(&mut self, answer: NodeRecords, now: u64) {
         let NodeRecords { node, now: node_now, next, mut records } = answer;
         let mut source = self.sources.get(&node).cloned().unwrap_or_default();
+        let has_beginning = |records: &[Record]| {
+            records.iter().any(|record| matches!(record.fact, Fact::RecordsBegin { .. }))
+        };
 
         if source.cursor.incarnation == next.incarnation && source.until.is_some() {
-            let Some(new) = next.count.checked_sub(source.cursor.count) else { return };
-            // Two requests with the same cursor get the same records.
-            let is_whole = |records: &[Record]| {
-                records.iter().any(|record| matches!(record.fact, Fact::RecordsBegin { .. }))
-            };
-            let known = records.len().saturating_sub(usize::try_from(new).unwrap_or(usize::MAX));
-            if !is_whole(&records) || records.len() as u64 == next.count || new == 0 {
-                records.drain(..known);
+            let Some(new_count) = next.count.checked_sub(source.cursor.count) else { return };
+            // Two requests with the same cursor get the same records, so drop the duplicates. A
+            // compacted state, which replaces the node's oldest records, must not be cut in two.
+            let duplicates =
+                records.len().saturating_sub(usize::try_from(new_count).unwrap_or(usize::MAX));
+            let is_compacted = has_beginning(&records) && records.len() as u64 != next.count;
+            if !is_compacted || new_count == 0 {
+                records.drain(..duplicates);
             }
         } else {
             source.lag_ms = None;
         }
 
-        if records.iter().any(|record| matches!(record.fact, Fact::RecordsBegin { .. }))
-            && source.until.is_some()
-        {
+        if has_beginning(&records) && source.until.is_some() {
             // What the node recorded between its last answer and this beginning is lost.
             self.end_records(&node, &mut source);
             source.end = None;
@@ -181,8 +188,8 @@ impl HistoryBuilder {
         self.fold().resource_lanes(role, now)
     }
 
-    /// When a lab has seen a node end or has frozen it, if that was less than `within_ms` after
-    /// `from`.
+    /// The time at which a node exited or was frozen, if a lab recorded that less than `within_ms`
+    /// after `from`.
     fn halted_at(&self, node: &str, from: u64, within_ms: u64) -> Option<u64> {
         let is_halt = |record: &&Record| {
             matches!(&record.fact, Fact::Process { node: name, state }
@@ -224,6 +231,7 @@ impl HistoryBuilder {
         })
     }
 
+    /// Inserts a [`Fact::RecordsEnd`] at the node's last answer, unless there is one already.
     fn end_records(&mut self, node: &str, source: &mut Source) {
         if source.end.is_none() {
             let until = source.until.unwrap_or_else(|| self.newest());
@@ -254,6 +262,7 @@ impl HistoryBuilder {
         }
     }
 
+    /// Discards the cached folds that a change at `position` makes stale.
     fn invalidate(&mut self, position: Position) {
         self.checkpoint.take_if(|progress| progress.last >= position);
         // `current` has been updated as if its last instant were complete.

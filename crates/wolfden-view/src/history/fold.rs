@@ -1,5 +1,7 @@
-//! The fold: applies records in the order of their times, and after each instant updates lanes,
-//! incidents and headline.
+//! Computes a history by applying records in chronological order. After all records of one instant,
+//! it updates the incidents, the headline and the lanes (the timeline of each node and role).
+//!
+//! A *lineage* is one branch of the replicated state. Forcing quorum starts a new one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -74,7 +76,8 @@ impl AgreedState {
         self.roles.keys().copied()
     }
 
-    /// False if a newer record is known.
+    /// Stores a role or, for `None`, its deletion. Returns false, and changes nothing, if the
+    /// record at `index` is outdated.
     fn set_role(&mut self, id: Guid, index: u64, role: Option<Role>) -> bool {
         let is_new =
             self.roles.get(&id).map_or(index >= self.complete_at, |(known, _)| index > *known);
@@ -155,7 +158,7 @@ impl HistoryState {
         self.states.get(&self.lineage)?.membership.as_ref().map(|(_, membership)| membership)
     }
 
-    /// A node that a record is about.
+    /// The track of a node, which is created if necessary. Marks the nodes as changed.
     pub(super) fn node(&mut self, name: &str) -> &mut NodeTrack {
         self.are_nodes_dirty = true;
         self.nodes.entry(name.to_owned()).or_default()
@@ -219,6 +222,8 @@ impl HistoryState {
         }
     }
 
+    /// Shows the newest lineage that has quorum. If none has, keeps the current lineage, or else
+    /// takes the newest one whose membership is known.
     fn choose_lineage(&mut self) {
         let is_known = |lineage: &Lineage| {
             self.states.get(lineage).is_some_and(|state| state.membership.is_some())
@@ -250,12 +255,12 @@ impl HistoryState {
         }
 
         if !restored.is_empty() {
-            let of_fault = self
+            let repaired_cut = self
                 .incidents
                 .active_cuts
                 .iter()
                 .rfind(|cut| cut.cuts.without(&restored) != cut.cuts);
-            let number = self.incidents.for_repair(self.now, of_fault.map(|cut| cut.incident));
+            let number = self.incidents.for_repair(self.now, repaired_cut.map(|cut| cut.incident));
             self.incidents.add(
                 number,
                 self.now,
@@ -264,6 +269,7 @@ impl HistoryState {
             );
         }
 
+        // Reduce each active cut to the parts that are still in force.
         self.incidents.active_cuts.retain_mut(|cut| {
             let ended = cut.cuts.without(cuts);
             cut.cuts = cut.cuts.without(&ended);

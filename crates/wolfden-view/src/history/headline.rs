@@ -1,4 +1,7 @@
-//! The headline: the current state of the cluster, and what it means.
+//! Writes the headline, which summarizes the current state of the cluster.
+//!
+//! The title names the worst problem of the cluster itself and the worst problem of its roles, as
+//! in `n1 is down. Web is unavailable.` The text lists the other problems, and adds context.
 
 use std::collections::BTreeSet;
 
@@ -45,8 +48,33 @@ fn join(sentences: Vec<Text>) -> Text {
     text
 }
 
-/// Something that is not as it should be, as a sentence, and whether it is an alarm.
-type Problem = (Text, bool);
+/// Something wrong that the headline reports.
+struct Problem {
+    sentence: Text,
+    is_alarm: bool,
+}
+
+impl Problem {
+    fn alarm(sentence: Text) -> Problem {
+        Problem { sentence, is_alarm: true }
+    }
+
+    fn warning(sentence: Text) -> Problem {
+        Problem { sentence, is_alarm: false }
+    }
+}
+
+fn sentences_of(problems: Vec<Problem>) -> impl Iterator<Item = Text> {
+    problems.into_iter().map(|problem| problem.sentence)
+}
+
+/// The sentences that report a completed failover.
+struct Recovery {
+    /// `Web is back on n2.`
+    title: Text,
+    /// `It was unavailable for 1.6 s.`
+    downtime: Text,
+}
 
 impl HistoryState {
     pub(super) fn headline(&self) -> HeadlineContent {
@@ -59,48 +87,41 @@ impl HistoryState {
             Some(votes) if votes.status == QuorumStatus::InGrace => {
                 self.headline_in_grace(node_problems, role_problems)
             }
-            votes => {
-                let problems = node_problems
-                    .into_iter()
-                    .chain(role_problems)
-                    .map(|(sentence, _)| sentence)
-                    .collect();
-                self.headline_without_quorum(votes, problems)
-            }
+            votes => self.headline_without_quorum(votes, node_problems, role_problems),
         }
     }
 
-    /// A node that does not answer now may have stopped a moment ago, before any other node
-    /// noticed.
+    /// A headline that qualifies the latest one if a node that is presumed to be up does not
+    /// answer. That node may have stopped a moment ago, before any other node noticed.
     pub(super) fn headline_about_missing_answers(&self) -> Option<HeadlineContent> {
-        let is_presumed = |node: &NodeTrack| {
+        let is_presumed_up = |node: &NodeTrack| {
             node.is_not_answering() && node.evidence == Evidence::ReplicatedState
         };
-        let presumed = self.node_names(is_presumed);
-        if presumed.is_empty() {
+        let silent = self.node_names(is_presumed_up);
+        if silent.is_empty() {
             return None;
         }
         let last = self.headlines.last()?;
 
         let sentence =
-            text!("{} {} not responding.", nodes(&presumed), plural(presumed.len(), "is", "are"));
-        let source = text!("Roles are shown in their last known state.");
+            text!("{} {} not responding.", nodes(&silent), plural(silent.len(), "is", "are"));
+        let caveat = text!("Roles are shown in their last known state.");
         Some(match last.severity {
             _ if self.nodes.values().all(|node| node.current_report().is_none()) => {
                 HeadlineContent::new(
                     HeadlineSeverity::Unknown,
                     vec![text!("No node is responding.")],
-                    vec![source],
+                    vec![caveat],
                 )
             }
             HeadlineSeverity::Healthy => {
-                HeadlineContent::new(HeadlineSeverity::Warning, vec![sentence], vec![source])
+                HeadlineContent::new(HeadlineSeverity::Warning, vec![sentence], vec![caveat])
             }
             HeadlineSeverity::Warning
             | HeadlineSeverity::Alarm
             | HeadlineSeverity::QuorumLost
             | HeadlineSeverity::Unknown => HeadlineContent {
-                text: join(vec![last.text.clone(), sentence, source]),
+                text: join(vec![last.text.clone(), sentence, caveat]),
                 ..last.clone()
             },
         })
@@ -109,45 +130,50 @@ impl HistoryState {
     fn headline_with_quorum(
         &self,
         votes: &Votes,
-        of_nodes: Vec<Problem>,
-        of_roles: Vec<Problem>,
+        node_problems: Vec<Problem>,
+        role_problems: Vec<Problem>,
     ) -> HeadlineContent {
-        let mut general = self.quorum_problems(votes);
-        general.extend(of_nodes);
-        general.extend(self.link_problems());
-        let severity = match general.iter().chain(&of_roles).map(|(_, is_alarm)| *is_alarm).max() {
-            None => HeadlineSeverity::Healthy,
-            Some(false) => HeadlineSeverity::Warning,
-            Some(true) => HeadlineSeverity::Alarm,
-        };
+        let mut cluster_problems = self.quorum_problems(votes);
+        cluster_problems.extend(node_problems);
+        cluster_problems.extend(self.link_problems());
+        cluster_problems.sort_by_key(|problem| !problem.is_alarm);
 
-        // The title has the worst about the cluster and the worst about its roles.
-        general.sort_by_key(|(_, is_alarm)| !is_alarm);
-        let recovery = match general.first() {
-            Some((first, _)) if of_roles.is_empty() => self.recovery(first),
+        let severity = if cluster_problems.is_empty() && role_problems.is_empty() {
+            HeadlineSeverity::Healthy
+        } else if cluster_problems.iter().chain(&role_problems).any(|problem| problem.is_alarm) {
+            HeadlineSeverity::Alarm
+        } else {
+            HeadlineSeverity::Warning
+        };
+        let recovery = match cluster_problems.first() {
+            Some(worst) if role_problems.is_empty() => self.recovery(&worst.sentence),
             _ => None,
         };
-        let mut general = general.into_iter().map(|(sentence, _)| sentence);
-        let mut of_roles = of_roles.into_iter().map(|(sentence, _)| sentence);
 
-        let lacks_votes = votes.present.len() < votes.needed();
-        let (recovered, length) = recovery.unzip();
-        let all_run =
-            (self.serving_count() > 0 && !lacks_votes).then(|| text!("No roles are down."));
-        let title = match (general.next(), of_roles.next()) {
-            (None, None) => vec![text!("Healthy")],
-            (Some(first), None) => [first].into_iter().chain(recovered.or(all_run)).collect(),
-            (first, second) => first.into_iter().chain(second).collect(),
-        };
+        // Both lists have their alarms first, so the title gets the worst problem of each.
+        let mut about_cluster = sentences_of(cluster_problems);
+        let mut about_roles = sentences_of(role_problems);
+        let mut title = Vec::from_iter(about_cluster.next());
+        let mut sentences = Vec::new();
+        if let Some(worst) = about_roles.next() {
+            title.push(worst);
+        } else if title.is_empty() {
+            title.push(text!("Healthy"));
+        } else if let Some(recovery) = &recovery {
+            title.push(recovery.title.clone());
+            sentences.push(recovery.downtime.clone());
+        } else if self.serving_count() > 0 && votes.present.len() >= votes.needed() {
+            title.push(text!("No roles are down."));
+        }
 
-        let mut sentences: Vec<Text> =
-            length.clone().into_iter().chain(general).chain(of_roles).collect();
+        sentences.extend(about_cluster);
+        sentences.extend(about_roles);
         sentences
             .extend(self.describe_paused_owners().or_else(|| self.describe_roles_without_host()));
         sentences.extend(self.describe_unknown_nodes());
         sentences.push(self.describe_counts());
         sentences.extend(describe_spare_votes(votes));
-        if length.is_none() && self.counts.with_outage.is_empty() {
+        if recovery.is_none() && self.counts.with_outage.is_empty() {
             sentences.extend(self.describe_last_interruption());
         }
 
@@ -157,61 +183,67 @@ impl HistoryState {
     fn headline_without_quorum(
         &self,
         votes: Option<&Votes>,
-        mut problems: Vec<Text>,
+        node_problems: Vec<Problem>,
+        role_problems: Vec<Problem>,
     ) -> HeadlineContent {
-        let may_run = self.serving_count()
-            + self.count(RoleStatus::Unknown)
-            + self.count(RoleStatus::Starting)
-            > 0;
-        let cuts = self.link_problems().into_iter().map(|(sentence, _)| sentence);
-        let missing_votes = votes.map(describe_missing_votes).unwrap_or_default();
+        let mut sentences = vec![votes.map(describe_missing_votes).unwrap_or_default()];
 
-        match votes.map(|votes| votes.status) {
-            Some(QuorumStatus::Lost) => {
-                let is_forming = self.incidents.of_quorum.is_none()
-                    && self.nodes.values().all(|node| node.incident.is_none());
-                let is_stopped =
-                    self.nodes.values().all(|node| node.process == Some(Process::Stopped));
-                let mut title = vec![text!(match (is_forming, is_stopped) {
-                    (true, _) => "There is no quorum.",
-                    (false, true) => "The cluster is stopped.",
-                    (false, false) => "Quorum is lost.",
-                })];
-                if !may_run {
-                    title.push(text!("No roles are running."));
-                    problems.truncate(self.node_problems().len());
-                }
-
-                let sentences = [missing_votes]
-                    .into_iter()
-                    .chain(problems)
-                    .chain(cuts)
-                    .chain(self.describe_unknown_nodes());
-                HeadlineContent::new(HeadlineSeverity::QuorumLost, title, sentences.collect())
-            }
-            Some(
-                QuorumStatus::Kept
-                | QuorumStatus::Forced
-                | QuorumStatus::InGrace
-                | QuorumStatus::Unknown,
-            )
-            | None => {
-                let silent = self.nodes_that_are(NodeStatus::Unknown);
-                let title = text!("The state of the cluster is unknown.");
-                let caveat = text!("*{} may have quorum,* or be down.", nodes(&silent));
-                let sentences = [missing_votes, caveat].into_iter().chain(problems).collect();
-                HeadlineContent::new(HeadlineSeverity::Unknown, vec![title], sentences)
-            }
+        if votes.is_none_or(|votes| votes.status != QuorumStatus::Lost) {
+            let silent = self.nodes_that_are(NodeStatus::Unknown);
+            let title = text!("The state of the cluster is unknown.");
+            sentences.push(text!("*{} may have quorum,* or be down.", nodes(&silent)));
+            sentences.extend(sentences_of(node_problems));
+            sentences.extend(sentences_of(role_problems));
+            return HeadlineContent::new(HeadlineSeverity::Unknown, vec![title], sentences);
         }
+
+        let is_forming = self.incidents.quorum_incident.is_none()
+            && self.nodes.values().all(|node| node.incident.is_none());
+        let is_stopped = self.nodes.values().all(|node| node.process == Some(Process::Stopped));
+        let situation = if is_forming {
+            "There is no quorum."
+        } else if is_stopped {
+            "The cluster is stopped."
+        } else {
+            "Quorum is lost."
+        };
+        let mut title = vec![text!(situation)];
+        sentences.extend(sentences_of(node_problems));
+
+        let possibly_running = self.serving_count()
+            + self.count(RoleStatus::Unknown)
+            + self.count(RoleStatus::Starting);
+        if possibly_running > 0 {
+            sentences.extend(sentences_of(role_problems));
+        } else {
+            title.push(text!("No roles are running."));
+        }
+
+        sentences.extend(sentences_of(self.link_problems()));
+        sentences.extend(self.describe_unknown_nodes());
+        HeadlineContent::new(HeadlineSeverity::QuorumLost, title, sentences)
     }
 
-    /// Most losses of a node bring a short election, so the title stays with what has happened.
-    fn headline_in_grace(&self, of_nodes: Vec<Problem>, of_roles: Vec<Problem>) -> HeadlineContent {
-        let mut general =
-            of_nodes.into_iter().chain(self.link_problems()).map(|(sentence, _)| sentence);
-        let mut rest = of_roles.into_iter().map(|(sentence, _)| sentence).collect::<Vec<_>>();
-        rest.insert(rest.len().min(1), text!("Quorum is in doubt."));
-        let title = general.next().into_iter().chain([rest.remove(0)]).collect();
+    /// The headline while no node has a lease, but some are in their grace period. Losing a node
+    /// usually causes a short election, so the title reports the fault rather than the election.
+    fn headline_in_grace(
+        &self,
+        node_problems: Vec<Problem>,
+        role_problems: Vec<Problem>,
+    ) -> HeadlineContent {
+        let mut about_cluster =
+            sentences_of(node_problems).chain(sentences_of(self.link_problems()));
+        let mut about_roles = sentences_of(role_problems);
+
+        let mut title = Vec::from_iter(about_cluster.next());
+        let mut sentences = Vec::new();
+        let in_doubt = text!("Quorum is in doubt.");
+        if let Some(worst) = about_roles.next() {
+            title.push(worst);
+            sentences.push(in_doubt);
+        } else {
+            title.push(in_doubt);
+        }
 
         let in_grace = self.nodes_that_are(NodeStatus::InGrace);
         let keep = plural(in_grace.len(), "keeps its", "keep their");
@@ -221,7 +253,9 @@ impl HistoryState {
             keep
         );
 
-        let sentences = rest.into_iter().chain([explanation]).chain(general).collect();
+        sentences.extend(about_roles);
+        sentences.push(explanation);
+        sentences.extend(about_cluster);
         HeadlineContent::new(HeadlineSeverity::Alarm, title, sentences)
     }
 
@@ -234,12 +268,13 @@ impl HistoryState {
     }
 
     fn node_problems(&self) -> Vec<Problem> {
-        // What is said of the whole cluster need not be said of its nodes.
+        // Leave out the node status that the cluster's quorum status already implies.
         let implied = match self.votes.last().map(|votes| votes.status) {
             Some(QuorumStatus::InGrace) => Some(NodeStatus::InGrace),
             Some(QuorumStatus::Lost) => Some(NodeStatus::NoQuorum),
             Some(QuorumStatus::Kept | QuorumStatus::Forced | QuorumStatus::Unknown) | None => None,
         };
+        // The status, its wording for one node and for many, and whether it is an alarm.
         let kinds = [
             (NodeStatus::Down, "is down", "are down", true),
             (NodeStatus::Frozen, "is frozen", "are frozen", true),
@@ -262,7 +297,7 @@ impl HistoryState {
             let names = self.nodes_that_are(status);
             if !names.is_empty() && implied != Some(status) {
                 let sentence = text!("{} {}.", nodes(&names), plural(names.len(), one, many));
-                problems.push((sentence, is_alarm));
+                problems.push(Problem { sentence, is_alarm });
             }
         }
 
@@ -270,19 +305,15 @@ impl HistoryState {
             node.is_up() && node.member.as_ref().is_some_and(|m| m.has_drain_failed)
         });
         if !undrained.is_empty() {
-            problems.insert(0, (text!("{} could not be drained.", nodes(&undrained)), false));
+            problems
+                .insert(0, Problem::warning(text!("{} could not be drained.", nodes(&undrained))));
         }
 
         let leaving = self.node_names(|node| node.is_up() && node.is_unhealthy());
         if !leaving.is_empty() {
-            problems.push((
-                text!(
-                    "{} {} leaving the cluster.",
-                    nodes(&leaving),
-                    plural(leaving.len(), "is", "are")
-                ),
-                false,
-            ));
+            let verb = plural(leaving.len(), "is", "are");
+            let sentence = text!("{} {} leaving the cluster.", nodes(&leaving), verb);
+            problems.push(Problem::warning(sentence));
         }
 
         problems
@@ -293,7 +324,8 @@ impl HistoryState {
             self.nodes.values().filter_map(NodeTrack::quorate_lineage).collect();
         let mut problems = Vec::new();
         if lineages.len() > 1 {
-            problems.push((text!("Quorum was forced, and another side has quorum too."), true));
+            problems
+                .push(Problem::alarm(text!("Quorum was forced, and another side has quorum too.")));
         } else if votes.status == QuorumStatus::Forced {
             let forced = self
                 .node_names(|node| node.current_report().is_some_and(|report| report.is_forced));
@@ -302,32 +334,35 @@ impl HistoryState {
             } else {
                 text!("Quorum is forced on {}.", nodes(&forced))
             };
-            problems.push((sentence, true));
+            problems.push(Problem::alarm(sentence));
         }
         problems
     }
 
-    /// What is cut or, without a lab, what the nodes notice of that.
+    /// Problems with the network and the witness. A lab knows what it has cut. Without a lab, only
+    /// the symptoms that the nodes report are known.
     fn link_problems(&self) -> Vec<Problem> {
         let mut sentences = Vec::new();
         let is_up = |name: &&String| self.nodes.get(*name).is_some_and(NodeTrack::is_up);
-        let up = self.nodes.iter().filter(|(_, node)| node.is_up() && node.process.is_none());
-        let mut unheard = up.filter_map(|(name, node)| {
+        let up_without_lab =
+            self.nodes.iter().filter(|(_, node)| node.is_up() && node.process.is_none());
+        let mut unheard = up_without_lab.filter_map(|(name, node)| {
             Some((name, node.current_report()?.unheard.iter().find(is_up)?))
         });
-        let networks =
+        let impaired_networks =
             self.membership().map_or(&[][..], |membership| &membership.impaired_networks);
 
         if let Some(cuts) = self.cuts.last().filter(|cuts| !cuts.is_empty()) {
             sentences.push(text!("{}.", cuts.describe(CutStatus::InForce)));
-        } else if let Some((deaf, other)) = unheard.next() {
+        } else if let Some((receiver, sender)) = unheard.next() {
             sentences.push(text!(
                 "{} is not receiving heartbeats from {}.",
-                node(deaf),
-                node(other)
+                node(receiver),
+                node(sender)
             ));
-        } else if !networks.is_empty() {
-            let names = list(networks.iter().map(|name| Text::from(name.as_str())).collect());
+        } else if !impaired_networks.is_empty() {
+            let names =
+                list(impaired_networks.iter().map(|name| Text::from(name.as_str())).collect());
             sentences.push(text!("Not all nodes are connected on {}.", names));
         }
 
@@ -335,7 +370,7 @@ impl HistoryState {
             sentences.push(text!("No node holds the witness."));
         }
 
-        sentences.into_iter().map(|sentence| (sentence, false)).collect()
+        sentences.into_iter().map(Problem::warning).collect()
     }
 
     fn describe_paused_owners(&self) -> Option<Text> {
@@ -353,7 +388,7 @@ impl HistoryState {
         let ids = self
             .with_status(RoleStatus::Unavailable)
             .filter(|id| self.roles.get(*id).is_some_and(RoleTrack::has_no_host));
-        self.about(ids, "*No node can host {}.*", "*No node can host {}.*")
+        self.describe_roles(ids, "*No node can host {}.*", "*No node can host {}.*")
     }
 
     fn describe_unknown_nodes(&self) -> Option<Text> {
@@ -376,8 +411,9 @@ impl HistoryState {
         self.count(RoleStatus::Online) + self.count(RoleStatus::Partial)
     }
 
-    /// A sentence about some roles, if there are any.
-    fn about<'a>(
+    /// Fills the template for `one` role or for `many`; `None` if there are no roles. The first
+    /// `{}` takes the names of the roles. A second `{}` takes the nodes of the first role.
+    fn describe_roles<'a>(
         &self,
         ids: impl Iterator<Item = &'a Guid>,
         one: &'static str,
@@ -391,8 +427,8 @@ impl HistoryState {
         ids.retain(|id| self.roles.contains_key(id));
         let mut tracks: Vec<&RoleTrack> = ids.into_iter().map(|id| &self.roles[id]).collect();
         tracks.sort_by_key(|track| &track.name);
-        let last = tracks.first()?.spans.last()?;
-        let places = nodes(last.node.iter().chain(&last.also_on));
+        let placement = tracks.first()?.spans.last()?;
+        let places = nodes(placement.node.iter().chain(&placement.also_on));
         Some(text!(
             plural(tracks.len(), one, many),
             roles(tracks.iter().map(|track| &track.name)),
@@ -406,6 +442,7 @@ impl HistoryState {
         let lost = self.node_names(|node| {
             matches!(node.status(), Some(NodeStatus::Down | NodeStatus::Frozen))
         });
+        // Avoid scanning all roles in the usual case, in which no node is lost.
         let candidates = (!lost.is_empty()).then_some(&self.roles).into_iter().flatten();
         let is_orphaned = move |(_, track): &(&Guid, &RoleTrack)| {
             track.status().is_some_and(RoleStatus::is_serving)
@@ -414,12 +451,13 @@ impl HistoryState {
         candidates.filter(is_orphaned).map(|(id, _)| id)
     }
 
+    /// The problems of the roles, with the alarms first.
     fn role_problems(&self) -> Vec<Problem> {
         let has_outage = |id: &&Guid| self.counts.with_outage.contains(id);
-        let away = || self.with_status(RoleStatus::Unavailable);
+        let unavailable = || self.with_status(RoleStatus::Unavailable);
         let starting = || self.with_status(RoleStatus::Starting);
         let stopping = || self.with_status(RoleStatus::Stopping);
-        let unavailable = || away().chain(starting()).chain(stopping()).filter(has_outage);
+        let in_outage = || unavailable().chain(starting()).chain(stopping()).filter(has_outage);
 
         // The roles of one failover recover one by one. A summary keeps the title from changing for
         // each of them.
@@ -439,22 +477,34 @@ impl HistoryState {
         };
 
         let alarms = [
-            self.about(
+            self.describe_roles(
                 self.counts.running_twice.iter(),
                 "{} is running on both {}.",
                 "{} are running twice.",
             ),
-            self.about(self.with_status(RoleStatus::Failed), "{} has failed.", "{} have failed."),
-            unavailable().any(is_one_of_several).then(|| text!("Not all roles are online.")),
-            self.about(unavailable(), "{} is unavailable.", "{} are unavailable."),
-            self.about(starting().filter(has_outage), "{} is starting on {}.", "{} are starting."),
-            self.about(stopping().filter(has_outage), "{} is stopping on {}.", "{} are stopping."),
-            self.about(
+            self.describe_roles(
+                self.with_status(RoleStatus::Failed),
+                "{} has failed.",
+                "{} have failed.",
+            ),
+            in_outage().any(is_one_of_several).then(|| text!("Not all roles are online.")),
+            self.describe_roles(in_outage(), "{} is unavailable.", "{} are unavailable."),
+            self.describe_roles(
+                starting().filter(has_outage),
+                "{} is starting on {}.",
+                "{} are starting.",
+            ),
+            self.describe_roles(
+                stopping().filter(has_outage),
+                "{} is stopping on {}.",
+                "{} are stopping.",
+            ),
+            self.describe_roles(
                 self.with_status(RoleStatus::Unreachable),
                 "{} is unreachable on {}.",
                 "{} are unreachable.",
             ),
-            self.about(
+            self.describe_roles(
                 self.with_status(RoleStatus::Unknown),
                 "The state of {} is unknown.",
                 "The state of {} is unknown.",
@@ -462,49 +512,49 @@ impl HistoryState {
         ];
 
         let warnings = [
-            self.about(
+            self.describe_roles(
                 self.orphaned_roles(),
                 "{} is still running on {}.",
                 "{} are still running without a Cluster service.",
             ),
-            self.about(
+            self.describe_roles(
                 self.counts.with_failed_resource.iter(),
                 "A resource of {} has failed.",
                 "Resources of {} have failed.",
             ),
-            self.about(
+            self.describe_roles(
                 stopping().filter(|id| !has_outage(id)),
                 "{} is stopping on {}.",
                 "{} are stopping.",
             ),
-            self.about(
+            self.describe_roles(
                 starting().filter(|id| !has_outage(id)),
                 "{} is starting on {}.",
                 "{} are starting.",
             ),
-            self.about(
-                away().filter(|id| !has_outage(id)),
+            self.describe_roles(
+                unavailable().filter(|id| !has_outage(id)),
                 "{} is waiting to start.",
                 "{} are waiting to start.",
             ),
-            self.about(
+            self.describe_roles(
                 self.with_status(RoleStatus::Partial),
                 "{} is partly online.",
                 "{} are partly online.",
             ),
         ];
 
-        let alarms = alarms.into_iter().flatten().map(|sentence| (sentence, true));
-        alarms.chain(warnings.into_iter().flatten().map(|sentence| (sentence, false))).collect()
+        let alarms = alarms.into_iter().flatten().map(Problem::alarm);
+        alarms.chain(warnings.into_iter().flatten().map(Problem::warning)).collect()
     }
 
-    /// If the last outage was caused by a node that is still unhealthy, returns two sentences: that
-    /// its roles are back, and how long the outage was. The first follows `problem` in the title,
-    /// so the result is `None` if `problem` is about another fault.
-    fn recovery(&self, problem: &Text) -> Option<(Text, Text)> {
-        let (last_name, last) =
+    /// Reports that the roles are back, if the last outage was caused by a node that is still
+    /// unhealthy. The report follows `problem` in the title, so the result is `None` if `problem`
+    /// is about another fault.
+    fn recovery(&self, problem: &Text) -> Option<Recovery> {
+        let (role_name, last_outage) =
             self.counts.last_outage.as_ref().filter(|(_, outage)| outage.to_node.is_some())?;
-        let is_cause = |node: &NodeTrack| node.incident == Some(last.incident);
+        let is_cause = |node: &NodeTrack| node.incident == Some(last_outage.incident);
         let is_cause_in_cluster = self
             .nodes
             .values()
@@ -513,22 +563,22 @@ impl HistoryState {
             return None;
         }
 
-        let named = || {
+        let problem_nodes = || {
             problem
                 .0
                 .iter()
                 .filter(|part| part.names.is_some())
                 .filter_map(|part| self.nodes.get(&part.text))
         };
-        if named().any(NodeTrack::is_unhealthy) && !named().any(is_cause) {
+        if problem_nodes().any(NodeTrack::is_unhealthy) && !problem_nodes().any(is_cause) {
             return None;
         }
 
-        let ended = &self.incidents.get(last.incident)?.ended;
+        let ended = &self.incidents.get(last_outage.incident)?.ended;
         let longest = ended.values().max_by_key(|outage| outage.length(0))?;
         let is_still_there = |track: &RoleTrack| {
             track.status().is_some_and(RoleStatus::is_serving)
-                && (ended.len() > 1 || track.node() == last.to_node.as_ref())
+                && (ended.len() > 1 || track.node() == last_outage.to_node.as_ref())
         };
         let back = self
             .roles
@@ -538,15 +588,15 @@ impl HistoryState {
             return None;
         }
 
-        Some(match (ended.len(), &last.to_node) {
-            (1, Some(to)) => (
-                text!("{} is back on {}.", role(last_name), node(to)),
-                text!("It was unavailable for *{}*.", describe_length(longest)),
-            ),
-            _ => (
-                text!("{} are back.", roles(ended.keys())),
-                text!("The longest outage was *{}*.", describe_length(longest)),
-            ),
+        Some(match (ended.len(), &last_outage.to_node) {
+            (1, Some(to)) => Recovery {
+                title: text!("{} is back on {}.", role(role_name), node(to)),
+                downtime: text!("It was unavailable for *{}*.", describe_length(longest)),
+            },
+            _ => Recovery {
+                title: text!("{} are back.", roles(ended.keys())),
+                downtime: text!("The longest outage was *{}*.", describe_length(longest)),
+            },
         })
     }
 

@@ -1,7 +1,7 @@
-//! Incidents: which steps belong together.
+//! Groups steps, such as "n1 was killed" and "Web moved to n2", into numbered incidents.
 //!
-//! What follows from a cause goes to the incident of the node or the role that it concerns, however
-//! late it comes. Time decides only whether two *causes* are reported as one incident.
+//! A consequence is added to the incident of the node or role that it concerns, however late it
+//! occurs. Time decides only whether two *causes* are reported as one incident.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -21,7 +21,7 @@ const SAME_STEP_MS: u64 = 200;
 /// A repair joins the one before it if that was at most this long ago, and no fault lies between
 /// them.
 const SAME_REPAIR_MS: u64 = 30_000;
-/// Of this many objects of a step, the reasons are kept.
+/// A step keeps the reasons of at most this many of its items.
 pub(super) const MAX_EXPLAINED: usize = 3;
 
 /// The latest incidents.
@@ -29,18 +29,18 @@ pub(super) const MAX_EXPLAINED: usize = 3;
 pub(super) struct Incidents {
     list: VecDeque<Draft>,
     /// The incident in which quorum was lost, until quorum is regained.
-    pub(super) of_quorum: Option<u64>,
+    pub(super) quorum_incident: Option<u64>,
     /// What is cut now, oldest first.
     pub(super) active_cuts: Vec<ActiveCut>,
     /// The incident in which quorum was last forced.
-    pub(super) of_forcing: Option<u64>,
+    pub(super) forcing_incident: Option<u64>,
     /// The time and the incident of the last action, if that was a repair.
     last_repair: Option<(u64, u64)>,
     /// The delays that may explain a step that is still to come.
     recent_delays: Vec<NodeDelay>,
 }
 
-/// What remains of one cut.
+/// The parts of one injected cut that have not been restored yet.
 #[derive(Clone, Debug)]
 pub(super) struct ActiveCut {
     pub(super) incident: u64,
@@ -58,8 +58,8 @@ pub(super) struct NodeDelay {
 }
 
 impl NodeDelay {
-    /// Becomes the cause of `item` if that has no known cause, concerns this node, and happened at
-    /// about this time.
+    /// Attaches this delay to `item` as its cause, if the item has no known cause, concerns this
+    /// node, and happened at about this time.
     fn explain(&self, kind: StepKind, at: u64, item: &mut Item) {
         let is_about_node = match kind {
             StepKind::Silent => item.name == self.node && self.delay == Delay::LateWakeUp,
@@ -74,10 +74,10 @@ impl NodeDelay {
         let is_near = (from..=self.until + SAME_INCIDENT_MS).contains(&at);
 
         // A slow flush does not delay heartbeats, so a late wake-up is the likelier cause.
-        let weight = |delay: &NodeDelay| (delay.delay == Delay::LateWakeUp, delay.length_ms);
+        let likelihood = |delay: &NodeDelay| (delay.delay == Delay::LateWakeUp, delay.length_ms);
         if is_about_node
             && is_near
-            && item.delay.as_deref().is_none_or(|known| weight(known) < weight(self))
+            && item.delay.as_deref().is_none_or(|known| likelihood(known) < likelihood(self))
         {
             item.delay = Some(Box::new(self.clone()));
         }
@@ -118,9 +118,13 @@ pub(super) struct Item {
     pub(super) node: String,
     /// What ran on a node; the role of a resource.
     pub(super) roles: Vec<String>,
-    /// Why a resource failed, or a role or a service stopped; for how long a node was not heard;
-    /// the fenced node that a role was taken from; the second node of a role that runs twice; for
-    /// how long a role was offline.
+    /// Depends on the kind of step:
+    /// - `Failed`, `StoppedByPolicy`, `ShutDown`: the reason.
+    /// - `Frozen`: what was frozen, unless it was the whole node.
+    /// - `Removed`: how long the node was silent.
+    /// - `Assigned`: the fenced node that the role was taken from.
+    /// - `RanTwice`: the second node.
+    /// - `BroughtOnline`: how long the role was offline.
     pub(super) detail: String,
     /// `node` is a preferred owner.
     pub(super) is_preferred: bool,
@@ -130,7 +134,9 @@ pub(super) struct Item {
     pub(super) has_no_host: bool,
     /// The role was brought online right after it was taken offline.
     pub(super) is_restart: bool,
+    /// The deciding reasons, one clause each.
     pub(super) reasons: Vec<String>,
+    /// Everything that the cluster considered for a decision.
     pub(super) why: Vec<String>,
     pub(super) cuts: Option<Box<Cuts>>,
     pub(super) votes: Option<Votes>,
@@ -282,7 +288,7 @@ impl StepKind {
         }
     }
 
-    /// Whether it is done to the cluster, and not by it.
+    /// Whether the step is a cause or a repair, as opposed to a reaction of the cluster.
     pub(super) fn is_action(self) -> bool {
         matches!(self.phase(), IncidentPhase::Cause | IncidentPhase::Repair)
     }
@@ -314,7 +320,7 @@ impl Incidents {
     }
 
     fn is_open(&self, draft: &Draft) -> bool {
-        !draft.unavailable.is_empty() || self.of_quorum == Some(draft.number)
+        !draft.unavailable.is_empty() || self.quorum_incident == Some(draft.number)
     }
 
     /// Begins an incident, whose first step the caller adds.
@@ -340,19 +346,17 @@ impl Incidents {
     /// Adds a cause, and returns the number of its incident.
     pub(super) fn add_cause(&mut self, now: u64, kind: StepKind, item: Item) -> u64 {
         // Moves, requests to go offline and faults are kept apart.
-        let class = |kind| {
-            (
-                matches!(kind, StepKind::MoveAsked | StepKind::FailingBack),
-                kind == StepKind::OfflineAsked,
-            )
+        let is_move = |kind| matches!(kind, StepKind::MoveAsked | StepKind::FailingBack);
+        let is_offline = |kind| kind == StepKind::OfflineAsked;
+        let is_alike = |step: &Step| {
+            is_move(step.kind) == is_move(kind) && is_offline(step.kind) == is_offline(kind)
         };
-        let is_alike = |step: &Step| class(step.kind) == class(kind);
         let is_fresh =
             |draft: &&Draft| self.is_fresh(draft.number, now) && draft.steps.iter().all(is_alike);
         let fresh = self.list.back().filter(is_fresh).map(|draft| draft.number);
 
         let repair = if kind == StepKind::FailingBack { self.recent_repair(now) } else { None };
-        let number = self.of_quorum.or(fresh).or(repair).unwrap_or_else(|| self.begin());
+        let number = self.quorum_incident.or(fresh).or(repair).unwrap_or_else(|| self.begin());
         self.add(number, now, kind, item);
         number
     }
@@ -382,13 +386,13 @@ impl Incidents {
         }
     }
 
-    /// Adds a forced quorum. It takes the place of the start of that node in the incident
-    /// `of_node`.
-    pub(super) fn add_forced(&mut self, now: u64, node: &str, of_node: Option<u64>) -> u64 {
+    /// Adds a forced quorum, and returns the number of its incident. If `node_incident` ends with
+    /// the start of this node, the forced quorum replaces that step.
+    pub(super) fn add_forced(&mut self, now: u64, node: &str, node_incident: Option<u64>) -> u64 {
         let is_start = |step: &Step| {
             step.kind == StepKind::Started && step.items.iter().all(|item| item.name == node)
         };
-        if let Some(draft) = of_node.and_then(|number| self.get_mut(number))
+        if let Some(draft) = node_incident.and_then(|number| self.get_mut(number))
             && let Some(step) = draft.steps.last_mut().filter(|step| is_start(step))
         {
             step.kind = StepKind::Forced;
@@ -397,31 +401,29 @@ impl Incidents {
         self.add_cause(now, StepKind::Forced, Item::named(node))
     }
 
-    /// The incident for a repair of the fault of incident `of_fault`. Repairs that come together
-    /// are reported together, and with the outage that they may end.
-    pub(super) fn for_repair(&mut self, now: u64, of_fault: Option<u64>) -> u64 {
-        let together = self
+    /// Chooses the incident under which to report a repair of `fault_incident`. Repairs that are
+    /// close in time share an incident, preferably one whose outage they may end.
+    pub(super) fn for_repair(&mut self, now: u64, fault_incident: Option<u64>) -> u64 {
+        let simultaneous_repair = self
             .last_repair
             .filter(|(at, _)| now <= at + SAME_INCIDENT_MS)
             .map(|(_, number)| number);
-        let own = of_fault.and_then(|number| self.get(number));
-        let open = own
-            .into_iter()
-            .chain(self.list.back())
-            .find(|draft| self.is_open(draft))
-            .map(|draft| draft.number);
-        self.of_quorum.or(together).unwrap_or_else(|| self.for_recovery(now, open))
+        let is_open = |draft: &&Draft| self.is_open(draft);
+        let fault = fault_incident.and_then(|number| self.get(number)).filter(is_open);
+        let latest = self.list.back().filter(is_open);
+        let open = fault.or(latest).map(|draft| draft.number);
+        self.quorum_incident.or(simultaneous_repair).unwrap_or_else(|| self.for_recovery(now, open))
     }
 
-    /// The incident for the end of a problem that began with incident `of_fault`. Prefers
-    /// `of_fault` while it is open.
-    pub(super) fn for_recovery(&mut self, now: u64, of_fault: Option<u64>) -> u64 {
-        let open =
-            of_fault.filter(|number| self.get(*number).is_some_and(|draft| self.is_open(draft)));
+    /// The incident for the end of a problem that began with incident `fault_incident`. Prefers
+    /// `fault_incident` while it is open.
+    pub(super) fn for_recovery(&mut self, now: u64, fault_incident: Option<u64>) -> u64 {
+        let open = fault_incident
+            .filter(|number| self.get(*number).is_some_and(|draft| self.is_open(draft)));
         // Without a repair, it follows from the fault that is being dealt with, as when a node
         // joins because its rival has died.
         let latest = self.list.back().filter(|draft| self.is_open(draft)).map(|draft| draft.number);
-        self.of_quorum
+        self.quorum_incident
             .or(open)
             .or_else(|| self.recent_repair(now))
             .or(latest)
@@ -436,6 +438,8 @@ impl Incidents {
         self.list.back().filter(|draft| draft.steps.iter().any(is_recent)).map(|draft| draft.number)
     }
 
+    /// The latest incident, if its last action was a repair within [`SAME_REPAIR_MS`]. A join, a
+    /// forced quorum and a failback count as repairs here.
     fn recent_repair(&self, now: u64) -> Option<u64> {
         let draft = self.list.back()?;
         let last = draft
@@ -462,7 +466,7 @@ impl Incidents {
         draft.is_quorum_lost |= kind == StepKind::QuorumLost;
 
         let steps = &mut draft.steps;
-        let alike = if kind.is_action() {
+        let merge_into = if kind.is_action() {
             steps.last_mut().filter(|step| step.kind == kind && now <= step.at + SAME_STEP_MS)
         } else {
             let can_merge = |step: &&mut Step| {
@@ -477,12 +481,13 @@ impl Incidents {
                 .filter(can_merge)
         };
 
-        let Some(step) = alike else {
+        let Some(step) = merge_into else {
             if steps.len() == MAX_STEPS {
                 steps.remove(MAX_STEPS / 2);
             }
 
-            // Within one instant, records come in no particular order.
+            // Records of the same instant come in no particular order, but a detection must be
+            // listed before the new owner that results from it.
             let is_later = |step: &Step| {
                 step.at == now
                     && step.kind == StepKind::Assigned
@@ -513,7 +518,7 @@ impl Incidents {
         }
     }
 
-    /// The role may have served all along.
+    /// Forgets an outage that had no length, or during which the role may have served all along.
     pub(super) fn cancel_outage(&mut self, number: u64, role: &str) {
         if let Some(draft) = self.get_mut(number) {
             draft.unavailable.remove(role);
@@ -528,7 +533,7 @@ impl Incidents {
         }
     }
 
-    /// A role's outage goes on under its new name.
+    /// Moves a role's outages to its new name.
     pub(super) fn rename_role(&mut self, old: &str, new: &str) {
         for draft in &mut self.list {
             if let Some(since) = draft.unavailable.remove(old) {

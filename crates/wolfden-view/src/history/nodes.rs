@@ -1,5 +1,5 @@
-//! The lanes of the nodes, the votes and the witness, and the steps of incidents that their changes
-//! make.
+//! Tracks the status of the nodes, the votes and the witness over time, and adds their changes to
+//! incidents.
 
 use std::collections::BTreeSet;
 
@@ -22,7 +22,7 @@ pub(super) struct NodeTrack {
     pub(super) process: Option<Process>,
     coverage: Coverage,
     pub(super) report: Option<NodeReport>,
-    /// Another node has missed it, and none has heard it again since.
+    /// Another node has stopped receiving this node's heartbeats, and has not heard it since.
     is_missed: bool,
     /// As of the last update. `None`: it is not in the cluster.
     pub(super) member: Option<Member>,
@@ -32,15 +32,15 @@ pub(super) struct NodeTrack {
     pub(super) incident: Option<u64>,
     pub(super) evidence: Evidence,
     pub(super) spans: Spans<NodeStatus>,
-    /// The cause step for the end of its service has been made already.
+    /// Its service is stopping, and an incident already reports that.
     is_leaving: bool,
     /// Its present service has forced quorum.
     is_forced: bool,
-    /// The lineage that it has last forced. Records that begin anew report that again.
+    /// The lineage that it last forced. Prevents a second report when its records begin again.
     forced_lineage: Option<Lineage>,
 }
 
-/// Whether a node's own records are at hand.
+/// Whether a node's own records are available.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Coverage {
     /// It has not been asked, as in an imported log.
@@ -143,12 +143,15 @@ impl NodeTrack {
     }
 
     pub(super) fn on_last_heard(&mut self) {
-        // Its own records may go on for a moment, and count while they do.
+        // `coverage` stays as it is: the node's own records may continue for a moment, and take
+        // precedence while they do.
         self.is_missed = true;
     }
 
-    /// `is_vouched_for`: the nodes that report give no reason to doubt what the replicated state
-    /// says about this one.
+    /// Decides the node's status, and which source to trust for what runs on the node.
+    ///
+    /// `is_vouched_for` means that the reporting nodes give no reason to doubt what the replicated
+    /// state says about this node.
     fn assess(&self, is_vouched_for: bool, lineage: Lineage) -> (NodeStatus, Evidence) {
         let member = self.member.as_ref();
         let up = if self.is_paused() { NodeStatus::Paused } else { NodeStatus::Up };
@@ -219,15 +222,14 @@ struct NodeChange {
 }
 
 impl NodeChange {
-    /// Whether a flag of the node was set before and is now; `None` if no administrator can have
-    /// changed it.
-    fn flag(&self, node: &NodeTrack, is_set: impl Fn(&Member) -> bool) -> Option<(bool, bool)> {
+    /// The new value of a flag, if the flag has just changed.
+    fn changed_flag(&self, node: &NodeTrack, is_set: impl Fn(&Member) -> bool) -> Option<bool> {
         if self.is_state_old {
             return None;
         }
-        let before = self.member_before.as_ref()?;
-        let after = node.member.as_ref()?;
-        Some((is_set(before), is_set(after)))
+        let before = is_set(self.member_before.as_ref()?);
+        let after = is_set(node.member.as_ref()?);
+        (before != after).then_some(after)
     }
 }
 
@@ -242,7 +244,9 @@ impl HistoryState {
         node.coverage = Coverage::Complete;
         node.is_missed = false;
         node.is_forced = false;
-        node.process = node.process.map(|_| Process::Running);
+        if node.process.is_some() {
+            node.process = Some(Process::Running);
+        }
     }
 
     pub(super) fn on_node_deleted(&mut self, name: &str) {
@@ -274,22 +278,22 @@ impl HistoryState {
         let now = self.now;
         let grace_ms = self.membership().map_or(0, |membership| membership.grace_ms);
         let node = self.node(name);
-        let is_started =
+        let was_stopped =
             node.is_ended() || node.process.is_none() && node.coverage == Coverage::None;
 
-        // A lab sees the exit of a node that it has killed, and cannot freeze one that does not
-        // run.
+        // Only a start changes a node that is down. Ignore the exit that follows a kill, and a
+        // freeze.
         if node.is_ended() && process != Process::Running {
             return;
         }
 
-        let is_thawed = node.process == Some(Process::Frozen);
+        let was_frozen = node.process == Some(Process::Frozen);
         node.process = Some(process);
-        if process == Process::Running && is_started {
+        if process == Process::Running && was_stopped {
             node.coverage = Coverage::Awaited;
             node.report = None;
             self.forget_activities(name, |_| true);
-        } else if process == Process::Running && is_thawed {
+        } else if process == Process::Running && was_frozen {
             // Its last report is from before the freeze, and it takes a moment to make a new one.
             let is_lease_over =
                 grace_ms > 0 && node.spans.changed_at().is_some_and(|at| now - at > grace_ms);
@@ -304,6 +308,7 @@ impl HistoryState {
         }
     }
 
+    /// Reassesses every node and the quorum, and adds the changes to incidents.
     pub(super) fn update_nodes(&mut self) {
         let Some(membership) = self.membership().cloned() else { return };
         self.from.get_or_insert(self.now);
@@ -343,7 +348,8 @@ impl HistoryState {
             if has_come_up {
                 node.is_missed = false;
             }
-            // Without a lab nobody asks an evicted node any more, or sees it end.
+            // Without a lab, an evicted node is no longer asked for records, and its exit is not
+            // seen.
             if member_before.is_some() && node.member.is_none() && node.process.is_none() {
                 node.on_records_end();
             }
@@ -382,7 +388,7 @@ impl HistoryState {
 
     // ---- incidents ----
 
-    /// The steps for what was done to a node, or what it did by itself.
+    /// Adds the causes and repairs that concern a node itself, such as a kill, a pause or a start.
     fn add_own_steps(&mut self, change: &NodeChange) {
         let NodeChange { name, before, after, .. } = change;
         let node = &self.nodes[name];
@@ -390,16 +396,16 @@ impl HistoryState {
         let is_leaving = report.is_some_and(|report| report.is_leaving);
 
         let forced_lineage = report.filter(|report| report.is_forced).map(|report| report.lineage);
-        let is_shared = |(other, track): (&String, &NodeTrack)| {
+        let shares_lineage = |(other, track): (&String, &NodeTrack)| {
             other != name && track.report.as_ref().map(|report| report.lineage) == forced_lineage
         };
         let is_newly_forced = forced_lineage.is_some()
             && forced_lineage != node.forced_lineage
-            && !self.nodes.iter().any(is_shared);
+            && !self.nodes.iter().any(shares_lineage);
 
         let was_up = matches!(before, NodeStatus::Up | NodeStatus::Paused | NodeStatus::InGrace);
         let is_starting = report.is_some_and(|report| report.phase == MembershipPhase::Starting);
-        let pause = change.flag(node, |member| member.is_paused);
+        let paused_now = change.changed_flag(node, |member| member.is_paused);
         let is_discarded =
             node.process == Some(Process::Stopped) && !node.is_leaving && self.is_superseded(node);
         let fatal_error = report.and_then(|report| report.fatal_error.clone());
@@ -413,7 +419,7 @@ impl HistoryState {
                 Some(StepKind::ShutDown)
             }
             _ if is_leaving && !node.is_leaving => Some(StepKind::Stopped),
-            _ if pause == Some((false, true)) => Some(StepKind::Paused),
+            _ if paused_now == Some(true) => Some(StepKind::Paused),
             _ if before == after || *before == NodeStatus::Evicted => None,
             (NodeStatus::Down, Some(Process::Killed | Process::ServiceKilled)) => {
                 Some(StepKind::Killed)
@@ -433,7 +439,7 @@ impl HistoryState {
         };
 
         let repair = match (before, after) {
-            _ if pause == Some((true, false)) => Some(StepKind::Resumed),
+            _ if paused_now == Some(false) => Some(StepKind::Resumed),
             (_, NodeStatus::Down) if is_discarded && before != after => Some(StepKind::Discarded),
             (_, NodeStatus::Down | NodeStatus::Frozen | NodeStatus::Evicted) => None,
             (NodeStatus::Down, _) => Some(StepKind::Started),
@@ -453,17 +459,18 @@ impl HistoryState {
         if let Some(kind) = repair {
             let lacks_quorum =
                 self.votes.last().is_some_and(|votes| votes.status == QuorumStatus::Lost);
-            // To force quorum, a node is stopped and started again.
-            let of_end = incident
+            // To force quorum, a node is stopped and started again. Both belong to one incident.
+            let stop_incident = incident
                 .filter(|number| lacks_quorum && self.incidents.is_fresh(*number, self.now));
             // A new service ends the roles that the killed one has left running. The kill is the
             // cause of that outage.
             let ends_roles = kind == StepKind::Started && !self.roles_up_on(name).is_empty();
-            let of_kill =
+            let kill_incident =
                 incident.filter(|number| ends_roles && self.incidents.ends_with_kill(*number));
 
-            let number =
-                of_end.or(of_kill).unwrap_or_else(|| self.incidents.for_repair(self.now, incident));
+            let number = stop_incident
+                .or(kill_incident)
+                .unwrap_or_else(|| self.incidents.for_repair(self.now, incident));
             self.incidents.add(number, self.now, kind, Item::named(name));
             incident = Some(number);
         }
@@ -484,7 +491,7 @@ impl HistoryState {
         if is_newly_forced {
             let number = self.incidents.add_forced(self.now, name, incident);
             incident = Some(number);
-            self.incidents.of_forcing = Some(number);
+            self.incidents.forcing_incident = Some(number);
         }
 
         if let Some(node) = self.nodes.get_mut(name) {
@@ -497,7 +504,7 @@ impl HistoryState {
         }
     }
 
-    /// The steps for how a node and the cluster have lost or found each other.
+    /// Adds the steps for a node that has lost quorum, was removed or has rejoined.
     fn add_membership_steps(&mut self, change: &NodeChange, membership: &Membership) {
         let NodeChange { name, before, after, member_before, .. } = change;
         let state = |member: &Option<Member>| member.as_ref().map(|member| member.state);
@@ -517,7 +524,7 @@ impl HistoryState {
             let number = self.incident_of_node(name, *before);
             // A node that is thawed only finds out what has been reported already.
             if has_lost_quorum
-                && self.incidents.of_quorum.is_none()
+                && self.incidents.quorum_incident.is_none()
                 && !self.incidents.ends_with_thaw(number, name)
             {
                 self.incidents.add(number, self.now, StepKind::Isolated, Item::named(name));
@@ -551,7 +558,7 @@ impl HistoryState {
     fn add_drain_failure(&mut self, change: &NodeChange) {
         let name = &change.name;
         let node = &self.nodes[&change.name];
-        if change.flag(node, |member| member.has_drain_failed) != Some((false, true)) {
+        if change.changed_flag(node, |member| member.has_drain_failed) != Some(true) {
             return;
         }
 
@@ -565,7 +572,7 @@ impl HistoryState {
             return;
         }
         let Some(node) = self.nodes.get_mut(name) else { return };
-        // A node that is up stops first.
+        // A running node stops before it is evicted, and both belong to one incident.
         match node.incident {
             Some(number) if node.is_leaving => {
                 self.incidents.add(number, self.now, StepKind::Evicted, Item::named(name))
@@ -577,8 +584,8 @@ impl HistoryState {
         }
     }
 
-    /// The step for a node that is no member any more, if some side is known to have had the quorum
-    /// to decide that.
+    /// Adds the step for a node's removal, if some side is known to have had the quorum to decide
+    /// it.
     fn add_removal(&mut self, number: u64, change: &NodeChange, membership: &Membership) {
         let name = change.name.as_str();
         let node = &self.nodes[name];
@@ -598,7 +605,7 @@ impl HistoryState {
         if node.member.as_ref().is_some_and(|member| member.is_superseded)
             && node.report.as_ref().is_none_or(|report| report.lineage != self.lineage)
         {
-            let number = self.incidents.of_forcing.unwrap_or(number);
+            let number = self.incidents.forcing_incident.unwrap_or(number);
             self.incidents.add(number, self.now, StepKind::LeftOut, Item::named(name));
             return;
         }
@@ -608,30 +615,30 @@ impl HistoryState {
             return;
         }
 
-        // A node that is heard by some is removed because others do not hear it.
-        let hears = |(other, node): (&String, &NodeTrack)| {
+        // If another node still hears this one, the removal was not a plain heartbeat timeout.
+        let still_hears = |(other, node): (&String, &NodeTrack)| {
             other != name
                 && node.current_report().is_some_and(|report| !report.unheard.contains(name))
         };
 
-        // Its last heartbeat came before its end. Neighbours may miss it sooner than the detection
-        // time says.
+        // Two thirds of the detection time suffice: the node's last heartbeat came before the
+        // fault, and its neighbours may miss it sooner than the detection time says.
         let lost_ms = self.now - node.spans.changed_at().unwrap_or(self.now);
         let is_long_lost = matches!(node.status(), Some(NodeStatus::Down | NodeStatus::Frozen))
             && 3 * lost_ms >= 2 * membership.detection_ms;
-        let is_timed = (is_long_lost || !self.nodes.iter().any(hears))
+        let is_timeout = (is_long_lost || !self.nodes.iter().any(still_hears))
             && membership.detection_ms > 0
-            && self.incidents.of_forcing != Some(number);
+            && self.incidents.forcing_incident != Some(number);
 
-        // Nobody is removed while there is no quorum.
+        // Nobody is removed while there is no quorum, so the silence may have been much longer.
         let bound =
             if is_long_lost && lost_ms > 2 * membership.detection_ms { "more than " } else { "" };
-        let detail = if is_timed {
+        let detail = if is_timeout {
             format!("{bound}{}", format_duration(membership.detection_ms))
         } else {
             String::new()
         };
-        let reasons = if is_timed {
+        let reasons = if is_timeout {
             membership.detection_rule.iter().cloned().collect()
         } else {
             self.explain_pruning(name, membership)
@@ -687,20 +694,21 @@ impl HistoryState {
         vec![problem, rule]
     }
 
-    /// The incident because of which a node has lost contact; a new one if no fault is known.
-    /// `before`: its last status.
+    /// Assigns a node that has lost contact to the incident that explains the loss, or to a new one
+    /// if no fault is known. `before` is the node's previous status.
     pub(super) fn incident_of_node(&mut self, name: &str, before: NodeStatus) -> u64 {
         let node = &self.nodes[name];
-        let is_own = node.is_ended()
+        let has_own_fault = node.is_ended()
             || node.is_frozen()
             || !matches!(before, NodeStatus::Up | NodeStatus::Paused | NodeStatus::InGrace)
             || node.status() == Some(NodeStatus::Unknown);
-        let own = if is_own { node.incident } else { None };
-        let of_forcing = if self.is_superseded(node) { self.incidents.of_forcing } else { None };
-        let number = own
-            .or(self.incidents.of_quorum)
+        let own_incident = if has_own_fault { node.incident } else { None };
+        let forcing_incident =
+            if self.is_superseded(node) { self.incidents.forcing_incident } else { None };
+        let number = own_incident
+            .or(self.incidents.quorum_incident)
             .or_else(|| self.fault_that_isolates(name))
-            .or(of_forcing);
+            .or(forcing_incident);
 
         // A node notices the end of its lease only after it is thawed.
         let number = number.or_else(|| self.incidents.just_repaired(self.now));
@@ -728,17 +736,16 @@ impl HistoryState {
     /// The incident of the fault that has most likely cost a running node its contact with the
     /// cluster.
     pub(super) fn fault_that_isolates(&self, name: &str) -> Option<u64> {
-        let (detection_ms, grace_ms) =
-            self.membership().map_or((0, 0), |known| (known.detection_ms, known.grace_ms));
+        let (detection_ms, grace_ms) = self
+            .membership()
+            .map_or((0, 0), |membership| (membership.detection_ms, membership.grace_ms));
         let report = self.nodes.get(name).and_then(NodeTrack::current_report);
         let is_unplugged = report.is_some_and(|report| report.is_cut_off_from_clients);
 
-        let is_own_link = |link: &(String, String)| {
-            (link.0 == name || link.1 == name)
-                && self.is_running(&link.0)
-                && self.is_running(&link.1)
+        let is_own_link = |(from, to): &(String, String)| {
+            (from == name || to == name) && self.is_running(from) && self.is_running(to)
         };
-        let is_own = |cut: &&ActiveCut| {
+        let affects_node = |cut: &&ActiveCut| {
             cut.cuts.links.iter().any(is_own_link)
                 || (is_unplugged && cut.cuts.cables.contains(name))
         };
@@ -747,18 +754,19 @@ impl HistoryState {
         let is_taking_effect =
             |cut: &&ActiveCut| self.now <= cut.since + 2 * detection_ms + grace_ms;
 
-        let own = self.incidents.active_cuts.iter().filter(is_own).rfind(is_taking_effect);
-        own.map(|cut| cut.incident).or_else(|| self.latest_fault_in_force())
+        let latest_cut =
+            self.incidents.active_cuts.iter().filter(affects_node).rfind(is_taking_effect);
+        latest_cut.map(|cut| cut.incident).or_else(|| self.latest_fault_in_force())
     }
 
     /// The latest incident whose fault has not been repaired, and can affect membership or quorum.
     pub(super) fn latest_fault_in_force(&self) -> Option<u64> {
         let is_faulty =
             |node: &&NodeTrack| node.is_unhealthy() && node.status() != Some(NodeStatus::Evicted);
-        let of_nodes = self.nodes.values().filter(is_faulty).filter_map(|node| node.incident);
+        let node_incidents = self.nodes.values().filter(is_faulty).filter_map(|node| node.incident);
         let cuts =
             self.incidents.active_cuts.iter().filter(|cut| self.can_affect_quorum(&cut.cuts));
-        of_nodes.chain(cuts.map(|cut| cut.incident)).max()
+        node_incidents.chain(cuts.map(|cut| cut.incident)).max()
     }
 
     fn can_affect_quorum(&self, cuts: &Cuts) -> bool {
@@ -781,19 +789,20 @@ impl HistoryState {
         let witness = self.assess_witness(membership);
         let votes = self.assess_votes(membership, &witness);
         let before = self.votes.last().map(|votes| votes.status);
-        let had_quorum = |status| {
+        let is_quorate = |status| {
             matches!(status, QuorumStatus::Kept | QuorumStatus::Forced | QuorumStatus::InGrace)
         };
 
         if let (WitnessStatus::Held, Some(host)) = &witness
             && self.witness.last().is_some_and(|last| *last != witness)
             && matches!(before, Some(QuorumStatus::InGrace | QuorumStatus::Lost))
-            && let Some(number) = self.incidents.of_quorum.or_else(|| self.latest_fault_in_force())
+            && let Some(number) =
+                self.incidents.quorum_incident.or_else(|| self.latest_fault_in_force())
         {
             self.incidents.add(number, self.now, StepKind::WitnessWon, Item::named(host));
         }
 
-        if votes.status == QuorumStatus::Lost && before.is_some_and(had_quorum) {
+        if votes.status == QuorumStatus::Lost && before.is_some_and(is_quorate) {
             let number = self.latest_fault_in_force();
             let number = number.unwrap_or_else(|| {
                 self.incidents.add_cause(self.now, StepKind::LostContact, Item::default())
@@ -804,11 +813,11 @@ impl HistoryState {
                 StepKind::QuorumLost,
                 Item { votes: Some(votes.clone()), ..Item::default() },
             );
-            self.incidents.of_quorum = Some(number);
+            self.incidents.quorum_incident = Some(number);
         } else if votes.status != QuorumStatus::Lost
-            && let Some(number) = self.incidents.of_quorum.take()
-            && had_quorum(votes.status)
-            && self.incidents.of_forcing != Some(number)
+            && let Some(number) = self.incidents.quorum_incident.take()
+            && is_quorate(votes.status)
+            && self.incidents.forcing_incident != Some(number)
         {
             self.incidents.add(number, self.now, StepKind::QuorumBack, Item::default());
         }
@@ -818,11 +827,12 @@ impl HistoryState {
         self.votes.set(self.now, votes);
     }
 
+    /// The status of the witness, and the node that holds it or held it last.
     fn assess_witness(&self, membership: &Membership) -> (WitnessStatus, Option<String>) {
         let Some(witness) = &membership.witness else { return (WitnessStatus::Absent, None) };
 
-        // A node that has lost the device believes for a moment that it holds it, so the latest
-        // claim counts.
+        // A node that has lost the device believes for a moment that it still holds it. The latest
+        // claim counts, which is the one that the replicated state does not know yet.
         let claims = || {
             self.nodes.iter().filter(|(_, node)| {
                 node.current_report().is_some_and(|report| report.holds_witness)
@@ -856,11 +866,11 @@ impl HistoryState {
 
         let voters =
             || membership.nodes.iter().filter(|member| member.has_vote).map(|member| &member.name);
-        let mut names: Vec<String> = voters().cloned().collect();
+        let mut voter_names: Vec<String> = voters().cloned().collect();
         if has_witness_vote {
-            names.push(WITNESS.to_owned());
+            voter_names.push(WITNESS.to_owned());
         }
-        let total = names.len() + membership.orphaned_votes;
+        let total = voter_names.len() + membership.orphaned_votes;
 
         let votes_of = |is_on_side: &dyn Fn(&String, &NodeTrack) -> bool| {
             let is_present =
@@ -886,9 +896,11 @@ impl HistoryState {
             };
             let present =
                 votes_of(&|_, node| (has_lease(node) || is_in_grace(node)) && is_of_lineage(node));
-            return Votes { status, total, voters: names, present };
+            return Votes { status, total, voters: voter_names, present };
         }
 
+        // No node has a lease. Each reporting node forms a side with the nodes that it hears, and
+        // the side with the most votes is shown.
         let sides = self.nodes.values().filter_map(NodeTrack::current_report).map(|report| {
             votes_of(&|name, node| {
                 !report.unheard.contains(name) && !node.is_ended() && !node.is_frozen()
@@ -897,18 +909,19 @@ impl HistoryState {
         let mut votes = Votes {
             status: QuorumStatus::Lost,
             total,
-            voters: names,
+            voters: voter_names,
             present: sides.max_by_key(Vec::len).unwrap_or_default(),
         };
 
+        // The silent nodes may have quorum among themselves, possibly with the witness.
         let is_unknown = |node: &NodeTrack| node.status() == Some(NodeStatus::Unknown);
-        let mut unknown = votes_of(&|_, node| is_unknown(node)).len();
+        let mut unseen_votes = votes_of(&|_, node| is_unknown(node)).len();
         if has_witness_vote && !is_witness_held {
-            unknown += 1;
+            unseen_votes += 1;
         }
         if self.nodes.values().any(is_in_grace) {
             votes.status = QuorumStatus::InGrace;
-        } else if self.nodes.values().any(is_unknown) && unknown >= votes.needed() {
+        } else if self.nodes.values().any(is_unknown) && unseen_votes >= votes.needed() {
             votes.status = QuorumStatus::Unknown;
         }
 

@@ -48,8 +48,8 @@ struct LocalStatus {
 }
 
 impl NodeObserver {
-    /// For the node with this name. `is_forced`: this start of its service has forced quorum. Its
-    /// engine knows only that some start has.
+    /// `is_forced` means that this start of the node's service has forced quorum. The engine cannot
+    /// supply that, because it does not distinguish this start from earlier ones.
     #[must_use]
     pub fn new(node: &str, is_forced: bool) -> NodeObserver {
         NodeObserver {
@@ -161,6 +161,7 @@ impl NodeObserver {
 pub struct StateObserver {
     state: Option<Arc<ClusterState>>,
     membership: Option<Membership>,
+    /// Each node's `Node::down_at` when the node was last seen up.
     down_at: BTreeMap<NodeId, u64>,
     roles: BTreeMap<Guid, Role>,
 }
@@ -209,7 +210,7 @@ impl StateObserver {
             }
         }
 
-        let decisions = decisions(effects);
+        let move_notices = move_notices(effects);
         let policy_notices = policy_notices(effects);
         for id in changed_groups(before, state) {
             let Some(group) = state.groups.get(&id) else {
@@ -227,7 +228,7 @@ impl StateObserver {
             }
 
             let mut last_move = None;
-            for notice in decisions.get(role.name.as_str()).into_iter().flatten() {
+            for notice in move_notices.get(role.name.as_str()).into_iter().flatten() {
                 role.reasons.extend(notice.reasons.iter().take(MAX_REASONS).cloned());
                 if let Some(Change::MoveStarted(kind)) = notice.change {
                     last_move = Some((
@@ -237,8 +238,8 @@ impl StateObserver {
                 }
             }
 
-            // A node that catches up applies moves that are long over. Under their own index they
-            // are known to be old.
+            // A node that catches up applies moves that are long over. Recording such a move under
+            // its own log index lets the history recognize it as old.
             match last_move.filter(|(kind, _)| role.moving != Some(*kind)) {
                 Some((kind, index)) if index < state.applied => {
                     push(index, Replicated::Role(Role { moving: Some(kind), ..role.clone() }));
@@ -252,17 +253,17 @@ impl StateObserver {
 }
 
 /// The notices of moves, by the name of their group.
-fn decisions(effects: &[Effect]) -> BTreeMap<&str, Vec<&Notice>> {
-    let mut decisions: BTreeMap<&str, Vec<&Notice>> = BTreeMap::new();
+fn move_notices(effects: &[Effect]) -> BTreeMap<&str, Vec<&Notice>> {
+    let mut move_notices: BTreeMap<&str, Vec<&Notice>> = BTreeMap::new();
     for effect in effects {
         if let Effect::Notice(notice) = effect
             && let Some(Subject::Group(name)) = &notice.subject
             && matches!(notice.change, Some(Change::Owner { .. } | Change::MoveStarted(_)))
         {
-            decisions.entry(name).or_default().push(notice);
+            move_notices.entry(name).or_default().push(notice);
         }
     }
-    decisions
+    move_notices
 }
 
 /// What the restart policy decided about a role's resources in these notices.
@@ -343,10 +344,10 @@ fn changed_groups(before: Option<&ClusterState>, after: &ClusterState) -> BTreeS
     changed
 }
 
-/// `down_at` has the index at which each node was last removed before it was last seen up.
+/// `down_at` has each node's `Node::down_at` from when the node was last seen up.
 fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membership {
     let voters = &state.quorum.voters.voters;
-    // Only a removal sets the index.
+    // Only a removal changes `Node::down_at`, so an unchanged value means a voluntary departure.
     let has_left = |node: &Node| node.down_at == down_at.get(&node.id).copied().unwrap_or(0);
     let member = |node: &Node| Member {
         id: Some(node.id.0),
@@ -466,7 +467,8 @@ fn activity(state: ResourceState) -> Activity {
     }
 }
 
-/// An expired lease is a problem of the node, not a failure of the resource.
+/// Describes a resource's failure. An expired lease yields `None`, because it is a problem of the
+/// node.
 fn describe(failure: Option<&Cause>) -> Option<String> {
     failure.filter(|cause| **cause != Cause::LeaseLost).map(ToString::to_string)
 }

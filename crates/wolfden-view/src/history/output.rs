@@ -80,13 +80,13 @@ pub struct NodeSpan {
     pub state: NodeStatus,
 }
 
-/// What a node does.
+/// The status of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 pub enum NodeStatus {
     /// A member, in contact with a majority.
     Up,
-    /// The same, but an administrator has paused it: it takes no roles.
+    /// A member that an administrator has paused. It accepts no roles.
     Paused,
     /// Its service runs and is not a member yet.
     Joining,
@@ -134,12 +134,12 @@ pub struct RoleSpan {
     pub also_on: Vec<String>,
 }
 
-/// What a role or a resource does. A role is judged by its *top-level* resources, on which no other
-/// depends.
+/// The status of a role or a resource. A role is judged by its *top-level* resources, on which no
+/// other resource depends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 pub enum RoleStatus {
-    /// All are online.
+    /// All top-level resources are online.
     Online,
     /// Some are online. The others are offline as wanted, or have not been online yet.
     Partial,
@@ -151,7 +151,7 @@ pub enum RoleStatus {
     Starting,
     /// It should be online and is not.
     Unavailable,
-    /// The same, and the policy has left a resource failed.
+    /// It should be online, but the policy has left a resource failed.
     Failed,
     /// Offline as wanted.
     Offline,
@@ -195,8 +195,8 @@ pub struct Outage {
     pub from: u64,
     /// Null while it lasts.
     pub to: Option<u64>,
-    /// If false, the role's state was unknown for a part of the time, so it was away for at most
-    /// this long.
+    /// If false, the role's state was unknown for a part of the time, so the length is an upper
+    /// bound.
     pub is_exact: bool,
     /// Where it served before.
     pub from_node: String,
@@ -239,14 +239,14 @@ pub struct QuorumSpan {
 pub enum QuorumStatus {
     /// Some node holds a lease from a majority.
     Kept,
-    /// The same, because quorum was forced, and nodes that were away then have not joined yet.
+    /// Quorum was forced, and the nodes that were absent then have not joined yet.
     Forced,
-    /// No node has, but some keep their roles running while they elect a leader or arbitrate for
-    /// the witness.
+    /// No node holds a lease, but some keep their roles running while they elect a leader or
+    /// arbitrate for the witness.
     InGrace,
-    /// No node has.
+    /// No node holds a lease.
     Lost,
-    /// No node that reports has, and others may.
+    /// No reporting node holds a lease, but the silent nodes may.
     Unknown,
 }
 
@@ -292,7 +292,7 @@ pub struct Incident {
     /// Counts from 1.
     pub number: u64,
     pub from: u64,
-    /// The time of its last step; null while a role is away or quorum is lost because of it.
+    /// The time of its last step; null while the incident keeps a role unavailable or quorum lost.
     pub to: Option<u64>,
     /// The kind of its first cause.
     pub kind: IncidentKind,
@@ -304,13 +304,13 @@ pub struct Incident {
     pub nodes: Vec<String>,
     /// The roles that had an outage, or were taken offline.
     pub roles: Vec<String>,
-    /// The longest of these so far; null if there was none.
+    /// The longest outage so far; null if there was none.
     pub longest_outage_ms: Option<u64>,
     /// No node had quorum for some time.
     pub is_quorum_lost: bool,
     /// What was done or went wrong, without what followed; oldest first.
     pub causes: Vec<IncidentCause>,
-    /// Oldest first; readers number them from 1. Of a very long incident, the middle is left out.
+    /// Oldest first; clients number them from 1. The middle of a very long incident is left out.
     pub steps: Vec<IncidentStep>,
 }
 
@@ -328,7 +328,7 @@ pub struct IncidentCause {
     pub roles: Vec<String>,
     /// The resources that failed.
     pub resources: Vec<String>,
-    /// It is a cut of storage paths alone.
+    /// Only storage paths were cut.
     pub is_storage: bool,
 }
 
@@ -343,7 +343,7 @@ pub enum IncidentKind {
     Frozen,
     /// A node left the cluster in an orderly way, or was evicted.
     Stopped,
-    /// A node was no longer heard, and nothing tells why.
+    /// A node stopped sending heartbeats for an unknown reason.
     Silent,
     /// A lab or the simulator cut links, cables or storage paths.
     Cut,
@@ -352,14 +352,14 @@ pub enum IncidentKind {
     Paused,
     /// A role was moved by an administrator, or back to its preferred owner.
     Moved,
-    /// An administrator took a role offline. That is no outage.
+    /// An administrator took a role offline. This does not count as an outage.
     Offline,
     /// The cluster stopped a role by one of its rules, such as preemption or a dependency.
     Policy,
     Forced,
     /// A node came back, or something that was cut was restored.
     Repaired,
-    /// No record tells the cause.
+    /// The cause was not recorded.
     Unknown,
 }
 
@@ -391,7 +391,7 @@ pub enum IncidentPhase {
     Recovery,
 }
 
-/// What is the case, from one time until the next headline.
+/// A summary of the cluster's state, which is valid until the next headline.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
@@ -400,7 +400,7 @@ pub struct Headline {
     pub severity: HeadlineSeverity,
     /// Such as `n1 is down. Web is back on n2.`
     pub title: String,
-    /// What that means.
+    /// Further problems and context.
     pub text: Text,
 }
 
@@ -416,7 +416,7 @@ pub enum HeadlineSeverity {
     Alarm,
     /// No node has quorum.
     QuorumLost,
-    /// The records do not tell whether the cluster runs.
+    /// The records do not show whether the cluster is running.
     Unknown,
 }
 
@@ -431,10 +431,10 @@ pub struct Text(pub Vec<TextPart>);
 #[serde(rename_all = "PascalCase")]
 pub struct TextPart {
     pub text: String,
-    /// They are emphasized.
+    /// The words are emphasized.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub strong: bool,
-    /// They are the name of an object of this kind.
+    /// The words are the name of an object of this kind.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub names: Option<NamedKind>,
 }

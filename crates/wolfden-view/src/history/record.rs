@@ -133,8 +133,8 @@ pub struct Membership {
     /// How long a node keeps its roles running without contact with a majority; 0 if that is not
     /// known.
     pub grace_ms: u64,
-    /// The names of the networks that are partitioned or down, or on which an interface has failed,
-    /// if there are several.
+    /// The names of the networks that are partitioned or down, or on which an interface has failed.
+    /// Empty if the cluster has only one network.
     pub impaired_networks: Vec<String>,
 }
 
@@ -166,7 +166,7 @@ pub enum MemberState {
     Joining,
     /// The others removed it, and it may still run something.
     Removed,
-    /// The same, and it can run only what may run in isolation.
+    /// It was removed and its lease has expired, so it can run only what may run in isolation.
     Fenced,
     /// It left by itself.
     Left,
@@ -196,7 +196,7 @@ pub struct Role {
     pub reasons: Vec<String>,
     /// What the restart policy has just decided about a failed resource.
     pub failure_decision: Option<FailureDecision>,
-    /// It may go on running on a node whose service is gone (ResiliencyPeriod).
+    /// It may keep running on a node whose service is gone (ResiliencyPeriod).
     pub may_run_isolated: bool,
     pub stop_reason: Option<StopReason>,
     pub resources: Vec<RoleResource>,
@@ -216,7 +216,7 @@ pub struct FailureDecision {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all_fields = "PascalCase")]
 pub enum StopReason {
-    /// This role has a higher priority, and the node has too little memory for both.
+    /// The role `by` has a higher priority, and the node has too little memory for both.
     Preempted { by: String },
     /// A resource needs one of these providers, and none is wanted online.
     NoProvider { dependent: String, providers: Vec<String> },
@@ -334,14 +334,15 @@ pub struct NodeRecords {
     pub records: Vec<Record>,
 }
 
-/// A position in a node's records. The default stands before all of them. Its fields fit into a
+/// A position in a node's records. The default precedes all records. The fields can be passed in a
 /// query string.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(default)]
 #[serde(rename_all = "PascalCase")]
 pub struct RecordCursor {
-    /// Of the node's service. The cursor of another incarnation stands before all records.
+    /// The incarnation of the node's service. A cursor from another incarnation precedes all
+    /// records.
     pub incarnation: u64,
     /// How many records of that incarnation are known.
     pub count: u64,

@@ -1,4 +1,4 @@
-//! The records that a node keeps for whoever asks.
+//! Stores a node's history records, and answers requests for them.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -10,8 +10,8 @@ use super::record::{
     Delay, Fact, Membership, NodeRecords, Record, RecordCursor, Replicated, Role, Version,
 };
 
-/// How many records a node keeps, by [`Record::weight`]. Of older ones it keeps the latest of each
-/// object.
+/// How many records a node keeps, by [`Record::weight`]. Older records are compacted to the latest
+/// state of each object.
 const MAX_RECORDS: usize = 10_000;
 
 /// The records of one incarnation of a node's service.
@@ -40,7 +40,7 @@ struct CompactedState {
 }
 
 impl Recorder {
-    /// For the node with this name. `is_forced`: this start of its service has forced quorum.
+    /// `is_forced` means that this start of the node's service has forced quorum.
     #[must_use]
     pub fn new(node: &str, incarnation: u64, is_forced: bool) -> Recorder {
         Recorder {
@@ -84,8 +84,8 @@ impl Recorder {
         }
     }
 
-    /// The records from `cursor` on. If some of those are no longer kept, they begin anew with a
-    /// whole state.
+    /// The records from `cursor` on. If some of those were dropped, the answer begins with the
+    /// compacted state instead.
     #[must_use]
     pub fn records(&self, cursor: RecordCursor, now: Time) -> NodeRecords {
         let known = if cursor.incarnation == self.incarnation { cursor.count } else { 0 };

@@ -1,4 +1,5 @@
-//! The lanes of roles and resources, their outages, and the steps of incidents that they make.
+//! Tracks the status and the outages of roles and resources over time, and adds their changes to
+//! incidents.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -38,7 +39,7 @@ pub(super) struct RoleTrack {
     /// During an outage: the later incident that has moved the role, and reports the further
     /// attempts to start it.
     later_incident: Option<u64>,
-    /// It was taken offline while it served, and does not serve again yet.
+    /// Set from the request to take a serving role offline until the role serves again.
     offline: Option<OfflineRequest>,
     /// The reasons for a move that has begun.
     reasons: Vec<String>,
@@ -92,20 +93,23 @@ pub(super) struct RoleCounts {
     pub(super) by_status: BTreeMap<RoleStatus, BTreeSet<Guid>>,
     pub(super) with_outage: BTreeSet<Guid>,
     pub(super) running_twice: BTreeSet<Guid>,
-    /// They serve although a resource has failed.
+    /// The roles that serve although a resource has failed.
     pub(super) with_failed_resource: BTreeSet<Guid>,
     /// The outage that has ended last, with the name of its role.
     pub(super) last_outage: Option<(String, Outage)>,
-    /// A role that has been brought online again since then, and for how many ms it was offline.
+    /// A role that was brought back online after that outage, and how many ms it was offline.
     pub(super) last_offline: Option<(String, u64)>,
 }
 
 impl RoleCounts {
     fn rename_role(&mut self, old: &str, new: &str) {
-        let of_outage = self.last_outage.iter_mut().map(|(name, _)| name);
-        for name in of_outage
-            .chain(self.last_offline.iter_mut().map(|(name, _)| name))
-            .filter(|name| *name == old)
+        if let Some((name, _)) = &mut self.last_outage
+            && *name == old
+        {
+            new.clone_into(name);
+        }
+        if let Some((name, _)) = &mut self.last_offline
+            && *name == old
         {
             new.clone_into(name);
         }
@@ -136,7 +140,7 @@ impl RoleTrack {
 
     /// Whether it should serve.
     fn is_wanted(&self, role: &Role) -> bool {
-        role.resources.iter().any(|resource| resource.is_wanted && self.counts(resource))
+        role.resources.iter().any(|resource| resource.is_wanted && self.affects_status(resource))
     }
 
     pub(super) fn lane(&self, id: Guid, now: u64) -> Option<RoleLane> {
@@ -210,8 +214,8 @@ impl RoleTrack {
         ))
     }
 
-    /// Whether the role is judged by this resource.
-    fn counts(&self, resource: &RoleResource) -> bool {
+    /// Whether the role's status depends on this resource.
+    fn affects_status(&self, resource: &RoleResource) -> bool {
         resource.is_top_level || self.is_essential(resource)
     }
 
@@ -230,12 +234,12 @@ impl RoleTrack {
         is_paused: bool,
     ) -> Option<RoleStatus> {
         let all = || role.resources.iter().zip(activities.iter().copied());
-        let counted = || all().filter(|(resource, _)| self.counts(resource));
+        let counted = || all().filter(|(resource, _)| self.affects_status(resource));
         let is_up = |activity| matches!(activity, Activity::Online | Activity::Stopping);
 
-        let is_missing =
+        let lacks_essential =
             all().any(|(resource, activity)| self.is_essential(resource) && !is_up(activity));
-        if !is_missing && counted().any(|(_, activity)| is_up(activity)) {
+        if !lacks_essential && counted().any(|(_, activity)| is_up(activity)) {
             // The role keeps serving while a resource that is no longer wanted stops beside others.
             let is_stopping = counted().all(|(_, activity)| activity != Activity::Online)
                 || all().any(|(resource, activity)| {
@@ -250,8 +254,8 @@ impl RoleTrack {
             };
         }
 
-        // Between one resource's Online and the next one's, the nodes have to agree. A paused node
-        // starts only the witness.
+        // No resource is starting while the nodes agree on the next Online call, but the role still
+        // is. A paused node makes no further calls, because it starts only the witness.
         let is_still_starting = self.status() == Some(RoleStatus::Starting)
             && !is_paused
             && self.node().is_some_and(|last| last == node)
@@ -281,7 +285,7 @@ struct RoleActivity {
     /// For each node on which any resource is not stopped, the activities of all resources in
     /// order. The owner comes first.
     nodes: Vec<(String, Vec<Activity>)>,
-    /// A node on which they may run unseen.
+    /// A node on which the resources may be running without any record of it.
     unseen_on: Option<String>,
     /// The nodes that clients cannot reach.
     unreachable: Vec<String>,
@@ -289,22 +293,23 @@ struct RoleActivity {
 }
 
 impl RoleActivity {
-    /// `status_on` judges a node; `idle` is the status if nothing runs anywhere.
+    /// Combines the status on each node, which `status_on` returns, into one placement. A node that
+    /// serves takes precedence. `idle` is the status if nothing runs anywhere.
     fn place(
         &self,
         role: &Role,
         idle: RoleStatus,
         status_on: impl Fn(&str, &[Activity]) -> Option<RoleStatus>,
     ) -> Placement {
-        let mut found: Vec<(RoleStatus, &String)> = self
+        let mut statuses: Vec<(RoleStatus, &String)> = self
             .nodes
             .iter()
             .filter_map(|(node, activities)| Some((status_on(node, activities)?, node)))
             .collect();
-        found.sort_by_key(|(status, _)| !status.is_serving());
+        statuses.sort_by_key(|(status, _)| !status.is_serving());
 
-        let mut up = found.iter().filter(|(status, _)| status.is_up());
-        let (status, node) = match (up.next().or(found.first()), &self.unseen_on) {
+        let mut up = statuses.iter().filter(|(status, _)| status.is_up());
+        let (status, node) = match (up.next().or(statuses.first()), &self.unseen_on) {
             (Some((status, node)), _) => (*status, Some(*node)),
             (None, Some(node)) => (RoleStatus::Unknown, Some(node)),
             (None, None) => (idle, role.owner.as_ref()),
@@ -332,6 +337,7 @@ fn idle_status<'a>(
 }
 
 impl HistoryState {
+    /// The role in the replicated state of the lineage that is shown.
     fn agreed_role(&self, id: Guid) -> Option<&Role> {
         self.states.get(&self.lineage)?.role(id)
     }
@@ -361,11 +367,11 @@ impl HistoryState {
         let Some(role) = self.role_of.get(&resource).copied() else { return };
         self.dirty_roles.insert(role);
         if activity == Activity::Starting
-            && let Some(known) =
+            && let Some(resource_track) =
                 self.roles.get_mut(&role).and_then(|track| track.resources.get_mut(&resource))
         {
             // A start may be over before the next update.
-            known.is_failure_reported = false;
+            resource_track.is_failure_reported = false;
         }
 
         if was_active && let Some(failure) = failure {
@@ -383,8 +389,8 @@ impl HistoryState {
         });
     }
 
-    /// A node that is thawed reports only a moment later that its resources have ended with its
-    /// lease.
+    /// Marks the resources that cannot have survived a node's freeze as stopped. The thawed node
+    /// reports that only a moment later.
     pub(super) fn forget_fenced_activities(&mut self, node: &str, is_lease_over: bool) {
         let role_of = |resource| self.agreed_role(*self.role_of.get(resource)?);
         let has_ended = |resource| {
@@ -416,6 +422,7 @@ impl HistoryState {
         is_other_side || (is_owner && is_allowed)
     }
 
+    /// Marks the roles that these nodes own or run as needing an update.
     pub(super) fn mark_roles_on(&mut self, nodes: &BTreeSet<String>) {
         if nodes.is_empty() {
             return;
@@ -456,8 +463,9 @@ impl HistoryState {
         self.roles_up_on(node).into_iter().filter(|name| !is_moving(name)).collect()
     }
 
-    /// Takes in the role as the replicated state now has it. `is_state_old`: that state is being
-    /// replayed or is of another lineage, so the differences have not just happened.
+    /// Updates a role's track from the replicated state, and adds the changes to incidents.
+    /// `is_state_old` means that the state is being replayed or is of another lineage, so the
+    /// differences are not new events.
     pub(super) fn on_role_record(&mut self, id: Guid, is_state_old: bool) {
         self.dirty_roles.insert(id);
         let role = self.agreed_role(id).cloned();
@@ -486,19 +494,19 @@ impl HistoryState {
         let mut has_offline_request = false;
         for resource in &role.resources {
             self.role_of.insert(resource.id, id);
-            let known = track.resources.entry(resource.id).or_default();
-            known.name.clone_from(&resource.name);
-            known.is_essential &= resource.is_wanted;
+            let tracked = track.resources.entry(resource.id).or_default();
+            tracked.name.clone_from(&resource.name);
+            tracked.is_essential &= resource.is_wanted;
 
-            has_offline_request |= known.is_wanted && !resource.is_wanted;
-            known.is_wanted = resource.is_wanted;
+            has_offline_request |= tracked.is_wanted && !resource.is_wanted;
+            tracked.is_wanted = resource.is_wanted;
 
-            if !known.has_failure
+            if !tracked.has_failure
                 && let Some(failure) = &resource.failure
             {
                 failures.push((resource.id, failure));
             }
-            known.has_failure = resource.failure.is_some();
+            tracked.has_failure = resource.failure.is_some();
         }
 
         if let Some(decision) = &role.failure_decision {
@@ -508,21 +516,21 @@ impl HistoryState {
         }
 
         track.stop_reason = role.stop_reason.clone().or(track.stop_reason.take());
-        let owner = std::mem::replace(&mut track.owner, role.owner.clone());
+        let previous_owner = std::mem::replace(&mut track.owner, role.owner.clone());
         let is_new_move = std::mem::replace(&mut track.moving, role.moving) != role.moving;
-        let Some(owner) = owner else { return };
+        let Some(previous_owner) = previous_owner else { return };
         if track.status().is_none() {
             return;
         }
 
         if is_state_old {
             let last = track.spans.last().filter(|last| last.status.is_up());
-            let runs_there = last.is_some_and(|last| {
+            let runs_on_owner = last.is_some_and(|last| {
                 last.node.iter().chain(&last.also_on).any(|on| role.owner.as_ref() == Some(on))
             });
             // It has run on the other side of a split brain all along. What failed on this side
             // does not concern it there.
-            if runs_there && role.owner.as_ref() != Some(&owner) {
+            if runs_on_owner && role.owner.as_ref() != Some(&previous_owner) {
                 track.incident = None;
                 for resource in track.resources.values_mut() {
                     resource.is_failure_reported = false;
@@ -533,25 +541,25 @@ impl HistoryState {
             let new_owner = role
                 .owner
                 .as_ref()
-                .filter(|new| **new != owner)
+                .filter(|new| **new != previous_owner)
                 .and_then(|new| self.nodes.get(new));
             if new_owner.and_then(NodeTrack::quorate_lineage) == Some(self.lineage) {
-                self.on_owner_changed(&role, &owner);
+                self.on_owner_changed(&role, &previous_owner);
             }
             return;
         }
 
         for (resource, failure) in failures {
-            self.add_failure(id, resource, &owner, failure);
+            self.add_failure(id, resource, &previous_owner, failure);
         }
         if has_offline_request {
             self.on_offline_request(&role);
         }
         if is_new_move && let Some(kind) = role.moving {
-            self.on_move_started(&role, kind, &owner);
+            self.on_move_started(&role, kind, &previous_owner);
         }
-        if role.owner.as_ref().is_some_and(|new| *new != owner) {
-            self.on_owner_changed(&role, &owner);
+        if role.owner.as_ref().is_some_and(|new| *new != previous_owner) {
+            self.on_owner_changed(&role, &previous_owner);
         }
     }
 
@@ -580,11 +588,11 @@ impl HistoryState {
             ..Item::named(&failed.name)
         };
 
-        let of_node =
+        let node_incident =
             self.nodes.get(node).filter(|node| node.is_unhealthy()).and_then(|node| node.incident);
-        let of_device =
+        let device_cut =
             self.incidents.active_cuts.iter().find(|cut| cut.cuts.devices.contains(&item.name));
-        match track.current_incident().or(of_node).or(of_device.map(|cut| cut.incident)) {
+        match track.current_incident().or(node_incident).or(device_cut.map(|cut| cut.incident)) {
             Some(number) => {
                 track.incident = Some(number);
                 self.incidents.add(number, self.now, StepKind::Failed, item);
@@ -595,7 +603,8 @@ impl HistoryState {
         }
     }
 
-    /// A resource is no longer wanted online, and may have been the last one.
+    /// Called when a resource is no longer wanted online. If that takes the whole role offline,
+    /// adds the request to an incident.
     fn on_offline_request(&mut self, role: &Role) {
         let Some(track) = self.roles.get_mut(&role.id) else { return };
         if track.offline.is_some()
@@ -660,22 +669,24 @@ impl HistoryState {
         };
 
         // A role that was already unavailable may be moved because of a later fault or drain.
-        let of_node = self
+        let node_incident = self
             .nodes
             .get(from)
             .filter(|node| node.is_unhealthy() || node.is_paused())
             .and_then(|node| node.incident);
-        let later = of_node.filter(|later| *later > number && track.open_outage().is_some());
+        let later = node_incident.filter(|later| *later > number && track.open_outage().is_some());
         track.later_incident = later.or(track.later_incident);
 
-        // Its Terminate may outlast the fence.
+        // Do not mention the fence while the role is still stopping on the old owner: a Terminate
+        // call may outlast the fence.
         let is_still_there = track.status() == Some(RoleStatus::Stopping)
             && track.node().is_some_and(|on| on == from);
-        let is_fenced = |member: &Member| {
+        let is_fenced_old_owner = |member: &Member| {
             member.name == from && member.state == MemberState::Fenced && !member.is_superseded
         };
-        let is_fenced =
-            self.membership().is_some_and(|membership| membership.nodes.iter().any(is_fenced));
+        let is_fenced = self
+            .membership()
+            .is_some_and(|membership| membership.nodes.iter().any(is_fenced_old_owner));
         let detail = if is_fenced && !is_still_there { from.to_owned() } else { String::new() };
         self.incidents.add(
             later.unwrap_or(number),
@@ -685,6 +696,7 @@ impl HistoryState {
         );
     }
 
+    /// Collects what a role's resources do on each node, from the best evidence for that node.
     fn observe(&self, role: &Role) -> RoleActivity {
         let reported = |resource: &RoleResource, node: &str| {
             self.activities.get(&resource.id)?.get(node).copied()
@@ -715,12 +727,12 @@ impl HistoryState {
             let was_reported =
                 role.resources.iter().any(|resource| reported(resource, name).is_some());
             let is_owner = role.owner.as_ref() == Some(name);
-            let activities = |of: &dyn Fn(&RoleResource) -> Option<Activity>| {
+            let activities = |activity_of: &dyn Fn(&RoleResource) -> Option<Activity>| {
                 (
                     name.clone(),
                     role.resources
                         .iter()
-                        .map(|resource| of(resource).unwrap_or(Activity::Stopped))
+                        .map(|resource| activity_of(resource).unwrap_or(Activity::Stopped))
                         .collect(),
                 )
             };
@@ -748,6 +760,7 @@ impl HistoryState {
         observed
     }
 
+    /// Recomputes a role's placement, and updates its outages and the headline's counts.
     pub(super) fn update_role(&mut self, id: Guid) {
         let Some(mut track) = self.roles.remove(&id) else { return };
         let role = self.agreed_role(id);
@@ -770,13 +783,14 @@ impl HistoryState {
             self.follow_outage(&mut track, &before, &placement, is_wanted);
             self.counts.by_status.entry(before.status).or_default().remove(&id);
             if let (Some(node), Some(other), Some(number)) =
-                (&placement.node, placement.also_on.first(), self.incidents.of_forcing)
+                (&placement.node, placement.also_on.first(), self.incidents.forcing_incident)
                 && before.also_on.is_empty()
             {
-                // It may begin only when one of the two is thawed or started.
-                let of_nodes =
+                // The role may begin to run twice only when one of the two nodes is thawed or
+                // started, so use the latest of the incidents.
+                let node_incidents =
                     [node, other].into_iter().filter_map(|name| self.nodes.get(name)?.incident);
-                let number = of_nodes.fold(number, u64::max);
+                let number = node_incidents.fold(number, u64::max);
                 let item =
                     Item { node: node.clone(), detail: other.clone(), ..Item::named(&track.name) };
                 self.incidents.add(number, self.now, StepKind::RanTwice, item);
@@ -851,7 +865,7 @@ impl HistoryState {
         after: &Placement,
         is_wanted: bool,
     ) {
-        let is_out = match after.status {
+        let is_in_outage = match after.status {
             RoleStatus::Starting
             | RoleStatus::Unavailable
             | RoleStatus::Failed
@@ -868,21 +882,22 @@ impl HistoryState {
 
         let from_node = before.node.clone().unwrap_or_default();
         let is_drained = track.moving == Some(MoveKind::Drain);
-        let of_node = self
+        let node_incident = self
             .nodes
             .get(&from_node)
             .filter(|node| node.is_unhealthy() || is_drained)
             .and_then(|node| node.incident);
         if after.status == RoleStatus::Stopping {
-            track.incident = track.incident.or(of_node);
+            track.incident = track.incident.or(node_incident);
         }
 
-        if before.status.is_serving() && is_out {
-            let known = of_node
+        if before.status.is_serving() && is_in_outage {
+            // Incident numbers increase, so `max` picks the later one.
+            let known_cause = node_incident
                 .max(track.incident)
                 .or(track.offline.take().map(|request| request.incident));
             let incident =
-                known.unwrap_or_else(|| self.find_cause(track, &from_node, after.status));
+                known_cause.unwrap_or_else(|| self.find_cause(track, &from_node, after.status));
             self.incidents.begin_outage(incident, &track.name, self.now);
 
             if track.outages.len() == MAX_OUTAGES {
@@ -917,7 +932,7 @@ impl HistoryState {
         };
 
         let number = track.later_incident.unwrap_or(outage.incident);
-        if is_out {
+        if is_in_outage {
             if after.status == RoleStatus::Unknown {
                 outage.is_exact = false;
             } else {
@@ -975,8 +990,8 @@ impl HistoryState {
         self.counts.last_offline = None;
     }
 
-    /// The incident for an outage that begins although neither the role nor its node is in one.
-    /// `after`: the role's new status.
+    /// Finds or begins the incident for an outage when neither the role nor its node has one.
+    /// `after` is the role's new status.
     fn find_cause(&mut self, track: &RoleTrack, node: &str, after: RoleStatus) -> u64 {
         let item = Item { node: node.to_owned(), ..Item::named(&track.name) };
         let status = self.nodes.get(node).and_then(NodeTrack::status);
@@ -992,9 +1007,9 @@ impl HistoryState {
                 matches!(&track.stop_reason, Some(StopReason::Preempted { by })
                     if *by == other.name)
             };
-            let of_preemptor =
+            let preemptor_outage =
                 self.roles.values().find(is_preemptor).and_then(RoleTrack::open_outage);
-            let Some(number) = of_preemptor.map(|outage| outage.incident) else {
+            let Some(number) = preemptor_outage.map(|outage| outage.incident) else {
                 return self.incidents.add_cause(self.now, kind, item);
             };
             self.incidents.add(number, self.now, kind, item);
@@ -1003,16 +1018,17 @@ impl HistoryState {
 
         // A role that stops without a request or a failure has reached the end of its node's lease.
         let is_lease_over = after != RoleStatus::Stopping || is_unhealthy;
-        let known = if is_lease_over {
+        let known_cause = if is_lease_over {
             self.fault_that_isolates(node).or(self.incidents.just_repaired(self.now))
         } else {
             None
         };
-        known.unwrap_or_else(|| self.incidents.add_cause(self.now, StepKind::Interrupted, item))
+        known_cause
+            .unwrap_or_else(|| self.incidents.add_cause(self.now, StepKind::Interrupted, item))
     }
 }
 
-/// Updates the lanes of a role's resources, and returns what the role does.
+/// Updates the lanes of a role's resources, and returns the role's placement.
 fn place(track: &mut RoleTrack, role: &Role, observed: &RoleActivity, now: u64) -> Placement {
     if role.resources.is_empty() {
         return Placement {
@@ -1031,19 +1047,19 @@ fn place(track: &mut RoleTrack, role: &Role, observed: &RoleActivity, now: u64) 
             Activity::Stopping => Some(RoleStatus::Stopping),
         });
 
-        let Some(known) = track.resources.get_mut(&resource.id) else { continue };
+        let Some(tracked) = track.resources.get_mut(&resource.id) else { continue };
         // Where a history begins with a failure, as in the copy of a cluster, the resource is taken
         // to have served before.
         let has_served = placement.status == RoleStatus::Online
             || placement.status == RoleStatus::Failed && track.spans.last().is_none();
-        known.is_essential |= resource.is_top_level && resource.is_wanted && has_served;
+        tracked.is_essential |= resource.is_top_level && resource.is_wanted && has_served;
 
         let is_starting_anew =
-            placement.status == RoleStatus::Starting && known.spans.last() != Some(&placement);
+            placement.status == RoleStatus::Starting && tracked.spans.last() != Some(&placement);
         if is_starting_anew || !resource.is_wanted {
-            known.is_failure_reported = false;
+            tracked.is_failure_reported = false;
         }
-        known.spans.set(now, placement);
+        tracked.spans.set(now, placement);
     }
 
     let is_wanted = track.is_wanted(role);

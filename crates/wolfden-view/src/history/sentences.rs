@@ -27,13 +27,13 @@ impl Draft {
                 && step.kind != StepKind::Discarded
         };
         for step in self.steps[1..].iter().take_while(is_leading) {
-            match leading.iter_mut().find(|known| known.kind == step.kind) {
-                Some(known) => {
+            match leading.iter_mut().find(|merged| merged.kind == step.kind) {
+                Some(merged) => {
                     let is_new = |item: &&Item| {
                         item.cuts.is_some()
-                            || known.items.iter().all(|other| other.name != item.name)
+                            || merged.items.iter().all(|other| other.name != item.name)
                     };
-                    known
+                    merged
                         .items
                         .extend(step.items.iter().filter(is_new).cloned().collect::<Vec<_>>());
                 }
@@ -58,7 +58,7 @@ impl Draft {
             list(leading.iter().map(Step::clause).collect())
         };
 
-        let lengths = self
+        let outage_lengths = self
             .ended
             .values()
             .map(|outage| outage.length(now))
@@ -82,7 +82,7 @@ impl Draft {
                 .into_iter()
                 .collect(),
             roles: affected.into_iter().cloned().collect(),
-            longest_outage_ms: lengths.max(),
+            longest_outage_ms: outage_lengths.max(),
             is_quorum_lost: self.is_quorum_lost,
             causes: causes.map(Step::cause).collect(),
             steps: self.describe_steps(),
@@ -119,7 +119,7 @@ impl Draft {
         last.into_values().filter(|item| !is_back_home(item) && !item.has_no_host).collect()
     }
 
-    /// What followed from the `leading` steps, which the title has.
+    /// Describes the consequences of the `leading` steps, which are the steps in the title.
     fn summary(&self, leading: &[Step], moves: &[&Item]) -> String {
         let has = |kind| self.steps.iter().skip(1).any(|step| step.kind == kind);
 
@@ -252,7 +252,7 @@ impl Step {
         all
     }
 
-    /// What its items are named after.
+    /// The kind of object that the step's items name.
     fn subject_kind(&self) -> NamedKind {
         use StepKind::{
             Assigned, Back, FailingBack, Interrupted, LeftFailed, MoveAsked, StartedAgain,
@@ -266,7 +266,7 @@ impl Step {
             | StepKind::BroughtOnline => NamedKind::Role,
             MoveAsked | FailingBack | Interrupted | Assigned | StartedAgain | LeftFailed | Back
             | TakenOffline => NamedKind::Role,
-            _of_nodes => NamedKind::Node,
+            _about_nodes => NamedKind::Node,
         }
     }
 
@@ -278,7 +278,7 @@ impl Step {
         }
     }
 
-    /// The nodes that it is about or, if it is about roles or resources, that these are on.
+    /// The nodes that the step is about, or the nodes that host its roles or resources.
     fn nodes(&self) -> Vec<String> {
         let cuts = self.cuts();
         let mut names: BTreeSet<&String> = cuts.nodes();
@@ -485,13 +485,13 @@ impl Step {
         let they = self.word("It", "They");
         let places = || nodes(self.nodes());
 
-        let is_alike = self.items.iter().all(|item| item.detail == first.detail);
-        let reason = if is_alike {
+        let has_same_detail = self.items.iter().all(|item| item.detail == first.detail);
+        let reason = if has_same_detail {
             format!(": {}", first.detail.trim_end_matches('.'))
         } else {
             String::new()
         };
-        let ran = if self.roles().is_empty() {
+        let hosted = if self.roles().is_empty() {
             text!("{} hosted no roles.", they)
         } else {
             text!("{} hosted {}.", they, roles(self.roles()))
@@ -499,13 +499,13 @@ impl Step {
 
         match self.kind {
             StepKind::Frozen
-                if is_alike && !first.detail.is_empty() && !self.roles().is_empty() =>
+                if has_same_detail && !first.detail.is_empty() && !self.roles().is_empty() =>
             {
                 let extent = text!(
                     "Only {} was suspended, so resources may run until its lease ends.",
                     first.detail.as_str()
                 );
-                vec![text!("*{}.*", clause), ran, extent]
+                vec![text!("*{}.*", clause), hosted, extent]
             }
             StepKind::Killed
             | StepKind::Crashed
@@ -513,12 +513,12 @@ impl Step {
             | StepKind::Frozen
             | StepKind::Stopped
             | StepKind::Paused => {
-                vec![text!("*{}.*", clause), ran]
+                vec![text!("*{}.*", clause), hosted]
             }
             StepKind::Silent => {
                 vec![
                     text!("*{}.*", clause),
-                    ran,
+                    hosted,
                     self.delay_or(text!("{} may have crashed or been disconnected.", they)),
                 ]
             }
@@ -559,19 +559,21 @@ impl Step {
                     them
                 )]
             }
-            StepKind::QuorumLost => [text!("*{}.*", clause)]
-                .into_iter()
-                .chain(first.votes.as_ref().map(describe_missing_votes))
-                .collect(),
+            StepKind::QuorumLost => {
+                let mut sentences = vec![text!("*{}.*", clause)];
+                sentences.extend(first.votes.as_ref().map(describe_missing_votes));
+                sentences
+            }
             StepKind::WitnessWon => vec![text!("*{}* by arbitration.", clause)],
-            StepKind::Assigned => [self.describe_assignment(clause)]
-                .into_iter()
-                .chain(self.describe_obstacles())
-                .collect(),
+            StepKind::Assigned => {
+                let mut sentences = vec![self.describe_assignment(clause)];
+                sentences.extend(self.describe_obstacles());
+                sentences
+            }
             StepKind::OfflineAsked => vec![text!("*{}* on {}.", clause, places())],
             StepKind::BroughtOnline => {
                 let mut sentences = vec![text!("*{}* on {}.", clause, places())];
-                if is_alike {
+                if has_same_detail {
                     sentences.push(text!(
                         "{} had been offline for {}.",
                         they,
@@ -646,6 +648,7 @@ impl Step {
         sentences
     }
 
+    /// One sentence for each role that is back. If there are many, only the first is named.
     fn describe_recovery(&self) -> Vec<Text> {
         let outages: Vec<(&Item, &Outage)> =
             self.items.iter().filter_map(|item| Some((item, item.outage.as_ref()?))).collect();

@@ -206,6 +206,7 @@ impl Cuts {
             let partition = if is_both_ways { sides(&pairs) } else { None };
             clauses.push(match (links.first(), partition) {
                 (None, _) => continue,
+                // Every link from one set of nodes to another, in one direction only.
                 (Some(_), _) if links.len() == senders.len() * receivers.len() => {
                     let noun = plural(count, "link", "links");
                     let from = nodes(&senders);
@@ -265,18 +266,19 @@ impl Cuts {
     }
 }
 
-/// The two sides, the smaller first, if the pairs are exactly those with one end on each.
+/// If the cut `pairs` are exactly the links between two sides of a partition, returns those sides,
+/// the smaller one first.
 fn sides<'a>(
     pairs: &BTreeSet<(&'a String, &'a String)>,
 ) -> Option<(BTreeSet<&'a String>, BTreeSet<&'a String>)> {
-    let mut others: BTreeMap<&String, BTreeSet<&String>> = BTreeMap::new();
+    let mut cut_from: BTreeMap<&String, BTreeSet<&String>> = BTreeMap::new();
     for (a, b) in pairs.iter().flat_map(|(a, b)| [(*a, *b), (*b, *a)]) {
-        others.entry(a).or_default().insert(b);
+        cut_from.entry(a).or_default().insert(b);
     }
 
-    let right = others.values().next()?.clone();
-    let left = others.get(right.first()?)?.clone();
-    let is_exact = others
+    let right = cut_from.values().next()?.clone();
+    let left = cut_from.get(right.first()?)?.clone();
+    let is_exact = cut_from
         .iter()
         .all(|(node, ends)| if left.contains(node) { *ends == right } else { *ends == left });
     is_exact.then_some(if left.len() <= right.len() { (left, right) } else { (right, left) })

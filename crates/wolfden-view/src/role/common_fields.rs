@@ -1,4 +1,4 @@
-//! The common properties for people: units, the names of values, and what the defaults amount to.
+//! Describes the common properties for forms: their units, named values, help and defaults.
 
 use wolfden_api::registry::ValueType;
 use wolfden_api::rpc::Kind;

@@ -50,6 +50,7 @@ fn trace_event(record: &TraceRecordView, pid: u32) -> Value {
         },
     });
 
+    // `ph` is the event type: `X` is complete, `B` has only begun, and `i` is an instant.
     match record.duration_us {
         Some(duration_us) => {
             event["ph"] = json!("X");
