@@ -144,8 +144,8 @@ const EXTRA_EXAMPLES: &[&str] = &[
     "manual man",
 ];
 
-/// For the examples of the common verbs: the noun, an object name, a new name for it, and its
-/// object number in control codes.
+/// The data for the examples of the common verbs. Each row has the noun, an object name, a new name
+/// for `rename`, and the top byte of the object's control codes.
 const NOUNS: &[(&str, &str, &str, u8)] = &[
     ("node", "n1", "", 0x04),
     ("group", "Web", "Shop", 0x03),
@@ -168,9 +168,8 @@ pub(super) fn grammar() -> Command {
     let top_level = TOP_LEVEL_EXAMPLES.iter().map(|line| (*line).to_owned()).collect();
     let grammar = with_examples(super::help_sections::with_sections(grammar), &[], &lines);
     let after_help = format!("{}\n\n{}", format_examples(top_level), super::args::AFTER_HELP);
-    super::help_options::hide_unused_options(super::help_glossary::with_definitions(
-        grammar.after_help(after_help),
-    ))
+    let grammar = super::help_glossary::with_definitions(grammar.after_help(after_help));
+    super::help_options::hide_unused_options(grammar)
 }
 
 /// Adds the examples if clap's error is a help page; returns other errors unchanged.
@@ -215,6 +214,8 @@ fn command_path(grammar: &Command, line: &str) -> Vec<String> {
     path
 }
 
+/// Adds examples to the help of `command`, which is at `path`, and of all its subcommands. `lines`
+/// pairs each example's [`command_path`] with its text.
 fn with_examples(
     mut command: Command,
     path: &[String],

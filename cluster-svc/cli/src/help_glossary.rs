@@ -5,8 +5,8 @@ use clap::Command;
 
 const GLOSSARY: &str = include_str!("../../../docs/concepts/glossary.md");
 
-/// Entries of the glossary, each with its forms. The other entries are not used in help, or in
-/// their everyday sense.
+/// The glossary entries to explain, each with the word forms to look for. The help either does not
+/// use the other entries or uses them in their everyday sense.
 const TERMS: &[(&str, &[&str])] = &[
     ("counterexample", &["counterexample"]),
     ("fenced", &["fence", "fenced"]),
@@ -44,11 +44,10 @@ pub(super) fn with_definitions(mut command: Command) -> Command {
 fn page_text(command: &Command) -> String {
     let options = command.get_arguments().filter(|option| !option.is_hide_set());
     let verbs = command.get_subcommands().filter(|verb| !verb.is_hide_set());
-    let texts = [command.get_long_about().or(command.get_about())]
-        .into_iter()
-        .chain(options.map(|option| option.get_long_help().or(option.get_help())))
-        .chain(verbs.map(Command::get_about));
-    texts.flatten().map(|text| format!("{text}\n")).collect()
+    let mut texts = vec![command.get_long_about().or(command.get_about())];
+    texts.extend(options.map(|option| option.get_long_help().or(option.get_help())));
+    texts.extend(verbs.map(Command::get_about));
+    texts.into_iter().flatten().map(|text| format!("{text}\n")).collect()
 }
 
 /// The glossary's definition of `term`, without a trailing link.

@@ -77,7 +77,7 @@ const STATE_QUERIES: &[&str] = &[
     "placement",
     "checkpoints",
 ];
-/// After a command's own options, and before `--help`.
+/// Places the global options after a command's own options and before `--help`.
 const DISPLAY_ORDER: usize = 900;
 
 pub(super) fn hide_unused_options(grammar: Command) -> Command {

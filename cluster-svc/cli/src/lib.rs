@@ -1,10 +1,12 @@
 //! The `cluster` command.
 //!
-//! It is a client of the REST API with no clustering logic: it reads the command line (the current
-//! syntax in `args`, that of cluster.exe in `cluster_exe_syntax`), asks the cluster that it finds,
-//! and prints tables as the FailoverClusters cmdlets do, or the JSON response. Some of its commands
-//! are not requests: `demo` and `up` run a lab, `scenario` and `sim` run the simulator, and the
-//! hidden ones are the processes that a lab is made of.
+//! Most commands are clients of the REST API, with no clustering logic. They find a cluster, send a
+//! request, and print the response as JSON or as tables like those of the FailoverClusters cmdlets.
+//! `args` defines the command line, and `cluster_exe_syntax` translates the older syntax of
+//! cluster.exe into it.
+//!
+//! Other commands need no cluster: `demo` and `up` run a lab (a cluster on one machine), `scenario`
+//! and `sim` run the simulator, and hidden subcommands run the processes of a lab.
 #![forbid(unsafe_code)]
 
 mod arbitration;
@@ -123,19 +125,17 @@ fn to_current_syntax(arguments: Vec<OsString>) -> Result<Vec<OsString>> {
 fn subcommand_names(noun: &str) -> Vec<String> {
     static GRAMMAR: OnceLock<clap::Command> = OnceLock::new();
     let command = GRAMMAR.get_or_init(Cluster::command);
-    if noun.is_empty() {
-        return command
-            .get_subcommands()
-            .flat_map(|c| c.get_all_aliases().chain([c.get_name()]))
-            .map(str::to_owned)
-            .collect();
-    }
-
     let names = |c: &clap::Command| {
         c.get_all_aliases().chain([c.get_name()]).map(str::to_owned).collect::<Vec<_>>()
     };
-    let noun = command.get_subcommands().find(|c| names(c).iter().any(|n| n == noun));
-    noun.into_iter().flat_map(clap::Command::get_subcommands).flat_map(names).collect()
+    if noun.is_empty() {
+        return command.get_subcommands().flat_map(names).collect();
+    }
+
+    match command.get_subcommands().find(|c| names(c).iter().any(|n| n == noun)) {
+        Some(noun) => noun.get_subcommands().flat_map(names).collect(),
+        None => Vec::new(),
+    }
 }
 
 fn run_internal_command(name: &str, arguments: &[OsString]) -> ExitCode {
@@ -157,6 +157,8 @@ fn run_internal_command(name: &str, arguments: &[OsString]) -> ExitCode {
     }
 }
 
+/// Runs a parsed command. The commands listed here need no session, or open one only on demand.
+/// All others go through [`send_to_cluster`].
 fn run(cluster: Cluster) -> ExitCode {
     let Cluster { mut common, command } = cluster;
     if common.endpoint.as_deref().is_some_and(resolver::is_this_computer) {
@@ -337,6 +339,8 @@ async fn send_to_cluster(common: &Common, command: Command) -> Result<()> {
     with_session(common, async |session| execute(session, command).await).await
 }
 
+/// Runs `task` with a session. On a member of a multi-machine cluster, the session uses the local
+/// node by default, and the error for a node that does not respond explains how to start it.
 async fn with_session<T>(
     common: &Common,
     task: impl AsyncFnOnce(&Session) -> Result<T>,

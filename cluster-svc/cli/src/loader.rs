@@ -65,7 +65,7 @@ pub(crate) fn load(common: &Common, file: Option<&Path>, options: &Examined) -> 
     }
 }
 
-/// A cluster with no parameter varied. An error names its file.
+/// Builds the cluster of a template without varying any parameter. Errors are prefixed with `file`.
 pub(crate) fn source(cluster: &Template, file: Option<&Path>) -> Result<Source> {
     let source = cluster.source(&[]).map_err(into_usage_error);
     match file {
@@ -98,7 +98,7 @@ fn read_file(path: &Path, profile: Profile) -> Result<Origin> {
     }
 }
 
-/// The copy has the faults that are in force, and the measured times of the resources.
+/// Copies the running cluster, including its active faults and measured resource timings.
 fn copy_running_cluster(common: &Common, profile: Profile) -> Result<Origin> {
     if profile != Profile::default() {
         return Err(usage_error(
@@ -139,7 +139,9 @@ pub(crate) fn split_file(arguments: &[String]) -> (Option<&Path>, Vec<String>) {
     }
 }
 
-/// Each argument is a line, unless the first is a single word: then they are the words of one line.
+/// Turns arguments into scenario lines: `"kill n1" "kill n2"` is two lines, and the unquoted
+/// `kill n1` is one. The first argument decides; `heal` is a complete line although it is a single
+/// word.
 fn scenario_lines(arguments: &[String]) -> Vec<String> {
     if arguments.first().is_none_or(|first| first.contains(' ') || first == "heal") {
         return arguments.to_vec();

@@ -24,7 +24,7 @@ use wolfden_view::lab_client::{LedgerEntry, LedgerPage, LedgerReceipt};
 
 use crate::sample_web_server::node_name;
 
-/// In the current directory, with a line of JSON for each entry.
+/// The ledger file, in the current directory. It has a line of JSON for each entry.
 const FILE_NAME: &str = "ledger.jsonl";
 /// The most entries in a response.
 const PAGE_ENTRIES: usize = 2000;
@@ -57,17 +57,18 @@ struct Ledger {
 }
 
 impl Ledger {
-    /// Discards a last line that a crash has left incomplete: it was never acknowledged.
+    /// Opens the ledger. A last line that a crash left incomplete is discarded: it was never
+    /// acknowledged.
     fn open(path: &Path, write_back: bool) -> io::Result<Ledger> {
         let mut file =
             File::options().read(true).append(true).create(true).mode(0o600).open(path)?;
         let mut text = String::new();
         file.read_to_string(&mut text)?;
 
-        let complete = text.rfind('\n').map_or(0, |end| end + 1);
+        let complete_len = text.rfind('\n').map_or(0, |end| end + 1);
         let entries: Vec<LedgerEntry> =
-            text[..complete].lines().map(serde_json::from_str).collect::<Result<_, _>>()?;
-        file.set_len(complete as u64)?;
+            text[..complete_len].lines().map(serde_json::from_str).collect::<Result<_, _>>()?;
+        file.set_len(complete_len as u64)?;
 
         let latest = entries.iter().map(|entry| (entry.client, entry.sequence)).collect();
         Ok(Ledger {
@@ -80,7 +81,8 @@ impl Ledger {
     }
 
     fn append(&mut self, entry: LedgerEntry) -> io::Result<()> {
-        if self.latest.get(&entry.client).is_none_or(|latest| *latest < entry.sequence) {
+        let is_new = self.latest.get(&entry.client).is_none_or(|latest| *latest < entry.sequence);
+        if is_new {
             self.latest.insert(entry.client, entry.sequence);
             self.entries.push(entry);
         }

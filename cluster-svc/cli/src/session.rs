@@ -1,4 +1,5 @@
-//! One invocation: the cluster's address and the output format.
+//! The [`Session`] that each command uses to send requests, wait for changes to settle and print
+//! results.
 
 use std::cell::RefCell;
 use std::io::{ErrorKind, IsTerminal, Write};
@@ -37,7 +38,7 @@ pub(super) struct Session {
     is_on_terminal: bool,
     /// Show states in colour.
     is_coloured: bool,
-    /// Where the value of `--cluster` leads.
+    /// The address that `--cluster`, or discovery, resolved to.
     pub(super) destination: Option<Destination>,
     out: RefCell<Box<dyn Write>>,
 }
@@ -55,15 +56,17 @@ const MAX_LONG_POLL_S: u32 = 60;
 /// `--wait`.
 const MAX_OUTAGE: Duration = Duration::from_secs(60);
 
-/// Tracks since when polls have been failing.
+/// Tracks how long polls have been failing.
 #[derive(Default)]
-pub(super) struct Outage(Option<Instant>);
+pub(super) struct Outage {
+    since: Option<Instant>,
+}
 
 impl Outage {
     /// Whether to retry: the error is transient and the outage shorter than `MAX_OUTAGE`. `due` is
     /// when the failed response was expected.
     pub(super) fn should_retry(&mut self, error: &rest::Error, due: Instant) -> bool {
-        let since = *self.0.get_or_insert_with(|| due.min(Instant::now()));
+        let since = *self.since.get_or_insert_with(|| due.min(Instant::now()));
         error.is_transient() && since.elapsed() < MAX_OUTAGE
     }
 }
@@ -163,11 +166,15 @@ impl Session {
     /// On a terminal, replaces the previous text with this one, cropped to the window. Otherwise
     /// prints it below.
     pub(super) fn redraw(&self, text: &str, is_first: bool) -> Result<()> {
-        match terminal::size() {
-            Some(size) if self.is_on_terminal => self
-                .print_raw(&terminal::frame(&self.styled(&terminal::crop(text, size)), is_first)),
-            Some(_) | None if is_first => self.print_text(text),
-            Some(_) | None => self.print_text(&format!("\n{text}")),
+        if let Some(size) = terminal::size()
+            && self.is_on_terminal
+        {
+            let visible = self.styled(&terminal::crop(text, size));
+            self.print_raw(&terminal::frame(&visible, is_first))
+        } else if is_first {
+            self.print_text(text)
+        } else {
+            self.print_text(&format!("\n{text}"))
         }
     }
 
@@ -254,8 +261,8 @@ impl Session {
     ) -> Result<Accepted> {
         let deadline = Instant::now() + Duration::from_secs(u64::from(wait.unwrap_or(0)));
 
-        // A failing resource restarts and fails over by itself, so the caller cannot know when it
-        // will accept a change.
+        // Retry while the object is busy. A failing resource restarts and fails over by itself, so
+        // the caller cannot know when it will accept a change.
         let mut accepted = loop {
             match call.clone().await {
                 Err(error) if is_busy(&error) && Instant::now() < deadline => {
@@ -406,28 +413,28 @@ fn format_accepted(accepted: &Accepted) -> String {
 
 /// Fails unless the group or resource in the response is online.
 pub(super) fn check_online(accepted: &Accepted) -> Result<()> {
-    let group = accepted.group.as_ref().map(|g| {
-        let cause = g.resources.is_empty().then(|| "it has no resources".to_owned());
-        (&g.name, g.state.to_string(), cause, &g.waiting)
-    });
-    let resource = accepted.resource.as_ref().map(|r| {
-        let cause = if r.state == ResourceState::Failed { r.last_error.clone() } else { None };
-        (&r.name, r.state.to_string(), cause, &r.waiting)
-    });
-
-    match group.or(resource) {
-        Some((name, state, cause, waiting)) if state != "Online" => {
-            let reasons: Vec<&str> = cause.iter().chain(waiting).map(String::as_str).collect();
-            let reason = if reasons.is_empty() {
-                String::new()
-            } else {
-                format!(": {}", reasons.join("; "))
-            };
-            let message = format!("'{name}' ended in state {state}{reason}");
-            Err(state_not_reached(ERROR_RESMON_ONLINE_FAILED, message))
-        }
-        Some(_) | None => Ok(()),
+    let (name, state, cause, waiting) = if let Some(group) = &accepted.group {
+        let cause = group.resources.is_empty().then(|| "it has no resources".to_owned());
+        (&group.name, group.state.to_string(), cause, &group.waiting)
+    } else if let Some(resource) = &accepted.resource {
+        let cause = if resource.state == ResourceState::Failed {
+            resource.last_error.clone()
+        } else {
+            None
+        };
+        (&resource.name, resource.state.to_string(), cause, &resource.waiting)
+    } else {
+        return Ok(());
+    };
+    if state == "Online" {
+        return Ok(());
     }
+
+    let reasons: Vec<&str> = cause.iter().chain(waiting).map(String::as_str).collect();
+    let reason =
+        if reasons.is_empty() { String::new() } else { format!(": {}", reasons.join("; ")) };
+    let message = format!("'{name}' ended in state {state}{reason}");
+    Err(state_not_reached(ERROR_RESMON_ONLINE_FAILED, message))
 }
 
 #[cfg(test)]

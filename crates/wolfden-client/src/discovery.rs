@@ -115,8 +115,8 @@ pub(crate) fn to_native_path(path: PathBuf) -> PathBuf {
     if cfg!(windows) { path.to_str().map(wine_path).unwrap_or(path) } else { path }
 }
 
-/// A path of the host under Wine, where drive Z: is its whole file system: `/x`, or as the kernel
-/// of Windows writes it, `\??\Z:\x` or `\??\unix\x`.
+/// Converts a host path to Wine's drive Z:, which is the host's whole file system. Accepts `/x`,
+/// and the NT forms `\??\Z:\x` and `\??\unix\x`.
 fn wine_path(text: &str) -> PathBuf {
     let plain = text.strip_prefix(r"\??\").unwrap_or(text);
     let rest =

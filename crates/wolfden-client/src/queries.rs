@@ -107,6 +107,7 @@ impl Session {
             return Err(RPC_S_CALL_FAILED);
         };
 
+        // For an interface, `parent` is the id of its node and `type_name` the id of its network.
         let matches_filter = |filter: &Option<String>, actual: &str| {
             filter.as_ref().is_none_or(|id| wolfden_api::names::same(id, actual))
         };

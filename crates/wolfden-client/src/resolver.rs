@@ -13,7 +13,7 @@ use crate::discovery::{self, DEFAULT_PORT, LabRecord, NO_CLUSTER};
 use crate::http;
 use crate::session::{self, Session};
 
-/// Where a name or an address leads.
+/// The result of resolving a name or an address.
 #[derive(Clone, Debug)]
 pub struct Destination {
     /// The address of the cluster.
@@ -103,6 +103,8 @@ pub(crate) fn is_name_of(computer: &str, name: &str) -> bool {
     same(computer, name) || (is_full_name && name.parse::<Ipv4Addr>().is_err())
 }
 
+/// The address of the cluster to search first: the configured one, or the default address if
+/// nothing is configured and there are no labs.
 fn preferred_address(labs: &[LabRecord]) -> Option<String> {
     let configured =
         match discovery::configured_endpoint().filter(|endpoint| endpoint != NO_CLUSTER) {
@@ -132,6 +134,8 @@ fn describe(address: &str, labs: &[LabRecord]) -> Result<LabRecord, u32> {
     })
 }
 
+/// Looks for `name` among the cluster names, then the node names, then the online network names. An
+/// IPv4 address that matches none of them is taken as a cluster on the default port.
 fn search(
     name: &str,
     clusters: &[LabRecord],

@@ -47,6 +47,7 @@ pub struct Session {
     /// The address that was given, to look the nodes up again.
     endpoint: String,
     nodes: Mutex<Vec<NodeAddress>>,
+    /// The pool of idle connections, each with the address of its node.
     idle: Mutex<Vec<(String, Connection)>>,
     /// Set when there is no cluster and requests are served from a monitor's registry key.
     standalone: Option<standalone::StandaloneRegistry>,
@@ -161,6 +162,7 @@ impl Session {
     fn request_any_node(&self, request: &Request) -> Result<Response, u32> {
         let mut fallback = None;
         for attempt in 0..2 {
+            // No known node has responded, so fetch the addresses again and retry once.
             if attempt > 0 {
                 let Ok(nodes) = list_nodes(&self.endpoint) else { break };
                 *self.lock_nodes() = nodes;
@@ -227,6 +229,7 @@ impl Session {
         }
     }
 
+    /// Moves the node at this address to the front, so that later requests try it first.
     fn prefer(&self, address: &str) {
         let mut nodes = self.lock_nodes();
         if nodes.first().is_some_and(|node| node.address != address) {
@@ -279,7 +282,7 @@ fn is_alive(connection: &Connection) -> bool {
 /// Connects, authenticates and upgrades to the RPC protocol. `endpoint` is where the node's address
 /// was learnt.
 fn connect(address: &str, endpoint: &str) -> std::io::Result<Connection> {
-    // An address on the network names no token file; the endpoint does, whatever its port.
+    // Only a loopback address can name a token file, so for a remote node ask the endpoint instead.
     let token = token::discover_token(if http::is_loopback(address) { address } else { endpoint })?;
     let (mut stream, token) = token::connect_with(address, token, HANDSHAKE_TIMEOUT)?;
     stream.socket().set_write_timeout(Some(WRITE_TIMEOUT))?;

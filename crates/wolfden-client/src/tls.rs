@@ -51,8 +51,8 @@ pub fn token_fingerprint(token: &str) -> Option<&str> {
 }
 
 /// The start of the URLs with which `token` is sent to `address`: `https://host:port`, whatever
-/// scheme the address has. A text that names no authority is no credential, and leaves the address
-/// as it is.
+/// scheme the address has. If `token` names no authority, it is not a real credential, and the
+/// address keeps its scheme.
 pub fn base_url(address: &str, token: &str) -> String {
     match token_fingerprint(token) {
         Some(_) => format!("{SCHEME}{}", crate::http::authority(address)),

@@ -26,8 +26,8 @@ pub(crate) fn missing_library(type_name: &str) -> Error {
     Error::Library(format!("specify the type's library: type \"{type_name}\" library FILE"))
 }
 
-/// The absolute path of a library. A name that is not a file stays as it is, and is looked for
-/// where a monitor looks.
+/// Returns the absolute path of a library. A name that is not a file in `folder` is returned
+/// unchanged, so that the loader searches for it in the same places as a Resource Monitor.
 pub(crate) fn locate(folder: &Path, library: &str) -> String {
     let file = folder.join(library).canonicalize().ok().filter(|file| file.is_file());
     file.map_or_else(|| library.to_owned(), |file| file.display().to_string())
@@ -68,8 +68,8 @@ pub(crate) fn load_real(
     wolfden_dll_test::real_time_algorithm(&file.to_string_lossy(), type_name.ok_or_else(unnamed)?)
 }
 
-/// The code of a cluster's witness, with its private properties; `None` unless it is of a custom
-/// type.
+/// Loads the arbitration algorithm of a cluster's witness and applies the witness's private
+/// properties. Returns `None` unless the witness has a custom type.
 pub(crate) fn load_witness(
     folder: &Path,
     state: &ClusterState,
@@ -99,7 +99,8 @@ pub(crate) fn load_witness(
     Ok(Some(algorithm))
 }
 
-/// A monitor's advice for a missing library is about nodes, and there are none here.
+/// Converts a load error. The Resource Monitor's advice for a missing library is replaced, because
+/// it refers to nodes and this command has none.
 fn explain(error: LoadError, file: &Path) -> Error {
     let LoadError::NotFound { dll_name, searched } = error else {
         return Error::Library(error.to_string());

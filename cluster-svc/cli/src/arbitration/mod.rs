@@ -1,4 +1,5 @@
-//! `cluster arbitration test`: the threads and files around [`wolfden_sim::arbitration`].
+//! `cluster arbitration test`: runs the test of [`wolfden_sim::arbitration`] on several threads,
+//! prints the report and saves any counterexample as a scenario.
 
 pub(crate) mod library;
 mod text;
@@ -106,6 +107,8 @@ pub(super) fn run(arguments: &ArbitrationTest, is_json: bool, out: &mut dyn Writ
     })
 }
 
+/// Runs the test and any follow-up analysis: the consequence of a violation or, if there is no
+/// violation, the longest pause and greatest drift that the algorithm survives.
 fn examine(
     algorithm: &Algorithm,
     options: &Options,
@@ -186,10 +189,10 @@ fn test_in_parallel(
             }
 
             let result = algorithm.run_seed(calibration, options, seed);
-            let is_last = result
+            let should_stop = result
                 .as_ref()
                 .map_or(true, |result| !options.keeps_going && result.broken.is_some());
-            is_over.fetch_or(is_last, Ordering::Relaxed);
+            is_over.fetch_or(should_stop, Ordering::Relaxed);
             results.push(result);
 
             progress.inc(1);
@@ -251,7 +254,8 @@ impl Summary {
     }
 }
 
-/// `STEM.EXTENSION`, with a number if that would replace the regression test of another flaw.
+/// Chooses the file for `text`: `STEM.EXTENSION`, or `STEM-2.EXTENSION` and so on if that file has
+/// other contents. This avoids replacing the regression test of another flaw.
 fn unused_file(stem: &str, extension: &str, text: &str) -> PathBuf {
     let mut file = PathBuf::from(format!("{stem}.{extension}"));
     let mut number = 1;

@@ -38,15 +38,11 @@ pub(super) fn lines(summary: &Summary, arguments: &ArbitrationTest) -> Vec<Strin
     }
 
     if let Some(seed) = arguments.seed {
-        let steps = summary
-            .sequence
-            .steps
-            .iter()
-            .map(|step| format!("{:>11}  {} {}", seconds(step.at), step.node, step.text));
-        return [format!("No violation found with seed {seed}.")]
-            .into_iter()
-            .chain(steps)
-            .collect();
+        let mut lines = vec![format!("No violation found with seed {seed}.")];
+        for step in &summary.sequence.steps {
+            lines.push(format!("{:>11}  {} {}", seconds(step.at), step.node, step.text));
+        }
+        return lines;
     }
 
     let few_runs = if arguments.real { FEW_REAL_RUNS } else { FEW_RUNS };

@@ -1,4 +1,4 @@
-//! `cluster quorum`: what the votes are, how they are counted, and what they would survive.
+//! The arguments of `cluster quorum`, `cluster witness` and `cluster validate`.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;

@@ -300,7 +300,7 @@ pub struct StudyOutputs {
 /// subset of the seeds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Shard {
-    /// Below `count`.
+    /// Zero-based, whereas the K of `--shard K/N` starts at 1.
     index: u64,
     count: u64,
 }
@@ -312,6 +312,7 @@ impl Shard {
 
     /// The numbers of this shard's runs in a study of `total` runs.
     pub(crate) fn runs(self, total: u64) -> std::ops::Range<u64> {
+        // The first `total % count` shards get one extra run each.
         let start = |index: u64| index * (total / self.count) + index.min(total % self.count);
         start(self.index)..start(self.index + 1)
     }
@@ -321,12 +322,13 @@ impl FromStr for Shard {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Shard, &'static str> {
-        let numbers = text
-            .split_once('/')
-            .and_then(|(k, n)| Some((k.parse::<u64>().ok()?, n.parse::<u64>().ok()?)));
-        let valid = numbers.filter(|(k, n)| (1..=*n).contains(k));
-        valid
-            .map(|(k, count)| Shard { index: k - 1, count })
-            .ok_or("expected K/N with K from 1 to N, such as 3/16")
+        if let Some((number, count)) = text.split_once('/')
+            && let Ok(number) = number.parse::<u64>()
+            && let Ok(count) = count.parse::<u64>()
+            && (1..=count).contains(&number)
+        {
+            return Ok(Shard { index: number - 1, count });
+        }
+        Err("expected K/N with K from 1 to N, such as 3/16")
     }
 }

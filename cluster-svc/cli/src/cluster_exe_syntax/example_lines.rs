@@ -4,8 +4,8 @@
 /// How closely a command line behaves as it does with cluster.exe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Compatibility {
-    /// It does the same, waits as long, and prints the columns of the real tool where it has any;
-    /// it is also refused where the real tool refuses it.
+    /// The command has the same effect, wait time and output columns as with cluster.exe, and is
+    /// rejected in the same cases.
     Same,
     /// It works, with the difference described.
     Differs(&'static str),
@@ -77,7 +77,9 @@ pub const LINES: &[LegacyLine] = &[
     same("group \"SQL Group\" /listowners", "group owners \"SQL Group\""),
     same("res \"SQL IP\" /create /group:\"SQL Group\" /type:\"IP Address\"", "resource create \"SQL IP\" --group \"SQL Group\" --type \"IP Address\""),
     same("res \"SQL IP\" /priv Address=127.9.9.9:STR SubnetMask=255.0.0.0:STR Network=\"Cluster \
-        Network 1\":STR EnableNetBIOS=1:DWORD", "resource params \"SQL IP\" Address:REG_SZ=127.9.9.9 SubnetMask:REG_SZ=255.0.0.0 \"Network:REG_SZ=Cluster Network 1\" EnableNetBIOS:REG_DWORD=1"),
+        Network 1\":STR EnableNetBIOS=1:DWORD", "resource params \"SQL IP\" \
+            Address:REG_SZ=127.9.9.9 SubnetMask:REG_SZ=255.0.0.0 \"Network:REG_SZ=Cluster Network \
+            1\" EnableNetBIOS:REG_DWORD=1"),
     same("res \"SQL IP\" /priv", "resource params \"SQL IP\""),
     same("res \"SQL IP\" /priv:Address", "resource params \"SQL IP\" Address"),
     same("res \"SQL Name\" /create /group:\"SQL Group\" /type:\"Network Name\"", "resource create \"SQL Name\" --group \"SQL Group\" --type \"Network Name\""),
@@ -90,7 +92,8 @@ pub const LINES: &[LegacyLine] = &[
         --separate-monitor"),
     same("res \"SQL App\" /priv CommandLine=\"/bin/sleep 1000\" CurrentDirectory=\"/tmp\"", "resource params \"SQL App\" \"CommandLine=/bin/sleep 1000\" CurrentDirectory=/tmp"),
     same("res \"SQL App\" /privproperties CommandLine=\"/bin/sleep 1000\":STR \
-        InteractWithDesktop=0:DWORD", "resource params \"SQL App\" \"CommandLine:REG_SZ=/bin/sleep 1000\" InteractWithDesktop:REG_DWORD=0"),
+        InteractWithDesktop=0:DWORD", "resource params \"SQL App\" \"CommandLine:REG_SZ=/bin/sleep \
+            1000\" InteractWithDesktop:REG_DWORD=0"),
     same("res \"SQL App\" /adddependency:\"SQL Name\"", "resource add-dependency \"SQL App\" \"SQL Name\""),
     same("res \"SQL App\" /prop RestartAction=1", "resource properties \"SQL App\" RestartAction=1"),
     same("res \"SQL App\" /prop RestartThreshold=5:DWORD RestartPeriod=900000:DWORD", "resource \
@@ -123,7 +126,8 @@ pub const LINES: &[LegacyLine] = &[
     differs("resourcetype /list", "restype list", "has the names in the order of Get-ClusterResourceType"),
     same("restype \"Generic Application\" /prop", "restype properties \"Generic Application\""),
     same("restype \"My Type\" /create /dll:mytype.dll /type:\"My Type\" /isalive:60000 \
-        /looksalive:5000", "restype register \"My Type\" --dll mytype.dll --display \"My Type\" --is-alive 60000 --looks-alive 5000"),
+        /looksalive:5000", "restype register \"My Type\" --dll mytype.dll --display \"My Type\" \
+            --is-alive 60000 --looks-alive 5000"),
     same("restype \"My Type\" /delete /type", "restype unregister \"My Type\""),
     differs("restype \"Generic Application\" /listowners", "node list", "lists all nodes, because every node can host every type"),
     same("network", "network list"),

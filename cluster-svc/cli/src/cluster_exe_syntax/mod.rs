@@ -1,4 +1,4 @@
-//! Translates cluster.exe syntax (reference 10.1) into the current one.
+//! Translates cluster.exe syntax (reference 10.1) into the *current syntax*, which `args` defines.
 //!
 //! `cluster group "SQL" /moveto:n2` becomes `cluster group move SQL --node n2`. The translation is
 //! a table (`option_table`): one row per option, with its abbreviation in square brackets as the
@@ -21,7 +21,8 @@ pub(crate) mod output_format;
 #[cfg(test)]
 mod script_tests;
 
-/// The nouns of cluster.exe and their current equivalents.
+/// The nouns of cluster.exe and their current equivalents. Commands for the cluster itself have no
+/// noun in the current syntax, which this module represents as "".
 const NOUNS: &[(&str, &str)] = &[
     ("node", "node"),
     ("group", "group"),
@@ -70,6 +71,7 @@ pub fn translate(
         args: [cluster_args.clone(), args].concat(),
         is_legacy,
     };
+    // A command in the current syntax needs rewriting only if a cluster name precedes it.
     let untranslated = || cluster.is_some().then(|| Ok(with_cluster(rest.to_vec(), false)));
 
     let Some(first) = rest.first() else {
@@ -110,8 +112,9 @@ fn leading_cluster_name<'a>(
     let is_command = |arg: &str| {
         arg.starts_with('/') || current_noun(arg).is_some() || verbs("").iter().any(|v| v == arg)
     };
-    let is_followed = after.first().is_some_and(|next| is_command(next));
-    let is_name = first == "." || (!first.starts_with('-') && !is_command(first) && is_followed);
+    let precedes_command = after.first().is_some_and(|next| is_command(next));
+    let is_name =
+        first == "." || (!first.starts_with('-') && !is_command(first) && precedes_command);
     is_name.then_some(first)
 }
 
@@ -217,6 +220,7 @@ fn translate_after_noun(noun: &'static str, args: &[String]) -> Result<Vec<Strin
 struct LegacyCommand<'a> {
     noun: &'static str,
     name: Option<String>,
+    /// The option that selects the action, and its value: for example, `/moveto` and `n2`.
     verb: Option<(Translation, Option<&'a str>)>,
     /// Options, in the current syntax, to append to the verb.
     extra_options: Vec<String>,
@@ -278,24 +282,25 @@ impl<'a> LegacyCommand<'a> {
         let noun = self.noun;
         let noun_arg = (!noun.is_empty()).then(|| noun.to_owned());
         if self.wants_help {
-            return Ok(["exe", "help"].map(str::to_owned).into_iter().chain(noun_arg).collect());
+            let mut args = vec!["exe".to_owned(), "help".to_owned()];
+            args.extend(noun_arg);
+            return Ok(args);
         }
 
-        let default: &[&str] = match (noun, &self.name) {
+        let default_verb: &[&str] = match (noun, &self.name) {
             ("log", _) => &[],
             (_, Some(_)) => &["show", NAME],
             (_, None) => &["list"],
         };
-        let default = Translation::Verb(default);
-        let (translation, value) = self.verb.unwrap_or((default, None));
+        let (translation, value) = self.verb.unwrap_or((Translation::Verb(default_verb), None));
 
         let mut wait = self.wait;
         let template = match translation {
             Translation::Verb(args)
             | Translation::VerbWithValue(args, _)
             | Translation::FullCommand(args) => args,
-            Translation::VerbWithWait(args, default) => {
-                wait = wait.or(Some(default));
+            Translation::VerbWithWait(args, default_wait) => {
+                wait = wait.or(Some(default_wait));
                 args
             }
             Translation::Switch { on, off, show } => match value {
@@ -398,8 +403,10 @@ fn find_option(noun: &str, option: &str) -> Result<&'static OptionRow> {
     bail!("{command} has no option /{option}. Valid options: /{}.", supported.join(" /"))
 }
 
-/// Substitutes name and value into an argument template. Without a value, `$` and the option before
-/// it are omitted.
+/// Fills in an argument template: [`NAME`] becomes the name, `$` the value, and `$,` one argument
+/// for each comma-separated item of the value.
+///
+/// Without a value, `$` and the option before it are omitted, and `Property=$` becomes `Property`.
 fn fill_template(template: &[&str], name: Option<&str>, value: Option<&str>) -> Vec<String> {
     let value = value.filter(|v| !v.is_empty());
     let mut filled: Vec<String> = Vec::new();

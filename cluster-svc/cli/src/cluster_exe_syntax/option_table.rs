@@ -3,8 +3,8 @@
 /// How an option of cluster.exe is translated.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Translation {
-    /// A verb with its argument template. `$` stands for the option's value; without a value,
-    /// arguments containing it are omitted.
+    /// A verb with its argument template. `$` is a placeholder for the option's value, and `$,` for
+    /// the value's comma-separated items. Without a value, these arguments are omitted.
     Verb(&'static [&'static str]),
     /// Like `Verb`, but the value is required. The second field describes the value, for the error
     /// message.
@@ -38,16 +38,14 @@ impl Translation {
     /// The help text: the equivalent command, or why there is none.
     pub(super) fn help_text(self, noun: &str) -> String {
         let format_command = |template: &[&str]| {
-            let template = template
-                .iter()
-                .map(|arg| arg.replace(NAME, "NAME").replace("$,", "VALUES").replace('$', "VALUE"));
-            let noun = Some(noun.to_owned()).filter(|noun| !noun.is_empty());
-            ["cluster".to_owned()]
-                .into_iter()
-                .chain(noun)
-                .chain(template)
-                .collect::<Vec<_>>()
-                .join(" ")
+            let mut words = vec!["cluster".to_owned()];
+            if !noun.is_empty() {
+                words.push(noun.to_owned());
+            }
+            for arg in template {
+                words.push(arg.replace(NAME, "NAME").replace("$,", "VALUES").replace('$', "VALUE"));
+            }
+            words.join(" ")
         };
 
         match self {

@@ -255,12 +255,20 @@ fn noun(kind: Kind) -> &'static str {
 
 /// The state of the object after a change; empty if the change did not concern an object.
 pub(crate) fn render_accepted(accepted: &Accepted) -> String {
-    let node = accepted.node.as_ref().map(|node| nodes_table(std::slice::from_ref(node)));
-    let group = accepted.group.as_ref().map(|group| groups_table(std::slice::from_ref(group)));
-    let resource =
-        accepted.resource.as_ref().map(|resource| resources_table(std::slice::from_ref(resource)));
-    let note = accepted.note.as_ref().map(|note| format!("{note}\n"));
-    resource.or(group).or(node).into_iter().chain(note).collect()
+    let mut text = if let Some(resource) = &accepted.resource {
+        resources_table(std::slice::from_ref(resource))
+    } else if let Some(group) = &accepted.group {
+        groups_table(std::slice::from_ref(group))
+    } else if let Some(node) = &accepted.node {
+        nodes_table(std::slice::from_ref(node))
+    } else {
+        String::new()
+    };
+
+    if let Some(note) = &accepted.note {
+        text.push_str(&format!("{note}\n"));
+    }
+    text
 }
 
 fn nodes_table(nodes: &[NodeView]) -> String {

@@ -1,7 +1,7 @@
 //! Shell completion for the names of objects in the running cluster.
 //!
-//! The scripts that clap generates complete the grammar. A few lines added to each call
-//! `cluster complete`.
+//! The scripts that clap generates complete only subcommands and options. This module appends a few
+//! lines to each script, which get object names from `cluster complete`.
 
 use anyhow::Result;
 use clap_complete::Shell;
@@ -97,11 +97,13 @@ fn kind_after(args: &[String]) -> Option<Kind> {
         return Some(kind);
     }
 
-    let is_value = |index: usize| {
+    let is_option_value = |index: usize| {
         index > 0 && (find(OPTIONS, &args[index - 1]).is_some() || args[index - 1] == "--cluster")
     };
-    let positionals =
-        args.iter().enumerate().filter(|(index, arg)| !arg.starts_with('-') && !is_value(*index));
+    let positionals = args
+        .iter()
+        .enumerate()
+        .filter(|(index, arg)| !arg.starts_with('-') && !is_option_value(*index));
     let positionals: Vec<&str> = positionals.map(|(_, arg)| arg.as_str()).collect();
 
     match positionals[..] {

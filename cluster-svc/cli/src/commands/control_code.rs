@@ -9,8 +9,8 @@ use crate::error::usage_error;
 /// How many similar names an error lists.
 const MAX_SUGGESTIONS: usize = 5;
 
-/// Parses a decimal or `0x` number, a name such as `CLUSCTL_RESOURCE_GET_NAME`, or the end of one
-/// such as `get-name`, which stands for the code of this kind of object.
+/// Parses a decimal or `0x` number, a name such as `CLUSCTL_RESOURCE_GET_NAME`, or a short name
+/// such as `get-name`, whose prefix is implied by `kind`.
 pub(super) fn parse(kind: Kind, text: &str) -> Result<u32> {
     if text.starts_with(|first: char| first.is_ascii_digit()) {
         let hex = text.strip_prefix("0x").or_else(|| text.strip_prefix("0X"));
@@ -22,12 +22,13 @@ pub(super) fn parse(kind: Kind, text: &str) -> Result<u32> {
     let (prefix, codes) = codes_of(kind);
     let name = text.to_ascii_uppercase().replace('-', "_");
     let short = name.strip_prefix(prefix).unwrap_or(&name);
-    let known = codes.iter().filter_map(|(name, code)| Some((name.strip_prefix(prefix)?, *code)));
-    if let Some((_, code)) = known.clone().find(|(name, _)| *name == short) {
+    let unprefixed_codes =
+        codes.iter().filter_map(|(name, code)| Some((name.strip_prefix(prefix)?, *code)));
+    if let Some((_, code)) = unprefixed_codes.clone().find(|(name, _)| *name == short) {
         return Ok(code);
     }
 
-    let similar: Vec<&str> = known
+    let similar: Vec<&str> = unprefixed_codes
         .map(|(name, _)| name)
         .filter(|name| name.contains(short))
         .take(MAX_SUGGESTIONS)
@@ -39,7 +40,7 @@ pub(super) fn parse(kind: Kind, text: &str) -> Result<u32> {
     Err(usage_error(format!("'{text}' is not a control code for this kind of object. {advice}.")))
 }
 
-/// The codes of a kind of object, and how their names begin.
+/// Returns the common name prefix and the control codes for a kind of object.
 fn codes_of(kind: Kind) -> (&'static str, &'static [(&'static str, u32)]) {
     match kind {
         Kind::Cluster => ("CLUSCTL_CLUSTER_", control::CLUSTER),

@@ -10,15 +10,15 @@ use crate::error::usage_error;
 use crate::output;
 use crate::session::Session;
 
-/// Entry points that change the state are called through the cluster, which must know the state,
-/// and keeps the order of the dependencies.
+/// Calls an entry point of a resource. Online, Offline and Terminate are sent as ordinary cluster
+/// operations, so that the cluster knows the resource's state and respects its dependencies.
 pub(super) async fn call(
     session: &Session,
     name: &str,
     entry_point: CallableEntryPoint,
 ) -> Result<()> {
     let client = &session.client;
-    // The dependents return with the next Online.
+    // `temporary` makes the next Online bring the dependents back too.
     let offline = Offline { temporary: true, ..Offline::default() };
     match entry_point {
         CallableEntryPoint::LooksAlive | CallableEntryPoint::IsAlive => {

@@ -57,7 +57,7 @@ pub(super) async fn run(session: &Session, options: &Events) -> Result<()> {
     }
 }
 
-/// The node or role that a name stands for: a resource stands for its role.
+/// Resolves `--subject` to a node or a role. A resource name resolves to the resource's role.
 async fn resolve_subject(session: &Session, history: &History, name: &str) -> Result<String> {
     if history.node(name).is_some() || history.role(name).is_some() {
         return Ok(name.to_owned());
@@ -95,10 +95,13 @@ impl Printer<'_> {
     fn print_new_steps(&mut self, incidents: &[&Incident]) -> Result<()> {
         let mut text = String::new();
         for incident in incidents {
-            let keys = step_keys(incident).into_iter().enumerate();
-            let new: Vec<usize> =
-                keys.filter_map(|(index, key)| self.printed.insert(key).then_some(index)).collect();
-            if new.is_empty() {
+            let mut new_steps = Vec::new();
+            for (index, key) in step_keys(incident).into_iter().enumerate() {
+                if self.printed.insert(key) {
+                    new_steps.push(index);
+                }
+            }
+            if new_steps.is_empty() {
                 continue;
             }
             if self.session.json {
@@ -114,7 +117,7 @@ impl Printer<'_> {
                 text += &format_heading(incident);
             }
 
-            for index in new {
+            for index in new_steps {
                 text += &format_step(incident, index);
                 let step = &incident.steps[index];
                 for reason in step.reasons.iter().chain(&step.why) {

@@ -8,9 +8,7 @@ use wolfden_client::rest::Call;
 use wolfden_lab::faults;
 use wolfden_sim::fault::{Fault, ServiceFault};
 use wolfden_view::admin_command::AdminCommand;
-use wolfden_view::lab::{
-    LabNodeView, LabView, LinkView, NewNode, SiteAction, SiteView, StartSwitches,
-};
+use wolfden_view::lab::{LabNodeView, LabView, LinkView, NewNode, SiteAction, StartSwitches};
 use wolfden_view::lab_client::{ClientOutage, ClientView};
 
 use crate::args::{Lab, LabChange};
@@ -148,7 +146,7 @@ async fn heal(session: &Session) -> Result<()> {
     print_response(session, &lab, &message)
 }
 
-/// Injects the fault that a scenario would read from the same words.
+/// Parses the command as a fault, as a scenario would, and injects the fault into the lab.
 async fn inject(session: &Session, change: LabChange) -> Result<()> {
     let mut lab = session.client.lab().await?;
     let fault = faults::parse(&lab, AdminCommand::Lab(change)).map_err(invalid_usage)?;
@@ -230,21 +228,21 @@ fn format_client(client: Option<&ClientView>) -> String {
 
 /// Formats the sites and the distances between them; empty if there are none.
 fn format_sites(lab: &LabView) -> String {
-    let site = |site: &SiteView| {
-        let members: Vec<&str> = site
-            .nodes
-            .iter()
-            .map(String::as_str)
-            .chain(site.witness.then_some("the witness"))
-            .collect();
+    let mut text = String::new();
+    for site in &lab.sites {
+        let mut members: Vec<&str> = site.nodes.iter().map(String::as_str).collect();
+        if site.witness {
+            members.push("the witness");
+        }
         let members = if members.is_empty() { "nothing".to_owned() } else { members.join(", ") };
-        format!("Site {}{}: {members}.\n", site.name, if site.down { " (powered off)" } else { "" })
-    };
-    let links = lab
-        .site_links
-        .iter()
-        .map(|link| format!("{} <-> {}: {}.\n", link.from, link.to, link.quality));
-    lab.sites.iter().map(site).chain(links).collect()
+        let power = if site.down { " (powered off)" } else { "" };
+        text += &format!("Site {}{power}: {members}.\n", site.name);
+    }
+
+    for link in &lab.site_links {
+        text += &format!("{} <-> {}: {}.\n", link.from, link.to, link.quality);
+    }
+    text
 }
 
 /// Sends a change of the lab, and with `--wait` waits until it is complete.
@@ -343,20 +341,19 @@ fn format_lab(lab: &LabView) -> String {
         lab.cut_devices.iter().map(|device| format!("{device} is cut off from all nodes.\n")),
     );
 
-    let start_error = |LabNodeView { name, trouble, needs_rebuild, .. }: &LabNodeView| {
-        let advice = needs_rebuild.then(|| {
-            format!(" Rebuild it from the other nodes: cluster lab start {name} --rebuild")
-        });
-        Some(format!("{name}: {}.{}\n", trouble.as_ref()?, advice.unwrap_or_default()))
-    };
-    let evicted =
-        |name: &String| format!("{name} was evicted. To add it again: cluster lab add {name}\n");
-    let errors: String = lab
-        .nodes
-        .iter()
-        .filter_map(start_error)
-        .chain(lab.evicted_nodes.iter().map(evicted))
-        .collect();
+    let mut errors = String::new();
+    for LabNodeView { name, trouble, needs_rebuild, .. } in &lab.nodes {
+        let Some(trouble) = trouble else { continue };
+        errors += &format!("{name}: {trouble}.");
+        if *needs_rebuild {
+            errors +=
+                &format!(" Rebuild it from the other nodes: cluster lab start {name} --rebuild");
+        }
+        errors.push('\n');
+    }
+    for name in &lab.evicted_nodes {
+        errors += &format!("{name} was evicted. To add it again: cluster lab add {name}\n");
+    }
 
     format!(
         "{nodes}\n{}{links}\n{storage}{errors}The lab's files are in {}\n",

@@ -125,14 +125,12 @@ pub(crate) fn list(is_json: bool, out: &mut dyn Write) -> Result<()> {
         [lab.name.clone(), lab.nodes.join(", "), lab.url.clone(), lab.dir.clone()]
     };
 
-    let text = match (is_json, labs.is_empty()) {
-        (true, _) => format!("{:#}\n", labs.iter().map(to_json).collect::<Value>()),
-        (false, true) => {
-            "No labs are running. Start one with `cluster demo` or `cluster up`.\n".to_owned()
-        }
-        (false, false) => {
-            output::table(&["Name", "Nodes", "Url", "Directory"], labs.iter().map(row))
-        }
+    let text = if is_json {
+        format!("{:#}\n", labs.iter().map(to_json).collect::<Value>())
+    } else if labs.is_empty() {
+        "No labs are running. Start one with `cluster demo` or `cluster up`.\n".to_owned()
+    } else {
+        output::table(&["Name", "Nodes", "Url", "Directory"], labs.iter().map(row))
     };
     output::write_text(out, &text)
 }
@@ -172,6 +170,7 @@ pub(crate) fn ensure_unambiguous_lab(common: &Common) -> Result<()> {
 /// `cluster down`
 pub(crate) async fn down(session: &Session, delete: bool) -> Result<()> {
     let pid = i32::try_from(session.client.lab().await?.process_id)?;
+    // The start time distinguishes the lab's process from a later process with the same ID.
     let start_time = process_info::start_time(pid);
     let lab = session.client.lab_end(EndRequest { delete }).await?;
 
@@ -192,15 +191,15 @@ pub(crate) async fn down(session: &Session, delete: bool) -> Result<()> {
     let directory = &lab.directory;
     let is_kept = std::fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some());
     let result = json!({ "Directory": directory, "Deleted": !is_kept });
-    session.print(&result, || match (is_kept, delete) {
-        (false, _) => "The lab has stopped and its files were deleted.\n".to_owned(),
-        (true, true) => {
+    session.print(&result, || {
+        if !is_kept {
+            "The lab has stopped and its files were deleted.\n".to_owned()
+        } else if delete {
             format!(
                 "The lab has stopped. The remaining files in {directory} do not belong to the lab \
                  or could not be deleted.\n"
             )
-        }
-        (true, false) => {
+        } else {
             let quoted = shlex::try_quote(directory).unwrap_or_default();
             format!("The lab has stopped. To start it again: cluster up --dir {quoted}\n")
         }

@@ -1,4 +1,4 @@
-//! `cluster log`: the logs of all nodes merged by time, that of one node, or a file for each.
+//! `cluster log`: prints the nodes' logs merged by time, or saves each node's log to a file.
 
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -50,7 +50,10 @@ pub(crate) async fn run(session: &Session, options: &Log) -> Result<()> {
     // To follow, the last line of each log must be known even if none is to be printed.
     let mut logs = fetch_logs(session, &nodes, options.tail.map(|lines| lines.max(1))).await;
     if logs.iter().all(Result::is_err) {
-        return logs.pop().transpose().map(drop);
+        return match logs.pop() {
+            Some(Err(error)) => Err(error),
+            _ => Ok(()),
+        };
     }
 
     let since = options.span.map(timestamp_minutes_ago).unwrap_or_default();
@@ -70,6 +73,8 @@ async fn fetch_logs(session: &Session, nodes: &[String], tail: Option<u32>) -> V
         .collect()
 }
 
+/// Prints `logs`, which has one entry for each of `nodes`, and with `--follow` polls for new lines.
+/// A node whose log cannot be fetched is reported only once, until it responds again.
 async fn print_logs(
     session: &Session,
     options: &Log,
@@ -77,7 +82,7 @@ async fn print_logs(
     mut logs: Vec<Result<String>>,
     since: &str,
 ) -> Result<()> {
-    let width = if options.node.is_some() {
+    let name_width = if options.node.is_some() {
         None
     } else {
         nodes.iter().map(|node| node.chars().count()).max()
@@ -92,18 +97,17 @@ async fn print_logs(
             match log {
                 Ok(log) => {
                     missing.remove(node);
-                    let prefix = width.map(|width| format!("{node:<width$} ")).unwrap_or_default();
-                    let new = lines_after(lines_since(log, since), last);
-                    let format = |line: &str| match session.json {
-                        true => format!(
-                            "{}\n",
-                            json!({ "Node": node, "Time": time_of(line), "Line": line })
-                        ),
-                        false => format!("{prefix}{line}\n"),
-                    };
-                    lines.extend(
-                        new.iter().map(|line| (time_of(line).unwrap_or_default(), format(line))),
-                    );
+                    let prefix =
+                        name_width.map(|width| format!("{node:<width$} ")).unwrap_or_default();
+                    for line in lines_after(lines_since(log, since), last) {
+                        let time = time_of(line);
+                        let text = if session.json {
+                            format!("{}\n", json!({ "Node": node, "Time": time, "Line": line }))
+                        } else {
+                            format!("{prefix}{line}\n")
+                        };
+                        lines.push((time.unwrap_or_default(), text));
+                    }
                     *last = log.lines().last().unwrap_or_default().to_owned();
                 }
                 Err(error) if missing.insert(node) => {
@@ -117,6 +121,7 @@ async fn print_logs(
         if nodes.len() > 1 {
             lines.sort_by_key(|(time, _)| *time);
         }
+        // `--tail` limits only the first batch of lines.
         let skipped = tail.take().map_or(0, |count| lines.len().saturating_sub(count as usize));
         session.print_text(
             &lines.into_iter().skip(skipped).map(|(_, line)| line).collect::<String>(),
@@ -167,7 +172,8 @@ fn write_files(
     session.print(&rows, || output::table(&["Node", "File", ""], files))
 }
 
-/// The name comes from the server, and must not lead out of the folder.
+/// The name of a node's log file. The node name comes from the server, so path separators are
+/// replaced to keep the file inside the destination folder.
 fn file_name(node: &str) -> String {
     format!("{}_cluster.log", node.replace(std::path::is_separator, "_"))
 }

@@ -105,8 +105,10 @@ pub(crate) fn join(options: &JoinNode) -> Result<()> {
              a new token.",
         )
     })?;
-    let (stored_name, stored_address) =
-        identity.map(|identity| (identity.name, identity.address)).unzip();
+    let (stored_name, stored_address) = match identity {
+        Some(identity) => (Some(identity.name), Some(identity.address)),
+        None => (None, None),
+    };
     if machine.listen.is_empty() && stored_address.is_none() {
         let text = "add --listen with the address that other nodes use to reach this machine (see \
             `ip addr`).";
@@ -201,13 +203,13 @@ pub(crate) fn restore(options: &RestoreNode) -> Result<()> {
         )));
     }
 
-    let accepts = |address: &String| {
+    let is_listening = |address: &String| {
         address
             .parse()
             .is_ok_and(|address| TcpStream::connect_timeout(&address, PROBE_TIMEOUT).is_ok())
     };
     if let Some(address) =
-        std::iter::once(source.address.clone()).chain(source.peer_addresses()).find(accepts)
+        std::iter::once(source.address.clone()).chain(source.peer_addresses()).find(is_listening)
     {
         return Err(usage_error(format!(
             "a node is still listening at {address}, and a second cluster would run every group \
@@ -231,8 +233,11 @@ fn service_args(
 ) -> Result<Vec<OsString>> {
     let listen =
         machine.listen.first().map(ToString::to_string).or(stored_address).unwrap_or_default();
-    let stored_port =
-        || Some(Identity::load(&dir).ok()??.api_address.parse::<SocketAddr>().ok()?.port());
+    let stored_port = || {
+        let identity = Identity::load(&dir).ok().flatten()?;
+        let address: SocketAddr = identity.api_address.parse().ok()?;
+        Some(address.port())
+    };
     let api = format!("127.0.0.1:{}", machine.port.or_else(stored_port).unwrap_or(DEFAULT_PORT));
 
     let mut args: Vec<OsString> =
@@ -253,8 +258,15 @@ fn service_args(
 
 /// The addresses of a node on several networks, such as 10.0.0.1/24. Empty for a single network.
 fn interfaces(listen: &[SocketAddr]) -> Result<Vec<String>> {
+    struct Interface {
+        ipv4: Ipv4Addr,
+        prefix_length: u32,
+        /// The first `prefix_length` bits of the address.
+        network: u32,
+    }
+
     let [first, _, ..] = listen else { return Ok(Vec::new()) };
-    let mut subnets: Vec<(u32, Ipv4Addr, u32)> = Vec::new();
+    let mut interfaces: Vec<Interface> = Vec::new();
     for address in listen {
         let host = address.ip();
         let invalid = |reason: &str| Err(usage_error(format!("--listen {host}: {reason}.")));
@@ -271,20 +283,20 @@ fn interfaces(listen: &[SocketAddr]) -> Result<Vec<String>> {
         };
 
         let network = u32::from(ipv4).checked_shr(32 - prefix_length).unwrap_or(0);
-        let same_subnet = subnets.iter().find(|(other_network, _, other_length)| {
-            *other_network == network && *other_length == prefix_length
-        });
-        if let Some((_, other, _)) = same_subnet {
+        let same_subnet = interfaces
+            .iter()
+            .find(|other| other.network == network && other.prefix_length == prefix_length);
+        if let Some(Interface { ipv4: other, .. }) = same_subnet {
             return invalid(&format!(
                 "{other} is in the same network; specify one address per network"
             ));
         }
-        subnets.push((network, ipv4, prefix_length));
+        interfaces.push(Interface { ipv4, prefix_length, network });
     }
 
-    Ok(subnets
+    Ok(interfaces
         .into_iter()
-        .map(|(_, ipv4, prefix_length)| format!("{ipv4}/{prefix_length}"))
+        .map(|Interface { ipv4, prefix_length, .. }| format!("{ipv4}/{prefix_length}"))
         .collect())
 }
 
@@ -322,6 +334,7 @@ fn node_name(machine: &Machine) -> String {
     })
 }
 
+/// Replaces this process with the Cluster service. Returns only on failure.
 fn exec_service(args: &[OsString], secret: Option<&str>) -> Result<()> {
     let start_error = |error: std::io::Error| {
         usage_error(format!("the Cluster service cannot be started: {error}."))

@@ -82,9 +82,10 @@ async fn pause(session: &Session, name: &str, request: &Pause) -> Result<()> {
 }
 
 async fn evict(session: &Session, name: &str) -> Result<()> {
-    // In a lab the node's folder stays with the lab's owner, so the secret is not exposed.
+    // Only a multi-machine cluster needs the warning about the secret below. In a lab, the evicted
+    // node's folder stays with the lab's owner.
     let nodes = session.client.nodes().await?;
-    let is_on_network = nodes
+    let is_multi_machine = nodes
         .iter()
         .filter_map(|node| node.api_address.as_ref())
         .any(|url| url.starts_with(tls::SCHEME));
@@ -106,7 +107,7 @@ async fn evict(session: &Session, name: &str) -> Result<()> {
     })?;
     session.check_settled(&accepted)?;
 
-    if session.json || session.is_legacy || !is_on_network {
+    if session.json || session.is_legacy || !is_multi_machine {
         return Ok(());
     }
     session.print_text(&format!(
@@ -115,7 +116,7 @@ async fn evict(session: &Session, name: &str) -> Result<()> {
     ))
 }
 
-/// Start-ClusterNode in a lab; `start_machines` does it on a machine.
+/// Start-ClusterNode for a lab. The `start_machines` module handles multi-machine clusters.
 async fn start_node(session: &Session, start: StartNode) -> Result<()> {
     let StartNode { name, force_quorum, prevent_quorum, clear_quarantine, folder: _ } = start;
     let mut messages = Vec::new();

@@ -1,5 +1,6 @@
-//! Commands common to all objects: show, rename, properties, control codes. And the nouns that have
-//! little else: networks, network interfaces, group sets, affinity rules.
+//! The commands common to all objects: show, rename, properties and control codes. Networks,
+//! network interfaces, group sets and affinity rules have few other commands, so those are here
+//! too.
 
 use std::collections::BTreeMap;
 
@@ -99,7 +100,7 @@ pub(crate) async fn fetch_properties(
     let wanted: Vec<String> = wanted.iter().map(canonical_name).collect();
 
     let mut results = match kind {
-        Kind::Resource => fetch_of_resources(session, name, scope).await?,
+        Kind::Resource => fetch_resource_properties(session, name, scope).await?,
         _ => fetch_one_by_one(session, kind, name, scope).await?,
     };
     let noun = match scope {
@@ -128,8 +129,9 @@ pub(crate) async fn fetch_properties(
     Ok(results)
 }
 
-/// One request, for one resource or for all. Warns of each resource whose library did not answer.
-async fn fetch_of_resources(
+/// Fetches the properties of one resource, or of all resources, in a single request. Prints a
+/// warning for each resource whose library did not answer.
+async fn fetch_resource_properties(
     session: &Session,
     name: &str,
     scope: PropertyScope,
@@ -212,17 +214,19 @@ fn format_properties(kind: Kind, name: &str, results: &PropertiesByObject) -> St
     let mut text = String::new();
     for (object, values) in results.iter() {
         let mut rows = Vec::new();
-        for (property, p) in values {
-            let note = match (p.read_only, p.value == p.default) {
-                (true, _) => "read-only",
-                (false, true) => "default",
-                (false, false) => "",
+        for (property, view) in values {
+            let note = if view.read_only {
+                "read-only"
+            } else if view.value == view.default {
+                "default"
+            } else {
+                ""
             };
             let value = match meaning_of_max(kind, property) {
-                Some(meaning) if p.value == u32::MAX => format!("({meaning})"),
-                _ => output::format_value(&p.value),
+                Some(meaning) if view.value == u32::MAX => format!("({meaning})"),
+                _ => output::format_value(&view.value),
             };
-            rows.push([property.clone(), value, p.kind.clone(), note.to_owned()]);
+            rows.push([property.clone(), value, view.kind.clone(), note.to_owned()]);
         }
 
         if name == ALL_OBJECTS {

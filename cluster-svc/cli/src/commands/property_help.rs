@@ -1,7 +1,8 @@
 //! `--help` for the private properties of a resource or a type, from the property table of its
 //! library.
 //!
-//! It follows the usual page of `resource params NAME` and of `resource create --type TYPE`.
+//! This text is appended to the usual help of `resource params NAME` and
+//! `resource create --type TYPE`.
 
 use std::ffi::OsString;
 use std::time::Duration;
@@ -80,7 +81,7 @@ async fn fetch(common: &Common, kind: Kind, name: &str) -> Result<Vec<Descriptio
     Ok(Description::combine(Vec::new(), &[formats, Vec::new(), Vec::new()]))
 }
 
-/// A line with the name and the rules, and one with the help.
+/// Formats a property as a line with its name and constraints, followed by its help text, if any.
 fn format_entry(property: &Description) -> String {
     let mut rules = Vec::new();
     let choices = property.choices.iter().map(|choice| match choice.number {
@@ -111,9 +112,12 @@ fn format_entry(property: &Description) -> String {
     }
     let rules = if rules.is_empty() { String::new() } else { format!("  [{}]", rules.join("; ")) };
 
-    // A library's texts must not control the terminal.
+    // `format_value` escapes any terminal control characters in the library's text.
     let line =
         |indent: &str, text: String| format!("{indent}{}\n", output::format_value(&text.into()));
-    line("  ", format!("{}{rules}", property.name))
-        + &property.help.clone().map(|help| line("      ", help)).unwrap_or_default()
+    let mut entry = line("  ", format!("{}{rules}", property.name));
+    if let Some(help) = &property.help {
+        entry += &line("      ", help.clone());
+    }
+    entry
 }

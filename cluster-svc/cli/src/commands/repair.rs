@@ -15,6 +15,7 @@ use crate::args::Repair;
 use crate::error::{PathContext, output_closed, usage_error};
 use crate::output::{self, escape};
 
+/// A node's folder, and the result of reading the journal in that folder.
 type NodeJournal = (PathBuf, Result<Salvage, RepairError>);
 
 pub(crate) fn run(options: &Repair, is_json: bool, out: &mut dyn Write) -> Result<u8> {
@@ -37,40 +38,42 @@ pub(crate) fn run(options: &Repair, is_json: bool, out: &mut dyn Write) -> Resul
     let nodes: Vec<Value> = journals.iter().map(journal_summary).collect();
     let source = take_source(&mut journals, options.node.as_deref()).with_path(&options.dir)?;
     let node = source.node().to_owned();
-    let (_, last) = source.range();
-    let last_entries = &source.entries[source.entries.len().saturating_sub(options.entries)..];
+    let (_, last_entry) = source.range();
+    let shown_entries = &source.entries[source.entries.len().saturating_sub(options.entries)..];
     let mut text = match is_json {
         true => format!(
             "{}\n",
             json!({
                 "Nodes": nodes,
                 "Source": node,
-                "Entries": last_entries,
+                "Entries": shown_entries,
                 "Written": options.write
             })
         ),
-        false => format_report(&nodes, &node, last_entries),
+        false => format_report(&nodes, &node, shown_entries),
     };
 
     let others: Vec<PathBuf> = journals.into_iter().map(|(folder, _)| folder).collect();
     let advice = if options.write {
         source.rebuild_cluster(&others).with_path(&options.dir)?;
-        let next_step = match options.dir.join(FILE_NAME).exists() {
-            true => "Start this node. The other nodes rejoin automatically. If a node fails to \
-                start, use --rebuild."
-                .to_owned(),
-            false => format!("Start the lab with: cluster up --dir {}", options.dir.display()),
+        let is_node_folder = options.dir.join(FILE_NAME).exists();
+        let next_step = if is_node_folder {
+            "Start this node. The other nodes rejoin automatically. If a node fails to \
+             start, use --rebuild."
+                .to_owned()
+        } else {
+            format!("Start the lab with: cluster up --dir {}", options.dir.display())
         };
         format!(
-            "The cluster was rebuilt from {node}, up to entry {last}. The old stores are kept as \
-             store.aside-N. Read-only tokens are revoked.\n{next_step}"
+            "The cluster was rebuilt from {node}, up to entry {last_entry}. The old stores are \
+             kept as store.aside-N. Read-only tokens are revoked.\n{next_step}"
         )
     } else {
         format!(
             "Nothing was changed. If most nodes are intact, start them and rebuild the others from \
              them (--rebuild).\n\
              Otherwise, add --write to rebuild the cluster from {node}. This discards every change \
-             after entry {last}."
+             after entry {last_entry}."
         )
     };
 
@@ -97,7 +100,7 @@ fn node_folders(dir: &Path) -> Result<Vec<PathBuf>> {
     Ok(folders)
 }
 
-/// Removes the journal of the named node from the list, or else the most recent one.
+/// Removes and returns the journal to rebuild from: the named node's, or else the most recent one.
 fn take_source(journals: &mut Vec<NodeJournal>, node: Option<&str>) -> Result<Salvage> {
     let usable = journals
         .iter()
@@ -107,7 +110,8 @@ fn take_source(journals: &mut Vec<NodeJournal>, node: Option<&str>) -> Result<Sa
         node.is_none_or(|name| wolfden_api::names::same(salvage.node(), name))
     });
     if let Some((position, _)) = matching.max_by_key(|(_, salvage)| salvage.recency()) {
-        return Ok(journals.remove(position).1?);
+        let (_, loaded) = journals.remove(position);
+        return Ok(loaded?);
     }
 
     let state = |(folder, loaded): &NodeJournal| match loaded {

@@ -61,6 +61,7 @@ fn add_symbol_file_command(maps: &str, dll_name: &str) -> Option<String> {
     }
 
     let name = dll_name.rsplit(['/', '\\']).next()?;
+    // Each line has the format of /proc/PID/maps: `START-END PERMISSIONS OFFSET DEVICE INODE PATH`.
     let (base, path) = maps.lines().find_map(|line| {
         let path = line.get(line.find('/')?..)?;
         if !wolfden_api::names::same(Path::new(path).file_name()?.to_str()?, name) {

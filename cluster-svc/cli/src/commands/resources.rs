@@ -139,8 +139,8 @@ async fn list(session: &Session, group: Option<&str>) -> Result<()> {
     session.print(&resources, || table(&resources, state_prefix))
 }
 
-/// With `--wait` it also says where the resource has ended up, since its group may have failed
-/// over.
+/// Simulates a failure. With `--wait`, also prints the group's owner, since the group may have
+/// failed over.
 async fn fail(session: &Session, name: &str) -> Result<()> {
     let settled = session.change_and_settle(session.client.fail_resource(name)).await?;
     if session.json || session.is_legacy {
@@ -199,6 +199,7 @@ async fn maintenance(session: &Session, name: &str, switch: Option<SwitchArg>) -
         return Err(rest::Error::Refused(refusal).into());
     }
 
+    // The query's output starts with a 32-bit BOOL.
     let reported = || {
         BASE64
             .decode(&result.output)

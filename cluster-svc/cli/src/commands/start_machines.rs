@@ -1,8 +1,8 @@
 //! `cluster start` and `cluster node start` on a machine of a cluster. In a lab, the lab starts the
 //! services.
 //!
-//! Each member is asked at its node port (`wolfden_node::net::start_request`). Where no process is
-//! left to answer, only systemd on that machine can start one.
+//! A start request is sent to each member's node port (`wolfden_node::net::start_request`). If no
+//! process is listening there, the node can be started only by systemd on its own machine.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -95,8 +95,10 @@ impl LocalNode {
                 .collect()
         })?;
 
-        // A node with a new address is also tried at its old one.
-        if answers.len() <= self.identity.peers.len() {
+        // Count answers rather than errors: a node with a new address is also tried at its old
+        // address.
+        let node_count = self.identity.peers.len() + 1;
+        if answers.len() < node_count {
             let message = format!(
                 "not every node was started: {}. Run `cluster start` on those machines",
                 describe_unreachable(&members)
@@ -114,10 +116,12 @@ impl LocalNode {
     /// `cluster node start`
     pub(crate) async fn start_node(&self, common: &Common, start: &StartNode) -> Result<()> {
         let StartNode { name, force_quorum, prevent_quorum, clear_quarantine, folder: _ } = start;
-        let mode = match (force_quorum, prevent_quorum) {
-            (true, _) => StartMode::ForceQuorum,
-            (false, true) => StartMode::PreventQuorum,
-            (false, false) => StartMode::Normal,
+        let mode = if *force_quorum {
+            StartMode::ForceQuorum
+        } else if *prevent_quorum {
+            StartMode::PreventQuorum
+        } else {
+            StartMode::Normal
         };
         if *clear_quarantine {
             self.session(common)?.client.clear_quarantine(name).await?;
@@ -161,7 +165,7 @@ impl LocalNode {
     async fn ask_members(&self, request: &StartRequest) -> Vec<Member> {
         let Identity { name, node, address, .. } = &self.identity;
         let includes_this_node = request.is_for(name, *node);
-        let own = async {
+        let ask_this_node = async {
             let answer = match self.ask(address, request).await {
                 Err(_) if includes_this_node => match self.start_unit(request.mode) {
                     Ok(()) => Ok((name.clone(), StartOutcome::Started)),
@@ -173,18 +177,18 @@ impl LocalNode {
             Member { address: address.clone(), answer }
         };
 
-        let others = if includes_this_node && request.node.is_some() {
+        let peer_addresses = if includes_this_node && request.node.is_some() {
             Vec::new()
         } else {
             self.identity.peer_addresses()
         };
-        let others = others.into_iter().map(|address| async move {
+        let ask_peers = peer_addresses.into_iter().map(|address| async move {
             let answer = self.ask(&address, request).await;
             Member { address, answer }
         });
 
-        let (own, others) = tokio::join!(own, join_all(others));
-        std::iter::once(own).chain(others).collect()
+        let (this_node, peers) = tokio::join!(ask_this_node, join_all(ask_peers));
+        std::iter::once(this_node).chain(peers).collect()
     }
 
     /// Sends the request to one member, and retries while the member is stopping.
@@ -227,7 +231,8 @@ impl LocalNode {
             }
         };
         if let Some(option) = mode.option() {
-            // A service that waits to be admitted answers nothing, and holds the folder.
+            // A service that is waiting to join does not answer requests, but still locks the
+            // folder.
             systemctl("stop")?;
             run(Command::new(wolfden_os::current_exe()?).args(["node", "run", "--setup", option]))?;
         }

@@ -91,7 +91,7 @@ fn nodes_table(nodes: &[NodeView], state: impl Fn(&str) -> String) -> String {
     output::table(&["Node", "ID", "State", "Groups", ""], nodes.iter().map(row))
 }
 
-/// As many names as fit into half a line, sorted, and the number of the others.
+/// Lists as many of the sorted names as fit into half a line, as in "A, B and 3 more".
 fn format_groups(groups: &[String]) -> String {
     let mut names: Vec<&str> = groups.iter().map(String::as_str).collect();
     names.sort_by_cached_key(|name| sort_key(name));
@@ -108,10 +108,11 @@ fn format_groups(groups: &[String]) -> String {
     }
 }
 
-/// Orders names whatever their case, and `Load 9` before `Load 10`.
+/// A key that sorts names case-insensitively, and `Load 9` before `Load 10`.
 fn sort_key(name: &str) -> (String, usize, String) {
     let stem = name.trim_end_matches(|character: char| character.is_ascii_digit());
-    (wolfden_api::names::fold(stem), name.len() - stem.len(), name.to_owned())
+    let digit_count = name.len() - stem.len();
+    (wolfden_api::names::fold(stem), digit_count, name.to_owned())
 }
 
 fn groups_table(
@@ -146,6 +147,7 @@ fn groups_table(
         }
     }
 
+    // The notes are truncated to the width that the other columns leave on a line.
     let titles = ["Group, Resource", "State", "OwnerNode", "Type", ""];
     let width = |column: usize| {
         rows.iter().map(|row| row[column].chars().count()).fold(titles[column].len(), usize::max)

@@ -1,8 +1,8 @@
 //! `cluster status --watch`: the status, kept up to date, with the history's headline and its
 //! latest incident.
 //!
-//! A terminal gets a clock and keys as well. Any other output gets a new frame whenever the text
-//! changes.
+//! On a terminal, the command also shows a clock and reacts to keys. Any other output receives the
+//! whole text again whenever it changes.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -70,7 +70,8 @@ async fn follow(session: &Session, screen: &RefCell<Screen>) -> Result<()> {
     }
 }
 
-/// Shows what one connection sends. With `--json`, that is each snapshot that changes the status.
+/// Shows the events of one connection until it ends. With `--json`, prints each snapshot that
+/// changes the status.
 async fn follow_once(session: &Session, screen: &RefCell<Screen>) -> Result<()> {
     let client = &session.client;
     let mut stream = if session.json {
@@ -109,7 +110,7 @@ async fn tick(session: &Session, screen: &RefCell<Screen>) -> Result<()> {
     }
 }
 
-/// Returns when the user ends the command; never without a keyboard.
+/// Handles keys until the user quits. Without a keyboard, this function never returns.
 async fn handle_keys(
     session: &Session,
     screen: &RefCell<Screen>,

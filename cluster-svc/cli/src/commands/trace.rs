@@ -16,12 +16,12 @@ use crate::args::Trace;
 use crate::error::PathContext;
 use crate::session::{RECONNECT_DELAY, Session};
 
-/// A stream that says nothing for this long comes from a node that is frozen. A live one sends
+/// A stream that is silent for this long comes from a frozen node. A healthy node sends an event
 /// every few seconds.
 const SILENCE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// How many calls are remembered to indent what happens inside of them; then the older half is
-/// forgotten.
+/// How many calls are remembered so that their nested records can be indented. At this limit, the
+/// older half is forgotten.
 const MAX_REMEMBERED_CALLS: usize = 8_192;
 
 const HEADER: &str = "Time (UTC)   Node   Thread       Took  Call";
@@ -101,18 +101,26 @@ fn warn_of_silent_nodes(nodes: &[String]) {
 /// Formats records as lines. Calls are remembered because their nested records may arrive later.
 #[derive(Default)]
 struct Formatter {
-    /// The nesting depth and start time of each call, by id.
-    calls: BTreeMap<String, (usize, u64)>,
+    /// The calls printed so far, by id.
+    calls: BTreeMap<String, PrintedCall>,
+}
+
+struct PrintedCall {
+    /// The nesting depth.
+    depth: usize,
+    start_us: u64,
 }
 
 impl Formatter {
+    /// Formats the records, collapsing a series of identical health checks into "(N times)".
     fn format(&mut self, records: &[TraceRecordView]) -> String {
         let mut text = String::new();
         let mut rest = records;
         while let Some(record) = rest.first() {
-            let count = rest.iter().take_while(|other| is_repetition(record, other)).count().max(1);
+            let series_length =
+                rest.iter().take_while(|other| is_repetition(record, other)).count().max(1);
             // The last call of a series gets its own line, because it may have nested records.
-            let count = if count > 2 { count - 1 } else { 1 };
+            let count = if series_length > 2 { series_length - 1 } else { 1 };
             text.push_str(&self.line(record, count));
             rest = &rest[count..];
         }
@@ -121,7 +129,7 @@ impl Formatter {
 
     fn line(&mut self, record: &TraceRecordView, count: usize) -> String {
         let depth = match &record.parent {
-            Some(parent) => self.calls.get(parent).map_or(1, |(depth, _)| depth + 1),
+            Some(parent) => self.calls.get(parent).map_or(1, |call| call.depth + 1),
             None => 0,
         };
         // A call that was printed while it was in progress is printed again, at the time of its
@@ -148,14 +156,15 @@ impl Formatter {
         format!("{time} {node:<6} {thread:<7} {took:>9}  {indent}{resumed}{title}{result}{times}\n")
     }
 
-    /// True if the call was known already.
+    /// Remembers a call, and returns whether it has been printed before.
     fn remember(&mut self, record: &TraceRecordView, depth: usize) -> bool {
         if self.calls.len() >= MAX_REMEMBERED_CALLS {
-            let mut starts: Vec<u64> = self.calls.values().map(|call| call.1).collect();
-            let median = *starts.select_nth_unstable(MAX_REMEMBERED_CALLS / 2).1;
-            self.calls.retain(|_, call| call.1 > median);
+            let mut starts: Vec<u64> = self.calls.values().map(|call| call.start_us).collect();
+            let (_, median, _) = starts.select_nth_unstable(MAX_REMEMBERED_CALLS / 2);
+            self.calls.retain(|_, call| call.start_us > *median);
         }
-        self.calls.insert(record.id.clone(), (depth, record.start_us)).is_some()
+        let call = PrintedCall { depth, start_us: record.start_us };
+        self.calls.insert(record.id.clone(), call).is_some()
     }
 }
 

@@ -1,4 +1,5 @@
-//! `cluster what-if`: a forecast on simulated copies of a cluster, and afterwards whether it held.
+//! `cluster what-if`: forecasts the effect of a fault or an operation on simulated copies of a
+//! cluster. `--check` compares a saved forecast with what really happened.
 
 use std::io::Write;
 use std::path::Path;
@@ -37,11 +38,11 @@ fn forecast_text(answer: &Forecast) -> String {
     let actions: Vec<String> = answer.lines.iter().map(describe).collect();
     let mut text = format!("If you {}: {}.\n", actions.join(", "), answer.summary);
 
-    let groups = answer.groups.iter().map(|group| group.text.clone());
-    let unaffected = (!answer.unaffected.is_empty())
-        .then(|| format!("Not interrupted: {}.", answer.unaffected.join(", ")));
-    let outcome: Vec<String> =
-        answer.refusal.iter().cloned().chain(groups).chain(unaffected).collect();
+    let mut outcome: Vec<String> = answer.refusal.iter().cloned().collect();
+    outcome.extend(answer.groups.iter().map(|group| group.text.clone()));
+    if !answer.unaffected.is_empty() {
+        outcome.push(format!("Not interrupted: {}.", answer.unaffected.join(", ")));
+    }
     text += &section(&format!("In {} simulated runs", answer.runs), &outcome);
     text + &section("Assumptions", &answer.assumed) + &section("Not simulated", &answer.left_out)
 }
@@ -70,9 +71,12 @@ async fn check(session: &Session, path: &Path) -> Result<()> {
     };
 
     session.print(&verdict, || {
-        let said: Vec<String> = answer.groups.iter().map(|group| group.text.clone()).collect();
-        let sections =
-            [("Forecast", &said), ("What happened", &verdict.happened), ("Why", &verdict.reasons)];
+        let predicted: Vec<String> = answer.groups.iter().map(|group| group.text.clone()).collect();
+        let sections = [
+            ("Forecast", &predicted),
+            ("What happened", &verdict.happened),
+            ("Why", &verdict.reasons),
+        ];
         format!(
             "{}.\n{}",
             verdict.title,

@@ -21,7 +21,7 @@ const WINDRES: &str = "x86_64-w64-mingw32-windres";
 const PREREQUISITES: &str = "the build needs mingw-w64 (Debian: gcc-mingw-w64-x86-64) and `rustup \
     target add x86_64-pc-windows-gnu`";
 
-/// What is used of the output of `cargo metadata`.
+/// The fields that this module needs from the output of `cargo metadata`.
 #[derive(Deserialize)]
 struct Metadata {
     packages: Vec<Package>,
@@ -107,7 +107,8 @@ pub(crate) fn run(options: &BuildDll, is_json: bool, out: &mut dyn Write) -> Res
     writeln!(out, "{output}").map_err(output_closed)
 }
 
-/// What cargo prints; `None` if it fails, which it explains on standard error.
+/// Runs cargo and returns its standard output, or `None` if cargo fails. Cargo prints its own
+/// errors.
 fn cargo(folder: &Path, arguments: &[&str]) -> Result<Option<String>> {
     let output =
         Command::new("cargo").args(arguments).current_dir(folder).stderr(Stdio::inherit()).output();
@@ -115,8 +116,8 @@ fn cargo(folder: &Path, arguments: &[&str]) -> Result<Option<String>> {
     Ok(output.status.success().then(|| String::from_utf8_lossy(&output.stdout).into_owned()))
 }
 
-/// Compiles a resource script into an object file, which is named after its contents so that cargo
-/// links again.
+/// Compiles a resource script into an object file. The file name contains a hash of the script, so
+/// that cargo relinks the DLL when the script changes.
 fn compile_resource(script: &str, folder: &Path) -> Result<PathBuf> {
     let mut hasher = DefaultHasher::new();
     script.hash(&mut hasher);

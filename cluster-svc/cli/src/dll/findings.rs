@@ -1,5 +1,5 @@
-//! `cluster dll findings`, `guard` and `verifier`: rule violations by resource libraries, and how
-//! closely they are watched.
+//! `cluster dll findings` lists the Resource API violations of a running cluster's libraries.
+//! `cluster dll guard` and `cluster dll verifier` configure the checks that find them.
 
 use anyhow::Result;
 use resmon::protocol::{GuardMode, VERIFIER_VALUE};

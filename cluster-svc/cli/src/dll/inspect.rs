@@ -42,13 +42,13 @@ pub(crate) fn run(options: &Inspect, is_json: bool, out: &mut dyn Write) -> Resu
     let bytes = std::fs::read(&path).with_path(&options.file)?;
     let library = super::library_info::parse_library(&path, &bytes).with_path(&options.file)?;
     let dll_name = path.to_str().context("its path is not valid UTF-8").with_path(&options.file)?;
-    let inspection = match (library.is_native, library.is_windows) {
-        (true, _) => Some(inspect_in_monitor(dll_name, options, &bytes)),
-        (false, true) if !is_windows_dll(dll_name) => {
-            Some(Err(anyhow!("a Windows DLL must have a name that ends in .dll")))
-        }
-        (false, true) => Some(inspect_in_monitor(dll_name, options, &bytes)),
-        (false, false) => None,
+    let inspection = if library.is_native || (library.is_windows && is_windows_dll(dll_name)) {
+        Some(inspect_in_monitor(dll_name, options, &bytes))
+    } else if library.is_windows {
+        Some(Err(anyhow!("a Windows DLL must have a name that ends in .dll")))
+    } else {
+        // The library was built for another platform, so no monitor can load it.
+        None
     };
     let problems = problems(&library, inspection.as_ref());
 

@@ -10,8 +10,8 @@ use anyhow::Result;
 use super::library_info::parse_library;
 use crate::error::usage_error;
 
-/// The name under which nodes find the library: they do not look in the current folder, so a file
-/// there gets its full path.
+/// Returns the library name to register. A relative path to an existing file is made absolute,
+/// because the nodes do not search the current folder.
 pub(crate) fn resolve(dll_name: String) -> String {
     let file = std::path::absolute(&dll_name)
         .ok()
@@ -35,7 +35,7 @@ pub(crate) fn check(dll_name: &str) -> Result<Option<String>> {
         )));
     }
 
-    // What cannot be read here is left to the cluster and to the loaders of its nodes.
+    // A file that cannot be parsed here is still checked by the cluster and by the nodes' loaders.
     let bytes = if path.is_file() { std::fs::read(path).ok() } else { None };
     let library = bytes.and_then(|bytes| parse_library(path, &bytes).ok());
     if library

@@ -28,6 +28,8 @@ pub(crate) fn crop(text: &str, (rows, columns): Size) -> String {
 
 /// Wraps text in escape sequences that overwrite the previous frame without flicker.
 pub(crate) fn frame(text: &str, is_first: bool) -> String {
+    // `2J` clears the screen, `H` moves the cursor to the top left, `K` clears the rest of a line
+    // and `J` clears everything after the cursor.
     let clear = if is_first { "\u{1b}[2J" } else { "" };
     format!("{clear}\u{1b}[H{}\u{1b}[J", text.replace('\n', "\u{1b}[K\n"))
 }

@@ -56,13 +56,12 @@ fn run_files(options: &Run, is_json: bool, out: &mut dyn Write) -> Result<u8> {
         if is_interrupted {
             break;
         }
-        let (result, kept_dir) = match options.real {
-            false => (run_file(file, options)?, None),
-            true => {
-                let (result, kept_dir, interrupted) = run_file_real(file, options.keep)?;
-                is_interrupted = interrupted;
-                (result, kept_dir)
-            }
+        let (result, kept_dir) = if options.real {
+            let run = run_file_real(file, options.keep)?;
+            is_interrupted = run.is_interrupted;
+            (run.result, run.kept_dir)
+        } else {
+            (run_file(file, options)?, None)
         };
 
         let text = if is_json { scenarios::json(&result) } else { scenarios::text(&result) };
@@ -98,36 +97,40 @@ pub(super) fn report_assets() -> Option<html::ChartAssets> {
     Some(html::ChartAssets { script: page_text("report.js")?, style: page_text("report.css")? })
 }
 
-/// Runs a file with real processes. Also returns the directory if it was kept, and whether a signal
-/// interrupted the run.
-fn run_file_real(file: &Path, keep: bool) -> Result<(ScenarioRun, Option<PathBuf>, bool)> {
-    let make_result = |text: String, report| ScenarioRun {
-        file: file.display().to_string(),
-        text,
-        report,
-        updated: false,
-        runner: RunnerKind::Real,
+/// The outcome of running a file with real processes.
+struct RealFileRun {
+    result: ScenarioRun,
+    /// The lab's folder, if it was kept.
+    kept_dir: Option<PathBuf>,
+    /// Whether a signal interrupted the run.
+    is_interrupted: bool,
+}
+
+fn run_file_real(file: &Path, keep: bool) -> Result<RealFileRun> {
+    let make_result = |text: String, report| RealFileRun {
+        result: ScenarioRun {
+            file: file.display().to_string(),
+            text,
+            report,
+            updated: false,
+            runner: RunnerKind::Real,
+        },
+        kept_dir: None,
+        is_interrupted: false,
     };
 
     let text = match read_scenario(file) {
         Ok(text) => text,
-        Err(failure) => {
-            return Ok((
-                make_result(String::new(), Report::unreadable(vec![failure])),
-                None,
-                false,
-            ));
-        }
+        Err(failure) => return Ok(make_result(String::new(), Report::unreadable(vec![failure]))),
     };
 
     let parsed = scenario::parse_file(&text);
     if parsed.as_ref().is_ok_and(scenario::script::Script::is_by_hand) {
-        // A script that arbitrates by hand needs monitors, but no lab.
-        let report = scenario::run_with_loader(
-            golden::split(&text).0,
-            library::loader(file, library::load_real),
-        );
-        return Ok((make_result(text, report), None, false));
+        // A script that calls Arbitrate and Release directly needs monitors, but no lab.
+        let (script_text, _) = golden::split(&text);
+        let report =
+            scenario::run_with_loader(script_text, library::loader(file, library::load_real));
+        return Ok(make_result(text, report));
     }
 
     let script = parsed.and_then(|script| match unsupported_steps::find(&script) {
@@ -136,7 +139,7 @@ fn run_file_real(file: &Path, keep: bool) -> Result<(ScenarioRun, Option<PathBuf
     });
     let mut script = match script {
         Ok(script) => script,
-        Err(failures) => return Ok((make_result(text, Report::unreadable(failures)), None, false)),
+        Err(failures) => return Ok(make_result(text, Report::unreadable(failures))),
     };
 
     if let Some(path) = script.custom_witness_mut().and_then(|witness| witness.library.as_mut()) {
@@ -151,14 +154,14 @@ fn run_file_real(file: &Path, keep: bool) -> Result<(ScenarioRun, Option<PathBuf
 
     let options = RealOptions { folder: std::env::temp_dir(), library, keep };
     match run_real(&script, &options) {
-        Ok(outcome) => {
-            Ok((make_result(text, outcome.report), outcome.kept_dir, outcome.is_interrupted))
+        Ok(outcome) => Ok(RealFileRun {
+            kept_dir: outcome.kept_dir,
+            is_interrupted: outcome.is_interrupted,
+            ..make_result(text, outcome.report)
+        }),
+        Err(error) => {
+            Ok(make_result(text, Report::unreadable(vec![Failure::at(1, error_text(&error))])))
         }
-        Err(error) => Ok((
-            make_result(text, Report::unreadable(vec![Failure::at(1, error_text(&error))])),
-            None,
-            false,
-        )),
     }
 }
 
@@ -185,7 +188,8 @@ fn run_file(file: &Path, options: &Run) -> Result<ScenarioRun> {
     if options.update && !golden::names_a_source(&text) {
         // Run without the expected log, so that only the script's expectations can fail; if they
         // do, the old log is kept.
-        let report = run(golden::split(&text).0);
+        let (script_text, _) = golden::split(&text);
+        let report = run(script_text);
         let rewritten = golden::with_log(&text, &report.log);
         if report.verdict == Verdict::Passed && rewritten.len() <= MAX_SCENARIO_BYTES {
             let updated = rewritten != text;
@@ -270,12 +274,8 @@ pub(crate) fn read_scenario(file: &Path) -> Result<String, Failure> {
     }
 
     String::from_utf8(bytes).map_err(|error| {
-        let line = 1 + error
-            .as_bytes()
-            .iter()
-            .take(error.utf8_error().valid_up_to())
-            .filter(|b| **b == b'\n')
-            .count();
+        let valid_prefix = &error.as_bytes()[..error.utf8_error().valid_up_to()];
+        let line = 1 + valid_prefix.iter().filter(|byte| **byte == b'\n').count();
         Failure::at(line, "this is not UTF-8 text; save the file as UTF-8".to_owned())
     })
 }

@@ -1,7 +1,8 @@
-//! `cluster sim`: storms in the simulator. No cluster is needed.
+//! `cluster sim`: runs *storms*, which are random sequences of faults, in the simulator. No cluster
+//! is needed.
 //!
-//! Standard output is a function of the seed, byte for byte. What depends on this machine, the
-//! speed and the progress bar, goes to standard error.
+//! The same seed always produces the same standard output. The speed and the progress bar depend on
+//! the machine, so they go to standard error.
 
 mod progress_bar;
 mod shrink;
@@ -73,14 +74,14 @@ pub(super) fn run(
             failed += 1;
         }
 
-        let output = match is_json {
-            true => storms::json(&outcome, trace.as_deref()),
-            false if options.runs > 1 && outcome.violation.is_some() => {
-                storms::settings_text(&outcome.settings)
-                    + &trace.unwrap_or_default()
-                    + &storms::outcome_text(&outcome)
-            }
-            false => trace.unwrap_or_default() + &storms::outcome_text(&outcome),
+        let output = if is_json {
+            storms::json(&outcome, trace.as_deref())
+        } else if options.runs > 1 && outcome.violation.is_some() {
+            storms::settings_text(&outcome.settings)
+                + &trace.unwrap_or_default()
+                + &storms::outcome_text(&outcome)
+        } else {
+            trace.unwrap_or_default() + &storms::outcome_text(&outcome)
         };
         bar.suspend(|| write_text(out, &output))?;
         bar.increment();

@@ -1,4 +1,6 @@
-//! `cluster study`: the threads and files of a study.
+//! `cluster study`: repeats a simulation with many seeds and settings, and writes a row of results
+//! for each run. [`wolfden_analysis::study`] does the simulation; this module adds threads and
+//! files.
 //!
 //! Rows are written in the order of their runs as soon as they exist, so files and output do not
 //! depend on the threads, and an interrupted study keeps its finished runs.
@@ -31,7 +33,7 @@ use crate::sim::{EXIT_FAILED, Progress, cpu_time};
 
 /// Exit code after SIGINT or SIGTERM. Shells use the same code for SIGINT.
 const EXIT_INTERRUPTED: u8 = 130;
-/// The most runs of one process, which keeps their rows in memory.
+/// The maximum number of runs per process, because all rows are kept in memory.
 const MAX_ROWS: u64 = 2_000_000;
 
 /// Runs the study and returns the exit code.
@@ -68,9 +70,9 @@ fn availability(common: &Common, arguments: &Availability, out: &mut dyn Write) 
     let study = Study::of_availability(&clusters, plan, &options.vary, seeds(options))
         .map_err(into_usage_error)?;
 
-    let mut command = vec!["availability".to_owned()];
-    command.extend(file.iter().map(|file| file.display().to_string()));
-    command.extend(["--duration".to_owned(), format!("{}ms", plan.duration.0)]);
+    let mut replay_args = vec!["availability".to_owned()];
+    replay_args.extend(file.iter().map(|file| file.display().to_string()));
+    replay_args.extend(["--duration".to_owned(), format!("{}ms", plan.duration.0)]);
     for (noun, rate) in
         [("node", plan.node), ("link", plan.link), ("site", plan.site), ("witness", plan.witness)]
     {
@@ -79,12 +81,12 @@ fn availability(common: &Common, arguments: &Availability, out: &mut dyn Write) 
         } else {
             format!("{}s/{}s", rate.mtbf_s, rate.mttr_s)
         };
-        command.extend([format!("--{noun}-failures"), times]);
+        replay_args.extend([format!("--{noun}-failures"), times]);
     }
     if arguments.no_skip {
-        command.push("--no-skip".to_owned());
+        replay_args.push("--no-skip".to_owned());
     }
-    run_shard(study, &command, options, common.json, &summary_text, out)
+    run_shard(study, &replay_args, options, common.json, &summary_text, out)
 }
 
 fn heartbeats(common: &Common, arguments: &Heartbeats, out: &mut dyn Write) -> Result<u8> {
@@ -121,22 +123,22 @@ fn heartbeats(common: &Common, arguments: &Heartbeats, out: &mut dyn Write) -> R
 
     let cluster = loader::load(common, file, &options.examined)?;
     let (study, design) =
-        Study::of_heartbeats(&plan, loader::source(&cluster, file)?).map_err(name_option)?;
+        Study::of_heartbeats(&plan, loader::source(&cluster, file)?).map_err(to_option_error)?;
     let limits = Limits {
         outage_s: arguments.max_outage.map(seconds),
         false_failovers_per_year: arguments.max_false_failovers,
     };
     // An invalid limit is refused before the runs.
-    design.conclude(&Summary::new(&[]), limits).map_err(name_option)?;
+    design.conclude(&Summary::new(&[]), limits).map_err(to_option_error)?;
 
-    let mut command = vec!["heartbeats".to_owned()];
-    command.extend(file.map(|file| file.display().to_string()));
-    command.extend(
+    let mut replay_args = vec!["heartbeats".to_owned()];
+    replay_args.extend(file.map(|file| file.display().to_string()));
+    replay_args.extend(
         cluster.labels.iter().flat_map(|label| [format!("--{}", label.name), label.value.clone()]),
     );
-    command.extend(["--subject".to_owned(), design.subject.clone()]);
-    command.extend(["--dropouts-per-day".to_owned(), design.dropouts_per_day.to_string()]);
-    command.extend(["--dropout-length".to_owned(), format!("{:.3}s", design.mean_dropout_s)]);
+    replay_args.extend(["--subject".to_owned(), design.subject.clone()]);
+    replay_args.extend(["--dropouts-per-day".to_owned(), design.dropouts_per_day.to_string()]);
+    replay_args.extend(["--dropout-length".to_owned(), format!("{:.3}s", design.mean_dropout_s)]);
 
     let describe = |summary: &Summary, is_json: bool| {
         if summary.runs < summary.total {
@@ -151,11 +153,12 @@ fn heartbeats(common: &Common, arguments: &Heartbeats, out: &mut dyn Write) -> R
             report::study::advice_table(&design, &conclusion)
         })
     };
-    run_shard(study, &command, options, common.json, &describe, out)
+    run_shard(study, &replay_args, options, common.json, &describe, out)
 }
 
-/// Reports an invalid field of a study of heartbeats under the name of its option.
-fn name_option(error: StudyError) -> anyhow::Error {
+/// Converts an invalid field of a heartbeat study into a usage error that names the command-line
+/// option.
+fn to_option_error(error: StudyError) -> anyhow::Error {
     let StudyError::InvalidField { field, message } = &error else {
         return into_usage_error(error);
     };
@@ -227,16 +230,16 @@ fn seeds(options: &StudyRuns) -> Seeds {
     Seeds { first: options.seed, count: options.runs }
 }
 
-/// The command that repeats a run. `command` has the words after `cluster study` that are special
-/// to its kind of study.
-fn replay_command(command: &[String], examined: &Examined, row: &Row) -> Result<String> {
-    let mut words = command.to_vec();
+/// The command that repeats a run. `replay_args` are the arguments after `cluster study` that are
+/// specific to the kind of study.
+fn replay_command(replay_args: &[String], examined: &Examined, row: &Row) -> Result<String> {
+    let mut words = replay_args.to_vec();
     let mut add = |option: &str, value: String| words.extend([format!("--{option}"), value]);
     for Setting { name, value } in &row.parameters {
         match name.as_str() {
             "nodes" | "model" if !examined.nodes.is_empty() => add(name, value.clone()),
-            // A study of heartbeats chooses the places of the witness by itself.
-            "layout" if command[0] == "heartbeats" => {}
+            // A heartbeat study varies the witness's location by itself.
+            "layout" if replay_args[0] == "heartbeats" => {}
             _ => add("vary", format!("{name}={value}")),
         }
     }
@@ -261,7 +264,7 @@ fn replay_command(command: &[String], examined: &Examined, row: &Row) -> Result<
 /// Runs the shard, writes the result files, and prints the summary as formatted by `describe`.
 fn run_shard(
     study: Study,
-    command: &[String],
+    replay_args: &[String],
     options: &StudyRuns,
     is_json: bool,
     describe: &dyn Fn(&Summary, bool) -> Result<String>,
@@ -282,7 +285,7 @@ fn run_shard(
     let mut bar = Progress::new(count, "runs");
     let mut rows = Vec::new();
     while let Some((mut row, log)) = workers.next_result() {
-        row.replay = replay_command(command, &options.examined, &row)?;
+        row.replay = replay_command(replay_args, &options.examined, &row)?;
         files.write_row(&row)?;
         if options.log && !is_json {
             bar.suspend(|| write_text(out, &format!("{}\n{}\n\n", row.replay, log.join("\n"))))?;
@@ -323,6 +326,7 @@ fn check_size(study: &Study, count: u64, threads: u64, max_hours: u64) -> Result
         )));
     }
 
+    // Time a trial run, and scale the result to estimate the duration of a full run.
     let before = cpu_time();
     let factor = study.trial();
     let run_s = cpu_time().saturating_sub(before).as_secs_f64() * factor;

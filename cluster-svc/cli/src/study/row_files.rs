@@ -32,7 +32,8 @@ pub(super) struct ResultFiles {
 }
 
 impl ResultFiles {
-    /// `groups`: those that any row will have.
+    /// Creates the files. `groups` must include every group of every row, because they determine
+    /// the CSV columns.
     pub(super) fn create(outputs: &StudyOutputs, groups: VecSet<String>) -> Result<ResultFiles> {
         let create = |path: &Option<PathBuf>| {
             path.as_ref()
@@ -81,8 +82,8 @@ impl ResultFiles {
     }
 }
 
-/// Reads rows of either format. A last line without its end, as a killed study may leave, is
-/// ignored.
+/// Reads rows from a CSV or JSON Lines file. An incomplete last line, which a killed study may
+/// leave, is ignored.
 pub(super) fn read(path: &Path) -> Result<Vec<Row>> {
     let mut bytes = fs::read(path)?;
     bytes.truncate(bytes.iter().rposition(|byte| *byte == b'\n').map_or(0, |index| index + 1));
@@ -136,7 +137,8 @@ fn to_columns(row: &Row, groups: &VecSet<String>) -> Vec<(String, String)> {
 }
 
 fn from_columns(columns: &[(&str, &str)]) -> Result<Row> {
-    // A parameter may have the name of another column.
+    // A parameter may have the same name as a fixed column, so search from the end, and then look
+    // up each fixed column only in its own section.
     let seed = columns
         .iter()
         .rposition(|(name, _)| *name == "seed")
@@ -177,15 +179,13 @@ fn from_columns(columns: &[(&str, &str)]) -> Result<Row> {
 }
 
 fn optional<T: FromStr>(columns: &[(&str, &str)], name: &str) -> Result<Option<T>> {
-    let found = columns.iter().find(|(other, value)| *other == name && !value.is_empty());
-    found
-        .map(|(_, value)| {
-            value
-                .parse()
-                .ok()
-                .with_context(|| format!("'{value}' is not a valid value for '{name}'"))
-        })
-        .transpose()
+    let column = columns.iter().find(|(title, value)| *title == name && !value.is_empty());
+    let Some((_, value)) = column else { return Ok(None) };
+    let parsed = value
+        .parse()
+        .ok()
+        .with_context(|| format!("'{value}' is not a valid value for '{name}'"))?;
+    Ok(Some(parsed))
 }
 
 fn required<T: FromStr>(columns: &[(&str, &str)], name: &str) -> Result<T> {

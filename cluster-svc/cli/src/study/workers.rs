@@ -73,8 +73,8 @@ impl Workers {
         })
     }
 
-    /// Waits for the next result in the order of the runs. After SIGINT or SIGTERM, only those that
-    /// are finished follow.
+    /// Waits for the next result in the order of the runs. After SIGINT or SIGTERM, returns only
+    /// the results of runs that have already finished.
     pub(super) fn next_result(&mut self) -> Option<RunResult> {
         while !self.waiting.contains_key(&self.next_position) {
             let Some((position, result)) = self.receive() else { break };
@@ -89,6 +89,7 @@ impl Workers {
         self.is_interrupted
     }
 
+    /// Waits for a result from any thread. After a signal, only drains the queue, without waiting.
     fn receive(&mut self) -> Option<(u64, RunResult)> {
         let Workers { runtime, signals: [interrupt, terminate], results, is_interrupted, .. } =
             self;

@@ -604,8 +604,12 @@ impl<T> Call<T> {
 
 /// The path segments of one object, followed by `suffix`. Those of the cluster contain no name.
 fn object_path<'a>(kind: Kind, name: &'a str, suffix: &[&'a str]) -> Vec<&'a str> {
-    let name = (kind != Kind::Cluster).then_some(name);
-    std::iter::once(collection(kind)).chain(name).chain(suffix.iter().copied()).collect()
+    let mut segments = vec![collection(kind)];
+    if kind != Kind::Cluster {
+        segments.push(name);
+    }
+    segments.extend_from_slice(suffix);
+    segments
 }
 
 /// The first path segment of the objects of a kind.

@@ -32,7 +32,7 @@ const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// First path segments of the routes that do not read replicated state, and so take no
 /// `?consistent=`.
 const NODE_LOCAL_ROUTES: [&str; 5] = ["history", "stream", "log", "dll", "lab"];
-/// The same for the segment after the name of a resource.
+/// The routes below `resources/NAME` that take no `?consistent=` either.
 const NODE_LOCAL_RESOURCE_ROUTES: [&str; 2] = ["trace", "faults"];
 
 /// A client of one address. Clones share their connections.

@@ -177,18 +177,18 @@ fn format_differences(view: &ConfigurationView) -> String {
 
     let is_up_to_date =
         view.differences.is_empty() && view.problems.is_empty() && !has_deferred_steps(view);
-    let summary = match (is_up_to_date, view.accepted) {
-        (true, _) if view.left_out.is_empty() => {
-            return text + "The cluster already matches the configuration.\n";
-        }
-        (true, _) => {
-            "The cluster already matches the configuration, except for the items left out.\n"
-        }
-        (false, false) => "Nothing was changed.\n",
-        (false, true) if has_deferred_steps(view) => {
-            "The configuration was accepted and is still being applied.\n"
-        }
-        (false, true) => done_message(view),
+    if is_up_to_date && view.left_out.is_empty() {
+        return text + "The cluster already matches the configuration.\n";
+    }
+
+    let summary = if is_up_to_date {
+        "The cluster already matches the configuration, except for the items left out.\n"
+    } else if !view.accepted {
+        "Nothing was changed.\n"
+    } else if has_deferred_steps(view) {
+        "The configuration was accepted and is still being applied.\n"
+    } else {
+        done_message(view)
     };
     format!("{text}\n{summary}")
 }

@@ -43,12 +43,12 @@ fn read_key(file: &Path) -> Result<String> {
     } else {
         std::fs::read_to_string(file)
     };
-    // The name is not repeated: it may be the key, given to the wrong option.
+    // The error omits the file name, in case the user passed the key itself to this option.
     Ok(text.context("cannot read the file specified by --access-key-file")?.trim().to_owned())
 }
 
-/// Returns only with an error. Every change is durable before it is acknowledged, so the server can
-/// be killed at any time.
+/// Runs the witness server, and returns only on failure. Every change is durable before it is
+/// acknowledged, so the server can be killed at any time.
 pub(crate) fn serve(dir: &Path, listen: SocketAddr, is_json: bool) -> Result<()> {
     wolfden_server::startup::init_tracing();
     wolfden_server::http::open_file_limit::raise_limit();

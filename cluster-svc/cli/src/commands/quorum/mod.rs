@@ -38,35 +38,37 @@ pub(crate) async fn show(session: &Session) -> Result<()> {
 /// The table of all nodes and the witness, with their votes.
 fn voters_table(quorum: &QuorumView) -> String {
     let mut rows: Vec<[String; 6]> = Vec::new();
-    for v in &quorum.voters {
-        let up = if v.up { "Up" } else { "Down" };
-        let numbers = [v.node_weight, v.dynamic_weight, v.vote].map(|n| n.to_string());
+    for voter in &quorum.voters {
+        let up = if voter.up { "Up" } else { "Down" };
+        let numbers = [voter.node_weight, voter.dynamic_weight, voter.vote].map(|n| n.to_string());
         let [weight, dynamic, vote] = numbers;
         rows.push([
-            v.node.clone(),
+            voter.node.clone(),
             weight,
             dynamic,
             vote,
             up.to_owned(),
-            v.why.clone().unwrap_or_default(),
+            voter.why.clone().unwrap_or_default(),
         ]);
     }
 
-    if let Some(w) = &quorum.witness {
-        let dynamic = w.dynamic_weight.to_string();
-        let location = match (&w.host_node, w.epoch) {
-            (Some(host), Some(epoch)) if w.healthy => format!("votes on {host}, epoch {epoch}"),
+    if let Some(witness) = &quorum.witness {
+        let dynamic = witness.dynamic_weight.to_string();
+        let location = match (&witness.host_node, witness.epoch) {
+            (Some(host), Some(epoch)) if witness.healthy => {
+                format!("votes on {host}, epoch {epoch}")
+            }
             (Some(host), Some(epoch)) => format!("last voted on {host}, epoch {epoch}"),
             (Some(_) | None, _) => "not voting".to_owned(),
         };
-        let reason = w.why.as_ref().map(|reason| format!("; {reason}")).unwrap_or_default();
-        let name = format!("{} ({})", w.resource, w.kind);
+        let reason = witness.why.as_ref().map(|reason| format!("; {reason}")).unwrap_or_default();
+        let name = format!("{} ({})", witness.resource, witness.kind);
         rows.push([
             name,
             String::new(),
             dynamic.clone(),
             dynamic,
-            w.state.to_string(),
+            witness.state.to_string(),
             format!("{location}{reason}"),
         ]);
     }

@@ -14,7 +14,7 @@ use wolfden_scaffold::{File, Language, Names, project, sdk};
 use crate::args::{LanguageArg, NewType};
 use crate::error::{PathContext, into_usage_error, output_closed, usage_error};
 
-/// Names the folder that has one SDK for each build of Wolfden.
+/// The environment variable that selects where SDKs are unpacked. Each build has its own subfolder.
 const SDK_DIR_VARIABLE: &str = "WOLFDEN_SDK_DIR";
 
 pub(crate) fn run(options: &NewType, is_json: bool, out: &mut dyn Write) -> Result<u8> {
@@ -119,6 +119,7 @@ fn copy_sdk(project: &Path) -> Result<PathBuf> {
     fs::metadata(project).with_path(project)?;
     let copy = project.join(sdk::LINK_NAME);
     refuse_foreign_link(&copy)?;
+    // Wolfden's source tree has this header too, and must not be mistaken for a copy and deleted.
     let is_sdk = copy.join("resapi-sys-mock/include/resapi.h").is_file()
         && !copy.join("cluster-svc").exists();
     if copy.exists() && !copy.is_symlink() && !is_sdk {
@@ -144,8 +145,8 @@ fn refuse_foreign_link(link: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Returns the folder of this build's SDK. A new one appears complete or not at all; in an existing
-/// one, files that were changed or deleted are restored.
+/// Unpacks this build's SDK and returns its folder. A new folder is created atomically. In an
+/// existing folder, files that were changed or deleted are restored.
 fn unpack_sdk(parent: &Path) -> Result<PathBuf> {
     let sdk_dir = parent.join(sdk::VERSION);
     let files = sdk::files();

@@ -38,12 +38,13 @@ pub(super) async fn reload(session: &Session, name: &str) -> Result<()> {
     }
 
     let nodes = session.client.nodes().await?;
-    let up: Vec<String> = nodes
+    let running_nodes: Vec<String> = nodes
         .into_iter()
         .filter(|node| node.state != NodeState::Down)
         .map(|node| node.name)
         .collect();
-    if let Some(unresponsive) = before.silent.iter().find(|unresponsive| up.contains(unresponsive))
+    if let Some(unresponsive) =
+        before.silent.iter().find(|unresponsive| running_nodes.contains(unresponsive))
     {
         let message = format!(
             "{unresponsive} did not report which version it has loaded, and nothing was \
@@ -52,7 +53,7 @@ pub(super) async fn reload(session: &Session, name: &str) -> Result<()> {
         return Err(state_not_reached(ERROR_IO_PENDING, message));
     }
 
-    for node in &up {
+    for node in &running_nodes {
         let summary = upgrade_node(session, &resource_type.name, node).await?;
         if !session.json {
             session.print_text(&format!("{node}: {summary}"))?;

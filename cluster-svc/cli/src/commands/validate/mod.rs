@@ -49,14 +49,15 @@ pub(crate) fn run(common: &Common, options: &Validate, out: &mut dyn Write) -> R
     bar.finish();
     let mut report = report.map_err(into_usage_error)?;
 
-    let known: Vec<&str> = report.tests.iter().map(|test| test.name).collect();
-    for name in report.select(&options.include, &options.ignore) {
+    let available_tests: Vec<&str> = report.tests.iter().map(|test| test.name).collect();
+    let unknown_names = report.select(&options.include, &options.ignore);
+    for name in unknown_names {
         eprintln!("cluster: there is no test or category '{name}'");
     }
     if report.tests.is_empty() {
         return Err(usage_error(format!(
             "no test is selected; available tests: {}",
-            known.join(", ")
+            available_tests.join(", ")
         )));
     }
 

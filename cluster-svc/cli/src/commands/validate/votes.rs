@@ -1,7 +1,7 @@
 //! The tables of failures that a cluster's votes survive, in `cluster validate --details`.
 //!
-//! The engine tries the cases ([`wolfden_engine::quorum::explore_layout`]); here they are only laid
-//! out.
+//! [`wolfden_engine::quorum::explore_layout`] evaluates the cases. This module only formats the
+//! results.
 
 use std::collections::BTreeMap;
 
@@ -104,7 +104,15 @@ fn simultaneous_failures_table(layout: &Layout, rows: &[SimultaneousFailures]) -
 /// The table of network partitions, grouped by side sizes and witness location. The smaller side is
 /// shown as the left one.
 fn partitions_table(table: &SurvivalTable) -> String {
-    let mut rows: BTreeMap<(usize, WitnessSide), [u32; 3]> = BTreeMap::new();
+    /// How many partitions each side survives.
+    #[derive(Default)]
+    struct Survivals {
+        left: u32,
+        right: u32,
+        neither: u32,
+    }
+
+    let mut rows: BTreeMap<(usize, WitnessSide), Survivals> = BTreeMap::new();
     for split in &table.splits {
         let is_swapped = split.left.len() > split.right.len();
         let normalize = |side| if is_swapped { opposite(side) } else { side };
@@ -114,26 +122,26 @@ fn partitions_table(table: &SurvivalTable) -> String {
             None => WitnessSide::Neither,
         };
 
-        let counts =
-            rows.entry((split.left.len().min(split.right.len()), witness_side)).or_default();
-        let winner = match split.survivor.map(normalize) {
-            Some(Side::Left) => 0,
-            Some(Side::Right) => 1,
-            None => 2,
-        };
-        counts[winner] += 1;
+        let smaller_size = split.left.len().min(split.right.len());
+        let survivals = rows.entry((smaller_size, witness_side)).or_default();
+        match split.survivor.map(normalize) {
+            Some(Side::Left) => survivals.left += 1,
+            Some(Side::Right) => survivals.right += 1,
+            None => survivals.neither += 1,
+        }
     }
 
     let has_witness = table.start.witness.is_some();
     let nodes = table.start.nodes.len();
-    let rows = rows.into_iter().map(|((small, witness_side), [left, right, neither])| {
-        let witness = match (has_witness, witness_side) {
-            (false, _) => "",
-            (true, WitnessSide::Left) => "left",
-            (true, WitnessSide::Right) => "right",
-            (true, WitnessSide::Neither) => "none",
+    let rows = rows.into_iter().map(|((smaller_size, witness_side), survivals)| {
+        let Survivals { left, right, neither } = survivals;
+        let witness = match witness_side {
+            _ if !has_witness => "",
+            WitnessSide::Left => "left",
+            WitnessSide::Right => "right",
+            WitnessSide::Neither => "none",
         };
-        let sides = format!("{small} | {}", nodes - small);
+        let sides = format!("{smaller_size} | {}", nodes - smaller_size);
         [sides, witness.to_owned(), left.to_string(), right.to_string(), neither.to_string()]
     });
     output::table(&["Nodes", "Witness side", "Left survives", "Right survives", "Neither"], rows)

@@ -87,7 +87,8 @@ impl ScenarioCluster {
             Err(error) => return Ok(Err(error)),
         };
 
-        // Printing a table could take further requests.
+        // The output is discarded. JSON avoids the further requests that printing a table could
+        // need.
         let mut common = args::Common { json: true, wait: line.wait, ..args::Common::default() };
         if let AdminCommand::SetQuorum(_) = line.command {
             // As in the simulator, the next line waits for the witness only with --wait.
@@ -100,7 +101,7 @@ impl ScenarioCluster {
         let session = Session::with_client(client, &common, Box::new(std::io::sink()));
         match Box::pin(crate::execute(&session, line.command.clone().into())).await {
             Ok(()) => Ok(Ok(())),
-            // The command was accepted. It is for the scenario to say which state it expects.
+            // The command was accepted. Checking the resulting state is left to the scenario.
             Err(error)
                 if matches!(error.downcast_ref(), Some(CliError::StateNotReached { .. })) =>
             {
@@ -174,7 +175,8 @@ impl ScenarioCluster {
         }
     }
 
-    /// As in the simulator, killing or freezing a stopped node and starting a running one change
+    /// Injects a node, network or storage fault, and records the resulting state of the lab. As in
+    /// the simulator, killing or freezing a stopped node and starting a running node change
     /// nothing.
     async fn inject_into_lab(&mut self, mut fault: Fault) -> Result<()> {
         let client = self.client.lab()?.clone();
@@ -186,7 +188,8 @@ impl ScenarioCluster {
             self.is_forced |= *kind == ServiceFault::ForceQuorum;
             self.update_host_check(|hosts, cluster| hosts.is_forced = cluster.is_forced);
             match kind {
-                // The lab kills all of them or none.
+                // Leave out stopped nodes, because the lab kills either all of the named nodes or
+                // none.
                 ServiceFault::Kill => {
                     nodes.retain(|name| lab.node(name).is_some_and(|node| !node.is_stopped()))
                 }
@@ -264,17 +267,17 @@ impl ScenarioCluster {
     /// that has just been started takes a moment to be reported.
     async fn kill_monitor_of(&self, resource: &str) -> Result<()> {
         let started = self.lab_time();
-        while self
-            .monitor_of(resource)
-            .await?
-            .is_none_or(|pid| kill_process(pid, Signal::KILL).is_err())
-        {
+        loop {
+            if let Some(pid) = self.monitor_of(resource).await?
+                && kill_process(pid, Signal::KILL).is_ok()
+            {
+                return Ok(());
+            }
             if self.lab_time() - started >= TOLERANCE {
                 bail!(SimError::NoMonitor { resource: resource.to_owned() });
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
-        Ok(())
     }
 
     /// The process that hosts a resource, as its owner reports it.

@@ -115,7 +115,8 @@ impl ScenarioCluster {
         Ok(())
     }
 
-    /// Without quorum: fails if the running nodes have enough votes to form one.
+    /// Checks that a cluster without quorum has settled. Fails if the running nodes have enough
+    /// votes to form a quorum.
     async fn check_quorum_unreachable(&self, status: &LabStatus) -> Result<()> {
         if !self.cut_nodes.is_empty() {
             return Ok(());
@@ -132,13 +133,14 @@ impl ScenarioCluster {
             let (votes, _, _) = view.to_votes();
             let reachable = view.voters.iter().filter(|v| running.iter().any(|p| p.name == v.node));
             let reachable = reachable.map(|v| wolfden_api::NodeId(v.id)).collect();
-            let is_cut = view
+            let is_witness_cut = view
                 .quorum_resource
                 .as_ref()
                 .is_some_and(|witness| self.cut_devices.contains(witness));
-            let access = match !is_cut && running.iter().any(|p| !p.storage_cut) {
-                true => WitnessAccess::Owned,
-                false => WitnessAccess::Unreachable,
+            let access = if !is_witness_cut && running.iter().any(|p| !p.storage_cut) {
+                WitnessAccess::Owned
+            } else {
+                WitnessAccess::Unreachable
             };
             if quorum::quorum_status(&votes, &reachable, access) == QuorumStatus::Quorate {
                 bail!("there are enough votes, but quorum has not formed yet");

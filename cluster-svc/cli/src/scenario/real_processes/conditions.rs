@@ -118,8 +118,10 @@ impl ScenarioCluster {
             }
             Condition::Runs { node, resource } => {
                 let running = self.running_on(node)?;
-                let holds =
-                    resource.as_ref().map_or(running.is_empty(), |wanted| running.contains(wanted));
+                let holds = match resource {
+                    Some(wanted) => running.contains(wanted),
+                    None => running.is_empty(),
+                };
                 let list =
                     if running.is_empty() { "nothing".to_owned() } else { running.join(", ") };
                 ensure(holds, format!("{node} runs {list}"))
@@ -136,6 +138,7 @@ impl ScenarioCluster {
                 let view = self.fetch_objects().await?;
                 let current = voting_nodes(&view.quorum);
                 let has_witness = witness_has_vote(&view.quorum);
+                // The script may list the voters in any order.
                 let mut wanted = nodes.clone();
                 wanted.sort_by_key(|name| current.iter().position(|p| p == name));
                 ensure(
@@ -213,7 +216,8 @@ impl ScenarioCluster {
         Ok(found.map_or_else(|| InterfaceState::Unavailable.as_str().to_owned(), |view| view.state))
     }
 
-    /// The resources whose locks are held on a node.
+    /// The resources that run on a node, judged by the lock that a stand-in resource holds while
+    /// online.
     pub(super) fn running_on(&self, node: &str) -> Result<Vec<String>> {
         let mut running = Vec::new();
         for (name, folder) in &self.resources {

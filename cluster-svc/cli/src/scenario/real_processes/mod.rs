@@ -119,8 +119,8 @@ struct RealRunner {
     history: Option<RunHistory>,
     /// The transcript, copied when the lab is closed.
     entries: Vec<Entry>,
-    /// The invariants of arbitration that `expect broken` has named; `None` without a custom
-    /// witness.
+    /// The arbitration invariants that the script expects to be violated (`expect broken`). `None`
+    /// if the script has no custom witness.
     expected_violations: Option<Vec<String>>,
 }
 
@@ -169,12 +169,9 @@ impl RealRunner {
         });
 
         let (directory, scratch) = if options.keep {
-            (
-                private_files::temp_dir_in(&options.folder, DIRECTORY_PREFIX)
-                    .with_path(&options.folder)?
-                    .keep(),
-                None,
-            )
+            let dir = private_files::temp_dir_in(&options.folder, DIRECTORY_PREFIX)
+                .with_path(&options.folder)?;
+            (dir.keep(), None)
         } else {
             let scratch =
                 ScratchDir::new_in(&options.folder, DIRECTORY_PREFIX).with_path(&options.folder)?;

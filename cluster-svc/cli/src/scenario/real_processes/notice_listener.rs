@@ -35,6 +35,7 @@ pub(super) struct NoticeListener {
 #[derive(Debug, Default)]
 struct ListenerState {
     transcript: Transcript,
+    /// The node, time and text of each local notice that has been recorded.
     seen_local: BTreeSet<(String, u64, String)>,
 }
 
@@ -94,6 +95,7 @@ impl NoticeListener {
         }
         let Some(timestamp) = parse_time(&notice.time) else { return };
 
+        // Only replicated notices have a log position.
         let position = notice.id.and_then(|id| id.parse().ok()).map(|Cursor(position)| position);
         let record = NoticeEntry {
             component: notice.component,

@@ -198,7 +198,7 @@ impl ScenarioCluster {
             ..Default::default()
         };
 
-        // Not through a node: the lab adds its endpoint and key.
+        // The request goes to the lab instead of a node, because the lab adds its endpoint and key.
         self.client
             .lab()?
             .put_cloud_witness(&body)

@@ -1,9 +1,12 @@
 //! The `one_host` invariant with real processes: no resource is online on two nodes.
 //!
-//! A stand-in holds a lock while online, released when its process exits, so checking the locks
-//! together reveals what no single node can see. Frozen nodes do not count: they do nothing,
-//! although their processes hold locks until the lab removes them. After a forced quorum the
-//! invariant holds within each lineage, and a resource that runs in two is logged as split brain.
+//! A stand-in resource holds a lock while it is online, and the lock is released when its process
+//! exits. Checking the locks of all nodes therefore reveals what no single node can see. Frozen
+//! nodes do not count: they do nothing, although their processes hold locks until the lab removes
+//! them.
+//!
+//! Forcing quorum starts a new *lineage*, a separate history of the cluster. The invariant then
+//! holds within each lineage, and a resource that runs in two lineages is logged as split brain.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -50,7 +53,8 @@ pub(super) async fn run(
     }
 }
 
-/// Returns the groups that run on both sides of a forced quorum.
+/// Records the first violation in `check`, and returns the groups that run on both sides of a
+/// forced quorum.
 fn check_once(check: &mut SingleHostCheck) -> SplitGroups {
     let mut split = SplitGroups::new();
     let lineage_of =

@@ -23,18 +23,21 @@ pub(super) const NO_LIBRARIES: &str =
 
 /// The steps that cannot be run with real processes, each with the reason.
 pub(crate) fn find(script: &Script) -> Vec<Failure> {
-    let refuse =
-        |line: usize, text: &str, reason: String| Failure::at(line, format!("{text}: {reason}"));
+    let mut failures = Vec::new();
     let mut storage_site = None;
-    let reasons = script.steps.iter().filter_map(|step| {
-        if let StepKind::Setup(Setup::DeviceSite { site, .. }) = &step.kind
+    for step in &script.steps {
+        let reason = if let StepKind::Setup(Setup::DeviceSite { site, .. }) = &step.kind
             && *storage_site.get_or_insert(site) != site
         {
-            return Some((step, ONE_STORAGE_SITE.to_owned()));
+            Some(ONE_STORAGE_SITE.to_owned())
+        } else {
+            unsupported_reason(&step.kind)
+        };
+        if let Some(reason) = reason {
+            failures.push(Failure::at(step.line, format!("{}: {reason}", step.text)));
         }
-        Some((step, unsupported_reason(&step.kind)?))
-    });
-    reasons.map(|(step, reason)| refuse(step.line, &step.text, reason)).collect()
+    }
+    failures
 }
 
 fn unsupported_reason(kind: &StepKind) -> Option<String> {
