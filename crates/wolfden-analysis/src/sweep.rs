@@ -42,7 +42,7 @@ const PACKET_LOSS: &str = "Windows tolerates less packet loss than Wolfden does;
 /// A cluster of which any number of simulated copies can be made.
 #[derive(Clone, Debug)]
 pub enum Source {
-    /// A state, as of a configuration.
+    /// A cluster state, such as one built from a configuration document.
     State(Box<ClusterState>),
     /// A running cluster, with the faults that are in force and the times of its resources.
     Copy(Box<ClusterCopy>),
@@ -298,9 +298,9 @@ pub struct Sweep {
 pub struct Options {
     /// The permanent failure of each resource.
     pub resources: bool,
-    /// Every two at once.
+    /// Every pair of faults at the same time.
     pub pairs: bool,
-    /// Every one after every other, when the cluster has settled.
+    /// Every fault followed by every other, after the cluster has settled in between.
     pub sequences: bool,
 }
 

@@ -65,12 +65,12 @@ pub enum Outcome {
 pub struct Finding {
     pub outcome: Outcome,
     pub text: String,
-    /// The lines of a scenario that play the fault of which it tells, if there are any.
+    /// The scenario lines that reproduce the finding's fault, if there is one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub lines: Vec<String>,
 }
 
-/// One test, named as in Test-Cluster where that has it.
+/// One test. It has the name of the corresponding Test-Cluster test, if there is one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
@@ -146,7 +146,7 @@ pub fn validate(
 /// A validation in progress, for a caller that cannot wait in [`validate`].
 pub struct Validation {
     cluster: String,
-    /// Those that need no simulation.
+    /// The tests that need no simulation.
     tests: Vec<Test>,
     /// The name of a test, and a fault as a line of a scenario.
     faults: Vec<(&'static str, String)>,
@@ -285,9 +285,9 @@ impl Validation {
                     Outcome::Warning
                 }
             };
-            let own =
+            let cases =
                 self.sweep.cases.iter().filter(|case| self.faults.contains(&(name, case.label())));
-            let findings = own.map(|case| Finding {
+            let findings = cases.map(|case| Finding {
                 lines: case.faults.clone(),
                 ..judge_case(case, severity(case))
             });
@@ -346,6 +346,7 @@ fn failover_test(fault: &Fault) -> Option<&'static str> {
     }
 }
 
+/// `severity` is the outcome if the fault costs quorum or leaves a group down.
 fn judge_case(case: &Case, severity: Outcome) -> Finding {
     let down: Vec<&str> = case
         .outages
@@ -388,9 +389,11 @@ fn inventory(layout: &Layout) -> Vec<Finding> {
             format!("{}: NodeWeight {}{site}.", node.name, u8::from(node.has_weight)),
         )
     });
-    let alone = (layout.nodes.len() == 1)
-        .then(|| warning("A single-node cluster cannot fail over. Add a second node.".into()));
-    nodes.chain(alone).collect()
+    let mut findings: Vec<Finding> = nodes.collect();
+    if layout.nodes.len() == 1 {
+        findings.push(warning("A single-node cluster cannot fail over. Add a second node.".into()));
+    }
+    findings
 }
 
 fn node_status(status: &Status) -> Vec<Finding> {
@@ -530,6 +533,7 @@ fn network_redundancy(state: &ClusterState) -> Vec<Finding> {
         .nodes
         .keys()
         .flat_map(|a| state.nodes.keys().filter(move |b| a < *b).map(move |b| (*a, *b)));
+    // A network with role 0 carries no cluster traffic.
     let mut pairs = pairs
         .filter(|(a, b)| state.routes(*a, *b).filter(|route| route.local.role != 0).count() < 2);
 
@@ -584,7 +588,8 @@ fn judge_link(sites: &str, quality: LinkQuality, heartbeats: HeartbeatSettings) 
     let HeartbeatSettings { span, delay, threshold } = heartbeats;
     let round_trip_ms = 2 * (quality.latency_ms + quality.jitter_ms);
 
-    // A series of losses begins after a heartbeat that arrives.
+    // A series of losses begins after a heartbeat that arrives, and removes the node with
+    // probability loss^threshold. Solve for the threshold at which that is rare enough.
     let loss = f64::from(quality.loss_ppm) / 1e6;
     let series_per_day = DAY_MS / delay.0.max(1) as f64 * (1.0 - loss);
     let needed_threshold = (MAX_FALSE_REMOVALS_PER_DAY / series_per_day).log(loss).ceil();

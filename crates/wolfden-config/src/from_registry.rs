@@ -139,27 +139,30 @@ impl HiveReader<'_> {
     /// Reads the networks. Their subnets and nodes are given only if the nodes are not all on the
     /// same networks.
     fn read_networks(&mut self) -> Vec<Network> {
-        let known = ClusterConfig::read(self.hive).networks;
+        let stored_networks = ClusterConfig::read(self.hive).networks;
         let node = |key: Key<'_>| {
             Some((NodeId(key.name().parse().ok()?), self.names.node(key.name())?.to_owned()))
         };
         let nodes: Vec<(NodeId, String)> =
             subkeys(self.hive, folder(Kind::Node)).filter_map(node).collect();
         // Nothing is known of a node without any interface, so it is taken to be on every network.
-        let is_known = |node: NodeId| known.iter().any(|network| network.has_node(node));
+        let has_interface =
+            |node: NodeId| stored_networks.iter().any(|network| network.has_node(node));
 
         let mut networks = Vec::new();
         for SimpleObject { name, properties, parameters } in
             self.read_simple_objects(Kind::Network, "Name")
         {
-            let stored = known.iter().find(|network| network.name == name);
-            let members = stored
-                .filter(|network| nodes.iter().any(|(id, _)| network.has_node(*id)))
-                .map(|network| {
-                    let members =
-                        nodes.iter().filter(|(id, _)| network.has_node(*id) || !is_known(*id));
-                    members.map(|(_, name)| name.clone()).collect::<Vec<_>>()
-                });
+            let stored = stored_networks.iter().find(|network| network.name == name);
+            let mut members = None;
+            if let Some(network) = stored
+                && nodes.iter().any(|(id, _)| network.has_node(*id))
+            {
+                let connected =
+                    nodes.iter().filter(|(id, _)| network.has_node(*id) || !has_interface(*id));
+                members = Some(connected.map(|(_, name)| name.clone()).collect::<Vec<_>>());
+            }
+
             let subnet = stored.and_then(|network| network.subnet).map(|subnet| subnet.to_string());
             let subnet = subnet.filter(|text| text.parse::<Subnet>().is_ok());
             let nodes = members.filter(|members| members.len() < nodes.len());
@@ -212,7 +215,7 @@ impl HiveReader<'_> {
             let number = key.value("RuleType").and_then(Value::as_dword).unwrap_or(0);
             let type_name = RULE_TYPES
                 .iter()
-                .find(|(_, type_name)| *type_name == number)
+                .find(|(_, type_number)| *type_number == number)
                 .map(|(label, _)| (*label).to_owned());
             let Some(rule_type) = type_name else {
                 self.findings.add(
@@ -371,18 +374,14 @@ impl HiveReader<'_> {
                 continue;
             }
 
-            let node = value
-                .as_dword()
-                .filter(|_| NODE_ID_PROPERTIES.contains(&definition.name))
-                .map(|id| id.to_string());
-            let setting = match node {
-                Some(id) => match self.names.node(&id) {
-                    Some(node) => Setting::Text(node.to_owned()),
-                    None => continue,
-                },
-                None => {
-                    self.to_setting(value, |value| Setting::from_property(value, definition.kind))
-                }
+            let setting = if NODE_ID_PROPERTIES.contains(&definition.name)
+                && let Some(id) = value.as_dword()
+            {
+                let id = id.to_string();
+                let Some(node) = self.names.node(&id) else { continue };
+                Setting::Text(node.to_owned())
+            } else {
+                self.to_setting(value, |value| Setting::from_property(value, definition.kind))
             };
             settings.insert(definition.name.to_owned(), setting);
         }
@@ -424,6 +423,8 @@ impl HiveReader<'_> {
         }
     }
 
+    /// Converts a value with `read`, and replaces the object ids in its text with references by
+    /// name.
     fn to_setting(&self, value: &Value, read: impl Fn(&Value) -> Setting) -> Setting {
         let mut setting = read(value);
         for text in setting.strings_mut() {

@@ -96,18 +96,17 @@ impl NameIndex {
 pub(crate) fn resolve(text: &str, find: &dyn Fn(Kind, &str) -> Option<String>) -> String {
     let mut result = String::with_capacity(text.len());
     let mut rest = text;
-    while let Some(start) = rest.find("[[") {
-        let inside = &rest[start + 2..];
-        let found =
-            inside.find("]]").and_then(|end| Some((reference_id(&inside[..end], find)?, end)));
-        let (id, end) = match found {
-            Some((id, end)) => (id, start + 2 + end + 2),
-            None => ("[[".to_owned(), start + 2),
-        };
-
-        result.push_str(&rest[..start]);
-        result.push_str(&id);
-        rest = &rest[end..];
+    while let Some((before, inside)) = rest.split_once("[[") {
+        result.push_str(before);
+        if let Some((reference, after)) = inside.split_once("]]")
+            && let Some(id) = reference_id(reference, find)
+        {
+            result.push_str(&id);
+            rest = after;
+        } else {
+            result.push_str("[[");
+            rest = inside;
+        }
     }
     result + rest
 }

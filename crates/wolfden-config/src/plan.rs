@@ -287,14 +287,12 @@ impl Planner<'_> {
         }
 
         for (_, resource) in self.document.resources() {
-            let existing = self.scratch.state.find_resource(&resource.name);
-            // A witness can be replaced after a change of quorum, but the cluster's name never can.
             let state = &self.scratch.state;
-            let existing = existing
-                .filter(|it| !state.is_core_resource(it.id) || state.is_quorum_resource(it.id));
-            if let Some(existing) =
-                existing.filter(|existing| !same(&existing.config.type_name, &resource.type_name))
-            {
+            let Some(existing) = state.find_resource(&resource.name) else { continue };
+            // A witness can be replaced after a change of quorum, but the cluster's name never can.
+            let is_replaceable =
+                !state.is_core_resource(existing.id) || state.is_quorum_resource(existing.id);
+            if is_replaceable && !same(&existing.config.type_name, &resource.type_name) {
                 self.plan.deferred.push(format!(
                     "resource '{}' is created again as a '{}'",
                     resource.name, resource.type_name

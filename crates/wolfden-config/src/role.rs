@@ -51,7 +51,7 @@ pub struct RoleStep {
 }
 
 impl RoleStep {
-    /// A refusal of this step, at the field that it is about.
+    /// Converts a refusal of this step to a problem at the field of the draft that caused it.
     #[must_use]
     pub fn problem(&self, refusal: &Refusal) -> RoleFinding {
         let (common, private): (&[String], &[String]) = match &self.command.command {
@@ -67,12 +67,11 @@ impl RoleStep {
         let fact = |wanted: &str| {
             refusal.facts.iter().find(|(name, _)| name == wanted).map(|(_, value)| value.as_str())
         };
-        // A library gives its reason as text only, and the message around it lists all that was to
-        // be set.
-        let text = fact("Property")
-            .or(fact("Reason"))
-            .or(fact("Properties").map(|_| ""))
-            .unwrap_or(&refusal.message);
+        // Look for a property's name in the refusal. The message of a library's refusal lists every
+        // property that was to be set, so only the library's own reason can be searched.
+        let is_from_library = fact("Properties").is_some();
+        let fallback = if is_from_library { "" } else { refusal.message.as_str() };
+        let text = fact("Property").or(fact("Reason")).unwrap_or(fallback);
 
         let fields = private.iter().map(|entry| (RolePart::Parameters, entry));
         let fields: Vec<_> =
@@ -80,7 +79,6 @@ impl RoleStep {
         let words = || text.split(|c: char| !c.is_alphanumeric() && c != '_');
         let named = words().find_map(|word| fields.iter().find(|(_, (name, _))| name == word));
 
-        let is_from_library = fact("Properties").is_some();
         let is_only_candidate = is_from_library && private.len() == 1;
         let blamed = if is_only_candidate { named.or(fields.first()) } else { named };
         let part = if is_from_library { RolePart::Parameters } else { self.part };
@@ -447,7 +445,8 @@ impl<'a> Planner<'a> {
     }
 }
 
-/// Whether the draft has changed something that the cluster does not have that way yet.
+/// Whether a value must be set: the user has changed it since the draft was begun (`base`), and the
+/// cluster does not have the new value yet.
 fn is_edited<T: PartialEq>(base: Option<&T>, wanted: &T, current: &T) -> bool {
     base != Some(wanted) && wanted != current
 }
@@ -458,14 +457,14 @@ fn edited_values(
     current: &TextValues,
 ) -> Assignments {
     let nothing = String::new();
-    let is_due = |(name, text): &(&String, &String)| {
+    let needs_change = |(name, text): &(&String, &String)| {
         let stored = current
             .iter()
             .find(|(stored, _)| same(stored, name))
             .map_or(&nothing, |(_, value)| value);
         is_edited(base.and_then(|base| base.get(*name)), *text, stored)
     };
-    wanted.iter().filter(is_due).map(|(name, text)| (name.clone(), text.clone())).collect()
+    wanted.iter().filter(needs_change).map(|(name, text)| (name.clone(), text.clone())).collect()
 }
 
 fn finding(subject: Subject<'_>, part: RolePart, message: String) -> RoleFinding {

@@ -72,13 +72,17 @@ impl Setting {
             ValueType::MULTI_SZ => value.as_multi_sz().map(Setting::List),
             _ => None,
         };
-        let typed = || Setting::Typed { kind: value.kind, text: value.to_string() };
         let is_exact =
             |setting: &Setting| setting.to_value(None).is_ok_and(|parsed| parsed == *value);
-        simple.filter(is_exact).or_else(|| Some(typed()).filter(is_exact)).unwrap_or_else(|| {
-            let text = Value::binary(value.data.clone()).to_string();
-            Setting::Bytes { kind: value.kind, text }
-        })
+        if let Some(simple) = simple.filter(is_exact) {
+            return simple;
+        }
+
+        let typed = Setting::Typed { kind: value.kind, text: value.to_string() };
+        if is_exact(&typed) {
+            return typed;
+        }
+        Setting::Bytes { kind: value.kind, text: Value::binary(value.data.clone()).to_string() }
     }
 
     /// Like [`Setting::from_value`], for a property of known type: a 64-bit number is written as a

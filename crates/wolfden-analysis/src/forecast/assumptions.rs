@@ -1,4 +1,4 @@
-//! What a forecast has assumed, and what it has left out.
+//! Writes the sentences that list what a forecast has assumed and what it has left out.
 
 use wolfden_engine::state::{GroupState, Node, NodeState, ResourceState};
 use wolfden_sim::machine::{Behaviour, FALSE_ONLINE_DETECTION_MS};
@@ -26,8 +26,8 @@ pub(super) fn assumed(copy: &ClusterCopy, groups: &[GroupForecast]) -> Vec<Strin
     sentences
 }
 
-/// What decides the outcome of a cut between nodes.
-pub(super) fn of_cut_links(result: &RunResult) -> Vec<String> {
+/// The assumptions that decide the outcome of a partition. Empty if no link is cut.
+pub(super) fn partition_assumptions(result: &RunResult) -> Vec<String> {
     let Some(state) = &result.state_before else { return Vec::new() };
     if !result.has_cut_links {
         return Vec::new();
@@ -76,10 +76,10 @@ pub(super) fn left_out(
         ));
     }
 
-    let starting = || groups.iter().filter(|group| group.to.iter().any(|to| to.node.is_some()));
-    let times = || starting().flat_map(|group| &group.start_times);
+    let starting = groups.iter().filter(|group| group.to.iter().any(|to| to.node.is_some()));
+    let start_times = starting.flat_map(|group| &group.start_times);
     let unmeasured: Vec<String> =
-        times().filter(|(_, ms)| ms.is_none()).map(|(name, _)| name.clone()).collect();
+        start_times.filter(|(_, ms)| ms.is_none()).map(|(name, _)| name.clone()).collect();
     if !unmeasured.is_empty() {
         sentences.push(format!(
             "The time to start {}, which has not been measured.",
@@ -137,26 +137,26 @@ pub(super) fn left_out(
 
 fn node_conditions(copy: &ClusterCopy) -> impl Iterator<Item = String> {
     let ClusterCopy { state, conditions, .. } = copy;
-    let names = |is_meant: &dyn Fn(&Node) -> bool| -> Vec<String> {
+    let names_where = |predicate: &dyn Fn(&Node) -> bool| -> Vec<String> {
         state
             .nodes
             .values()
-            .filter(|node| is_meant(node))
+            .filter(|node| predicate(node))
             .map(|node| node.config.name.clone())
             .collect()
     };
 
     let runs = |node: &Node| conditions.running.contains(&node.config.name);
-    let dead = names(&|node| !runs(node) && !conditions.frozen.contains(&node.config.name));
-    let outside = names(&|node| runs(node) && node.state != NodeState::Up);
+    let dead = names_where(&|node| !runs(node) && !conditions.frozen.contains(&node.config.name));
+    let non_members = names_where(&|node| runs(node) && node.state != NodeState::Up);
     let witness =
         state.quorum_resource().filter(|witness| is_out_of_order(state, witness, conditions));
 
     let sentences = [
         sentence(&dead, "stays down", "stay down"),
         sentence(&conditions.frozen, "is frozen", "are frozen"),
-        sentence(&outside, "is running but is not a member", "are running but are not members"),
-        sentence(&names(&|node| node.paused), "is paused", "are paused"),
+        sentence(&non_members, "is running but is not a member", "are running but are not members"),
+        sentence(&names_where(&|node| node.paused), "is paused", "are paused"),
         witness.map(|witness| format!("The witness {} remains unavailable.", witness.config.name)),
     ];
     sentences.into_iter().flatten()
@@ -168,6 +168,7 @@ fn path_conditions(copy: &ClusterCopy) -> Vec<String> {
         let CutLink { from, to, network } = link;
         let back = CutLink { from: to.clone(), to: from.clone(), network: *network };
         let place = network.map(|number| format!(" on network {number}")).unwrap_or_default();
+        // A link that is cut in both directions is described only once.
         match conditions.cut_links.contains(&back) {
             true => (from < to).then(|| format!("between {from} and {to}{place}")),
             false => Some(format!("from {from} to {to}{place}")),
@@ -186,7 +187,7 @@ fn path_conditions(copy: &ClusterCopy) -> Vec<String> {
     }
     cables.dedup();
 
-    let dark: Vec<String> =
+    let unpowered_sites: Vec<String> =
         conditions.sites.iter().filter(|site| site.down).map(|site| site.name.clone()).collect();
     let faults = [
         sentence(&links, "is cut", "are cut")
@@ -198,29 +199,28 @@ fn path_conditions(copy: &ClusterCopy) -> Vec<String> {
             "is cut off from all nodes",
             "are cut off from all nodes",
         ),
-        sentence(&dark, "has no power", "have no power"),
+        sentence(&unpowered_sites, "has no power", "have no power"),
     ];
     let mut sentences: Vec<String> = faults.into_iter().flatten().collect();
     if sentences.is_empty() {
         sentences.push("No link or storage path is cut.".to_owned());
     }
 
-    let distances = conditions.site_links.iter();
-    sentences.extend(distances.map(|link| {
+    sentences.extend(conditions.site_links.iter().map(|link| {
         format!("The link between {} and {} has {}.", link.from, link.to, link.quality)
     }));
     sentences
 }
 
-/// The faults in entry points that are simulated, or those that are not. The same fault on several
-/// nodes is named once.
+/// Describes the injected entry point faults that the simulator can reproduce or, if `is_simulated`
+/// is false, those that it cannot. The same fault on several nodes is named once.
 fn injected_faults(copy: &ClusterCopy, is_simulated: bool) -> Vec<String> {
     let mut faults: Vec<(String, Vec<String>)> = Vec::new();
     for (name, resource) in &copy.conditions.resources {
-        let is_meant = |fault: &&EntryPointFault| {
+        let is_selected = |fault: &&EntryPointFault| {
             apply_fault(&mut Behaviour::default(), fault) == is_simulated
         };
-        for fault in resource.faults.iter().filter(is_meant) {
+        for fault in resource.faults.iter().filter(is_selected) {
             let effect = match fault.fault {
                 FaultKind::Fail => "fails".to_owned(),
                 FaultKind::Hang => "hangs".to_owned(),
@@ -248,7 +248,8 @@ fn injected_faults(copy: &ClusterCopy, is_simulated: bool) -> Vec<String> {
         .collect()
 }
 
-/// Only a resource's code decides which poll notices that Online has started nothing.
+/// A caveat for resources whose Online falsely reports success. Which health check notices this
+/// depends on the resource's code, which is not simulated.
 fn detection_of_false_starts(copy: &ClusterCopy) -> Option<String> {
     let is_false_start =
         |fault: &EntryPointFault| fault.entry_point == "Online" && fault.fault == FaultKind::Lie;
@@ -256,7 +257,7 @@ fn detection_of_false_starts(copy: &ClusterCopy) -> Option<String> {
         .conditions
         .resources
         .iter()
-        .filter(|(_, known)| known.faults.iter().any(is_false_start));
+        .filter(|(_, resource)| resource.faults.iter().any(is_false_start));
     let names: Vec<String> = resources.map(|(name, _)| name.clone()).collect();
     if names.is_empty() {
         return None;
@@ -270,6 +271,7 @@ fn detection_of_false_starts(copy: &ClusterCopy) -> Option<String> {
     ))
 }
 
+/// Names the slowest Online and Offline calls of the affected groups that come online.
 fn call_times(copy: &ClusterCopy, groups: &[GroupForecast]) -> Option<String> {
     let returning = groups.iter().filter(|group| group.to.iter().any(|to| to.node.is_some()));
     let mut calls: Vec<(u64, String)> = Vec::new();

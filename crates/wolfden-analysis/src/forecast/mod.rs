@@ -31,8 +31,8 @@ use crate::sweep::{Source, SweepError};
 pub const DEFAULT_RUNS: u32 = 20;
 /// The most runs that can be asked for.
 pub const MAX_RUNS: u32 = 1_000;
-/// A larger cluster gets fewer runs: about this many, divided by its nodes times its nodes and
-/// resources.
+/// Limits the number of runs for a large cluster. One run counts as `nodes * (nodes + resources)`
+/// units of work.
 const WORK_LIMIT: usize = 40_000;
 
 /// A cluster of which any number of simulated copies can be made.
@@ -52,8 +52,8 @@ pub struct Question {
     /// The faults and operations. They happen at the same time, unless `wait SPAN` or
     /// `until settled` separates them.
     pub lines: Vec<String>,
-    /// `None`: [`DEFAULT_RUNS`], or fewer for a large cluster. At least 1 and at most [`MAX_RUNS`]
-    /// are made.
+    /// The number of runs, clamped to between 1 and [`MAX_RUNS`]. The default is [`DEFAULT_RUNS`],
+    /// or fewer for a large cluster.
     pub runs: Option<u32>,
 }
 
@@ -63,12 +63,12 @@ pub struct Question {
 #[serde(rename_all = "PascalCase")]
 pub struct Forecast {
     pub lines: Vec<String>,
-    /// When the cluster was copied, in ms since 1970; 0 for one that does not run.
+    /// When the cluster was copied, in ms since 1970; 0 if the cluster is not running.
     pub time: u64,
     pub runs: u32,
-    /// By what a history would know the incident; `None` if the question makes none, or several.
+    /// Identifies the incident in a history; `None` if the question causes no incident, or several.
     pub cause: Option<Cause>,
-    /// From the question to the last change in any run, ms.
+    /// The longest time from the question to the last change of a run, in ms.
     pub duration_ms: u64,
     /// A clause without a full stop: `Web moves and quorum is kept`.
     pub summary: String,
@@ -94,7 +94,7 @@ pub enum QuorumForecast {
     Kept,
     /// Every run ends with quorum, and in some there is none for a while.
     Interrupted,
-    /// Every run ends without.
+    /// Every run ends without quorum.
     Lost,
     /// Some runs end with quorum and some without.
     Uncertain,
@@ -110,12 +110,11 @@ pub struct GroupForecast {
     pub from: Option<String>,
     /// Where it is online in the end, the most frequent first.
     pub to: Vec<Destination>,
-    /// For how long it serves nobody, over the runs in which it comes back; `None` if there is no
-    /// such run.
+    /// The group's downtime in the runs in which it comes back; `None` if there is no such run.
     pub outage: Option<OutageRange>,
     /// One for each run in which it is interrupted.
     pub samples: Vec<OutageSample>,
-    /// A sentence: `Web goes to n2 and is away for 1.5 to 1.7 s.`
+    /// A sentence: `Web moves to n2 and is unavailable for 1.5 to 1.7 s.`
     pub text: String,
     /// Its resources, each with its longest measured Online in ms, if any was measured.
     pub start_times: Vec<(String, Option<u64>)>,
@@ -127,7 +126,7 @@ pub struct GroupForecast {
 #[serde(rename_all = "PascalCase")]
 pub struct Destination {
     pub node: Option<String>,
-    /// In how many runs.
+    /// The number of runs with this result.
     pub runs: u32,
 }
 
@@ -203,7 +202,7 @@ impl ClusterCopy {
 ///
 /// # Errors
 /// If the question is empty, or one of its lines is wrong. An operation that the cluster refuses is
-/// a forecast.
+/// not an error: see [`Forecast::refusal`].
 pub fn forecast(copy: &ClusterCopy, question: &Question) -> Result<Forecast, ForecastError> {
     let results = run_all(&|seed| Ok::<_, ForecastError>(copy.world(seed)), copy, question)?;
     Ok(summarize(copy, question, &results))
@@ -248,7 +247,7 @@ pub fn forecast_source(source: &Source, question: &Question) -> Result<Forecast,
              specifies."
                 .to_owned(),
         ];
-        answer.assumed.extend(assumptions::of_cut_links(&results[0]));
+        answer.assumed.extend(assumptions::partition_assumptions(&results[0]));
         answer.assumed.extend(source.caveats().into_iter().map(str::to_owned));
         answer.left_out = assumptions::left_out(&copy, &[], &results);
     }
@@ -297,12 +296,12 @@ fn summarize(copy: &ClusterCopy, question: &Question, results: &[RunResult]) -> 
     // When quorum returns, all roles are expected back, so those that stay down are reported too.
     let is_quorum_back = results.iter().any(|result| !result.had_quorum && result.has_quorum);
     for (name, first) in &results[0].groups {
-        let of_runs: Vec<&GroupResult> =
+        let group_results: Vec<&GroupResult> =
             results.iter().filter_map(|result| result.groups.get(name)).collect();
         let is_affected =
-            of_runs.iter().any(|group| group.from != group.to || group.outage.is_some());
+            group_results.iter().any(|group| group.from != group.to || group.outage.is_some());
         if is_affected || (is_quorum_back && first.is_wanted) {
-            groups.push(GroupForecast::new(name, &of_runs, &copy.conditions));
+            groups.push(GroupForecast::new(name, &group_results, &copy.conditions));
         } else if first.from.is_some() {
             unaffected.push(name.clone());
         }
@@ -324,8 +323,11 @@ fn summarize(copy: &ClusterCopy, question: &Question, results: &[RunResult]) -> 
         summary: text::summary(quorum, &groups, results),
         quorum,
         refusal: results.iter().find_map(|result| result.refusal.clone()),
-        assumed: [assumptions::assumed(copy, &groups), assumptions::of_cut_links(&results[0])]
-            .concat(),
+        assumed: [
+            assumptions::assumed(copy, &groups),
+            assumptions::partition_assumptions(&results[0]),
+        ]
+        .concat(),
         left_out: assumptions::left_out(copy, &groups, results),
         groups,
         unaffected,
@@ -371,7 +373,7 @@ impl GroupForecast {
         group
     }
 
-    /// Whether some run ends with the group on this node, or with `None` nowhere.
+    /// Whether some run ends with the group online on `node` or, for `None`, not online at all.
     #[must_use]
     pub fn may_end_on(&self, node: Option<&str>) -> bool {
         self.to.iter().any(|destination| destination.node.as_deref() == node)

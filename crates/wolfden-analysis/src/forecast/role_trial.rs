@@ -1,5 +1,5 @@
-//! A draft of a role, tried on a copy of the cluster: how it starts, and which faults are worth a
-//! [forecast](super::forecast()).
+//! Tries a draft of a role on a copy of the cluster, to show how the role starts and which faults
+//! are worth a [forecast](super::forecast()).
 
 use std::collections::BTreeMap;
 
@@ -32,7 +32,7 @@ const MAX_FAILED_RESOURCES: usize = 8;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct RoleTrial {
-    /// Its owner.
+    /// The node that owns the role.
     pub node: String,
     /// From the first call of Online until the last resource is online; `None` if one that is
     /// needed stays down.
@@ -60,7 +60,7 @@ pub struct ResourceStart {
     pub called_ms: Option<u64>,
     /// `None`: it does not come online.
     pub online_ms: Option<u64>,
-    /// How long its Online was made to take, and why.
+    /// The simulated duration of the resource's Online call.
     pub takes_ms: u64,
     pub source: TimeSource,
 }
@@ -110,9 +110,9 @@ pub fn try_role(
     for resource in state.resources_of(group) {
         let (samples, source) = start_times(copy, resource, guesses);
         times.insert(resource.id, (samples[0], source));
-        let known = conditions.resources.entry(resource.config.name.clone()).or_default();
-        known.online_ms = samples;
-        known.is_estimate = source != TimeSource::Measured;
+        let entry = conditions.resources.entry(resource.config.name.clone()).or_default();
+        entry.online_ms = samples;
+        entry.is_estimate = source != TimeSource::Measured;
     }
 
     // A simulated resource keeps the first times that it is given, so the new times need a new
@@ -138,7 +138,7 @@ pub fn try_role(
         .filter(|(_, entered, _)| *entered == ResourceState::OnlineCallIssued)
         .map(|(_, _, at)| *at)
         .min();
-    let first = |id: Guid, to: ResourceState| {
+    let ms_until = |id: Guid, to: ResourceState| {
         let at = changes
             .iter()
             .filter(|(resource, entered, _)| *resource == id && *entered == to)
@@ -147,21 +147,21 @@ pub fn try_role(
         Some(at.since(began?).0)
     };
 
-    let start = |resource: &Resource| {
+    let describe_start = |resource: &Resource| {
         let (takes_ms, source) =
             times.get(&resource.id).copied().unwrap_or((0, TimeSource::Guessed));
         ResourceStart {
             name: resource.config.name.clone(),
             resource_type: resource.config.type_name.clone(),
             text: describe_wait(&state, resource),
-            called_ms: first(resource.id, ResourceState::OnlineCallIssued),
-            online_ms: first(resource.id, ResourceState::Online)
+            called_ms: ms_until(resource.id, ResourceState::OnlineCallIssued),
+            online_ms: ms_until(resource.id, ResourceState::Online)
                 .filter(|_| resource.state == ResourceState::Online),
             takes_ms,
             source,
         }
     };
-    let mut resources: Vec<ResourceStart> = state.resources_of(group).map(start).collect();
+    let mut resources: Vec<ResourceStart> = state.resources_of(group).map(describe_start).collect();
     resources.sort_by_key(|each| (each.called_ms.unwrap_or(u64::MAX), each.online_ms));
 
     let unused = state.unused_alternatives(group);
@@ -218,7 +218,8 @@ fn settle(runner: &mut SimRunner) {
     let _ = runner.wait(&Condition::Settled, SETTLE_TIMEOUT);
 }
 
-/// At least one time for Online, in ms.
+/// The durations to simulate for a resource's Online, in ms, and their source. The list is never
+/// empty.
 fn start_times(
     copy: &ClusterCopy,
     resource: &Resource,
@@ -232,7 +233,7 @@ fn start_times(
         return (samples, TimeSource::Measured);
     }
 
-    // The time of the witness is that of an arbitration.
+    // The witness is not comparable, because its start time is the duration of an arbitration.
     let is_alike = |other: &&Resource| {
         same(&other.config.type_name, &resource.config.type_name)
             && !copy.state.is_quorum_resource(other.id)
@@ -242,11 +243,11 @@ fn start_times(
         Some(_) => samples.iter().copied().min().unwrap_or(0),
         None => samples[0],
     };
-    let mut latest: Vec<u64> =
+    let mut same_type_times: Vec<u64> =
         copy.state.resources.values().filter(is_alike).filter_map(measured).map(typical).collect();
-    latest.sort_unstable();
+    same_type_times.sort_unstable();
 
-    match (guesses.get(&resource.config.name), latest.get(latest.len() / 2)) {
+    match (guesses.get(&resource.config.name), same_type_times.get(same_type_times.len() / 2)) {
         (Some(guess), _) => (vec![MAX_ONLINE_MS.min(*guess)], TimeSource::Guessed),
         (None, Some(median)) => (vec![*median], TimeSource::SameType),
         (None, None) => (vec![GUESSED_ONLINE_MS], TimeSource::Guessed),
@@ -311,7 +312,7 @@ fn suggest_faults(
         faults.push(fault(format!("{name} fails"), vec![format!("fail {}", quote_name(name))]));
     }
 
-    // The scenario language gives devices no behaviour.
+    // The scenario language cannot make a device's Online fail, so devices are skipped.
     if let Some(last) =
         running.iter().rfind(|name| state.find_resource(name).and_then(device_kind).is_none())
     {

@@ -31,10 +31,10 @@ pub(crate) struct RunResult {
     pub(super) was_interrupted: bool,
     /// What was still pending at the time limit.
     pub(crate) pending: Option<Pending>,
-    /// Until the last change.
+    /// The time from the question to the last change.
     pub(crate) duration_ms: u64,
     pub(crate) after: ClusterStatus,
-    /// Of the groups that were online before the question, without the core groups.
+    /// The outages of the groups that were online before the question, except the core groups.
     pub(crate) outages: Vec<GroupOutage>,
     /// In the end, links between nodes are cut.
     pub(super) has_cut_links: bool,
@@ -62,9 +62,9 @@ pub(super) struct GroupResult {
     pub(super) is_unsettled: bool,
     /// In the end it should be online.
     pub(super) is_wanted: bool,
-    /// A resource of it had failed before the question.
+    /// One of the group's resources had failed before the question.
     pub(super) had_failed: bool,
-    /// After a start of the cluster it waited in vain for its preferred node.
+    /// After a cluster start, the group waited for its preferred node until the delay expired.
     pub(super) has_waited: bool,
     /// Why the cluster does not start it in the end, as a clause.
     pub(super) obstacle: Option<String>,
@@ -80,8 +80,9 @@ struct ForecastRunner<'a> {
     waited: BTreeSet<Guid>,
 }
 
-/// `conditions` has the times of resources that the question creates. With `finds_cause`, a history
-/// is recorded to identify the incident's cause.
+/// Runs the question until the cluster settles. `conditions` supplies the call times of resources
+/// that the question creates. With `finds_cause`, a history is recorded to identify the incident's
+/// cause.
 pub(crate) fn run_question(
     world: World,
     conditions: &Conditions,
@@ -263,6 +264,7 @@ impl ForecastRunner<'_> {
             }
         }
 
+        // The step may have created resources, which need their call times.
         let conditions = self.conditions;
         let world = self.world();
         if let Some(state) = world.newest_state().cloned() {
@@ -281,7 +283,7 @@ impl ForecastRunner<'_> {
         self.was_interrupted |= was_interrupted;
     }
 
-    /// Returns what is still pending at the time limit.
+    /// Runs until the cluster settles. If the time limit comes first, returns what is pending.
     fn settle(&mut self) -> Option<Pending> {
         let world = self.runner.world_mut().expect("the runner was made from a world");
         let mut waiting: Vec<Guid> = Vec::new();
@@ -301,7 +303,7 @@ impl ForecastRunner<'_> {
     }
 }
 
-/// The names of the nodes whose service runs with a lease, or without one.
+/// The names of the responsive nodes that hold a lease or, if `has_lease` is false, hold none.
 fn responsive_nodes(world: &World, has_lease: bool) -> Vec<String> {
     let machines = world
         .machines()
@@ -323,14 +325,14 @@ fn failed_drains(state: Option<&ClusterState>) -> Vec<String> {
         .collect()
 }
 
-/// The cause of the first incident since a time, unless a later one is more than a consequence.
+/// The cause of the first incident from `since` on; `None` if an independent incident follows.
 fn only_cause(incidents: &[Incident], since: Time) -> Option<Cause> {
     let mut incidents = incidents.iter().filter(|incident| incident.from >= since.0);
     let first = incidents.next()?;
     incidents.all(is_consequence).then(|| Cause::of(first))
 }
 
-/// Whether some node has a lease or grace.
+/// Whether some node holds a lease or is in its grace period.
 fn may_run_resources(world: &World) -> bool {
     world.machines().values().filter(|machine| machine.is_responsive()).any(|machine| {
         let is_in_grace = |engine: &Engine| {

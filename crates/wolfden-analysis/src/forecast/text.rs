@@ -46,7 +46,7 @@ pub(super) fn summary(
     let mut at_risk = Vec::new();
     let mut staying_down = Vec::new();
     for group in groups {
-        let list = if group.from.is_none() && group.to.iter().all(|to| to.node.is_none()) {
+        let category = if group.from.is_none() && group.to.iter().all(|to| to.node.is_none()) {
             &mut staying_down
         } else if group.from.is_none() {
             &mut starting
@@ -59,7 +59,7 @@ pub(super) fn summary(
         } else {
             &mut moving
         };
-        list.push(group.name.clone());
+        category.push(group.name.clone());
     }
 
     let verbs =

@@ -22,8 +22,8 @@ pub struct Tolerance {
     pub text: String,
 }
 
-/// `None`: it is not known, because the cluster has no quorum, may have two sides, or is too large
-/// to simulate so often.
+/// Simulates the loss of each member. Returns `None` if the cluster has no quorum, is losing a
+/// member, may be split in two, or is too large to simulate so often.
 #[must_use]
 pub fn tolerance(copy: &ClusterCopy) -> Option<Tolerance> {
     let ClusterCopy { state, conditions, .. } = copy;
@@ -68,6 +68,7 @@ pub fn tolerance(copy: &ClusterCopy) -> Option<Tolerance> {
     Some(Tolerance { critical: by_effect.into_iter().flat_map(|(_, nodes)| nodes).collect(), text })
 }
 
+/// Describes the damage from which the cluster does not recover by itself, if there is any.
 fn lasting_effect(forecast: &Forecast) -> Option<String> {
     let lost =
         forecast.groups.iter().filter(|group| group.from.is_some() && group.may_end_on(None));

@@ -26,7 +26,7 @@ const FORCED_JOIN_MS: u64 = 10_000;
 /// take this much longer than in the simulator, whose services start at once.
 const START_ALLOWANCE_MS: u64 = 5_000;
 
-/// What an incident began with, as a [`History`] tells it.
+/// What an incident began with, as a [`History`] reports it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
@@ -37,7 +37,7 @@ pub struct Cause {
     pub actions: Vec<String>,
 }
 
-/// A forecast against what happened.
+/// The result of comparing a forecast with what really happened.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
@@ -45,7 +45,7 @@ pub struct Verdict {
     pub kind: VerdictKind,
     /// The number of the incident.
     pub incident: u64,
-    /// When what was forecast began, in ms since 1970: the time of a step of the incident.
+    /// When the forecast event began, in ms since 1970. This is the time of a step of the incident.
     pub from: u64,
     /// `The forecast was correct`.
     pub title: String,
@@ -92,7 +92,7 @@ impl Cause {
         }
     }
 
-    /// Whether this is what began at `from`, as the first thing of the incident or later.
+    /// Whether this cause is the action at `from`, which either began the incident or joined it.
     fn matches(&self, incident: &Incident, from: u64, join_ms: u64) -> bool {
         match from == incident.from {
             true => self.kind == incident.kind && self.title == incident.title,
@@ -106,15 +106,15 @@ impl Cause {
 /// Judges a forecast. Returns `None` until the forecast event happens, and permanently if something
 /// else happens first.
 ///
-/// `changed_at` is when the cluster was first seen to differ from the copy, in ms since 1970: a
-/// history does not show changes of configuration. `now` has the times of resources as measured
-/// since, which explain why an outage was longer or shorter.
+/// `changed_at` is when the cluster was first seen to differ from the copy, in ms since 1970. It is
+/// needed because a history does not show changes of configuration. `conditions` has the latest
+/// measured times of resources, which explain why an outage was longer or shorter.
 #[must_use]
 pub fn verdict(
     forecast: &Forecast,
     history: &History,
     changed_at: Option<u64>,
-    now: &Conditions,
+    conditions: &Conditions,
 ) -> Option<Verdict> {
     let (incident, from) = first_event(history, forecast.time)?;
     let is_same_state = changed_at.is_none_or(|at| at + LEAD_MS >= from)
@@ -232,7 +232,7 @@ pub fn verdict(
         verdict.kind = VerdictKind::TimingDiffered;
         verdict.title =
             format!("Placement as forecast; {} {direction}", duration(error_ms.unsigned_abs()));
-        verdict.reasons.extend(largest_start_time_error(group, now));
+        verdict.reasons.extend(largest_start_time_error(group, conditions));
     }
     Some(verdict)
 }
@@ -241,12 +241,11 @@ pub fn verdict(
 /// time.
 fn first_event(history: &History, since: u64) -> Option<(&Incident, u64)> {
     let events = history.incidents.iter().filter_map(|incident| {
-        let joined = incident
-            .steps
-            .iter()
-            .find(|step| is_action(step) && step.at >= since)
-            .map(|step| step.at);
-        Some((incident, if incident.from >= since { incident.from } else { joined? }))
+        if incident.from >= since {
+            return Some((incident, incident.from));
+        }
+        let action = incident.steps.iter().find(|step| is_action(step) && step.at >= since)?;
+        Some((incident, action.at))
     });
     events.min_by_key(|(_, from)| *from)
 }
@@ -283,10 +282,12 @@ fn has_changed(history: &History, after: u64, before: u64) -> bool {
     nodes.chain(roles).chain(cuts).any(|at| after < at && at < before)
 }
 
-/// When somebody next did something to the cluster, after what began at `from`.
+/// The time of the next fault, repair or request after the forecast event at `from`.
 fn next_cause(history: &History, incident: &Incident, from: u64, join_ms: u64) -> Option<u64> {
     let is_repair =
         incident.steps.iter().any(|step| step.at == from && step.phase == IncidentPhase::Repair);
+    // Actions within `join_ms` are part of the event, unless a repair follows a fault or vice
+    // versa.
     let is_later = |step: &&IncidentStep| {
         let is_opposite = (step.phase == IncidentPhase::Repair) != is_repair;
         step.at > from + if is_opposite { 0 } else { join_ms }
@@ -298,7 +299,7 @@ fn next_cause(history: &History, incident: &Incident, from: u64, join_ms: u64) -
         .flat_map(|other| other.steps.iter().filter(move |step| is_deliberate(other, step)))
         .filter(is_later);
 
-    // Once it is over, nothing that comes later is a consequence.
+    // Once the incident is over, a later one cannot be its consequence.
     let is_unrelated = |later: &&Incident| {
         !is_consequence(later) || incident.to.is_some_and(|to| later.from > to + JOIN_MS)
     };
@@ -373,9 +374,9 @@ fn describe_quorum(
 }
 
 /// Describes the resource whose start time differed most from the forecast's assumption.
-fn largest_start_time_error(group: &GroupForecast, now: &Conditions) -> Option<String> {
+fn largest_start_time_error(group: &GroupForecast, conditions: &Conditions) -> Option<String> {
     let times = group.start_times.iter().filter_map(|(name, assumed_ms)| {
-        Some((name, *now.resources.get(name)?.online_ms.first()?, assumed_ms.unwrap_or(0)))
+        Some((name, *conditions.resources.get(name)?.online_ms.first()?, assumed_ms.unwrap_or(0)))
     });
     let (name, ms, assumed_ms) =
         times.max_by_key(|(_, ms, assumed_ms)| ms.abs_diff(*assumed_ms))?;

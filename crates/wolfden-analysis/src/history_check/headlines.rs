@@ -1,5 +1,7 @@
-//! Checks each sentence of a headline against the truth. A sentence that is not understood here
-//! counts as false.
+//! Checks each sentence of a headline against what really happened.
+//!
+//! Each `about_*` function returns whether a sentence is true, or `None` if it does not recognize
+//! the sentence. A sentence that none of them recognizes counts as false.
 
 use wolfden_view::history::{Headline, HeadlineSeverity, History, format_duration};
 
@@ -103,14 +105,14 @@ fn about_cluster(sentence: &str, moment: &Moment) -> Option<bool> {
     })
 }
 
-/// The outages themselves are checked with the lanes.
+/// Compares a stated length with the history's own outages, which the `lanes` module checks.
 fn about_outages(sentence: &str, history: &History, at: u64) -> Option<bool> {
     if let Some((_, length)) = Subject::around(sentence, &["was offline for"]) {
         return Some(has_been_offline(history, length, at));
     }
     let prefixes = ["Last outage: ", "It was unavailable for ", "The longest outage was "];
-    let said = prefixes.iter().find_map(|prefix| sentence.strip_prefix(prefix))?;
-    let length = said.rsplit(", ").next()?.trim_start_matches("at most ");
+    let claim = prefixes.iter().find_map(|prefix| sentence.strip_prefix(prefix))?;
+    let length = claim.rsplit(", ").next()?.trim_start_matches("at most ");
 
     let ended = || {
         history
@@ -119,12 +121,13 @@ fn about_outages(sentence: &str, history: &History, at: u64) -> Option<bool> {
             .flat_map(|lane| &lane.outages)
             .filter(|outage| outage.to.is_some_and(|to| to <= at))
     };
-    let last = ended().filter_map(|outage| outage.to).max();
-    let mut meant = ended().filter(|outage| outage.to == last || !sentence.starts_with("Last"));
-    Some(meant.any(|outage| format_duration(outage.length(at)) == length))
+    let last_end = ended().filter_map(|outage| outage.to).max();
+    let mut candidates =
+        ended().filter(|outage| outage.to == last_end || !sentence.starts_with("Last"));
+    Some(candidates.any(|outage| format_duration(outage.length(at)) == length))
 }
 
-/// Whether by a time some role has served again after a pause of this length.
+/// Whether some role had stopped serving for exactly `length`, ending no later than `by`.
 pub(super) fn has_been_offline(history: &History, length: &str, by: u64) -> bool {
     let mut pauses =
         history.roles.iter().flat_map(|lane| lane.spans.split(|span| span.state.is_serving()));
@@ -135,7 +138,7 @@ pub(super) fn has_been_offline(history: &History, length: &str, by: u64) -> bool
     })
 }
 
-/// Who is present is checked with the lanes.
+/// Checks only the numbers. The `lanes` module checks which voters are present.
 fn about_votes(sentence: &str, moment: &Moment) -> Option<bool> {
     let needed = moment.vote_count / 2 + 1;
     if sentence == "No votes to spare" {
@@ -153,105 +156,116 @@ fn about_votes(sentence: &str, moment: &Moment) -> Option<bool> {
 }
 
 fn about_nodes(sentence: &str, moment: &Moment) -> Option<bool> {
-    let named = |is_meant: &dyn Fn(&Node) -> bool| -> Vec<&String> {
-        moment.members().filter(|node| is_meant(node)).map(|node| &node.name).collect()
+    let names_where = |condition: &dyn Fn(&Node) -> bool| -> Vec<&String> {
+        moment.members().filter(|node| condition(node)).map(|node| &node.name).collect()
     };
-    let some = |predicates: &[&str], is_meant: &dyn Fn(&Node) -> bool| {
-        Some(Subject::before(sentence, predicates)?.is_among(named(is_meant)))
+    // If the sentence ends with one of the `predicates`, its subject must meet the `condition`.
+    let subject_is = |predicates: &[&str], condition: &dyn Fn(&Node) -> bool| {
+        Some(Subject::before(sentence, predicates)?.is_among(names_where(condition)))
     };
-    let all = |predicates: &[&str], service| {
-        Some(Subject::before(sentence, predicates)?.is(named(&|node| node.service == service)))
+    let subject_is_exactly = |predicates: &[&str], service| {
+        Some(
+            Subject::before(sentence, predicates)?.is(names_where(&|node| node.service == service)),
+        )
     };
     let is_outside = |node: &Node| node.service == Service::Running && !node.is_up();
     let in_grace = || Subject::around(sentence, &["keeps its", "keep their"]);
 
-    all(&["is down", "are down"], Service::Down)
-        .or_else(|| all(&["is frozen", "are frozen"], Service::Frozen))
-        .or_else(|| some(&["is paused", "are paused", "could not be drained"], &Node::is_paused))
+    subject_is_exactly(&["is down", "are down"], Service::Down)
+        .or_else(|| subject_is_exactly(&["is frozen", "are frozen"], Service::Frozen))
         .or_else(|| {
-            some(&["has no quorum", "have no quorum"], &|node| is_outside(node) && !node.has_lease)
+            subject_is(&["is paused", "are paused", "could not be drained"], &Node::is_paused)
         })
         .or_else(|| {
-            some(
+            subject_is(&["has no quorum", "have no quorum"], &|node| {
+                is_outside(node) && !node.has_lease
+            })
+        })
+        .or_else(|| {
+            subject_is(
                 &["has not joined yet", "have not joined yet", "is quarantined", "are quarantined"],
                 &is_outside,
             )
         })
         .or_else(|| {
-            some(&["has no contact with a majority", "have no contact with a majority"], &|n| {
-                n.has_lease_or_grace
-            })
+            subject_is(
+                &["has no contact with a majority", "have no contact with a majority"],
+                &|n| n.has_lease_or_grace,
+            )
         })
         .or_else(|| {
-            some(&["is leaving the cluster", "are leaving the cluster"], &|node| node.is_leaving)
+            subject_is(&["is leaving the cluster", "are leaving the cluster"], &|node| {
+                node.is_leaving
+            })
         })
-        .or_else(|| Some(in_grace()?.0.is_among(named(&|node| node.has_lease_or_grace))))
+        .or_else(|| Some(in_grace()?.0.is_among(names_where(&|node| node.has_lease_or_grace))))
 }
 
 fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
-    let named = |is_meant: &dyn Fn(&Role) -> bool| -> Vec<&String> {
-        moment.roles.iter().filter(|role| is_meant(role)).map(|role| &role.name).collect()
+    let names_where = |condition: &dyn Fn(&Role) -> bool| -> Vec<&String> {
+        moment.roles.iter().filter(|role| condition(role)).map(|role| &role.name).collect()
     };
-    let some = |predicates: &[&str], is_meant: &dyn Fn(&Role) -> bool| {
-        Some(Subject::before(sentence, predicates)?.is_among(named(is_meant)))
+    let subject_is = |predicates: &[&str], condition: &dyn Fn(&Role) -> bool| {
+        Some(Subject::before(sentence, predicates)?.is_among(names_where(condition)))
     };
-    let placed = |predicates: &[&str], is_meant: &dyn Fn(&Role, &str) -> bool| {
+    let subject_is_on = |predicates: &[&str], condition: &dyn Fn(&Role, &str) -> bool| {
         let (subject, place) = Subject::around(sentence, predicates)?;
-        Some(subject.is_among(named(&|role| is_meant(role, place))))
+        Some(subject.is_among(names_where(&|role| condition(role, place))))
     };
 
     if let Some(rest) =
         sentence.strip_prefix("A resource of ").or(sentence.strip_prefix("Resources of "))
     {
         return Some(
-            Subject::before(rest, &["has failed", "have failed"])?.is_among(named(&Role::serves)),
+            Subject::before(rest, &["has failed", "have failed"])?
+                .is_among(names_where(&Role::serves)),
         );
     }
     if let Some(names) = sentence.strip_prefix("No node can host ") {
-        return Some(Subject(names).is_among(named(&|role| !role.serves())));
+        return Some(Subject(names).is_among(names_where(&|role| !role.serves())));
     }
 
     let is_orphan = |role: &Role| {
         moment.nodes.iter().any(|node| node.service != Service::Running && role.runs_on(&node.name))
     };
     if let Some(rest) = sentence.strip_prefix("The state of ") {
-        return Some(Subject::before(rest, &["is unknown"])?.is_among(named(&is_orphan)));
+        return Some(Subject::before(rest, &["is unknown"])?.is_among(names_where(&is_orphan)));
     }
 
     let is_up_on = |role: &Role, place: &str| Subject(place).is(&role.up_on);
-    some(&["is unavailable", "are unavailable", "are starting"], &|role| !role.serves())
+    subject_is(&["is unavailable", "are unavailable", "are starting"], &|role| !role.serves())
         .or_else(|| {
-            some(&["has failed", "have failed"], &|role| !role.serves() && role.is_wanted())
+            subject_is(&["has failed", "have failed"], &|role| !role.serves() && role.is_wanted())
         })
         .or_else(|| {
-            some(&["is waiting to start", "are waiting to start"], &|role| {
+            subject_is(&["is waiting to start", "are waiting to start"], &|role| {
                 !role.serves() && role.is_wanted()
             })
         })
-        .or_else(|| some(&["are back"], &Role::serves))
+        .or_else(|| subject_is(&["are back"], &Role::serves))
         .or_else(|| {
-            some(&["are stopping", "are unreachable"], &|role| role.is_up() && !role.serves())
+            subject_is(&["are stopping", "are unreachable"], &|role| role.is_up() && !role.serves())
         })
         .or_else(|| {
-            some(&["is partly online", "are partly online"], &|r| {
+            subject_is(&["is partly online", "are partly online"], &|r| {
                 r.serves_on.iter().any(|on| !r.is_fully_online_on(on))
             })
         })
-        .or_else(|| some(&["are running twice"], &|role| role.up_on.len() > 1))
-        .or_else(|| some(&["are still running without a Cluster service"], &is_orphan))
+        .or_else(|| subject_is(&["are running twice"], &|role| role.up_on.len() > 1))
+        .or_else(|| subject_is(&["are still running without a Cluster service"], &is_orphan))
         .or_else(|| {
-            placed(&["is still running on"], &|role, place| {
+            subject_is_on(&["is still running on"], &|role, place| {
                 is_orphan(role) && is_up_on(role, place)
             })
         })
-        .or_else(|| placed(&["is back on", "is running on both"], &is_up_on))
+        .or_else(|| subject_is_on(&["is back on", "is running on both"], &is_up_on))
         .or_else(|| {
-            placed(&["is stopping on", "is unreachable on"], &|role, place| {
+            subject_is_on(&["is stopping on", "is unreachable on"], &|role, place| {
                 is_up_on(role, place) && !role.serves()
             })
         })
         .or_else(|| {
-            placed(&["is starting on"], &|role, place| {
+            subject_is_on(&["is starting on"], &|role, place| {
                 !role.serves() && moment.is_starting(role, place)
             })
         })
@@ -274,15 +288,19 @@ fn about_counts(sentence: &str, moment: &Moment) -> Option<bool> {
     let unseen = roles().filter(|role| role.serves_on.iter().any(is_down)).count();
 
     let numbers: Vec<usize> = sentence.split(' ').filter_map(|word| word.parse().ok()).collect();
-    let is_share_true = |said, of| (online - unseen..=online).contains(&said) && of == total;
+    let is_share_true = |stated_online, stated_total| {
+        (online - unseen..=online).contains(&stated_online) && stated_total == total
+    };
     Some(match (sentence, &numbers[..]) {
         ("The only role is online", _) => (online, total) == (1, 1),
         ("The only role is stopped", _) => (unwanted, total) == (1, 1),
         ("Both roles are online", _) => (online, total) == (2, 2),
         (_, &[all]) if sentence.ends_with(" roles are online") => (online, total) == (all, all),
-        (_, &[said, of]) if sentence.ends_with(" online") => is_share_true(said, of),
-        (_, &[said, of, offline]) if sentence.ends_with(" stopped") => {
-            is_share_true(said, of) && offline <= unwanted
+        (_, &[stated_online, stated_total]) if sentence.ends_with(" online") => {
+            is_share_true(stated_online, stated_total)
+        }
+        (_, &[stated_online, stated_total, offline]) if sentence.ends_with(" stopped") => {
+            is_share_true(stated_online, stated_total) && offline <= unwanted
         }
         _ => return None,
     })

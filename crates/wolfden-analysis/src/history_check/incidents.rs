@@ -45,7 +45,8 @@ fn check_heading(incident: &Incident, truth: &GroundTruth, end: u64) -> Verdict 
         format!("incident: quorum was not lost in {incident:?}")
     })?;
 
-    let is_true = match Subject::before(&incident.title, &["was killed", "were killed"]) {
+    // Only a title with a single clause can be split into subject and predicate.
+    let is_kill_true = match Subject::before(&incident.title, &["was killed", "were killed"]) {
         Some(killed)
             if !killed.0.contains(" was ")
                 && !killed.0.contains(" were ")
@@ -59,12 +60,13 @@ fn check_heading(incident: &Incident, truth: &GroundTruth, end: u64) -> Verdict 
         [&incident.title, &incident.summary].into_iter().flat_map(|text| text.split("; "));
     let is_move_true =
         |clause: &str| are_moves_true(clause, truth, incident.from, end).unwrap_or(true);
-    require(is_true && moves.all(is_move_true), || {
+    require(is_kill_true && moves.all(is_move_true), || {
         format!("incident: '{}: {}' is false", incident.title, incident.summary)
     })
 }
 
-/// Each outage belongs to an incident that names its role, and the node that was lost under it.
+/// Checks that each outage belongs to an incident that names the role and, if the role's node died,
+/// that node.
 fn check_outages(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
     for (lane, outage) in
         history.roles.iter().flat_map(|lane| lane.outages.iter().map(move |outage| (lane, outage)))
@@ -81,14 +83,12 @@ fn check_outages(history: &History, truth: &GroundTruth, since: u64) -> Verdict 
         };
 
         let has_lost_node = truth.during(outage.from, outage.from).windows(2).any(|pair| {
-            pair[0].node(&outage.from_node).zip(pair[1].node(&outage.from_node)).is_some_and(
-                |(a, b)| {
-                    a.member.is_some()
-                        && a.service != Service::Down
-                        && b.service == Service::Down
-                        && !b.is_leaving
-                },
-            )
+            let Some(before) = pair[0].node(&outage.from_node) else { return false };
+            let Some(after) = pair[1].node(&outage.from_node) else { return false };
+            before.member.is_some()
+                && before.service != Service::Down
+                && after.service == Service::Down
+                && !after.is_leaving
         });
         let names_node =
             incident.causes.iter().any(|cause| cause.nodes.contains(&outage.from_node));
@@ -105,7 +105,7 @@ fn check_outages(history: &History, truth: &GroundTruth, since: u64) -> Verdict 
 
 /// Each death, freeze and loss of quorum is in an incident.
 fn check_faults(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
-    let around = |at: u64| {
+    let incidents_at = |at: u64| {
         history.incidents.iter().filter(move |i| i.from <= at && i.to.is_none_or(|to| at <= to))
     };
     for pair in truth.during(since, history.to).windows(2) {
@@ -120,13 +120,13 @@ fn check_faults(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
                 Service::Down => &[IncidentKind::Killed, IncidentKind::Crashed],
             };
 
-            let mut causes = around(at).flat_map(|incident| &incident.causes);
+            let mut causes = incidents_at(at).flat_map(|incident| &incident.causes);
             let is_reported = causes.any(|cause| {
                 kinds.contains(&cause.kind)
                     && cause.nodes.contains(&node.name)
                     && (cause.at..=cause.at + SAME_STEP_MS).contains(&at)
             });
-            let is_left_out = around(at).any(|incident| incident.steps.len() == MAX_STEPS);
+            let is_left_out = incidents_at(at).any(|incident| incident.steps.len() == MAX_STEPS);
             require(is_reported || is_left_out, || {
                 format!("incident: none tells that at {at} it became {node:?}")
             })?;
@@ -139,44 +139,48 @@ fn check_faults(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
     for at in
         history.quorum.windows(2).filter(is_loss).map(|pair| pair[1].from).filter(|at| *at >= since)
     {
-        require(around(at).any(|incident| incident.is_quorum_lost), || {
+        require(incidents_at(at).any(|incident| incident.is_quorum_lost), || {
             format!("incident: none lost quorum at {at}")
         })?;
     }
     Ok(())
 }
 
+/// Whether the node's service has exited or restarted.
 fn has_ended(before: &Node, after: &Node) -> bool {
     after.incarnation != before.incarnation
         || before.service != Service::Down && after.service == Service::Down
 }
 
+/// Like [`has_ended`], but excludes an orderly stop.
 fn has_died(before: &Node, after: &Node) -> bool {
     has_ended(before, after) && (after.service != Service::Down || !after.is_leaving)
 }
 
+/// The nodes for which `condition(before, after)` holds at some step from `from` to `to`.
 fn changed_nodes(
     truth: &GroundTruth,
     from: u64,
     to: u64,
-    is_meant: impl Fn(&Node, &Node) -> bool,
+    condition: impl Fn(&Node, &Node) -> bool,
 ) -> Vec<&String> {
     let pairs = truth.known_during(from, to).windows(2);
     let nodes = pairs.flat_map(|pair| {
         pair[0].nodes.iter().filter_map(|node| Some((node, pair[1].node(&node.name)?)))
     });
-    nodes.filter(|(before, after)| is_meant(before, after)).map(|(node, _)| &node.name).collect()
+    nodes.filter(|(before, after)| condition(before, after)).map(|(node, _)| &node.name).collect()
 }
 
-/// Roles may be renamed, so all names that they had count.
+/// The roles that meet `condition` at some time from `from` to `to`. A renamed role is listed under
+/// each of its names.
 fn roles_where(
     truth: &GroundTruth,
     from: u64,
     to: u64,
-    is_meant: impl Fn(&Role) -> bool,
+    condition: impl Fn(&Role) -> bool,
 ) -> Vec<&String> {
     let roles = truth.known_during(from, to).iter().flat_map(|moment| &moment.roles);
-    roles.filter(|role| is_meant(role)).map(|role| &role.name).collect()
+    roles.filter(|role| condition(role)).map(|role| &role.name).collect()
 }
 
 /// Checks `Web moved to n1 and Hello to n2`; `None` if the clause is not about moves.
@@ -192,6 +196,7 @@ fn are_moves_true(clause: &str, truth: &GroundTruth, from: u64, to: u64) -> Opti
         })
     };
 
+    // In `["Web", "n1 and Hello", "n2"]`, each inner part has a node and then the next roles.
     let parts: Vec<&str> = clause.split(" to ").collect();
     let mut roles = parts[0];
     for part in &parts[1..parts.len() - 1] {
@@ -267,23 +272,23 @@ impl StepCheck<'_> {
     fn about_nodes(&self, sentence: &str) -> Option<bool> {
         let truth = self.truth;
         let at = self.step.at;
-        let done = |predicates: &[&str], is_meant: &dyn Fn(&Node, &Node) -> bool| {
+        let subject_changed = |predicates: &[&str], condition: &dyn Fn(&Node, &Node) -> bool| {
             Some(Subject::before(sentence, predicates)?.is_among(changed_nodes(
                 truth,
                 at,
                 at + SAME_STEP_MS,
-                is_meant,
+                condition,
             )))
         };
-        let that_were = |is_meant: &dyn Fn(&Node) -> bool| -> Vec<&String> {
+        let nodes_that = |condition: &dyn Fn(&Node) -> bool| -> Vec<&String> {
             let nodes = truth.known_during(at, self.end).iter().flat_map(|moment| &moment.nodes);
-            nodes.filter(|node| is_meant(node)).map(|node| &node.name).collect()
+            nodes.filter(|node| condition(node)).map(|node| &node.name).collect()
         };
-        let became = |predicates: &[&str], is_meant: &dyn Fn(&Node) -> bool| {
-            Some(Subject::before(sentence, predicates)?.is_among(that_were(is_meant)))
+        let subject_was = |predicates: &[&str], condition: &dyn Fn(&Node) -> bool| {
+            Some(Subject::before(sentence, predicates)?.is_among(nodes_that(condition)))
         };
         let is_removed = |node: &Node| node.member.is_some_and(|member| !member.is_up);
-        let removed = || that_were(&is_removed);
+        let removed = || nodes_that(&is_removed);
 
         if let Some(rest) = sentence.strip_prefix("The Cluster service on ") {
             if let Some((subject, _)) = Subject::around(rest, &["shut itself down:"]) {
@@ -309,7 +314,8 @@ impl StepCheck<'_> {
             );
         } else if let Some(rest) = sentence.strip_prefix("Roles cannot start on ") {
             return Some(
-                Subject::before(rest, &["during the pause"])?.is_among(that_were(&Node::is_paused)),
+                Subject::before(rest, &["during the pause"])?
+                    .is_among(nodes_that(&Node::is_paused)),
             );
         } else if let Some(subject) = Subject::before(sentence, &["was evicted", "were evicted"]) {
             let is_gone = |name: &&String| {
@@ -329,37 +335,45 @@ impl StepCheck<'_> {
             );
         }
 
-        done(&["was killed", "were killed"], &has_died)
+        subject_changed(&["was killed", "were killed"], &has_died)
             .or_else(|| {
-                done(&["was stopped", "were stopped"], &|a, b| {
+                subject_changed(&["was stopped", "were stopped"], &|a, b| {
                     b.is_leaving && !a.is_leaving || has_ended(a, b)
                 })
             })
             .or_else(|| {
-                done(&["was started", "were started"], &|a, b| a.incarnation != b.incarnation)
+                subject_changed(&["was started", "were started"], &|a, b| {
+                    a.incarnation != b.incarnation
+                })
             })
             .or_else(|| {
-                done(&["was frozen", "were frozen"], &|a, b| {
+                subject_changed(&["was frozen", "were frozen"], &|a, b| {
                     a.service != b.service && b.service == Service::Frozen
                 })
             })
             .or_else(|| {
-                done(&["was thawed", "were thawed"], &|a, b| {
+                subject_changed(&["was thawed", "were thawed"], &|a, b| {
                     a.service != b.service && a.service == Service::Frozen
                 })
             })
             .or_else(|| {
-                done(&["was paused", "were paused"], &|a, b| !a.is_paused() && b.is_paused())
+                subject_changed(&["was paused", "were paused"], &|a, b| {
+                    !a.is_paused() && b.is_paused()
+                })
             })
             .or_else(|| {
-                done(&["was resumed", "were resumed"], &|a, b| a.is_paused() && !b.is_paused())
+                subject_changed(&["was resumed", "were resumed"], &|a, b| {
+                    a.is_paused() && !b.is_paused()
+                })
             })
-            .or_else(|| became(&["could not be drained"], &Node::is_paused))
-            .or_else(|| became(&["rejoined the cluster"], &Node::is_up))
-            .or_else(|| became(&["won the witness by arbitration"], &|node| node.hosts_witness))
-            .or_else(|| became(&["lost contact"], &|node| !node.has_lease || is_removed(node)))
+            .or_else(|| subject_was(&["could not be drained"], &Node::is_paused))
+            .or_else(|| subject_was(&["rejoined the cluster"], &Node::is_up))
             .or_else(|| {
-                became(&["lost quorum"], &|node| {
+                subject_was(&["won the witness by arbitration"], &|node| node.hosts_witness)
+            })
+            .or_else(|| subject_was(&["lost contact"], &|node| !node.has_lease || is_removed(node)))
+            .or_else(|| {
+                subject_was(&["lost quorum"], &|node| {
                     node.service == Service::Running && !node.has_lease
                 })
             })
@@ -368,10 +382,10 @@ impl StepCheck<'_> {
     fn about_roles(&self, sentence: &str) -> Option<bool> {
         let truth = self.truth;
         let at = self.step.at;
-        let that_were =
-            |is_meant: &dyn Fn(&Role) -> bool| roles_where(truth, at, self.end, is_meant);
-        let some = |predicates: &[&str], is_meant: &dyn Fn(&Role) -> bool| {
-            Some(Subject::around(sentence, predicates)?.0.is_among(that_were(is_meant)))
+        let roles_that =
+            |condition: &dyn Fn(&Role) -> bool| roles_where(truth, at, self.end, condition);
+        let subject_was = |predicates: &[&str], condition: &dyn Fn(&Role) -> bool| {
+            Some(Subject::around(sentence, predicates)?.0.is_among(roles_that(condition)))
         };
 
         if let Some(ran) =
@@ -383,7 +397,7 @@ impl StepCheck<'_> {
         {
             let (node, length) = rest.split_once(" after ")?;
             let mut outages = self.history.roles.iter().flat_map(|lane| &lane.outages);
-            let is_meant = |outage: &wolfden_view::history::Outage| {
+            let is_stated_outage = |outage: &wolfden_view::history::Outage| {
                 let ends_here =
                     outage.to.is_some_and(|to| (at..=at + SAME_CONSEQUENCE_MS).contains(&to));
                 outage.incident == self.incident.number
@@ -391,18 +405,19 @@ impl StepCheck<'_> {
                     && length.ends_with(&format_duration(outage.length(0)))
             };
             return Some(
-                outages.any(is_meant)
-                    && role.is_among(that_were(&|role| role.serves_on.iter().any(|on| on == node))),
+                outages.any(is_stated_outage)
+                    && role
+                        .is_among(roles_that(&|role| role.serves_on.iter().any(|on| on == node))),
             );
         } else if let Some((_, length)) = Subject::around(sentence, &["had been offline for"]) {
             return Some(has_been_offline(self.history, length, self.end));
         } else if let Some(names) = sentence.strip_prefix("No node can host ") {
-            return Some(Subject(names).is_among(that_were(&|role| !role.serves())));
+            return Some(Subject(names).is_among(roles_that(&|role| !role.serves())));
         } else if let Some(subject) = Subject::before(sentence, &["stayed there"]) {
             let is_paused = |name: &String| {
                 truth.during(at, self.end).iter().any(|m| m.node(name).is_some_and(Node::is_paused))
             };
-            return Some(subject.is_among(that_were(&|role| role.up_on.iter().any(is_paused))));
+            return Some(subject.is_among(roles_that(&|role| role.up_on.iter().any(is_paused))));
         } else if let Some(rest) = sentence.strip_prefix("The cluster stopped ") {
             let providers = rest.split_once(" depends on ").map(|(_, providers)| providers);
             let lacks = |role: &Role, providers: &str| {
@@ -411,15 +426,15 @@ impl StepCheck<'_> {
                     .any(|resource| !resource.is_wanted && providers.contains(&resource.name))
             };
             let has_reason = providers
-                .is_none_or(|providers| !that_were(&|role| lacks(role, providers)).is_empty());
+                .is_none_or(|providers| !roles_that(&|role| lacks(role, providers)).is_empty());
             return Some(
                 has_reason
                     && Subject::around(rest, &["on"])?
                         .0
-                        .is_among(that_were(&|role| !role.serves())),
+                        .is_among(roles_that(&|role| !role.serves())),
             );
         } else if let Some((count, _)) = sentence.split_once(" more roles followed; ") {
-            return Some(Subject(&format!("{count} roles")).is_among(that_were(&Role::serves)));
+            return Some(Subject(&format!("{count} roles")).is_among(roles_that(&Role::serves)));
         } else if let Some((resources, _)) = Subject::around(sentence, &["failed in"]) {
             let roles = truth.during(at, at + SAME_STEP_MS).iter().flat_map(|moment| &moment.roles);
             return Some(
@@ -432,18 +447,24 @@ impl StepCheck<'_> {
         let decision = sentence.rsplit(" fenced, ").next()?.trim_end_matches(", a preferred owner");
         are_moves_true(decision, truth, at, self.end)
             .or_else(|| {
-                some(&["was taken offline on", "were taken offline on"], &|role| !role.is_wanted())
+                subject_was(&["was taken offline on", "were taken offline on"], &|role| {
+                    !role.is_wanted()
+                })
             })
-            .or_else(|| some(&["was brought online on", "were brought online on"], &Role::serves))
-            .or_else(|| some(&["began running twice, on"], &|role| role.up_on.len() > 1))
-            .or_else(|| some(&["began to move from", "began to fail back from"], &Role::serves))
             .or_else(|| {
-                some(&["was restarted on", "were restarted on"], &|role| {
+                subject_was(&["was brought online on", "were brought online on"], &Role::serves)
+            })
+            .or_else(|| subject_was(&["began running twice, on"], &|role| role.up_on.len() > 1))
+            .or_else(|| {
+                subject_was(&["began to move from", "began to fail back from"], &Role::serves)
+            })
+            .or_else(|| {
+                subject_was(&["was restarted on", "were restarted on"], &|role| {
                     role.has_outage || !role.is_wanted()
                 })
             })
             .or_else(|| {
-                some(&["was left failed on", "were left failed on", "stopped on"], &|role| {
+                subject_was(&["was left failed on", "were left failed on", "stopped on"], &|role| {
                     !role.serves()
                 })
             })
@@ -455,7 +476,7 @@ impl StepCheck<'_> {
                         "were taken offline before recovering",
                     ],
                 )?;
-                Some(subject.is_among(that_were(&|_| true)))
+                Some(subject.is_among(roles_that(&|_| true)))
             })
     }
 
@@ -465,12 +486,12 @@ impl StepCheck<'_> {
         let causes = self.incident.causes.iter().filter(|cause| cause.at == at);
         causes.map(|cause| &cause.nodes).any(|nodes| {
             let is_there = |role: &Role| role.up_on.iter().any(|on| nodes.contains(on));
-            let are_all = |moment: &Moment| {
+            let is_exact_list = |moment: &Moment| {
                 let mut names =
                     moment.roles.iter().filter(|role| is_there(role)).map(|role| &role.name);
                 if roles == "no roles" { names.next().is_none() } else { Subject(roles).is(names) }
             };
-            self.truth.known_during(at, at).iter().any(are_all)
+            self.truth.known_during(at, at).iter().any(is_exact_list)
                 || !is_one_node
                     && Subject(roles).is_among(roles_where(
                         self.truth,

@@ -1,4 +1,4 @@
-//! Reads the sentences of a history as a user does.
+//! Splits the text of a history into sentences, and finds the nodes or roles that each one names.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +20,7 @@ impl<'a> Subject<'a> {
             .map(Subject)
     }
 
-    /// The subject of a sentence that has one of these predicates, and what follows that.
+    /// Splits a sentence at one of these predicates, into its subject and the rest.
     pub(super) fn around(sentence: &'a str, predicates: &[&str]) -> Option<(Subject<'a>, &'a str)> {
         let split = |predicate: &&str| sentence.split_once(&format!(" {predicate} "));
         predicates.iter().find_map(split).map(|(subject, rest)| (Subject(subject), rest))

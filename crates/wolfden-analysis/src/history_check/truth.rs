@@ -28,6 +28,7 @@ pub struct GroundTruth {
     fingerprint: Vec<u64>,
 }
 
+/// A snapshot of the world, which holds from `at` until the next moment.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Moment {
     pub(super) at: u64,
@@ -113,18 +114,18 @@ impl GroundTruth {
         }
         let Some(state) = self.newest_state(world) else { return };
 
-        let pretends = |machine: &Machine, id: &Guid| {
+        let is_falsely_online = |machine: &Machine, id: &Guid| {
             machine.instances.get(id).is_some_and(|i| i.is_online && !i.is_running)
         };
         self.exposed.retain(|(node, id)| {
-            world.machines().get(node).is_some_and(|machine| pretends(machine, id))
+            world.machines().get(node).is_some_and(|machine| is_falsely_online(machine, id))
         });
         for machine in world.machines().values().filter(|machine| !machine.is_responsive()) {
             self.exposed.extend(
                 machine
                     .instances
                     .keys()
-                    .filter(|id| pretends(machine, id))
+                    .filter(|id| is_falsely_online(machine, id))
                     .map(|id| (machine.id, *id)),
             );
         }
@@ -132,6 +133,7 @@ impl GroundTruth {
         let last = self.moments.last();
         let before = |group: &Group| last?.role_by_id(&group.id.to_string());
         let moment = Moment {
+            // Keep the previous time for now, so that the comparison below ignores the time.
             at: last.map_or(world.now().0, |last| last.at),
             nodes: world
                 .machines()
@@ -181,7 +183,7 @@ impl GroundTruth {
         &self.moments[first..self.moments.partition_point(|moment| moment.at <= to).max(first + 1)]
     }
 
-    /// The moments that the nodes may have taken for the present at some time from `from` to `to`.
+    /// Like [`Self::during`], but goes back to the last moment that all nodes knew about.
     pub(super) fn known_during(&self, from: u64, to: u64) -> &[Moment] {
         let before = self.moments.partition_point(|moment| moment.at < from);
         let first = self.moments[..before].iter().rposition(Moment::is_known).unwrap_or(0);
@@ -191,24 +193,26 @@ impl GroundTruth {
     /// Checks what is said about a millisecond against its last step. While news is on its way to a
     /// node, the statement may instead describe any step since the last one that all nodes knew.
     pub(super) fn check_at(&self, at: u64, check: impl Fn(&Moment) -> Verdict) -> Verdict {
+        // The empty range selects the last moment of `at`, without the earlier ones that were
+        // known.
         let mut verdicts = self.known_during(at + 1, at).iter().rev().map(check);
         let newest = verdicts.next().expect("there is a moment");
-        newest.or_else(|error| verdicts.find(Result::is_ok).unwrap_or(Err(error)))
+        if newest.is_ok() || verdicts.any(|verdict| verdict.is_ok()) { Ok(()) } else { newest }
     }
 
     /// Whether a change from one moment to the next, at a time from `from` to `to`, satisfies
-    /// `is_meant`.
+    /// `condition`.
     pub(super) fn has_change(
         &self,
         from: u64,
         to: u64,
-        is_meant: impl Fn(&Moment, &Moment) -> bool,
+        condition: impl Fn(&Moment, &Moment) -> bool,
     ) -> bool {
-        self.known_during(from, to).windows(2).any(|pair| is_meant(&pair[0], &pair[1]))
+        self.known_during(from, to).windows(2).any(|pair| condition(&pair[0], &pair[1]))
     }
 }
 
-/// What is false, if anything is.
+/// The result of a check. An error describes the false statement.
 pub(super) type Verdict = Result<(), String>;
 
 pub(super) fn require(is_true: bool, otherwise: impl FnOnce() -> String) -> Verdict {
@@ -216,6 +220,7 @@ pub(super) fn require(is_true: bool, otherwise: impl FnOnce() -> String) -> Verd
 }
 
 impl Moment {
+    /// Whether every running service has learned what its monitors have done.
     fn is_known(&self) -> bool {
         !self.nodes.iter().any(|node| node.awaits_news)
     }
@@ -281,7 +286,7 @@ impl Role {
 }
 
 fn fingerprint(world: &World) -> Vec<u64> {
-    let of_machine = |machine: &Machine| {
+    let machine_fingerprint = |machine: &Machine| {
         let engine = machine.engine.as_ref();
         let flags = [
             engine.is_some(),
@@ -306,9 +311,9 @@ fn fingerprint(world: &World) -> Vec<u64> {
         down_sites,
         world.devices().values().filter(|device| device.is_broken).count(),
     ];
-    let general =
+    let world_fingerprint =
         cuts.into_iter().map(|count| count as u64).chain([world.output().running_version]);
-    general.chain(world.machines().values().flat_map(of_machine)).collect()
+    world_fingerprint.chain(world.machines().values().flat_map(machine_fingerprint)).collect()
 }
 
 fn cuts(world: &World) -> BTreeSet<String> {
@@ -355,7 +360,7 @@ fn awaits_news(machine: &Machine) -> bool {
     machine.is_responsive() && !machine.unreported_losses.is_empty()
 }
 
-/// It has taken the device, and has opened the store on it.
+/// Whether the machine has taken the witness device, and has opened the store on it.
 fn hosts_witness(machine: &Machine) -> bool {
     let is_open = machine
         .engine
@@ -408,7 +413,7 @@ fn role(
     group: &Group,
     before: Option<&Role>,
 ) -> Role {
-    let nodes_with = |id: Guid, is_meant: fn(&Instance) -> bool| -> Vec<String> {
+    let nodes_with = |id: Guid, condition: fn(&Instance) -> bool| -> Vec<String> {
         // The monitors of a dead service exit within 50 ms. Only what may run in isolation goes on
         // serving.
         let is_alive = |machine: &&Machine| {
@@ -421,7 +426,7 @@ fn role(
             .filter(is_alive)
             .filter(|machine| !exposed.contains(&(machine.id, id)));
         machines
-            .filter(|machine| machine.instances.get(&id).is_some_and(is_meant))
+            .filter(|machine| machine.instances.get(&id).is_some_and(condition))
             .map(|m| m.name.clone())
             .collect()
     };

@@ -63,6 +63,7 @@ pub(super) struct Plot {
     pub(super) note: String,
 }
 
+/// One data point with its interval.
 #[derive(Clone, Copy)]
 pub(super) struct Mark {
     /// An index of [`Plot::x_values`].
@@ -157,13 +158,13 @@ impl Plot {
     fn numeric_positions(&self, right: f64) -> Option<Vec<f64>> {
         let values: Vec<(f64, &str)> =
             self.x_values.iter().map(|value| split_unit(value)).collect::<Option<_>>()?;
-        let low = values.iter().map(|value| value.0).fold(f64::INFINITY, f64::min);
-        let high = values.iter().map(|value| value.0).fold(0.0, f64::max);
-        let position = |value: &(f64, &str)| {
-            LEFT + INSET + (value.0 - low) / (high - low) * (right - LEFT - 2.0 * INSET)
+        let low = values.iter().map(|(number, _)| *number).fold(f64::INFINITY, f64::min);
+        let high = values.iter().map(|(number, _)| *number).fold(0.0, f64::max);
+        let position = |&(number, _): &(f64, &str)| {
+            LEFT + INSET + (number - low) / (high - low) * (right - LEFT - 2.0 * INSET)
         };
-        (low < high && values.iter().all(|value| value.1 == values[0].1))
-            .then(|| values.iter().map(position).collect())
+        let has_one_unit = values.iter().all(|(_, unit)| *unit == values[0].1);
+        (low < high && has_one_unit).then(|| values.iter().map(position).collect())
     }
 
     fn axis(&self) -> Axis {
@@ -177,6 +178,7 @@ impl Plot {
                 .marks()
                 .flat_map(|mark| [mark.value, mark.interval.1, mark.exact.unwrap_or(0.0)]);
             let low = values.filter(|value| *value > 0.0).fold(high, f64::min);
+            // `top`, `bottom` and `stride` are exponents of ten.
             let top = high.log10().ceil();
             let bottom = (low / 2.0).log10().floor().max(top - MAX_DECADES);
             let bottom =
@@ -185,6 +187,8 @@ impl Plot {
             let count = ((top - bottom) / stride).ceil() as i32;
             (0..=count).map(|index| 10_f64.powi(bottom as i32 + index * stride as i32)).collect()
         } else {
+            // The smallest round step (1, 2 or 5 times a power of ten) that needs at most six
+            // steps.
             let magnitude = 10_f64.powf((high / 5.0).log10().floor());
             let steps = [1.0, 2.0, 5.0].map(|factor| factor * magnitude);
             let step =
@@ -194,6 +198,7 @@ impl Plot {
         Axis { is_logarithmic: self.is_logarithmic, ticks }
     }
 
+    /// Shades the values that are within all limits.
     fn write_accepted(&self, svg: &mut String, xs: &[f64], right: f64) {
         // Neighbours make one band.
         for run in self.accepted.chunk_by(|a, b| a + 1 == *b) {
@@ -231,10 +236,11 @@ impl Plot {
             let words: Vec<&str> =
                 self.picks.iter().filter(|pick| pick.0 == index).map(|pick| pick.1).collect();
             let label = format!("{} {}", self.x_values[index], words.join(", "));
-            let half = label.trim_end().chars().count() as f64 * CHARACTER_WIDTH / 2.0 + 2.0;
-            let x = xs[index].min(right + RIGHT_MARGIN - half);
-            if taken.iter().all(|(other, other_half)| (x - other).abs() >= half + other_half) {
-                taken.push((x, half));
+            let half_width = label.trim_end().chars().count() as f64 * CHARACTER_WIDTH / 2.0 + 2.0;
+            let x = xs[index].min(right + RIGHT_MARGIN - half_width);
+            if taken.iter().all(|(other, other_half)| (x - other).abs() >= half_width + other_half)
+            {
+                taken.push((x, half_width));
                 let class = if words.is_empty() { "" } else { "strong" };
                 write_text(svg, class, (x, BOTTOM + 20.0), "middle", label.trim_end());
             }
@@ -265,10 +271,10 @@ impl Plot {
             let _ = write!(svg, "<circle class=\"picked\" cx=\"{x:.1}\" cy=\"{y:.1}\" r=\"4.5\"/>");
 
             // Outages rise to the right and rates fall. Place the label clear of the line.
-            let is_left = x < right - 60.0;
+            let fits_on_right = x < right - 60.0;
             let at = (
-                x + if is_left { 9.0 } else { -9.0 },
-                y + if is_left == axis.is_logarithmic { -8.0 } else { 17.0 },
+                x + if fits_on_right { 9.0 } else { -9.0 },
+                y + if fits_on_right == axis.is_logarithmic { -8.0 } else { 17.0 },
             );
             let value = if axis.is_logarithmic {
                 two_digits(mark.value)
@@ -279,7 +285,7 @@ impl Plot {
                 svg,
                 "strong halo",
                 at,
-                if is_left { "start" } else { "end" },
+                if fits_on_right { "start" } else { "end" },
                 &format!("{value}{unit}"),
             );
         }

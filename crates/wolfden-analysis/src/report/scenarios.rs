@@ -21,31 +21,24 @@ pub fn text(run: &ScenarioRun) -> String {
         Verdict::Failed => "FAILED",
         Verdict::Unreadable => "UNREADABLE",
     };
-    let has_golden = golden::split(&run.text).1.is_some();
-    let suffix = match (run.runner, report.verdict, run.updated, has_golden) {
-        (RunnerKind::Real, Verdict::Passed | Verdict::Failed, _, _) => " (with real processes)",
-        (RunnerKind::Simulated, _, true, _) => " (its expected log was written)",
-        (RunnerKind::Simulated, Verdict::Passed, false, false)
-            if golden::names_a_source(&run.text) =>
-        {
+    let (script_text, expected_log) = golden::split(&run.text);
+    let passed_without_log = report.verdict == Verdict::Passed && expected_log.is_none();
+    let suffix = match run.runner {
+        RunnerKind::Real if report.verdict != Verdict::Unreadable => " (with real processes)",
+        RunnerKind::Simulated if run.updated => " (its expected log was written)",
+        RunnerKind::Simulated if passed_without_log && golden::names_a_source(&run.text) => {
             " (not updated, because it cites a source)"
         }
-        (RunnerKind::Simulated, Verdict::Passed, false, false) => {
+        RunnerKind::Simulated if passed_without_log => {
             " (it has no expected log; --update writes one)"
         }
-        (
-            RunnerKind::Simulated | RunnerKind::Real,
-            Verdict::Passed | Verdict::Failed | Verdict::Unreadable,
-            _,
-            _,
-        ) => "",
+        RunnerKind::Simulated | RunnerKind::Real => "",
     };
 
     let mut text = format!("{label:<VERDICT_COLUMNS$} {}{suffix}\n", run.file);
     text.push_str(&failures(&report.failures));
     if report.verdict == Verdict::Passed {
-        for step in parse(golden::split(&run.text).0).map(|script| script.steps).unwrap_or_default()
-        {
+        for step in parse(script_text).map(|script| script.steps).unwrap_or_default() {
             if let StepKind::Expect(Condition::Broken { invariant }) = step.kind {
                 let _ = writeln!(
                     text,

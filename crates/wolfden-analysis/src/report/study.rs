@@ -128,8 +128,8 @@ pub fn page(summary: &Summary) -> String {
     html + "</table>\n</section>\n</main>\n</body>\n</html>\n"
 }
 
-/// The plots as SVG documents: one for each group, then one of the false removals. `width` is as
-/// [`PLOT_WIDTH`].
+/// The plots as SVG documents: one for each group, then one of the false removals. `width` is in
+/// SVG units, like [`PLOT_WIDTH`].
 #[must_use]
 pub fn plots(summary: &Summary, width: f64) -> Vec<String> {
     let mut plots = Vec::new();
@@ -166,8 +166,8 @@ pub fn plots(summary: &Summary, width: f64) -> Vec<String> {
     plots.iter().map(|plot| plot.svg(width)).collect()
 }
 
-/// The outage and the false failovers of a study of heartbeats, with the witness where it ranks
-/// first. `is_complete`: the advised value is marked. Empty without runs.
+/// Plots the outage and the false failovers of a heartbeat study, for the best placement of the
+/// witness. The advised value is marked only if the study `is_complete`. Empty without runs.
 #[must_use]
 pub fn advice_plots(
     design: &Design,
@@ -231,6 +231,7 @@ pub fn advice_plots(
     vec![outage.svg(width), rate.svg(width)]
 }
 
+/// A group's median outage or, with random failures, its yearly downtime. The caller sets `x`.
 fn group_mark(point: &PointSummary, group: &GroupSummary) -> Option<Mark> {
     if point.notable_run.transitions.is_none() {
         let is_lower_bound = group.down_at_end_runs > 0;
@@ -249,7 +250,7 @@ fn group_mark(point: &PointSummary, group: &GroupSummary) -> Option<Mark> {
         .then(|| Mark { exact: minutes_without_quorum(point), ..estimate_mark(downtime) })
 }
 
-/// Per year.
+/// The calculated time without quorum, in minutes per year.
 fn minutes_without_quorum(point: &PointSummary) -> Option<f64> {
     point.exact_availability.map(|share| (1.0 - share) * MINUTES_PER_YEAR)
 }
@@ -295,8 +296,8 @@ fn layout(summary: &Summary, mark: impl Fn(&PointSummary) -> Option<Mark>) -> Pl
 fn varied_parameters(summary: &Summary) -> Vec<(usize, &str)> {
     let first =
         summary.points.first().into_iter().flat_map(|point| point.parameters.iter().enumerate());
-    let varied = first.filter(|(index, own)| {
-        summary.points.iter().any(|point| point.parameters.get(*index) != Some(*own))
+    let varied = first.filter(|(index, setting)| {
+        summary.points.iter().any(|point| point.parameters.get(*index) != Some(*setting))
     });
     varied.map(|(index, setting)| (index, setting.name.as_str())).collect()
 }

@@ -39,13 +39,13 @@ pub struct Answer {
     pub outage_range_s: (f64, f64),
     /// The value is 0 if none was seen; the interval is a bound even then.
     pub false_failovers_per_year: Estimate,
-    /// The upper end of the range is within the limit.
+    /// The upper end of the outage range is within the limit.
     pub is_outage_accepted: bool,
-    /// The upper end of the interval is.
+    /// The upper end of the false failovers' interval is within the limit.
     pub is_rate_accepted: bool,
 }
 
-/// What the runs so far say.
+/// The advice that follows from the runs so far.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
@@ -70,27 +70,31 @@ impl Design {
     /// # Errors
     /// If a limit is not a positive number.
     pub fn conclude(&self, summary: &Summary, limits: Limits) -> Result<Conclusion, StudyError> {
-        let results = |outage_limit_s: f64, rate_limit: f64| {
+        let answers_within = |outage_limit_s: f64, rate_limit: f64| {
             summary
                 .points
                 .iter()
                 .filter_map(move |point| self.answer(point, outage_limit_s, rate_limit))
         };
 
-        let today_s = results(0.0, 0.0)
+        // Only the outage is needed here, so the limits do not matter.
+        let current_outage_s = answers_within(0.0, 0.0)
             .filter(|answer| answer.value == self.current)
             .find_map(|answer| answer.outage_s);
-        let usual_s = (2.0 * today_s.unwrap_or(0.0).max(self.detection_ms as f64 / 1_000.0)).ceil();
+        let default_limit_s =
+            (2.0 * current_outage_s.unwrap_or(0.0).max(self.detection_ms as f64 / 1_000.0)).ceil();
         let outage_limit_s =
-            positive("OutageS", limits.outage_s.unwrap_or(usual_s), DAY_MS / 1_000.0)?;
+            positive("OutageS", limits.outage_s.unwrap_or(default_limit_s), DAY_MS / 1_000.0)?;
         let per_year = limits.false_failovers_per_year.unwrap_or(DEFAULT_FALSE_FAILOVERS_PER_YEAR);
         let rate_limit_per_year =
             positive("FalseFailoversPerYear", per_year, MAX_FALSE_FAILOVERS_PER_YEAR)?;
 
-        let mut answers: Vec<Answer> = results(outage_limit_s, rate_limit_per_year).collect();
-        let survival = |answer: &Answer| {
+        let mut answers: Vec<Answer> =
+            answers_within(outage_limit_s, rate_limit_per_year).collect();
+        let fatal_failures = |answer: &Answer| {
             (self.placements[answer.placement].fatal.len(), answer.outage_s.is_none())
         };
+        // The product of the factors by which the two limits are exceeded; 1 if both are met.
         let excess = |answer: &Answer| {
             let outage = if answer.outage_s.is_some() {
                 answer.outage_range_s.1 / outage_limit_s
@@ -103,7 +107,8 @@ impl Design {
         let changes =
             |answer: &Answer| (answer.placement, answer.value != self.current, answer.value);
         answers.sort_by(|a, b| {
-            let by_limits = survival(a).cmp(&survival(b)).then(excess(a).total_cmp(&excess(b)));
+            let by_limits =
+                fatal_failures(a).cmp(&fatal_failures(b)).then(excess(a).total_cmp(&excess(b)));
             by_limits.then(changes(a).cmp(&changes(b)))
         });
 
@@ -173,15 +178,21 @@ impl Design {
         };
         let amount = format!("{preposition}{value} {unit}");
 
-        match (best.is_accepted(), best.placement > 0, value != current) {
-            (false, ..) if best.outage_s.is_none() => {
+        if !best.is_accepted() {
+            return if best.outage_s.is_none() {
                 format!("No {noun} brings {} back after losing {}", best.group, self.subject_text())
-            }
-            (false, ..) => format!("No {noun} in the tested range meets both limits"),
-            (true, true, true) => format!("Move the witness to {SEPARATE_SITE}, and wait {amount}"),
-            (true, true, false) => format!("Move the witness to {SEPARATE_SITE}"),
-            (true, false, true) => format!("Wait {amount} instead of {current}"),
-            (true, false, false) => format!("Keep the {noun} of {value} {unit}"),
+            } else {
+                format!("No {noun} in the tested range meets both limits")
+            };
+        }
+
+        let moves_witness = best.placement > 0;
+        let changes_value = value != current;
+        match (moves_witness, changes_value) {
+            (true, true) => format!("Move the witness to {SEPARATE_SITE}, and wait {amount}"),
+            (true, false) => format!("Move the witness to {SEPARATE_SITE}"),
+            (false, true) => format!("Wait {amount} instead of {current}"),
+            (false, false) => format!("Keep the {noun} of {value} {unit}"),
         }
     }
 
@@ -202,25 +213,27 @@ impl Design {
             )
         };
 
-        let today = answers
-            .iter()
-            .find(|answer| answer.is_current)
-            .map(|today| format!("Today {}", describe(today)));
-        let best = answers.first().filter(|best| !best.is_current && best.outage_s.is_some()).map(
-            |best| match (best.is_accepted(), best.placement > 0) {
-                (true, _) => format!("Afterwards {}", describe(best)),
-                (false, false) => format!("At best, with {}, {}", best.value, describe(best)),
-                (false, true) => {
-                    format!(
-                        "At best, with {} and the witness at {SEPARATE_SITE}, {}",
-                        best.value,
-                        describe(best)
-                    )
-                }
-            },
-        );
-
-        today.into_iter().chain(best).collect::<Vec<_>>().join(" ")
+        let mut sentences = Vec::new();
+        if let Some(today) = answers.iter().find(|answer| answer.is_current) {
+            sentences.push(format!("Today {}", describe(today)));
+        }
+        if let Some(best) = answers.first()
+            && !best.is_current
+            && best.outage_s.is_some()
+        {
+            sentences.push(if best.is_accepted() {
+                format!("Afterwards {}", describe(best))
+            } else if best.placement == 0 {
+                format!("At best, with {}, {}", best.value, describe(best))
+            } else {
+                format!(
+                    "At best, with {} and the witness at {SEPARATE_SITE}, {}",
+                    best.value,
+                    describe(best)
+                )
+            });
+        }
+        sentences.join(" ")
     }
 
     fn assumptions(&self, summary: &Summary) -> Vec<String> {
@@ -233,12 +246,15 @@ impl Design {
             "Resources start and stop as quickly as they do in the simulated copy.",
         ];
 
-        let moved = (self.placements.len() > 1)
-            .then_some("The separate site has low latency and never fails.");
+        let mut sentences = Vec::from(general.map(str::to_owned));
+        if self.placements.len() > 1 {
+            sentences.push("The separate site has low latency and never fails.".to_owned());
+        }
         let failure = summary.points.iter().find_map(|point| point.notable_run.failure.as_deref());
-        let failure = failure
-            .map(|text| format!("Some runs could not be completed and were excluded: {text}."));
-        general.into_iter().chain(moved).map(str::to_owned).chain(failure).collect()
+        if let Some(text) = failure {
+            sentences.push(format!("Some runs could not be completed and were excluded: {text}."));
+        }
+        sentences
     }
 }
 

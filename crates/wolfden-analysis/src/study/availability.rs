@@ -30,6 +30,7 @@ const WARM_UP_REPAIRS: u64 = 4;
 /// A rare failure can cause nearly all the downtime. With fewer of them than this, the spread of
 /// the runs says little about the error.
 const MIN_FAILURES: u64 = 20;
+/// How often per detection time a run checks whether the cluster has settled.
 const POLLS_PER_DETECTION: u64 = 4;
 /// A trial ends after about this many steps of the engines.
 const TRIAL_STEPS: u64 = 100_000;
@@ -52,12 +53,12 @@ pub struct Rate {
 pub struct Plan {
     /// The measured time.
     pub duration: Millis,
-    /// Of each node.
+    /// The failure rate of each node.
     pub node: Rate,
-    /// Of each link between two nodes.
+    /// The failure rate of each link between two nodes.
     pub link: Rate,
     pub witness: Rate,
-    /// Of each site, with all that is there.
+    /// The failure rate of each site, which takes its nodes and devices down with it.
     pub site: Rate,
     /// Time in which the cluster has settled is not simulated.
     pub skips_quiet_time: bool,
@@ -130,6 +131,7 @@ fn point(plan: Plan, source: Source, settings: Vec<Setting>) -> Result<Point, St
 pub(super) struct RandomFailures {
     plan: Plan,
     pub(super) source: Source,
+    /// The availability that the Markov chain gives, if it applies.
     exact: Option<f64>,
 }
 
@@ -224,8 +226,9 @@ struct Run {
     components: Vec<Component>,
     detection_time: Millis,
     skips_quiet_time: bool,
-    /// Since the start, with the time that was skipped.
+    /// The time since the start, including the time that was skipped.
     elapsed_ms: u64,
+    /// The number of failures and repairs so far.
     transitions: u64,
     /// The votes at the start.
     votes: Votes,
@@ -284,6 +287,7 @@ impl Run {
             && self.world.pending().is_none()
     }
 
+    /// Fails a component that is up, or repairs one that is down.
     fn toggle(&mut self, index: usize) {
         let component = &mut self.components[index];
         component.is_down = !component.is_down;

@@ -54,13 +54,13 @@ pub struct Plan {
     pub subject: Option<String>,
     /// The lowest value of the property.
     pub from: Option<u32>,
-    /// The highest.
+    /// The highest value of the property.
     pub to: Option<u32>,
     /// The values between those two. By default they are evenly spaced.
     pub values: Vec<u32>,
     pub dropouts_per_day: Option<f64>,
     pub mean_dropout_s: Option<f64>,
-    /// At each value.
+    /// The number of runs at each value.
     pub runs: Option<u64>,
     pub first_seed: Option<u64>,
 }
@@ -74,23 +74,23 @@ pub struct Design {
     /// The threshold and the delay between the nodes that are farthest apart, such as
     /// `CrossSiteThreshold`.
     pub properties: [String; 2],
-    /// The one that is varied.
+    /// The property that is varied.
     pub property: String,
     /// Its present value.
     pub current: u32,
     /// The present delay times the present threshold.
     pub detection_ms: u64,
-    /// What may be lost.
+    /// The sites or nodes whose loss can be studied.
     pub subjects: Vec<Subject>,
     pub are_subjects_sites: bool,
-    /// The name of the one that is.
+    /// The name of the subject whose loss is studied.
     pub subject: String,
     pub from: u32,
     pub to: u32,
     pub dropouts_per_day: f64,
     pub mean_dropout_s: f64,
     pub runs: u64,
-    /// Ascending; the present one is among them.
+    /// The values to test, in ascending order. They include the present value.
     pub values: Vec<u32>,
     /// The present place of the witness, and then a better one if there is one.
     pub placements: Vec<Placement>,
@@ -177,17 +177,19 @@ impl Design {
         if subjects.len() < 2 {
             return Err(StudyError::SingleNode);
         }
-        let load = |index: &usize| {
+        let running_resources = |index: &usize| {
             let machines =
                 subjects[*index].ids.iter().filter_map(|node| world.machines().get(node));
-            let online = machines
-                .flat_map(|machine| machine.instances.iter().filter(|(_, one)| one.is_running));
+            let online = machines.flat_map(|machine| {
+                machine.instances.iter().filter(|(_, instance)| instance.is_running)
+            });
             online.filter(|(id, _)| !state.is_quorum_resource(**id)).count()
         };
         let subject_names: Vec<String> =
             subjects.iter().map(|subject| subject.name.clone()).collect();
         let chosen = choose("Subject", plan.subject.as_deref(), &subject_names)?;
-        let chosen = chosen.or_else(|| (0..subjects.len()).rev().max_by_key(load)).unwrap_or(0);
+        let chosen =
+            chosen.or_else(|| (0..subjects.len()).rev().max_by_key(running_resources)).unwrap_or(0);
 
         let (from, to) = range(plan, &property, current)?;
         let step = (to - from).div_ceil(MAX_STEPS).max(1) as usize;
@@ -242,7 +244,7 @@ impl Design {
             for (a, b) in &links {
                 world.cut(*a, *b, is_cut);
             }
-            pass(world, span);
+            pass_time(world, span);
         }
 
         let outages = world.outages();
@@ -260,11 +262,11 @@ impl Design {
         pairs.map(|pair| pair.detection_time().0.saturating_sub(pair.delay.0)).min().unwrap_or(0)
     }
 
-    /// From each node of the subject to each other one.
+    /// The links from each node of the subject to each node outside it.
     fn links(&self, world: &World) -> Vec<(NodeId, NodeId)> {
-        let own = self.subject_ids();
-        let others = || world.machines().keys().filter(|other| !own.contains(other));
-        own.iter().flat_map(|node| others().map(move |other| (*node, *other))).collect()
+        let subject = self.subject_ids();
+        let others = || world.machines().keys().filter(|other| !subject.contains(other));
+        subject.iter().flat_map(|node| others().map(move |other| (*node, *other))).collect()
     }
 
     fn subject_ids(&self) -> &[NodeId] {
@@ -290,7 +292,7 @@ impl LossAndDropout {
     }
 
     fn try_run(&self, seed: u64) -> Result<Row, SweepError> {
-        let design = &self.shared.1;
+        let (_, design) = &*self.shared;
         let mut rng = Rng::new(seed).fork();
 
         let verb = if design.are_subjects_sites { "kill site" } else { "kill" };
@@ -303,6 +305,8 @@ impl LossAndDropout {
         let is_removed =
             design.removes_a_node(&mut world, Millis(survived_ms + rng.exponential(mean_ms)));
 
+        // A drop-out outlasts `survived_ms` with probability exp(-survived / mean). This is the
+        // mean time between two that do.
         let represented_ms =
             DAY_MS / design.dropouts_per_day * (survived_ms as f64 / mean_ms).exp();
         let duration_ms = represented_ms.min(MAX_REPRESENTED_MS) as u64;
@@ -335,7 +339,7 @@ impl LossAndDropout {
         }
 
         let heartbeats = world.newest_state().ok_or(SweepError::NoNodeUp)?.config.heartbeats();
-        pass(&mut world, Millis(rng.between(0, heartbeats.delay.0)));
+        pass_time(&mut world, Millis(rng.between(0, heartbeats.delay.0)));
         Ok(world)
     }
 }
@@ -378,12 +382,14 @@ fn subjects(world: &World) -> (bool, Vec<Subject>) {
     }
 }
 
+/// The lowest and highest values to test. By default they are half and twice the current value,
+/// within the property's limits.
 fn range(plan: &Plan, property: &str, current: u32) -> Result<(u32, u32), StudyError> {
-    let known = properties::find(Kind::Cluster, property);
+    let definition = properties::find(Kind::Cluster, property);
     let bound =
         |value: Option<u64>| value.and_then(|value| u32::try_from(value).ok()).unwrap_or(current);
-    let min = bound(known.and_then(|known| known.min));
-    let max = bound(known.and_then(|known| known.max));
+    let min = bound(definition.and_then(|definition| definition.min));
+    let max = bound(definition.and_then(|definition| definition.max));
     let from = plan.from.unwrap_or((current / 2).clamp(min, max));
     let to = plan.to.unwrap_or(current.saturating_mul(2).clamp(min, max).max(from));
 
@@ -418,11 +424,12 @@ fn placements(layout: &Layout) -> Result<Vec<Placement>, VotesError> {
     Ok(if moved.fatal.len() < present.fatal.len() { vec![present, moved] } else { vec![present] })
 }
 
-fn pass(world: &mut World, span: Millis) {
+fn pass_time(world: &mut World, span: Millis) {
     world.run_until(world.now() + span, |_| {});
     world.take_observations();
 }
 
+/// Checks that a field's value is greater than 0 and at most `max`.
 pub(super) fn positive(field: &'static str, value: f64, max: f64) -> Result<f64, StudyError> {
     if value > 0.0 && value <= max {
         Ok(value)

@@ -75,9 +75,10 @@ impl State {
 
         let access =
             if next.is_witness_up { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
-        let is_current = !next.up.is_disjoint(&self.current_nodes)
+        let has_newest_config = !next.up.is_disjoint(&self.current_nodes)
             || (self.is_disk_current && next.is_witness_up);
-        match is_current && quorum::quorum_status(&votes, &next.up, access) == QuorumStatus::Quorate
+        match has_newest_config
+            && quorum::quorum_status(&votes, &next.up, access) == QuorumStatus::Quorate
         {
             true => State::running(&votes, next.up, next.is_witness_up),
             false => State { has_quorum: false, ..next },
@@ -111,6 +112,7 @@ pub(super) fn availability(
         return Some(1.0);
     }
 
+    // Find all reachable states, breadth first.
     let mut states = vec![start.clone()];
     let mut numbers = BTreeMap::from([(start.clone(), 0)]);
     // For each state: the states that lead to it with their rates, and the sum of the rates at
@@ -118,16 +120,17 @@ pub(super) fn availability(
     let mut incoming: Vec<Vec<(usize, f64)>> = vec![Vec::new()];
     let mut exit_rates: Vec<f64> = Vec::new();
     while let Some(state) = states.get(exit_rates.len()).cloned() {
+        let source = exit_rates.len();
         let mut exit_rate = 0.0;
         for (unit, rate) in &units {
             let mean_s = if state.is_up(*unit) { rate.mtbf_s } else { rate.mttr_s };
-            let number =
+            let target =
                 *numbers.entry(state.after(configured, *unit)).or_insert_with_key(|next| {
                     states.push(next.clone());
                     incoming.push(Vec::new());
                     states.len() - 1
                 });
-            incoming[number].push((exit_rates.len(), 1.0 / mean_s as f64));
+            incoming[target].push((source, 1.0 / mean_s as f64));
             exit_rate += 1.0 / mean_s as f64;
         }
         exit_rates.push(exit_rate);

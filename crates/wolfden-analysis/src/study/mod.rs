@@ -178,10 +178,10 @@ pub struct Row {
     /// With random failures: the outage that the same failures would cause if failovers took no
     /// time.
     pub instant_outage_ms: Option<u64>,
-    /// With random failures: the long-run availability in that case, from 0 to 1.
+    /// With random failures: the long-run availability if failovers took no time, from 0 to 1.
     pub exact_availability: Option<f64>,
-    /// With random failures, where that is not known: how many runs it takes for the rarest failure
-    /// to be represented.
+    /// With random failures and no exact availability: how many runs it takes for the rarest
+    /// failure to be represented.
     pub runs_needed: Option<u64>,
     /// The first line of the scenario that failed. The other figures cover the run as far as it
     /// went.
@@ -201,8 +201,8 @@ pub struct GroupResult {
 }
 
 impl Study {
-    /// A study in which each run has these lines, and goes on until the cluster has settled.
-    /// Without lines, it runs the scenario's own.
+    /// A study in which each run executes these lines, and continues until the cluster has settled.
+    /// Without lines, the scenario's own steps are run.
     ///
     /// # Errors
     /// If a parameter is unknown, a line cannot be parsed, or a cluster cannot be set up with some
@@ -323,7 +323,7 @@ impl Study {
     /// See [`Source::caveats`].
     #[must_use]
     pub fn caveats(&self) -> VecSet<&'static str> {
-        let of_point = |point: &Point| match &point.experiment {
+        let point_caveats = |point: &Point| match &point.experiment {
             Experiment::Scenario(script) => sweep::script_caveats(script),
             Experiment::Steps(source, script) => {
                 [source.caveats(), sweep::script_caveats(script)].concat()
@@ -331,7 +331,7 @@ impl Study {
             Experiment::Availability(failures) => failures.source.caveats(),
             Experiment::Heartbeats(experiment) => experiment.shared.0.caveats(),
         };
-        self.points.iter().flat_map(of_point).collect()
+        self.points.iter().flat_map(point_caveats).collect()
     }
 
     /// Makes two short runs, at the first and the last values, for the caller to time. Returns the

@@ -92,8 +92,9 @@ fn sums(runs: &[(f64, f64)]) -> (f64, f64) {
     runs.iter().fold((0.0, 0.0), |sum, run| (sum.0 + run.0, sum.1 + run.1))
 }
 
+/// The smallest interval that contains both the estimate's interval and `low..=high`.
 fn widen(estimate: Estimate, low: f64, high: f64) -> (f64, f64) {
-    estimate.interval.map_or((low, high), |own| (own.0.min(low), own.1.max(high)))
+    estimate.interval.map_or((low, high), |(from, to)| (from.min(low), to.max(high)))
 }
 
 /// The 97.5th percentile of Student's t distribution (Abramowitz and Stegun, 26.7.5).

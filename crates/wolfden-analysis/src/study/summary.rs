@@ -35,11 +35,11 @@ pub struct PointSummary {
     pub two_owners_runs: u64,
     /// The number of runs in which a line of the scenario failed.
     pub failed_runs: u64,
-    /// The first of those, or else the run with the longest outage.
+    /// The first failed run, or else the run with the longest outage.
     pub notable_run: Row,
     /// The availability under the same failures if failovers took no time, from 0 to 1.
     pub instant_availability: Option<f64>,
-    /// The same in the long run.
+    /// The long-run availability if failovers took no time, as the Markov chain gives it.
     pub exact_availability: Option<f64>,
 }
 
@@ -151,13 +151,15 @@ fn summarize_group(name: &str, results: &[(&Row, &GroupResult)]) -> GroupSummary
 /// Where the Markov chain gives the time without quorum, the runs only estimate what failovers add
 /// to it. The result then includes double failures that are too rare to have occurred in any run.
 fn unavailability(results: &[(&Row, &GroupResult)]) -> Option<Estimate> {
-    let exact = results.first()?.0.exact_availability;
-    if results[0].0.runs_needed > Some(results.len() as u64) {
+    let (first_row, _) = results.first()?;
+    let exact = first_row.exact_availability;
+    if first_row.runs_needed.is_some_and(|needed| needed > results.len() as u64) {
         return None;
     }
 
     let mut runs = Vec::new();
     for (row, group) in results {
+        // Only runs with random failures count their transitions.
         row.transitions?;
         let calculated_ms = if exact.is_some() { row.instant_outage_ms? } else { 0 };
         runs.push((group.outage_ms as f64 - calculated_ms as f64, row.duration_ms as f64));

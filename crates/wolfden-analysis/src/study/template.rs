@@ -106,10 +106,10 @@ impl Template {
             }
             Origin::Scenario { text, profile } => {
                 let mut script = parse_with_placeholders(text, &mut settings)?;
-                if let Some(own) = script.profile_mut() {
-                    *own = Profile {
-                        windows: profile.windows.or(own.windows),
-                        timing: profile.timing.or(own.timing),
+                if let Some(in_file) = script.profile_mut() {
+                    *in_file = Profile {
+                        windows: profile.windows.or(in_file.windows),
+                        timing: profile.timing.or(in_file.timing),
                     };
                 }
 
@@ -134,6 +134,7 @@ impl Template {
         }
     }
 
+    /// Adds the steps that move the witness and apply the settings.
     fn adjust(
         &self,
         setup: &mut Script,

@@ -96,8 +96,8 @@ pub(super) fn conclude(
         }
     };
 
-    let fatal_then = fatal_faults(advised);
-    if fatal_then.len() > fatal_now.len() {
+    let fatal_if_advised = fatal_faults(advised);
+    if fatal_if_advised.len() > fatal_now.len() {
         return warning(
             "The configuration with the best vote assignment performs worse in simulation, so it \
              is not recommended."
@@ -108,12 +108,12 @@ pub(super) fn conclude(
     let mut sentences = advice.recommendation.clone();
     // What the simulation shows replaces what the votes predict.
     sentences.pop();
-    sentences.push(if fatal_then.is_empty() {
+    sentences.push(if fatal_if_advised.is_empty() {
         "With this change, quorum survives every single fault in simulation.".to_owned()
     } else {
         format!(
             "With this change, the simulation still loses quorum after: {}.",
-            fatal_then.join(", ")
+            fatal_if_advised.join(", ")
         )
     });
     warning(sentences.join("\n"))

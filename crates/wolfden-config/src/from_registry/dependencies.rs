@@ -85,6 +85,7 @@ pub(super) fn read_dependencies_key(
             let expression = texts.first().and_then(|text| Expression::parse(text, parse_id).ok());
             match (ids.as_slice(), expression) {
                 ([id], _) if fold(name).starts_with("DEPENDENT") => dependent = Some(*id),
+                // A value that is a whole expression keeps its `or` clauses.
                 (ids, Some(expression)) if expression.providers().eq(ids.iter().copied()) => {
                     providers = expression
                 }

@@ -83,6 +83,7 @@ impl Imported {
             groups.push(group);
         }
 
+        // Keep only the types that need a simulated version.
         let mut resource_types = document.resource_types;
         let is_used = |name: &str| {
             groups

@@ -90,7 +90,7 @@ pub(super) fn anonymize(real: &Imported) -> Imported {
 struct Pseudonyms {
     /// The text between the stem and the number of a pseudonym.
     separator: String,
-    /// By stem and folded real name.
+    /// The pseudonyms assigned so far, by stem and folded real name.
     given: BTreeMap<&'static str, BTreeMap<String, String>>,
     values_left_out: usize,
 }
@@ -119,13 +119,16 @@ impl Pseudonyms {
         self.given.values().flat_map(BTreeMap::values).any(is_real)
     }
 
+    /// An object's pseudonym, or its standard name if Windows uses that name in every cluster.
     fn name(&mut self, kind: Kind, name: &str) -> String {
         let (stem, standard) = match kind {
             Kind::Cluster => ("CLUSTER", None),
             Kind::Node => ("NODE", None),
-            Kind::Group => ("Group", known(CORE_GROUP_NAMES, name)),
-            Kind::Resource => ("Resource", known(STANDARD_RESOURCES, name)),
-            Kind::ResourceType => ("Type", known(column(TYPES_TABLE, 0).chain(OTHER_TYPES), name)),
+            Kind::Group => ("Group", find_word(CORE_GROUP_NAMES, name)),
+            Kind::Resource => ("Resource", find_word(STANDARD_RESOURCES, name)),
+            Kind::ResourceType => {
+                ("Type", find_word(column(TYPES_TABLE, 0).chain(OTHER_TYPES), name))
+            }
             Kind::Network => ("Network", None),
             Kind::NetInterface => ("Interface", None),
             Kind::GroupSet => ("Set", None),
@@ -219,7 +222,7 @@ impl Pseudonyms {
     fn affinity_rule(&mut self, real: &AffinityRule) -> Option<AffinityRule> {
         Some(AffinityRule {
             name: self.name(Kind::AffinityRule, &real.name),
-            rule_type: known(RULE_TYPES.map(|(label, _)| label), &real.rule_type)?.to_owned(),
+            rule_type: find_word(RULE_TYPES.map(|(label, _)| label), &real.rule_type)?.to_owned(),
             enabled: real.enabled,
             groups: self.names(Kind::Group, real.groups.as_deref()),
         })
@@ -293,7 +296,9 @@ impl Pseudonyms {
     }
 
     fn parameters(&mut self, real: &Settings) -> Settings {
-        self.settings(real, |name| known(column(PARAMETERS_TABLE, 1).chain(OTHER_PARAMETERS), name))
+        self.settings(real, |name| {
+            find_word(column(PARAMETERS_TABLE, 1).chain(OTHER_PARAMETERS), name)
+        })
     }
 
     /// Keeps the settings that have a standard name and a value that can be kept.
@@ -447,8 +452,8 @@ impl Pseudonyms {
 }
 
 /// Our own spelling of a word, if it is one of these.
-fn known(words: impl IntoIterator<Item = &'static str>, word: &str) -> Option<&'static str> {
-    words.into_iter().find(|known| same(known, word))
+fn find_word(words: impl IntoIterator<Item = &'static str>, word: &str) -> Option<&'static str> {
+    words.into_iter().find(|candidate| same(candidate, word))
 }
 
 fn column(table: &'static str, index: usize) -> impl Iterator<Item = &'static str> {
@@ -456,22 +461,18 @@ fn column(table: &'static str, index: usize) -> impl Iterator<Item = &'static st
 }
 
 fn state(real: &str) -> String {
-    known(STATES, real).unwrap_or_else(|| api_state(real)).to_owned()
+    find_word(STATES, real).unwrap_or_else(|| api_state(real)).to_owned()
 }
 
 /// A log line with the level, the component and the Win32 code of a real one, and another message.
 fn line(real: &str, message: &str) -> String {
     let real = LineText::parse(real);
-    let component = known(COMPONENTS, real.component)
+    let component = find_word(COMPONENTS, real.component)
         .map(|component| format!("[{component}] "))
         .unwrap_or_default();
     let code = CODE_MARKERS.into_iter().find_map(|marker| {
-        let digits = real
-            .message
-            .split_once(marker)?
-            .1
-            .split(|ch: char| !ch.is_ascii_alphanumeric())
-            .next()?;
+        let (_, rest) = real.message.split_once(marker)?;
+        let digits = rest.split(|ch: char| !ch.is_ascii_alphanumeric()).next()?;
         win32::name(digits.parse().ok()?)
     });
 

@@ -86,8 +86,8 @@ struct Log<'a> {
     /// A line has given the writer's name, so that other hints no longer count.
     is_writer_named: bool,
     clock: LogClock,
-    /// Counts the sequences of lines in order of time: sections, and what a node repeats when it
-    /// catches up.
+    /// The number of the current sequence: a run of lines in chronological order. A new sequence
+    /// begins with each section, and when a node that catches up logs older events.
     sequence: usize,
     previous_at: Time,
     /// The times at which each of the `writers` was running.
@@ -106,6 +106,7 @@ struct Line<'a> {
     /// An index into [`Log::writers`].
     writer: usize,
     sequence: usize,
+    /// The writer was not running at this time, and logged the event when it caught up.
     is_missed: bool,
     is_from_wolfden: bool,
     text: &'a str,
@@ -205,11 +206,11 @@ impl<'a> Log<'a> {
     /// Takes the writer's name from `NODE_cluster.log`, if nothing else gives it.
     fn adopt_file_name(&mut self, path: &str, names: &mut LogNames) {
         let file_name = path.rsplit(['/', '\\']).next().unwrap_or_default();
-        let Some(start) = file_name.to_ascii_lowercase().strip_suffix(FILE_SUFFIX).map(str::len)
+        let Some(stem_len) = file_name.to_ascii_lowercase().strip_suffix(FILE_SUFFIX).map(str::len)
         else {
             return;
         };
-        let Some(host) = file_name[..start].split('.').next().filter(|host| !host.is_empty())
+        let Some(host) = file_name[..stem_len].split('.').next().filter(|host| !host.is_empty())
         else {
             return;
         };
@@ -365,6 +366,7 @@ impl LogClock {
     fn utc(&mut self, line: TimedLine<'_>) -> Time {
         let midnight_ms = match (line.midnight_ms, self.previous) {
             (Some(midnight_ms), _) => midnight_ms,
+            // Without a date, a large step back in the time of day means that midnight has passed.
             (None, Some((day, time_of_day)))
                 if time_of_day - line.time_of_day_ms > MS_PER_DAY / 2 =>
             {

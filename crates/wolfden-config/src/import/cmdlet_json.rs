@@ -76,6 +76,7 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErr
     Ok(())
 }
 
+/// Searches arrays and wrappers for cluster objects, and returns how many it has added.
 fn read_nested(json: &Json, merged: &mut MergedInput, depth: usize) -> usize {
     match json {
         Json::Array(items) if depth < MAX_DEPTH => {
@@ -123,9 +124,9 @@ pub(super) fn read_object(
     } else if has("QuorumResource") {
         read_quorum(object, merged);
     } else if has("Node") && has("Network") {
-        let ends =
-            text_or_name(member(object, "Node")).zip(text_or_name(member(object, "Network")));
-        let Some((name, (node, network))) = name.zip(ends) else { return false };
+        let Some(name) = name else { return false };
+        let Some(node) = text_or_name(member(object, "Node")) else { return false };
+        let Some(network) = text_or_name(member(object, "Network")) else { return false };
         merged.add_interface(&name, &node, &network);
     } else {
         match (infer_kind(object, asked_for), name) {
@@ -163,19 +164,21 @@ pub(super) fn read_object(
     true
 }
 
-/// The kind of an object. People select members, so any of them may be missing.
+/// Infers the kind of an object from its members, trying the most reliable evidence first. Users
+/// often select only some members, so any of them may be missing.
 fn infer_kind(object: &Object, asked_for: Option<Kind>) -> Option<Kind> {
     let has = |name: &str| member(object, name).is_some();
-    let is_only_of = |kind: Kind, name: &str| {
+    let is_unique_to = |kind: Kind, name: &str| {
         KINDS
             .into_iter()
             .all(|candidate| properties::find(candidate, name).is_some() == (candidate == kind))
     };
-    let own_properties = |kind: &Kind| object.keys().filter(|name| is_only_of(*kind, name)).count();
+    let unique_property_count =
+        |kind: &Kind| object.keys().filter(|name| is_unique_to(*kind, name)).count();
     let is_candidate = |kind: &Kind| {
         // The cmdlets give nodes a `Type` too.
         let ambiguous = if *kind == Kind::Resource && has("Type") { 1 } else { 0 };
-        own_properties(kind) > ambiguous
+        unique_property_count(kind) > ambiguous
     };
     let has_node_id =
         text_or_name(member(object, "Id")).is_some_and(|id| id.parse::<u32>().is_ok());
@@ -184,7 +187,7 @@ fn infer_kind(object: &Object, asked_for: Option<Kind>) -> Option<Kind> {
         .into_iter()
         .find(|(name, _)| has(name))
         .map(|(_, kind)| kind)
-        .or_else(|| KINDS.into_iter().filter(is_candidate).max_by_key(own_properties))
+        .or_else(|| KINDS.into_iter().filter(is_candidate).max_by_key(unique_property_count))
         .or(asked_for)
         .or_else(|| has("OwnerNode").then_some(Kind::Group))
         .or_else(|| (has_node_id && has("State")).then_some(Kind::Node))
@@ -256,11 +259,11 @@ fn read_properties(object: &Object, kind: Kind, key: &str, owner: &str, merged: 
 
 /// The number that a word stands for as the value of this property.
 fn word_to_number(property: &str, word: &str) -> Option<u32> {
-    let own = ENUMERATIONS
+    let enumerated = ENUMERATIONS
         .iter()
         .filter(|(name, _)| *name == property)
         .flat_map(|(_, words)| words.iter().copied());
-    let mut words = own.chain([("False", 0), ("True", 1), ("-1", u32::MAX)]);
+    let mut words = enumerated.chain([("False", 0), ("True", 1), ("-1", u32::MAX)]);
     words.find(|(known, _)| same(known, word)).map(|(_, number)| number)
 }
 

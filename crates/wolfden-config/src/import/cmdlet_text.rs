@@ -34,7 +34,7 @@ const HEADINGS: [(&str, &str); 2] = [("Object", "ClusterObject"), ("Group", "Own
 #[derive(Default)]
 struct Record {
     members: Vec<(String, String)>,
-    /// What the command above it asks for.
+    /// The kind of object that the preceding command lists, if that is known.
     kind: Option<Kind>,
 }
 
@@ -142,8 +142,8 @@ fn split_member(line: &str) -> Option<(&str, &str)> {
 
 /// The last cluster cmdlet of a command line, which is the one whose output follows.
 fn last_cmdlet(line: &str) -> Option<&str> {
-    let is_cmdlet =
-        |word: &&str| word.get(..CMDLETS[0].0.len()).is_some_and(|start| same(start, CMDLETS[0].0));
+    const PREFIX: &str = "Get-Cluster";
+    let is_cmdlet = |word: &&str| word.get(..PREFIX.len()).is_some_and(|start| same(start, PREFIX));
     line.split(|ch: char| !ch.is_ascii_alphabetic() && ch != '-').rfind(is_cmdlet)
 }
 
@@ -168,6 +168,7 @@ impl Table {
         Table(headings.split_whitespace().map(str::to_owned).zip(starts).collect())
     }
 
+    /// Splits a line into cells, and pairs each cell with its heading.
     fn row(&self, line: &str) -> Vec<(String, String)> {
         let chars: Vec<char> = line.chars().collect();
         // A value that is aligned to the right may begin before its heading.
@@ -181,11 +182,14 @@ impl Table {
                 .unwrap_or(0)
         };
 
-        let starts = || self.0.iter().skip(1).map(|(_, start)| cell_start(*start));
-        let bounds = [0].into_iter().chain(starts()).zip(starts().chain([chars.len()]));
-        let cell =
-            |(start, end): (usize, usize)| String::from_iter(&chars[start..end]).trim().to_owned();
-        self.0.iter().map(|(heading, _)| heading.clone()).zip(bounds.map(cell)).collect()
+        let mut bounds = vec![0];
+        bounds.extend(self.0.iter().skip(1).map(|(_, start)| cell_start(*start)));
+        bounds.push(chars.len());
+
+        let cells = bounds
+            .windows(2)
+            .map(|ends| String::from_iter(&chars[ends[0]..ends[1]]).trim().to_owned());
+        self.0.iter().map(|(heading, _)| heading.clone()).zip(cells).collect()
     }
 }
 
@@ -209,6 +213,7 @@ impl Record {
     }
 }
 
+/// Converts a printed value. `{a, b}` is a list, but a GUID in braces is a string.
 fn to_json(value: &str) -> Json {
     match value.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')) {
         _ if value.is_empty() || is_cut_short(value) => Json::Null,

@@ -25,6 +25,7 @@ pub(super) fn decode(bytes: &[u8]) -> String {
                 Err(error) if error.error_len().is_none() => {
                     String::from_utf8_lossy(bytes).into_owned()
                 }
+                // The code page is unknown, so read the bytes as Latin-1.
                 Err(_) => bytes.iter().map(|byte| char::from(*byte)).collect(),
             },
         },

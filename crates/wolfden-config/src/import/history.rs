@@ -62,7 +62,7 @@ pub enum Fact {
     Paused { node: String, is_paused: bool },
     /// The logging node gained or lost quorum.
     Quorum { is_held: bool },
-    /// These have a vote from now on, and no others. `None` is the witness.
+    /// The complete set of voters from now on. `None` is the witness.
     Voters(Vec<Option<String>>),
     /// A node, or else the witness, gained or lost its vote.
     Vote { node: Option<String>, has_vote: bool },
@@ -117,7 +117,7 @@ pub struct Occurrence {
     pub phrase: &'static str,
     /// The event of the System channel that corresponds to it.
     pub event_id: Option<u32>,
-    /// A report points it out.
+    /// Reports highlight this kind of event.
     pub is_flagged: bool,
 }
 

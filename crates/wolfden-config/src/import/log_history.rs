@@ -39,8 +39,8 @@ const MARGIN_MS: u64 = 1_000;
 const CAUSE_MS: u64 = 10_000;
 /// A move is complete, or a split decided, this long after it has begun.
 const OUTCOME_MS: u64 = 100_000;
-/// The detection time of current versions of Windows (reference 7.2), for a cluster whose own is
-/// not known.
+/// The detection time of current versions of Windows (reference 7.2). It is used if the cluster's
+/// own is not known.
 const DEFAULT_DETECTION_MS: u64 = 20_000;
 /// How many events before or after one are searched for its cause or its outcome.
 const MAX_NEIGHBOURS: usize = 2_000;
@@ -107,17 +107,24 @@ pub fn log_history(imported: &Imported) -> Option<LogHistory> {
 /// How long a node is silent before it is declared down: as Wolfden's own logs say, or else as the
 /// cluster is configured.
 fn detection_ms(imported: &Imported) -> u64 {
-    let logged = |text: &str| {
-        text.split_once("no heartbeat for ")?.1.split_once(" ms")?.0.parse::<u32>().ok()
+    let parse_silence_ms = |text: &str| {
+        let (_, rest) = text.split_once("no heartbeat for ")?;
+        let (number, _) = rest.split_once(" ms")?;
+        number.parse::<u32>().ok()
     };
-    let logged =
-        imported.warnings.iter().filter_map(|line| logged(&line.text)).max().map(u64::from);
+    let logged = imported
+        .warnings
+        .iter()
+        .filter_map(|line| parse_silence_ms(&line.text))
+        .max()
+        .map(u64::from);
     let configured =
         || Some(crate::build_cluster(&imported.document).ok()?.config.detection_time().0);
     logged.or_else(configured).unwrap_or(DEFAULT_DETECTION_MS)
 }
 
-/// Includes `CutOff`: a node that keeps logging after its removal may have been frozen until then.
+/// Whether a fact shows that heartbeats were missed. `CutOff` counts, because a node that keeps
+/// logging after its removal may have been frozen until then.
 fn implies_silence(fact: &Fact) -> bool {
     use Membership::{CutOff, Isolated, Quarantined, Removed};
     matches!(
@@ -157,14 +164,14 @@ impl LogLine {
     }
 }
 
-/// The state that the events so far have led to.
+/// Converts events to records, one at a time, and tracks the state that they lead to.
 struct Converter<'a> {
     events: &'a [Event],
     builder: HistoryBuilder,
     now: u64,
     record_count: u64,
     detection_ms: u64,
-    /// The role of each resource. A resource whose role is unknown is its own.
+    /// The role of each resource. A resource that is missing here is shown as a role by itself.
     role_of: BTreeMap<&'a str, &'a str>,
     /// Roles with a resource whose state is known. Any other role is treated as a single resource
     /// with the role's state.
@@ -221,14 +228,15 @@ impl<'a> Converter<'a> {
         converter
     }
 
+    /// Reconstructs the roles as they were before the first event (rule 1).
     fn set_initial_roles(&mut self, imported: &'a Imported) {
-        let known = |kind| {
+        let listed = |kind| {
             let states = imported.state.iter().filter(move |state| state.kind == kind);
             states.map(|state| (state.name.as_str(), state.value.as_str()))
         };
-        let mut resources: BTreeMap<&str, &str> = known(Kind::Resource).collect();
+        let mut resources: BTreeMap<&str, &str> = listed(Kind::Resource).collect();
         let mut owners: BTreeMap<&str, Option<&str>> =
-            known(Kind::Group).map(|(role, on)| (role, Some(on))).collect();
+            listed(Kind::Group).map(|(role, on)| (role, Some(on))).collect();
 
         let mut role_states = BTreeMap::new();
         // Backwards, so that the first event of each object is the one that stays.
@@ -243,13 +251,14 @@ impl<'a> Converter<'a> {
         }
 
         self.roles_with_states = resources.keys().map(|name| self.role_name(name)).collect();
+        // One entry per resource: its role, its name and its state.
         let mut states: Vec<(&str, &str, Option<&str>)> = resources
             .into_iter()
             .map(|(name, state)| (self.role_name(name), name, Some(state)))
             .collect();
 
-        let others: BTreeSet<&str> = role_states.keys().chain(owners.keys()).copied().collect();
-        let others = others.into_iter().filter(|role| !self.roles_with_states.contains(role));
+        let named_roles: BTreeSet<&str> =
+            role_states.keys().chain(owners.keys()).copied().collect();
         // A role of which only the owner is known has a lane if it moves.
         let moves = |role: &str| {
             self.events
@@ -259,10 +268,12 @@ impl<'a> Converter<'a> {
         // If the logs report states, a role without known resources is most likely empty.
         let has_states = self.events.iter().any(|event| matches!(event.fact, Fact::State { .. }));
         let may_run = |role: &str| !has_states || self.role_of.values().any(|known| *known == role);
-        let others = others.map(|role| (role, role, role_states.get(role).copied()));
-        states.extend(
-            others.filter(|(role, _, state)| state.is_some() || moves(role) && may_run(role)),
-        );
+        for role in named_roles.into_iter().filter(|role| !self.roles_with_states.contains(role)) {
+            let state = role_states.get(role).copied();
+            if state.is_some() || (moves(role) && may_run(role)) {
+                states.push((role, role, state));
+            }
+        }
 
         let alternatives =
             alternative_providers(imported, &states.iter().map(|(_, name, _)| *name).collect());
@@ -313,6 +324,7 @@ impl<'a> Converter<'a> {
             })
             .collect();
 
+        // Backwards, so that each node's first event decides. `None` means that it joins later.
         for event in self.events.iter().rev() {
             for node in event.node.as_deref().into_iter().chain(named_nodes(&event.fact)) {
                 states.entry(node).or_insert(Some(MemberState::Up));
@@ -376,7 +388,7 @@ impl<'a> Converter<'a> {
                 self.membership.witness.get_or_insert_default().host = Some(node.clone())
             }
             Fact::Occurrence { occurrence, name } => {
-                self.note(*occurrence, name.as_deref(), event.node.as_deref())
+                self.apply_occurrence(*occurrence, name.as_deref(), event.node.as_deref())
             }
         }
 
@@ -392,19 +404,20 @@ impl<'a> Converter<'a> {
             _ => false,
         };
         // A resource that has failed may be terminated before a line says so.
-        let to_failure = if is_terminated {
+        let failure_offset = if is_terminated {
             around(self.events, index, 0, CAUSE_MS).position(is_failure)
         } else {
             None
         };
-        let reported = self.failure_before(index + to_failure.unwrap_or(0), name);
+        let logged_reason = self.failure_before(index + failure_offset.unwrap_or(0), name);
         let stays_wanted = api_state(from) != "Online" || self.is_disturbed(index, role);
 
         let mut resources =
             self.roles.get_mut(role).into_iter().flat_map(|role| &mut role.resources);
         let Some(resource) = resources.find(|resource| resource.name == name) else { return };
 
-        // What is terminated, or stopped without having come online, does not serve meanwhile.
+        // A resource that is terminated, or stopped before it came online, counts as stopped at
+        // once.
         let was_up = matches!(resource.activity, Some(Activity::Online | Activity::Stopping));
         resource.activity = Some(match activity_in(to) {
             Activity::Stopping if is_terminated || !was_up => Activity::Stopped,
@@ -417,10 +430,10 @@ impl<'a> Converter<'a> {
                 resource.is_wanted = true;
                 resource.failure = None;
             }
-            state if state == "Failed" || to_failure.is_some() => {
+            state if state == "Failed" || failure_offset.is_some() => {
                 resource.is_wanted = true;
                 resource.failure.get_or_insert_with(|| {
-                    reported.unwrap_or("the log does not say why").to_owned()
+                    logged_reason.unwrap_or("the log does not say why").to_owned()
                 });
             }
             _ => resource.is_wanted &= stays_wanted,
@@ -429,7 +442,7 @@ impl<'a> Converter<'a> {
         self.record_role(role);
     }
 
-    /// What a line has just said about the failure of a resource.
+    /// The reason for a resource's failure, if one was logged shortly before the event at `index`.
     fn failure_before(&self, index: usize, resource: &str) -> Option<&'a str> {
         let mut recent = around(self.events, index, CAUSE_MS, 0);
         let reasons = [
@@ -572,7 +585,8 @@ impl<'a> Converter<'a> {
         }
 
         if is_held {
-            // The cluster goes on to log who is missing from it.
+            // The nodes that were unaccounted for are members again, unless their removal is logged
+            // next.
             for name in std::mem::take(&mut self.unaccounted) {
                 let is_removed = |event: &Event| {
                     matches!(
@@ -594,18 +608,20 @@ impl<'a> Converter<'a> {
             }
         }
 
-        let others_went_on = around(self.events, index, OUTCOME_MS, CAUSE_MS).any(|event| {
+        let others_continued = around(self.events, index, OUTCOME_MS, CAUSE_MS).any(|event| {
             let is_removal = |state| matches!(state, Membership::CutOff | Membership::Removed);
             matches!(
                 &event.fact,
                 Fact::Member { node: removed, state } if removed == node && is_removal(*state)
             )
         });
-        let others = self
-            .membership
-            .nodes
-            .iter_mut()
-            .filter(|other| !others_went_on && other.state == MemberState::Up);
+        if others_continued {
+            return;
+        }
+
+        // Rule 3: nothing is known of the other members.
+        let others =
+            self.membership.nodes.iter_mut().filter(|other| other.state == MemberState::Up);
         let mut silent = Vec::new();
         for other in others.filter(|other| !self.without_quorum.contains(other.name.as_str())) {
             other.state = MemberState::Removed;
@@ -638,7 +654,12 @@ impl<'a> Converter<'a> {
         self.builder.add(Record { at, fact: record::Fact::LastHeard { node: node.to_owned() } });
     }
 
-    fn note(&mut self, occurrence: Occurrence, name: Option<&'a str>, writer: Option<&'a str>) {
+    fn apply_occurrence(
+        &mut self,
+        occurrence: Occurrence,
+        name: Option<&'a str>,
+        writer: Option<&'a str>,
+    ) {
         match (name, writer) {
             (_, Some(writer)) if occurrence == Occurrence::SERVICE_STARTED => {
                 self.start_service(writer)
@@ -676,8 +697,8 @@ impl<'a> Converter<'a> {
         }
     }
 
-    /// The node with this name. A new one has the vote that its first line about votes takes away,
-    /// or else the default.
+    /// The member with this name, which is added if necessary. If the log later changes the node's
+    /// vote, a new member starts with the opposite vote. Otherwise it starts with the default.
     fn member(&mut self, name: &str) -> &mut Member {
         let index =
             self.membership.nodes.iter().position(|node| node.name == name).unwrap_or_else(|| {
@@ -741,8 +762,8 @@ impl<'a> Converter<'a> {
     }
 }
 
-/// The resources of which one among several is enough, as the addresses of several subnets are.
-/// Only dependents that are `known` count.
+/// The providers that are part of an `or` clause, such as the addresses of several subnets. Only
+/// the dependencies of the resources in `known` are considered.
 fn alternative_providers<'a>(imported: &'a Imported, known: &BTreeSet<&str>) -> BTreeSet<&'a str> {
     let mut alternatives = BTreeSet::new();
     for (group, dependent) in

@@ -142,7 +142,7 @@ impl LogNames {
         }
     }
 
-    /// Gives an id a name, unless either has a partner already.
+    /// Pairs an id with a name, unless either is already paired.
     pub(super) fn bind_if_free(&mut self, id: u32, name: &str) {
         if self.is_unnamed(id) && self.id_of(&self.object(Kind::Node, name)).is_none() {
             self.learn_node(name, Some(id));
@@ -163,6 +163,8 @@ impl LogNames {
         }
     }
 
+    /// Finds an unpaired id and an unpaired name whose removal one node logged at the same time.
+    /// Returns the id, the name and the reason for the guess.
     fn pair_removed_together(&self) -> Option<(u32, String, &'static str)> {
         let is_free = |node: &&NodeRef| match node {
             NodeRef::Id(id) => self.is_unnamed(*id),
@@ -189,6 +191,7 @@ impl LogNames {
         })
     }
 
+    /// Pairs the only remaining name with the only id that it can have.
     fn pair_left_over(&self) -> Option<(u32, String, &'static str)> {
         let names: Vec<_> =
             self.nodes.iter().filter(|(name, _)| self.id_of(name).is_none()).collect();
@@ -325,13 +328,15 @@ impl LogNames {
 
 /// The objects whose last event is their deletion.
 fn deleted_objects(reports: &[Report]) -> BTreeSet<(Kind, Option<&str>)> {
+    // By object: the time of its last event, and whether that was a deletion. A deletion wins a
+    // tie.
     let mut last = BTreeMap::new();
     for Report { event, .. } in reports {
         let deletions =
             [Occurrence::RESOURCE_DELETED, Occurrence::GROUP_DELETED, Occurrence::EVICTED];
-        let this = (event.at, deletions.into_iter().any(|deletion| event.fact.is(deletion)));
-        let latest = last.entry(event.fact.object()).or_insert(this);
-        *latest = this.max(*latest);
+        let current = (event.at, deletions.into_iter().any(|deletion| event.fact.is(deletion)));
+        let latest = last.entry(event.fact.object()).or_insert(current);
+        *latest = current.max(*latest);
     }
     last.into_iter().filter(|(_, (_, is_deleted))| *is_deleted).map(|(object, _)| object).collect()
 }

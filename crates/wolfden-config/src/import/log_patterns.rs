@@ -243,7 +243,9 @@ enum Syntax {
 impl Patterns {
     pub(super) fn new() -> Patterns {
         let compile = |table: Table, is_agreed| {
-            table.iter().map(move |row| Pattern::new(row.0, row.1, is_agreed))
+            table
+                .iter()
+                .map(move |&(template, line_kind)| Pattern::new(template, line_kind, is_agreed))
         };
         Patterns {
             service: compile(WOLFDEN, true).chain(compile(WINDOWS, false)).collect(),
@@ -274,7 +276,7 @@ impl<'a> Match<'a> {
         self.get(placeholder).unwrap_or_default().split([' ', ',']).filter_map(|id| id.parse().ok())
     }
 
-    /// A state, without the one that is to follow it.
+    /// The state in a placeholder. For `[Terminating to Failed]`, this is `Terminating`.
     pub(super) fn state(&self, placeholder: &str) -> Option<&'a str> {
         self.get(placeholder)?.split(['[', ']', ' ']).find(|word| !word.is_empty())
     }

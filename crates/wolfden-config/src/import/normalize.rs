@@ -159,9 +159,10 @@ fn guess_nodes(document: &mut Document, findings: &mut Findings) {
 fn normalize_types(document: &mut Document, findings: &mut Findings) {
     let mut used: BTreeMap<String, (String, usize)> = BTreeMap::new();
     for (_, resource) in document.resources() {
-        used.entry(fold(&resource.type_name))
-            .or_insert_with(|| (resource.type_name.clone(), 0))
-            .1 += 1;
+        let (_, count) = used
+            .entry(fold(&resource.type_name))
+            .or_insert_with(|| (resource.type_name.clone(), 0));
+        *count += 1;
     }
 
     let declared = std::mem::take(&mut document.resource_types);
@@ -207,6 +208,7 @@ fn normalize_types(document: &mut Document, findings: &mut Findings) {
 fn break_resource_cycles(group: &mut Group, findings: &mut Findings) {
     let mut graph: VecMap<Guid, Expression> = VecMap::new();
     let names: Vec<String> = group.resources.iter().map(|item| item.name.clone()).collect();
+    // `parse_expression` uses a resource's index in its group as its id.
     let name = |id: Guid| usize::try_from(id.0).ok().and_then(|index| names.get(index)).cloned();
 
     for (number, index) in (0_u128..).zip(0..group.resources.len()) {

@@ -41,7 +41,8 @@ pub(super) struct NodeViews {
 /// An event as one node reports it.
 pub(super) struct Report {
     pub(super) event: Event,
-    /// The file, and the sequence of lines in it. One sequence reports an event once.
+    /// Identifies a chronological run of lines: the index of the file, and the run's number in that
+    /// file. One sequence reports an event only once.
     pub(super) sequence: (usize, usize),
     /// It is what the cluster agreed on, and not one node's view.
     pub(super) is_agreed: bool,
@@ -161,7 +162,7 @@ impl<'a> Evidence<'a> {
         evidence
     }
 
-    /// `None` unless the report removes a node.
+    /// Decides what really happened to a node that a report removes; `None` for any other report.
     fn judge(&self, report: &Report) -> Option<Verdict> {
         let Fact::Member { node, state: Membership::Removed } = &report.event.fact else {
             return None;
@@ -177,31 +178,37 @@ impl<'a> Evidence<'a> {
             });
         };
 
-        let reporter_lost = self.loses_quorum(reporter, at);
-        let is_covered = self
+        let reporter_lost_quorum = self.loses_quorum(reporter, at);
+        let has_node_log = self
             .activity
             .get(node)
             .and_then(|times| times.first())
             .is_some_and(|first| *first <= at);
-        let node_won = self.shows(node, at, OwnEvent::WonWitness);
-        let reporter_won = self.shows(reporter, at, OwnEvent::WonWitness);
+        let node_won_witness = self.shows(node, at, OwnEvent::WonWitness);
+        let reporter_won_witness = self.shows(reporter, at, OwnEvent::WonWitness);
 
         // An excerpt may end early. A node that took part in the split was running all the same.
-        let took_part =
-            self.shows(node, at, OwnEvent::Removed(reporter)) || (node_won && reporter_lost);
+        let took_part = self.shows(node, at, OwnEvent::Removed(reporter))
+            || (node_won_witness && reporter_lost_quorum);
         let is_running = self.keeps_logging(node, at) || (took_part && !self.has_ended(node, at));
-        let is_confirmed = reporter_won
+        let is_confirmed = reporter_won_witness
             || [OwnEvent::LostQuorum, OwnEvent::Stopped, OwnEvent::Terminated]
                 .into_iter()
                 .any(|own_event| self.shows(node, at, own_event))
             || self.last_joins.get(node.as_str()).is_some_and(|joined| *joined > at);
 
-        Some(match is_running {
-            false if reporter_lost && !is_covered => Verdict::ReporterLost,
-            false => Verdict::Down,
-            true if reporter_lost || (node_won && !reporter_won) => Verdict::ReporterLost,
-            true if is_confirmed => Verdict::CutOff,
-            true => Verdict::Unconfirmed,
+        Some(if !is_running {
+            if reporter_lost_quorum && !has_node_log {
+                Verdict::ReporterLost
+            } else {
+                Verdict::Down
+            }
+        } else if reporter_lost_quorum || (node_won_witness && !reporter_won_witness) {
+            Verdict::ReporterLost
+        } else if is_confirmed {
+            Verdict::CutOff
+        } else {
+            Verdict::Unconfirmed
         })
     }
 
@@ -237,7 +244,8 @@ impl<'a> Evidence<'a> {
 
     /// Whether the service that was a member has exited by then, according to its own log.
     fn has_ended(&self, node: &str, at: Time) -> bool {
-        let last = self.own_events_around(node, at).0.find(|(_, own_event)| {
+        let (mut before, _) = self.own_events_around(node, at);
+        let last = before.find(|(_, own_event)| {
             !matches!(own_event, OwnEvent::Removed(_) | OwnEvent::LostQuorum)
         });
         matches!(last, Some((_, OwnEvent::Started | OwnEvent::Stopped | OwnEvent::Terminated)))
@@ -248,8 +256,8 @@ impl<'a> Evidence<'a> {
         let times = self.activity.get(node).map_or(&[][..], Vec::as_slice);
         let Some(next) = times.get(times.partition_point(|time| *time < at)) else { return false };
 
-        let mut own_events = self.own_events_around(node, at).1;
-        let first_event = own_events.find(|(_, own_event)| {
+        let (_, mut after) = self.own_events_around(node, at);
+        let first_event = after.find(|(_, own_event)| {
             !matches!(own_event, OwnEvent::GainedQuorum | OwnEvent::SawJoin)
         });
         let is_new_service = first_event.is_some_and(|(time, own_event)| {
@@ -258,9 +266,11 @@ impl<'a> Evidence<'a> {
         next.0 <= at.0 + SPLIT_MS && !is_new_service && !self.has_ended(node, at)
     }
 
-    /// Whether the node has no quorum at `at`, or loses it through what it sees then.
+    /// Whether the node has no quorum at `at`, or loses quorum because of the removals at that
+    /// time.
     fn loses_quorum(&self, node: &str, at: Time) -> bool {
-        let outcome = |(time, own_event): (Time, OwnEvent<'a>)| match own_event {
+        // `None` for an event that decides nothing, so that the search continues.
+        let shows_loss = |(time, own_event): (Time, OwnEvent<'a>)| match own_event {
             OwnEvent::LostQuorum | OwnEvent::Terminated => Some(true),
             OwnEvent::Started
             | OwnEvent::SawJoin
@@ -272,7 +282,7 @@ impl<'a> Evidence<'a> {
         };
 
         let (mut before, mut after) = self.own_events_around(node, at);
-        before.find_map(outcome) == Some(true) || after.find_map(outcome) == Some(true)
+        before.find_map(shows_loss) == Some(true) || after.find_map(shows_loss) == Some(true)
     }
 }
 
@@ -387,12 +397,12 @@ fn without_duplicates(reports: Vec<Report>) -> Vec<Report> {
         // An excerpt may not show that its times are exact, so a match at the same time counts
         // before the oldest.
         let unmatched = || equal.iter().rev().copied().filter(|index| Some(*index) > position);
-        let twin = unmatched()
+        let from_other_sequence = unmatched()
             .find(|index| kept[*index].event.at == event.at)
             .or_else(|| unmatched().next());
         // One node has several wordings for one event.
-        let repeated = last_of_object.get(&object).copied().filter(|last| equal.contains(last));
-        let index = twin.or(repeated).unwrap_or(kept.len());
+        let reworded = last_of_object.get(&object).copied().filter(|last| equal.contains(last));
+        let index = from_other_sequence.or(reworded).unwrap_or(kept.len());
 
         positions.retain(|(kind, _)| *kind != discriminant(&event.fact));
         positions.push((discriminant(&event.fact), index));
@@ -405,6 +415,7 @@ fn without_duplicates(reports: Vec<Report>) -> Vec<Report> {
     kept
 }
 
+/// For each kind of fact, the index of the kept report that a sequence last matched.
 type Positions = Vec<(Discriminant<Fact>, usize)>;
 
 fn topic_of(report: &Report) -> Topic {
@@ -433,6 +444,7 @@ struct Replay {
 }
 
 impl Replay {
+    /// Adds an event to the history unless it changes nothing, and fills in what it omits (rule 4).
     fn apply(&mut self, Report { mut event, is_agreed, .. }: Report) {
         if let Some(writer) = event.node.clone() {
             self.follow_service(&writer, &event, is_agreed);
@@ -459,11 +471,12 @@ impl Replay {
                     owner != to || since.0 + DUPLICATE_WINDOW_MS < event.at.0
                 });
                 let before = before.map(|(owner, _)| owner);
-                *from = from
-                    .take()
-                    .or(before)
-                    .or_else(|| self.only_lost_node())
-                    .filter(|from| from != to);
+                if from.is_none() {
+                    *from = before.or_else(|| self.only_lost_node());
+                }
+                if from.as_deref() == Some(to.as_str()) {
+                    *from = None;
+                }
                 is_change
             }
             Fact::Quorum { is_held } => {
@@ -540,7 +553,7 @@ impl Replay {
         self.history.push(Event { fact: Fact::Member { node, state }, ..event.clone() });
     }
 
-    /// The node whose groups are being taken over, if only one can be meant.
+    /// The node whose groups are being taken over, if exactly one node is lost.
     fn only_lost_node(&self) -> Option<String> {
         let is_lost = |state| {
             matches!(state, Membership::Removed | Membership::CutOff | Membership::Terminated)

@@ -188,6 +188,7 @@ impl Planner<'_> {
             };
             match Expression::parse(expression, find) {
                 Ok(expression) => {
+                    // A resource that is about to be replaced cannot be a provider yet.
                     let expression = self
                         .replaced
                         .iter()

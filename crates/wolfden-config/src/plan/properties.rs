@@ -144,27 +144,25 @@ impl Planner<'_> {
         parameters: &Settings,
         mut details: Vec<String>,
     ) {
-        let common = self.diff_common(object, subject, properties);
-        let private = self.diff_private(object, subject, parameters);
+        let (common, common_details) = self.diff_common(object, subject, properties);
+        let (private, private_details) = self.diff_private(object, subject, parameters);
 
-        let (changes, descriptions) = common;
-        if !changes.is_empty()
+        if !common.is_empty()
             && self.try_operation(
                 subject,
-                Operation::SetProperties { object: object.clone(), values: changes },
+                Operation::SetProperties { object: object.clone(), values: common },
             )
         {
-            details.extend(descriptions);
+            details.extend(common_details);
         }
 
-        let (changes, descriptions) = private;
-        if !changes.is_empty()
+        if !private.is_empty()
             && self.try_operation(
                 subject,
-                Operation::SetPrivate { object: object.clone(), values: changes },
+                Operation::SetPrivate { object: object.clone(), values: private },
             )
         {
-            details.extend(descriptions);
+            details.extend(private_details);
         }
 
         if !details.is_empty() {
@@ -172,6 +170,7 @@ impl Planner<'_> {
         }
     }
 
+    /// The changes that an object's common properties need, and a description of each.
     fn diff_common(
         &mut self,
         object: &Object,
@@ -266,6 +265,7 @@ impl Planner<'_> {
             || (*object == Object::Resource(witness.id) && value == Some(0))
     }
 
+    /// The changes that an object's private properties need, and a description of each.
     fn diff_private(
         &mut self,
         object: &Object,

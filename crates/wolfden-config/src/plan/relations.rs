@@ -86,13 +86,18 @@ impl Planner<'_> {
         }
     }
 
+    /// Plans the groups of a group set or an affinity rule. Returns the details of the changes.
     fn change_members(
         &mut self,
         set: &Object,
         subject: &Subject,
         wanted: Option<&[String]>,
     ) -> Vec<String> {
-        let Some(wanted) = wanted.or(self.exact.then_some(&[])) else { return Vec::new() };
+        if wanted.is_none() && !self.exact {
+            return Vec::new();
+        }
+        let wanted = wanted.unwrap_or_default();
+
         let mut ids = BTreeSet::new();
         for name in wanted {
             match self.scratch.state.find_group(name) {
@@ -142,7 +147,11 @@ impl Planner<'_> {
     }
 
     fn change_providers(&mut self, object: &Object, subject: &Subject, wanted: Option<&[String]>) {
-        let Some(wanted) = wanted.or(self.exact.then_some(&[])) else { return };
+        if wanted.is_none() && !self.exact {
+            return;
+        }
+        let wanted = wanted.unwrap_or_default();
+
         let mut providers = BTreeSet::new();
         for name in wanted {
             let found = find_object(&self.scratch.state, Kind::Group, name)
@@ -313,8 +322,10 @@ impl Planner<'_> {
         }
     }
 
+    /// Sets a resource's dependencies, and returns whether that succeeded.
     /// SetClusterResourceDependencyExpression refuses to give a running resource providers that are
-    /// not online. A document may: an import sets them, and the resource then stops until they are.
+    /// not online. A document may do that, so an import is used instead, and the resource stops
+    /// until its providers are online.
     fn set_dependencies(
         &mut self,
         subject: &Subject,

@@ -63,15 +63,14 @@ impl Planner<'_> {
         edited: &Assignments,
         is_new: bool,
     ) {
-        let edit = |wanted: &str| {
+        let edited_value = |wanted: &str| {
             edited.iter().find(|(name, _)| same(name, wanted)).map(|(_, text)| text.trim())
         };
 
         let mut problems = Vec::new();
-        for field in fields
-            .iter()
-            .filter(|field| field.required && edit(&field.name).map_or(is_new, str::is_empty))
-        {
+        for field in fields.iter().filter(|field| {
+            field.required && edited_value(&field.name).map_or(is_new, str::is_empty)
+        }) {
             problems.push((field.name.as_str(), format!("{} is required.", field.name)));
         }
         for (name, text) in edited {
@@ -82,9 +81,11 @@ impl Planner<'_> {
         }
 
         for (_, property, noun) in
-            EXCLUSIVE.into_iter().filter(|row| same(row.0, &draft.resource_type))
+            EXCLUSIVE.into_iter().filter(|(type_name, ..)| same(type_name, &draft.resource_type))
         {
-            let Some(value) = edit(property).filter(|value| !value.is_empty()) else { continue };
+            let Some(value) = edited_value(property).filter(|value| !value.is_empty()) else {
+                continue;
+            };
             let mut taken = self.taken_values(draft, property).into_iter();
             if let Some((holder, _)) = taken.find(|(_, other)| same(other, value)) {
                 problems.push((property, format!("{holder} already has this {noun}.")));
@@ -100,7 +101,7 @@ impl Planner<'_> {
             is_ip_address && value(ADDRESS).parse::<Ipv4Addr>().is_ok_and(|ip| !ip.is_loopback());
         if needs_mask
             && value(SUBNET_MASK).is_empty()
-            && (edit(ADDRESS).is_some() || edit(SUBNET_MASK).is_some())
+            && (edited_value(ADDRESS).is_some() || edited_value(SUBNET_MASK).is_some())
         {
             problems
                 .push((SUBNET_MASK, "An address outside of 127.0.0.0/8 needs a mask.".to_owned()));
@@ -131,10 +132,11 @@ impl Planner<'_> {
 
     /// The other resources of this one's type, by name, with the value that each will have for a
     /// private property.
-    fn taken_values(&self, own: &ResourceDraft, property: &str) -> Vec<(String, String)> {
+    fn taken_values(&self, resource: &ResourceDraft, property: &str) -> Vec<(String, String)> {
         let state = &self.scratch.state;
         let is_other = |other: &&Resource| {
-            other.id != to_guid(&own.id) && same(&other.config.type_name, &own.resource_type)
+            other.id != to_guid(&resource.id)
+                && same(&other.config.type_name, &resource.resource_type)
         };
         let entry = |other: &Resource| {
             let drafted = self
@@ -152,11 +154,14 @@ impl Planner<'_> {
 
     /// An address that no resource has, near the one that was typed, or else near those that the
     /// cluster uses.
-    fn free_address(&self, own: &ResourceDraft) -> Option<String> {
+    fn free_address(&self, resource: &ResourceDraft) -> Option<String> {
         let parse = |text: &String| text.trim().parse::<Ipv4Addr>().ok();
-        let mut taken: Vec<Ipv4Addr> =
-            self.taken_values(own, ADDRESS).iter().filter_map(|(_, text)| parse(text)).collect();
-        let near = own
+        let mut taken: Vec<Ipv4Addr> = self
+            .taken_values(resource, ADDRESS)
+            .iter()
+            .filter_map(|(_, text)| parse(text))
+            .collect();
+        let near = resource
             .parameters
             .get(ADDRESS)
             .and_then(parse)

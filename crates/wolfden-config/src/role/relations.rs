@@ -41,6 +41,7 @@ impl Planner<'_> {
         }
 
         for (id, edited, kept) in reduced {
+            // Set the final dependencies right away, if that is already possible.
             let exists = |provider: &String| self.current(provider).is_some();
             let wanted = edited
                 .map(|draft| &draft.depends_on)
@@ -254,11 +255,13 @@ impl Planner<'_> {
             .is_some_and(|current| is_edited(base, &draft.depends_on, &current.depends_on))
     }
 
+    /// Whether these dependencies would not stop the resource. Each set is an `or` clause.
     fn would_keep_running(&self, id: &str, sets: &[Vec<String>]) -> bool {
         !self.is_online(id)
             || sets.iter().all(|set| set.iter().any(|provider| self.is_online(provider)))
     }
 
+    /// The command that sets a resource's dependencies to these `or` clauses.
     fn depend(&self, id: &str, sets: &[Vec<String>]) -> AdminCommand {
         let write_set = |set: &Vec<String>| {
             let names: Vec<String> =
