@@ -1,4 +1,5 @@
-//! The lab's part in [reserving addresses](clusres::network::address_reservations).
+//! [Reserves the addresses](clusres::network::address_reservations) of a lab's resources, so that
+//! other labs on this machine do not use them.
 
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};

@@ -30,10 +30,10 @@ const RECOVERY_MS: u64 = 5_000;
 /// limit is measured from a little before the call.
 const TIMED_OUT_PERCENT: u64 = 90;
 
-/// What the observer has to say about a quorum resource.
+/// A violation of an invariant by a quorum resource, or the end of a violation.
 #[derive(Debug, PartialEq, Eq)]
 struct Finding {
-    /// The invariant that is broken. `None`: the end of an overlap.
+    /// The invariant that is broken, or `None` if a period with two owners has just ended.
     invariant: Option<&'static str>,
     resource: String,
     text: String,
@@ -95,8 +95,9 @@ impl LabState {
 /// Checks records, in order, against the invariants. It does no I/O.
 #[derive(Debug, Default)]
 struct Observer {
-    /// By the id of their resource.
+    /// The quorum devices, by resource id.
     devices: BTreeMap<String, Device>,
+    /// The injected faults, by node name.
     faults: BTreeMap<String, Faults>,
     findings: Vec<Finding>,
 }
@@ -104,21 +105,22 @@ struct Observer {
 /// What the lab has done to a node.
 #[derive(Clone, Copy, Debug, Default)]
 struct Faults {
-    /// Until when it is affected by a freeze; the maximum while it is frozen.
+    /// When the node has recovered from its last freeze. `u64::MAX` while it is frozen.
     frozen_until_ms: u64,
-    /// The same for a cut storage path.
+    /// When the node has recovered from a cut storage path. `u64::MAX` while the path is cut.
     cut_until_ms: u64,
 }
 
 #[derive(Debug, Default)]
 struct Device {
     name: String,
+    /// QuorumArbitrationTimeMax.
     limit_ms: u64,
     /// The nodes that own it, and since when.
     owners: BTreeMap<String, u64>,
     /// The calls of Arbitrate in progress, by node.
     challenges: BTreeMap<String, Challenge>,
-    /// The owner that died, and when, until somebody wins or this is reported.
+    /// The owner that died, and when. Cleared when a node wins or a violation is reported.
     dead_owner: Option<(String, u64)>,
     /// Since when two running nodes have owned it.
     overlap_since_ms: Option<u64>,
@@ -253,16 +255,19 @@ impl Observer {
     /// Checks `one_owner`.
     fn check_owners(&mut self, now_ms: u64) {
         for device in self.devices.values_mut() {
-            let running_since = |(node, since_ms): (&String, &u64)| {
-                let since_ms =
-                    self.faults.get(node).map_or(0, |faults| faults.frozen_until_ms).max(*since_ms);
-                (since_ms, node.clone())
-            };
-            let mut running: Vec<(u64, String)> = device.owners.iter().map(running_since).collect();
             // Two processes may append their records in another order than they read the clock.
             let now_ms =
                 device.owners.values().fold(now_ms, |latest, since_ms| latest.max(*since_ms));
-            running.retain(|(since_ms, _)| *since_ms <= now_ms);
+
+            // An owner that was frozen counts only from the time when it has recovered.
+            let mut running: Vec<(u64, String)> = Vec::new();
+            for (node, &owned_since_ms) in &device.owners {
+                let recovered_ms = self.faults.get(node).map_or(0, |faults| faults.frozen_until_ms);
+                let since_ms = owned_since_ms.max(recovered_ms);
+                if since_ms <= now_ms {
+                    running.push((since_ms, node.clone()));
+                }
+            }
             running.sort();
 
             let (invariant, text) = match (running.as_slice(), device.overlap_since_ms) {

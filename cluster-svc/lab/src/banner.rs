@@ -24,13 +24,13 @@ pub(super) fn usage_hints(link: &str, has_samples: bool) -> Vec<String> {
     lines
 }
 
-/// `cluster` if that finds this program, or else its path.
+/// How the user can run this program: as `cluster` if it is on `PATH`, or else by its path.
 pub(super) fn program_name() -> String {
     let Ok(program) = std::env::current_exe() else { return "cluster".to_owned() };
     let path = std::env::var_os("PATH").unwrap_or_default();
-    let found =
+    let on_path =
         std::env::split_paths(&path).find_map(|folder| folder.join("cluster").canonicalize().ok());
-    if found.as_ref() == Some(&program) {
+    if on_path.as_ref() == Some(&program) {
         return "cluster".to_owned();
     }
 

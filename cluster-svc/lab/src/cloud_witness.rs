@@ -21,10 +21,10 @@ use wolfden_view::request::CloudWitness;
 use super::lab_state::LabState;
 use super::proxy;
 
-/// The server's folder in the lab's.
+/// The name of the server's folder inside the lab's folder.
 pub(super) const FOLDER: &str = "cloud-witness";
-/// The arbitration delay in a lab with short times. Each defence is a flush in another process, so
-/// it is longer than a share's.
+/// The arbitration delay with lab timing. It is longer than that of a file share witness, because
+/// each time the owner defends the witness, another process has to flush a file.
 const LAB_DELAY_MS: u32 = 2_000;
 
 /// Starts the server if the lab in this folder has had one.
@@ -32,14 +32,14 @@ pub(super) fn resume(lab: &LabState) -> io::Result<()> {
     if lab.directory.join(FOLDER).exists() { start(lab).map(drop) } else { Ok(()) }
 }
 
-/// `PUT /quorum/cloud-witness`: without an endpoint, the request goes on with the lab's server and
-/// key.
+/// `PUT /quorum/cloud-witness`: forwards the request to a node. If the request has no endpoint, the
+/// lab's server and key are filled in first.
 pub(super) async fn put(
     State(lab): State<Arc<LabState>>,
     mut parts: Parts,
     mut body: Bytes,
 ) -> Response {
-    // A node says what is wrong with a malformed request.
+    // A malformed request is forwarded unchanged, so that the node reports the error.
     if let Ok(mut request) = parse_json_body::<CloudWitness>(&body)
         && request.endpoint.as_deref().is_none_or(|endpoint| endpoint == LAB_ENDPOINT)
     {
@@ -65,8 +65,8 @@ pub(super) async fn put(
 
 /// Starts the server unless it runs, and returns its key.
 fn start(lab: &LabState) -> io::Result<String> {
-    let mut running = lab.witness_key.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(key) = running.as_ref() {
+    let mut witness_key = lab.witness_key.lock().unwrap_or_else(PoisonError::into_inner);
+    if let Some(key) = witness_key.as_ref() {
         return Ok(key.clone());
     }
 
@@ -77,5 +77,5 @@ fn start(lab: &LabState) -> io::Result<String> {
     wolfden_os::private_files::replace(&lab.directory.join("shared").join(LAB_URL_FILE), url)?;
 
     server.spawn(listener)?;
-    Ok(running.insert(key).clone())
+    Ok(witness_key.insert(key).clone())
 }

@@ -91,6 +91,7 @@ async fn inject(
     let lab = client.lab().await.map_err(faults::to_request_error)?;
     let fault = faults::parse(&lab, command)?;
     let responses = faults::inject(client, &lab, &fault, wait).await?;
+    // Respond with the first error, or else with the lab's state after the last request.
     respond(responses.into_iter().try_fold(lab, |_, response| response).map(accepted))
 }
 
@@ -98,7 +99,7 @@ fn respond(result: Result<Accepted, rest::Error>) -> Result<Response, ApiError> 
     Ok((StatusCode::ACCEPTED, Json(result.map_err(faults::to_request_error)?)).into_response())
 }
 
-/// A change of the lab, which has no entry in the cluster's log.
+/// The response to a change of the lab. Its index is 0, because the change has no log entry.
 fn accepted(lab: LabView) -> Accepted {
     Accepted { timed_out: lab.timed_out, ..Accepted::done_at(0) }
 }

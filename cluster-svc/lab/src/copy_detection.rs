@@ -1,4 +1,4 @@
-//! A lab whose folder is a copy of another one, or was restored from a backup (see
+//! Detects that a lab's folder is a copy of another lab's, or was restored from a backup (see
 //! [`wolfden_node::store::fork_cluster`]).
 //!
 //! This is checked before anything starts: a copy's PID files refer to the original's processes,

@@ -58,12 +58,12 @@ pub fn start_detached(
     Ok(None)
 }
 
-/// Step 2: neither Ctrl-C nor the end of the terminal reaches the lab from here on.
+/// Starts a new session, so that neither Ctrl-C nor closing the terminal affects the lab.
 pub(super) fn leave_session() -> Result<(), LabError> {
     rustix::process::setsid().map(drop).map_err(|errno| LabError::Detach(errno.into()))
 }
 
-/// Step 3.
+/// Prints `lab` for the waiting [`start_detached`], and redirects further output to the log file.
 pub(super) fn report_ready(lab: &DetachedLab, directory: &Path) -> Result<(), LabError> {
     let path = directory.join(LOG_FILE);
     let log = private_files::open_options().write(true).create(true).truncate(true).open(&path);

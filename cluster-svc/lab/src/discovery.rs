@@ -25,8 +25,8 @@ pub fn running_labs() -> Vec<LabRecord> {
     records
 }
 
-/// Puts this lab first. A failure is not fatal: the address can also be given by an option or a
-/// variable.
+/// Adds this lab to the top of the list. A failure is not fatal: clients can also get the address
+/// from an option or an environment variable.
 pub(super) fn announce(lab: &LabState) {
     let pid = std::process::id();
     let url = &lab.url;
@@ -57,15 +57,15 @@ pub(super) fn update(lab: &LabState) {
     if previous != record {
         lab.state().announced = Some(record.clone());
         edit_or_warn(|records| {
-            for own in records.iter_mut().filter(|other| other.pid == record.pid) {
-                own.clone_from(&record);
+            for stored in records.iter_mut().filter(|other| other.pid == record.pid) {
+                stored.clone_from(&record);
             }
         });
     }
 }
 
-/// Takes an announced lab out, so that the one before it is found again. The last lab removes the
-/// file.
+/// Removes an announced lab from the list, so that clients find the previous lab again. The last
+/// lab removes the file.
 pub(super) fn withdraw(lab: &LabState) {
     let announced = lab.state().announced.take();
     if let Some(own) = announced {

@@ -8,8 +8,8 @@ use wolfden_engine::state::properties::common::cluster::{
 use wolfden_engine::state::properties::{self, Profile, Timing};
 use wolfden_view::ClusterView;
 
-/// The lines to print. A folder keeps the version and the times that it was formed with, whatever
-/// is `requested` now.
+/// Returns the lines to print. An existing cluster keeps the version and the timing that it was
+/// formed with, whatever is `requested` now.
 pub(super) fn describe(cluster: &ClusterView, requested: Profile) -> Vec<String> {
     let version: WindowsVersion = cluster.windows_version.parse().unwrap_or_default();
     let default = |name| {

@@ -1,10 +1,11 @@
-//! `/stream` of the lab: the stream of a node, with the lab's part in each snapshot and its events
-//! among the notices.
+//! The lab's `/stream` endpoint. It relays a node's event stream, adds the lab's state to each
+//! snapshot, and adds the lab's events to the notices.
 //!
 //! When the node is unavailable, another one takes over and the client notices nothing; missed
 //! notices are fetched by the id of the last notice. When no node answers, the last snapshot is
 //! resent, marked stale, so that the lab's buttons stay useful.
 
+use std::collections::VecDeque;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,8 +41,8 @@ struct StreamClient {
     last_snapshot: Option<String>,
     /// The number of the last lab event that was forwarded.
     last_lab_event: u64,
-    /// Events to be passed on, oldest last.
-    queue: Vec<Event>,
+    /// The events that have yet to be sent to the client.
+    queue: VecDeque<Event>,
 }
 
 pub(super) async fn subscribe(
@@ -65,7 +66,7 @@ pub(super) async fn subscribe(
         upstream: None,
         last_id,
         last_snapshot: None,
-        queue: Vec::new(),
+        queue: VecDeque::new(),
     };
     let events = stream::unfold(client, |mut client| async move {
         let event = client.next_event().await;
@@ -79,7 +80,7 @@ pub(super) async fn subscribe(
 impl StreamClient {
     async fn next_event(&mut self) -> Event {
         loop {
-            if let Some(event) = self.queue.pop() {
+            if let Some(event) = self.queue.pop_front() {
                 return event;
             }
 
@@ -133,7 +134,7 @@ impl StreamClient {
     fn prefer_quorum(&mut self) {
         let candidates = self.lab.ranked_apis();
         let Some((current, _)) = &self.upstream else { return };
-        let best_is_quorate = {
+        let has_better_node = {
             let state = self.lab.state();
             let is_quorate = |api: &String| {
                 state.members.values().any(|m| m.health.is_quorate && m.api() == Some(api.as_str()))
@@ -141,7 +142,7 @@ impl StreamClient {
             candidates.first().is_some_and(is_quorate) && !is_quorate(current)
         };
 
-        if best_is_quorate || !candidates.contains(current) {
+        if has_better_node || !candidates.contains(current) {
             self.upstream = None;
         }
     }
@@ -162,26 +163,21 @@ impl StreamClient {
         Some(event)
     }
 
-    /// The last snapshot with the lab's part as it is now. The rest of the snapshot is not parsed:
-    /// it may be long.
+    /// The last snapshot, with the lab's current state added as the field `Lab`. The field is
+    /// spliced into the JSON text, to avoid parsing a snapshot that may be long.
     fn snapshot(&self) -> Option<Event> {
-        let node = self.last_snapshot.as_ref()?.strip_suffix('}')?;
+        let unclosed_json = self.last_snapshot.as_ref()?.strip_suffix('}')?;
         let lab = serde_json::to_string(&self.lab.view()).ok()?;
-        Some(Event::default().event("snapshot").data(format!("{node},\"Lab\":{lab}}}")))
+        Some(Event::default().event("snapshot").data(format!("{unclosed_json},\"Lab\":{lab}}}")))
     }
 
     /// Queues the lab's new events, and the snapshot with the lab's current state.
     fn on_lab_changed(&mut self) {
-        let mut events: Vec<Event> = Vec::new();
         for (number, view) in self.lab.events(self.last_lab_event) {
             self.last_lab_event = number;
-            events.extend(Event::default().event("notice").json_data(&*view).ok());
+            self.queue.extend(Event::default().event("notice").json_data(&*view).ok());
         }
-        events.extend(self.snapshot());
-
-        events.reverse();
-        events.append(&mut self.queue);
-        self.queue = events;
+        self.queue.extend(self.snapshot());
     }
 
     /// Marks the last snapshot as old. False when it is marked already, or there is none.
@@ -225,7 +221,7 @@ mod tests {
             upstream: None,
             last_id: None,
             last_snapshot: None,
-            queue: Vec::new(),
+            queue: VecDeque::new(),
         };
         let event = |kind: &str, id: Option<&str>, data: &str| rest::Event {
             kind: kind.into(),

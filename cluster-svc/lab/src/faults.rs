@@ -17,7 +17,8 @@ use wolfden_view::lab::{
 };
 use wolfden_view::states::ResourceState;
 
-/// The fault that a scenario would read from the same command.
+/// Converts a command to a fault with the scenario parser, so that the command means the same in a
+/// lab as in a scenario.
 ///
 /// # Errors
 /// The command is not a fault, or names something that the lab does not have.
@@ -86,8 +87,9 @@ pub async fn inject(
     Ok(responses)
 }
 
+/// The REST calls that inject a fault, or `None` if a lab does not support the fault.
 fn calls(client: &Client, lab: &LabView, fault: &Fault) -> Option<Vec<Call<LabView>>> {
-    let all: Vec<String> = lab.nodes.iter().map(|node| node.name.clone()).collect();
+    let all_nodes: Vec<String> = lab.nodes.iter().map(|node| node.name.clone()).collect();
     let partition = |sides| client.lab_partition(&PartitionRequest { sides });
     let storage =
         |node, device, cut| client.lab_set_storage_path(&StorageChange { node, device, cut });
@@ -113,7 +115,7 @@ fn calls(client: &Client, lab: &LabView, fault: &Fault) -> Option<Vec<Call<LabVi
             let network = (lab.network_count > 1).then_some(number);
 
             let mut calls = Vec::new();
-            for (a, b) in part.links(&all, cut) {
+            for (a, b) in part.links(&all_nodes, cut) {
                 calls.push(client.lab_set_link(&LinkChange {
                     from: a.clone(),
                     to: b.clone(),
@@ -147,7 +149,7 @@ fn calls(client: &Client, lab: &LabView, fault: &Fault) -> Option<Vec<Call<LabVi
             };
             vec![client.lab_change_site(&site, &action)]
         }
-        Fault::RepairLinks => vec![partition(vec![all])],
+        Fault::RepairLinks => vec![partition(vec![all_nodes])],
         Fault::Partition { sides } => vec![partition(sides)],
         Fault::Storage { nodes, cut } => {
             nodes.into_iter().map(|node| storage(Some(node), None, cut)).collect()

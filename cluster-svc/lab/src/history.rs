@@ -1,5 +1,5 @@
-//! `/history` of the lab: the records of all its nodes, and what only the lab knows: who was killed
-//! or frozen, what is cut.
+//! The lab's `/history` endpoint. It combines the records of all nodes with facts that only the lab
+//! knows: which nodes were killed or frozen, and which links are cut.
 //!
 //! A node's records are lost with its process, so they are fetched just before the lab kills or
 //! freezes the node, and while the node stops.
@@ -21,17 +21,17 @@ use super::node_process::{LabNode, ServiceProcess};
 
 /// How often the records are fetched while nobody asks, so that few are lost when a node crashes.
 const BACKGROUND_INTERVAL: Duration = Duration::from_secs(10);
-/// How long a fault waits for the node's last records. Faults that are injected together must stay
-/// together.
+/// How long a fault waits for the node's last records. This is short, so that faults that are
+/// injected together take effect together.
 const LAST_RECORDS_TIMEOUT: Duration = Duration::from_millis(150);
 /// How often the monitors of a frozen service are checked. A new owner starts at least 100 ms after
 /// their death.
 const FENCING_INTERVAL: Duration = Duration::from_millis(20);
-/// How often the lab's clock is compared with the system's, and the least difference that is
-/// recorded.
+/// How often the lab's clock is compared with the system's.
 const STALL_INTERVAL: Duration = Duration::from_millis(500);
+/// The shortest stall of the lab's clock that is recorded.
 const MIN_STALL_MS: u64 = 250;
-/// How often a node that is stopping is asked.
+/// How often the records of a stopping node are fetched.
 const STOPPING_INTERVAL: Duration = Duration::from_millis(100);
 
 impl RecordSource for LabState {
@@ -105,7 +105,7 @@ pub(super) async fn collect_in_background(lab: Arc<LabState>) {
     }
 }
 
-/// Records the time that the lab's clock leaves out, until the lab stops.
+/// Records the periods in which the lab's clock was paused, until the lab stops.
 pub(super) async fn record_stalls(lab: Arc<LabState>) {
     let read_clocks = || (lab_clock::system_ms(), lab.clock_keeper.now_ms());
     let (mut last_system_ms, mut last_lab_ms) = read_clocks();

@@ -1,4 +1,4 @@
-//! The folder of a lab belongs to one lab at a time.
+//! Locks a lab's folder, so that only one lab uses it at a time.
 //!
 //! A new lab accepts only an empty folder. That is what entitles it to replace and delete
 //! [`OWN_ENTRIES`] by name.
@@ -149,22 +149,19 @@ impl LabDir {
                 Err(errno) => return Err(io_error(errno.into())),
             }
 
-            let holder = LockHolder::read(&mut lock).unwrap_or_default();
-            match holder {
-                LockHolder { pid, is_ending: true, .. } if !has_printed => {
-                    has_printed = true;
-                    print_line!(
-                        "the lab of process {pid} is shutting down in {}; waiting for it",
-                        path.display()
-                    );
+            let LockHolder { pid, url, is_ending, .. } =
+                LockHolder::read(&mut lock).unwrap_or_default();
+            if !is_ending {
+                if polls_left == 0 {
+                    return Err(LabError::AlreadyRunning { path, pid, url });
                 }
-                LockHolder { is_ending: true, .. } => {}
-                LockHolder { pid, url, is_ending: false, .. } => {
-                    let Some(remaining) = polls_left.checked_sub(1) else {
-                        return Err(LabError::AlreadyRunning { path, pid, url });
-                    };
-                    polls_left = remaining;
-                }
+                polls_left -= 1;
+            } else if !has_printed {
+                has_printed = true;
+                print_line!(
+                    "the lab of process {pid} is shutting down in {}; waiting for it",
+                    path.display()
+                );
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
@@ -211,7 +208,9 @@ impl LabDir {
     pub(super) fn is_gone(&self) -> bool {
         let identity = |file: std::fs::Metadata| (file.dev(), file.ino());
         match std::fs::metadata(self.path.join(LOCK_FILE)) {
-            Ok(at_path) => self.lock.metadata().is_ok_and(|own| identity(own) != identity(at_path)),
+            Ok(at_path) => {
+                self.lock.metadata().is_ok_and(|locked| identity(locked) != identity(at_path))
+            }
             Err(error) => {
                 matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
             }
@@ -234,8 +233,8 @@ impl LabDir {
             .unwrap_or(0)
     }
 
-    /// Deletes the folders of these nodes and what else a lab makes, and the folder itself if a lab
-    /// created it. Nothing of the lab may still run.
+    /// Deletes the folders of these nodes and [`OWN_ENTRIES`], and the folder itself if a lab
+    /// created it. All of the lab's nodes must have exited.
     pub(super) fn delete(&self, nodes: &[String]) {
         for path in
             nodes.iter().map(String::as_str).chain(OWN_ENTRIES).map(|name| self.path.join(name))
@@ -258,7 +257,8 @@ impl LabDir {
         }
     }
 
-    /// Unlocks the folder, and removes the temporary folders. Nothing of the lab may still run.
+    /// Unlocks the folder, and removes the temporary folders. All of the lab's nodes must have
+    /// exited.
     pub(super) fn release(&self) {
         self.scratch_dirs.lock().unwrap_or_else(PoisonError::into_inner).clear();
         // If unlocking fails, the lock is released when the process exits.
@@ -278,8 +278,8 @@ fn is_empty(folder: &Path) -> io::Result<bool> {
     Ok(true)
 }
 
-/// Judges by the content of the files, because a project may have files with the same names. A
-/// backup of a lab may lack the lock file.
+/// Whether the folder contains a lab. This checks the content of the files, because an unrelated
+/// project may have files with the same names. A backup of a lab may lack the lock file.
 fn is_lab(folder: &Path) -> bool {
     let has_lock = File::open(folder.join(LOCK_FILE))
         .is_ok_and(|mut lock| LockHolder::read(&mut lock).is_some());

@@ -41,12 +41,12 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 /// The shared state of a lab.
 pub(super) struct LabState {
     pub(super) options: LabOptions,
-    /// Grows with the lab. No other lock is taken while this one is held.
+    /// Which nodes are on which network. No other lock is taken while this one is held.
     layout: Mutex<NetworkLayout>,
     /// Held while a node is added or removed, and while evictions are looked for.
     pub(super) membership_change: tokio::sync::Mutex<()>,
-    /// What `POST /lab/end` has asked for. Without a receiver the lab is part of another program,
-    /// which ends it.
+    /// The request of `POST /lab/end`. There is no receiver if the lab is embedded in another
+    /// program, which is then responsible for stopping the lab.
     pub(super) end_request: watch::Sender<Option<EndRequest>>,
     /// Held as long as the lab lives.
     pub(super) folder: LabDir,
@@ -81,7 +81,7 @@ pub(super) struct LabState {
 /// The part of the lab's state that is behind the lock.
 #[derive(Default)]
 pub(super) struct MutableState {
-    /// By name.
+    /// All of the lab's nodes by name, including the evicted ones.
     pub(super) members: BTreeMap<String, LabNode>,
     /// Cut links, one per direction: from, to.
     pub(super) cuts: BTreeSet<(String, String)>,
@@ -133,7 +133,7 @@ impl MutableState {
     /// See [`LabView::limitations`].
     fn limitations(&self) -> Vec<String> {
         let unplugged = self.members.iter().filter(|(_, member)| !member.unplugged.is_empty());
-        let of_cables = unplugged.map(|(name, _)| {
+        let cable_notes = unplugged.map(|(name, _)| {
             format!(
                 "In a lab, clients on this computer can still reach the roles on {name} until \
                  those roles stop."
@@ -141,13 +141,13 @@ impl MutableState {
         });
 
         let custom = self.cut_devices.iter().filter(|device| device.is_custom);
-        let of_devices = custom.map(|device| {
+        let device_notes = custom.map(|device| {
             format!(
                 "In a lab, the library of {} can still reach any storage that it opens by itself.",
                 device.name
             )
         });
-        of_cables.chain(of_devices).collect()
+        cable_notes.chain(device_notes).collect()
     }
 
     /// The persistent records of all nodes.
@@ -167,9 +167,9 @@ impl LabState {
         folder: LabDir,
         url: String,
     ) -> Result<LabState, LabError> {
-        let known = node_list::load(&folder.path)?;
-        let records = node_list::extend(&known, &options, &folder.path)?;
-        let layout = choose_layout(&options, &folder, &records, &known)?;
+        let existing_nodes = node_list::load(&folder.path)?;
+        let records = node_list::extend(&existing_nodes, &options, &folder.path)?;
+        let layout = choose_layout(&options, &folder, &records, &existing_nodes)?;
 
         let io_error = |error| LabError::Directory { path: folder.path.clone(), error };
         let token = Token::load_or_create(&folder.path).map_err(io_error)?;
@@ -191,7 +191,7 @@ impl LabState {
             options.cluster_name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME).to_owned();
         let mut state = MutableState { next_event: 1, cluster_name, ..MutableState::default() };
         node_list::save(&folder.path, &records).map_err(io_error)?;
-        spare_disks::create(&folder.path, options.disks, known.is_empty())?;
+        spare_disks::create(&folder.path, options.disks, existing_nodes.is_empty())?;
         for record in records {
             state.members.insert(record.name.clone(), LabNode::new(&folder.path, &record));
         }
@@ -268,7 +268,7 @@ impl LabState {
             .unwrap_or_else(|| name.to_owned())
     }
 
-    /// A number that grows with every change of the lab.
+    /// Subscribes to a counter that is incremented with every change of the lab.
     pub(super) fn changed(&self) -> watch::Receiver<u64> {
         self.activity.notify_one();
         self.changed.subscribe()
@@ -280,8 +280,8 @@ impl LabState {
         self.changed.send_modify(|count| *count += 1);
     }
 
-    /// Returns once the lab has changed or had a client since the last call, and at once while a
-    /// client follows it.
+    /// Waits until the lab has changed or gained a subscriber since the last call. Returns at once
+    /// while there is a subscriber.
     pub(super) async fn wait_for_activity(&self) {
         if self.changed.receiver_count() == 0 {
             self.activity.notified().await;
@@ -343,7 +343,8 @@ impl LabState {
             ..Notice::new(self.clock.wall_time(), level, Component::Cs, format!("Lab: {text}"))
         };
 
-        // Every cut and repair is announced, before the nodes are told of it.
+        // Every cut and repair emits an event before the nodes learn of it, so this records them
+        // all.
         self.record_cuts();
         let view = Arc::new(NoticeView::new(&notice, "lab"));
         {

@@ -36,15 +36,20 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_millis(500);
 pub(super) struct LedgerClient {
     /// The resource that answers at `url`.
     server: &'static str,
-    /// The name of its group, which may be renamed, and when that was last looked up.
-    group: Mutex<(String, Option<Instant>)>,
+    group: Mutex<CachedGroup>,
     url: String,
     log: Mutex<RequestLog>,
 }
 
+/// The group that contains the server. It is looked up periodically, because it may be renamed.
+struct CachedGroup {
+    name: String,
+    looked_up_at: Option<Instant>,
+}
+
 #[derive(Default)]
 struct RequestLog {
-    /// Also the sequence number of the entry that is being sent.
+    /// The number of acknowledged entries, which is also the sequence number of the next entry.
     acknowledged: u64,
     failed: u64,
     last_acknowledgement: Option<Time>,
@@ -58,23 +63,25 @@ struct RequestLog {
 }
 
 impl RequestLog {
+    /// Records a finished request. `node` is the node that acknowledged it, or `None` if it failed.
     fn record(&mut self, time: Time, node: Option<String>) {
-        let Some(last) = self.last_acknowledgement.or(node.as_ref().map(|_| time)) else {
+        if self.last_acknowledgement.is_none() && node.is_none() {
             // The server has yet to start for the first time.
             return;
-        };
+        }
+        let last_success = self.last_acknowledgement.unwrap_or(time);
 
         let is_interrupted = self.outages.back().is_some_and(|outage| outage.to.is_none());
         if node.is_none() && !is_interrupted {
             self.outages.push_back(ClientOutage {
-                from: rfc3339(last),
+                from: rfc3339(last_success),
                 to: None,
                 duration_ms: 0,
                 failed: 0,
             });
         }
         if let Some(outage) = self.outages.back_mut().filter(|outage| outage.to.is_none()) {
-            outage.duration_ms = time.0.saturating_sub(last.0);
+            outage.duration_ms = time.0.saturating_sub(last_success.0);
             if node.is_some() {
                 outage.to = Some(rfc3339(time));
             } else {
@@ -95,21 +102,20 @@ impl RequestLog {
     }
 }
 
-/// What one process of the server has returned of the ledger.
+/// The progress of reading the ledger back from one server process.
 #[derive(Default)]
 struct ReadBack {
     process_id: u32,
     /// How many entries, of any client, were read.
     position: usize,
-    /// Whether each of this client's entries was found, by sequence number, and whether more than
-    /// once.
+    /// How many times each of this client's entries was found, indexed by sequence number.
     occurrences: Vec<u8>,
     found: u64,
     duplicated: u64,
 }
 
 impl ReadBack {
-    /// Entries that `client` has not had acknowledged are ignored.
+    /// Counts the entries of `client` whose sequence number is below `acknowledged`.
     fn add(&mut self, entries: &[LedgerEntry], client: u64, acknowledged: u64) {
         self.position += entries.len();
         self.occurrences.resize(acknowledged as usize, 0);
@@ -136,7 +142,7 @@ impl LedgerClient {
         url: String,
     ) -> Result<Arc<LedgerClient>, reqwest::Error> {
         let http = reqwest::Client::builder().no_proxy().timeout(REQUEST_TIMEOUT).build()?;
-        let group = Mutex::new((group.to_owned(), None));
+        let group = Mutex::new(CachedGroup { name: group.to_owned(), looked_up_at: None });
         let client = Arc::new(LedgerClient { server, group, url, log: Mutex::default() });
         tokio::spawn(Arc::clone(&client).run(http, lab));
         Ok(client)
@@ -146,24 +152,25 @@ impl LedgerClient {
         self.log.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn group(&self) -> MutexGuard<'_, (String, Option<Instant>)> {
+    fn group(&self) -> MutexGuard<'_, CachedGroup> {
         self.group.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Keeps the previous name if no node responds in time.
     async fn look_up_group(&self, lab: &LabState) {
-        if self.group().1.is_some_and(|at| at.elapsed() < LOOKUP_INTERVAL) {
+        if self.group().looked_up_at.is_some_and(|at| at.elapsed() < LOOKUP_INTERVAL) {
             return;
         }
-        self.group().1 = Some(Instant::now());
+        self.group().looked_up_at = Some(Instant::now());
         let lookup = async { lab.rest.resource(self.server).await.ok() };
         if let Ok(Some(resource)) = tokio::time::timeout(LOOKUP_TIMEOUT, lookup).await {
-            self.group().0 = resource.owner_group;
+            self.group().name = resource.owner_group;
         }
     }
 
     async fn run(self: Arc<Self>, http: reqwest::Client, lab: Weak<LabState>) {
         let clock = Clock::start();
+        // The start time serves as this client's id in the ledger.
         let client = clock.wall_time().0;
         let mut read_back = ReadBack::default();
         let mut ticks = tokio::time::interval(Duration::from_millis(INTERVAL_MS.into()));
@@ -210,7 +217,7 @@ impl LedgerClient {
         let requests =
             (first_number..).zip(&log.requests).skip_while(|(number, _)| *number <= after);
         ClientView {
-            group: self.group().0.clone(),
+            group: self.group().name.clone(),
             url: self.url.clone(),
             interval_ms: INTERVAL_MS,
             acknowledged: log.acknowledged,

@@ -110,9 +110,9 @@ use wolfden_server::{http, startup};
 
 /// How long a starting lab waits for the cluster to say what it emulates.
 const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long all nodes may take to become members after their start, before the lab goes on without.
+/// How long a starting lab waits for all nodes to become members.
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(20);
-/// The same for a detached lab, whose caller is likely a script that needs them.
+/// A detached lab waits longer, because its caller is probably a script that needs all nodes.
 const DETACHED_STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Prints a line for the user. A closed standard output (`cluster demo | head`) is ignored.
@@ -246,12 +246,11 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
 
     remarks.extend(wolfden_server::rest::dashboard_notice().map(str::to_owned));
     remarks.extend(lab.state.failure_messages());
-    let stay_stopped = |name| {
-        format!(
+    for name in node_process::left_stopped(&lab.state) {
+        remarks.push(format!(
             "{name} stays stopped because of --nodes; start it with `cluster node start {name}`"
-        )
-    };
-    remarks.extend(node_process::left_stopped(&lab.state).into_iter().map(stay_stopped));
+        ));
+    }
     let name = lab.state.cluster_name();
     if cluster_name.as_ref().is_some_and(|wanted| !wolfden_api::names::same(wanted, &name)) {
         remarks.push(format!(
@@ -263,9 +262,11 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     match third_party_clients
         .serve(lab.url().trim_start_matches("http://"), &lab.token().clone().into_watch())
     {
-        Ok(served) => remarks.extend(served.map(|served| {
-            format!("MS-CMRP clients, such as Samba's rpcclient, connect to {}", served.address)
-        })),
+        Ok(Some(served)) => remarks.push(format!(
+            "MS-CMRP clients, such as Samba's rpcclient, connect to {}",
+            served.address
+        )),
+        Ok(None) => {}
         Err(error) => remarks.push(error.to_string()),
     }
 
@@ -309,7 +310,7 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     detach::report_ready(&detached, &lab.state.directory)
 }
 
-/// A lab: made, then started, then stopped or abandoned.
+/// A handle to a lab. Create it, start it, and finally either stop or abandon it.
 pub struct RunningLab {
     state: Arc<LabState>,
     authenticator: Authenticator,
@@ -345,9 +346,9 @@ impl RunningLab {
         Ok(RunningLab { state, authenticator, listeners: Mutex::new(Some(listeners)), url })
     }
 
-    /// Starts the nodes and the lab's server; returns when the nodes are members, or after a
-    /// time-out. False when it was called before. After an error, or when it is aborted,
-    /// [`RunningLab::abandon`] kills what was started.
+    /// Starts the nodes and the lab's server, and waits until the nodes are members or a timeout
+    /// expires. Returns false if the lab was already started. If this call fails or is cancelled,
+    /// call [`RunningLab::abandon`] to kill what was started.
     ///
     /// # Errors
     /// [`LabError`].

@@ -92,7 +92,9 @@ fn respond(run: Result<CheckRun, Refusal>) -> Response {
         let mut run = run?;
         let (kind, data) = run.next_event().await;
         let event = Event::default().event(kind).data(data.to_string());
-        Some((Ok::<_, Infallible>(event), (kind == PROGRESS).then_some(run)))
+        // The stream ends after the report or the failure.
+        let unfinished_run = (kind == PROGRESS).then_some(run);
+        Some((Ok::<_, Infallible>(event), unfinished_run))
     });
     Sse::new(events).keep_alive(KeepAlive::new().interval(KEEP_ALIVE_INTERVAL)).into_response()
 }

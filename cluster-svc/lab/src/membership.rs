@@ -29,8 +29,8 @@ const MEMBERS_RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// How long the lab waits to learn of evictions before it stops, or before it starts its nodes.
 const REFRESH_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Looks for evictions and changed sites, unless that was done at this index of the log or is being
-/// done.
+/// Updates the lab's evictions and sites from the node with the newest state. Does nothing if they
+/// are current at that log index, or if a membership change is in progress.
 pub(super) async fn follow(lab: Arc<LabState>, NewestNode { api, applied }: NewestNode) {
     let Ok(_guard) = lab.membership_change.try_lock() else { return };
     let is_compared = lab.state().compared_index == applied;
@@ -173,7 +173,7 @@ impl LabState {
             return Err(invalid_state(name, format!("{name} did not join: {failure}")));
         }
 
-        // The others know links and distances by its id, which may have been that of another node.
+        // Nodes identify links and distances by node id, and the new node may have reused an id.
         for member in self.state().members.values_mut() {
             member.has_current_links = false;
         }
@@ -275,9 +275,10 @@ impl LabState {
         self.read_evictions().await.is_some()
     }
 
-    /// The cluster's current members, with which the lab's nodes are then compared.
+    /// Reads and returns the cluster's current members, and updates `is_evicted` of the lab's nodes
+    /// to match.
     async fn read_evictions(&self) -> Option<Vec<String>> {
-        // Before the read: a node that joins during it is not in its result.
+        // List these first. A node that joins during the read would otherwise look evicted.
         let joined = self.joined_nodes();
         let listed = self.cluster_members().await?;
 

@@ -35,17 +35,18 @@ use super::storage_faults::Device;
 /// The file in which a lab with subnets keeps its layout, since a node that is rebuilt no longer
 /// knows its addresses.
 pub(super) const LAYOUT_FILE: &str = "subnets.json";
-/// How long a new node may take to report its addresses, before the lab goes on without.
+/// How long the lab waits for a new node to report its addresses.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(20);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// The layout for a lab of these `nodes`, of which the `known` ones are in the folder. Nodes may
-/// get further shared networks, but in a lab with subnets they keep those that they have.
+/// Chooses the layout for a lab of these `nodes`, of which the `existing` ones are already in the
+/// folder. Existing nodes may gain shared networks, but in a lab with subnets their networks cannot
+/// change.
 pub(super) fn choose_layout(
     options: &LabOptions,
     folder: &LabDir,
     nodes: &[NodeRecord],
-    known: &[NodeRecord],
+    existing: &[NodeRecord],
 ) -> Result<NetworkLayout, LabError> {
     let path = folder.path.join(LAYOUT_FILE);
     let io_error = |error| LabError::Directory { path: path.clone(), error };
@@ -57,27 +58,22 @@ pub(super) fn choose_layout(
         Err(error) => return Err(io_error(error)),
     };
 
-    let layout = match (options.subnets.is_empty(), stored.has_subnets()) {
-        (true, false) => {
-            return Ok(NetworkLayout::shared(
-                options.networks.unwrap_or(1).max(folder.network_count()),
-            ));
-        }
-        (true, true) if options.networks.is_none() => stored.clone(),
-        (true, true) | (false, _) => {
-            let highest = nodes.iter().map(|node| node.number).max().unwrap_or(0);
-            NetworkLayout::new(
-                highest,
-                options.networks,
-                resolve_subnets(&options.subnets, nodes)?,
-            )?
-        }
+    if options.subnets.is_empty() && !stored.has_subnets() {
+        let count = options.networks.unwrap_or(1).max(folder.network_count());
+        return Ok(NetworkLayout::shared(count));
+    }
+
+    let layout = if options.subnets.is_empty() && options.networks.is_none() {
+        stored.clone()
+    } else {
+        let highest = nodes.iter().map(|node| node.number).max().unwrap_or(0);
+        NetworkLayout::new(highest, options.networks, resolve_subnets(&options.subnets, nodes)?)?
     };
 
     if let Some(node) = nodes.iter().find(|node| layout.networks_of(node.number).next().is_none()) {
         return Err(LayoutError::NodeWithoutNetwork(node.number).into());
     }
-    if let Some(node) = known
+    if let Some(node) = existing
         .iter()
         .find(|node| !layout.networks_of(node.number).eq(stored.networks_of(node.number)))
     {
@@ -90,6 +86,7 @@ pub(super) fn choose_layout(
     Ok(layout)
 }
 
+/// Replaces the node names in each subnet with node numbers.
 fn resolve_subnets(
     subnets: &[Vec<String>],
     nodes: &[NodeRecord],
@@ -104,7 +101,7 @@ fn resolve_subnets(
     subnets.iter().map(|subnet| subnet.iter().map(number).collect()).collect()
 }
 
-/// `layout` with a further node, which is in these of its subnets.
+/// Returns `layout` with a new node added to the given subnets.
 ///
 /// # Errors
 /// `ERROR_INVALID_PARAMETER` if there is no such subnet, or the node would be on no network.
@@ -113,15 +110,15 @@ pub(super) fn layout_with_node(
     node: u32,
     subnets: &[u8],
 ) -> Result<NetworkLayout, Refusal> {
-    let known: Vec<u8> = layout.subnet_networks().collect();
+    let lab_subnets: Vec<u8> = layout.subnet_networks().collect();
     let extended = layout.with_node(node, subnets);
-    if subnets.iter().all(|subnet| known.contains(subnet))
+    if subnets.iter().all(|subnet| lab_subnets.contains(subnet))
         && extended.networks_of(node).next().is_some()
     {
         return Ok(extended);
     }
 
-    let numbers: Vec<String> = known.iter().map(u8::to_string).collect();
+    let numbers: Vec<String> = lab_subnets.iter().map(u8::to_string).collect();
     let text = match numbers.is_empty() {
         true => {
             "this lab has no subnets, so a new node joins every network; omit --subnet".to_owned()
@@ -233,10 +230,10 @@ impl LabState {
     async fn set_cables(&self, name: &str, network: Option<u8>, cut: bool) -> Result<(), Refusal> {
         self.require_state(name, "known", |_| true)?;
         let number = self.state().members.get(name).map_or(0, |member| member.number);
-        let own: Vec<u8> = self.layout().networks_of(number).collect();
-        if let Some(network) = network.filter(|network| !own.contains(network)) {
-            let own = own.iter().map(u8::to_string).collect::<Vec<_>>().join(", ");
-            let text = format!("{name} has no cable to network {network}; its networks are {own}");
+        let node_networks: Vec<u8> = self.layout().networks_of(number).collect();
+        if let Some(network) = network.filter(|network| !node_networks.contains(network)) {
+            let list = node_networks.iter().map(u8::to_string).collect::<Vec<_>>().join(", ");
+            let text = format!("{name} has no cable to network {network}; its networks are {list}");
             return Err(Refusal::new(win32::ERROR_CLUSTER_NETWORK_NOT_FOUND, text)
                 .with_fact("Network", network));
         }
@@ -247,7 +244,9 @@ impl LabState {
             .get(name)
             .map(|member| member.unplugged.clone())
             .unwrap_or_default();
-        for cable in own.iter().filter(|cable| network.is_none_or(|network| network == **cable)) {
+        for cable in
+            node_networks.iter().filter(|cable| network.is_none_or(|network| network == **cable))
+        {
             if cut {
                 unplugged.insert(*cable);
             } else {
@@ -257,7 +256,7 @@ impl LabState {
 
         // A file share is reached through the network, a disk is not.
         let lost_share =
-            if unplugged.len() == own.len() { self.share_witness().await } else { None };
+            if unplugged.len() == node_networks.len() { self.share_witness().await } else { None };
         if let Some(member) = self.state().members.get_mut(name) {
             member.unplugged = unplugged;
             member.lost_share = lost_share;
@@ -278,7 +277,7 @@ impl LabState {
         Ok(())
     }
 
-    /// Plugs in every cable. The nodes learn of it with their links.
+    /// Plugs in every cable. The caller must then send the nodes their links.
     pub(super) fn plug_all_cables(&self) -> Result<(), Refusal> {
         for member in self.state().members.values_mut() {
             member.unplugged.clear();
@@ -287,6 +286,7 @@ impl LabState {
         self.write_storage_links()
     }
 
+    /// The cluster's witness, if it is a file share.
     async fn share_witness(&self) -> Option<Device> {
         let quorum = self.rest.quorum().await.ok()?;
         if quorum.quorum_type != Model::NodeAndFileShareMajority.name() {

@@ -32,9 +32,9 @@ const MAX_KILL_ROUNDS: usize = 100;
 const POLLS_PER_QUERY: u32 = 50;
 /// After this many queries without progress, the remaining processes are killed.
 const MAX_STALLED_QUERIES: u32 = 30;
-/// The pending resources are printed after each this many queries without progress.
+/// While there is no progress, the pending resources are printed once per this many queries.
 const STALLED_QUERIES_PER_MESSAGE: u32 = 5;
-/// The fact of a refusal that says why a service did not start; named like the field of `GET /lab`.
+/// The key in [`Refusal::facts`] for why a service did not start. `GET /lab` uses the same name.
 const START_FAILURE_FACT: &str = "Trouble";
 
 impl LabState {
@@ -104,8 +104,8 @@ impl LabState {
         Ok(())
     }
 
-    /// `POST /lab/kill` and `POST /lab/nodes/{n}/kill`: every process of these nodes at once, as a
-    /// power failure would. If one of them is refused, none is killed.
+    /// `POST /lab/kill` and `POST /lab/nodes/{n}/kill`: kills every process of these nodes at once,
+    /// as a power failure would. If any of the nodes is unknown or stopped, none is killed.
     pub(super) async fn kill_nodes(&self, names: &[String]) -> Result<(), Refusal> {
         join_all(names.iter().map(|name| self.collect_last_records(name))).await;
         for name in names {
@@ -186,7 +186,7 @@ impl LabState {
         Ok(())
     }
 
-    /// `POST /lab/nodes/{n}/stop`: in an orderly way.
+    /// `POST /lab/nodes/{n}/stop`: asks the service to stop gracefully.
     pub(super) async fn stop_node(self: &Arc<LabState>, name: &str) -> Result<(), Refusal> {
         let is_running = |member: &LabNode| {
             matches!(member.process, ServiceProcess::Running(_) | ServiceProcess::Starting(_))

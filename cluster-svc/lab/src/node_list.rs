@@ -24,14 +24,14 @@ const MAX_NUMBER: u32 = 254;
 pub(super) struct NodeRecord {
     /// Also the name of the node's folder.
     pub(super) name: String,
-    /// Its place in the lab, from 1, which gives it its addresses. Unlike its id it outlasts an
-    /// eviction.
+    /// The node's number in the lab, from 1, which determines its addresses. Unlike the node id,
+    /// the number survives an eviction.
     pub(super) number: u32,
     /// The node is no longer a member of the cluster.
     pub(super) is_evicted: bool,
 }
 
-/// The nodes that the lab in this folder has had, by number; none in a new one.
+/// Loads the lab's nodes, ordered by number. The list is empty for a new lab.
 pub(super) fn load(directory: &Path) -> Result<Vec<NodeRecord>, LabError> {
     let path = directory.join(FILE_NAME);
     let error = match std::fs::read(&path) {
@@ -65,6 +65,7 @@ pub fn node_folders(directory: &Path) -> Vec<PathBuf> {
     folders
 }
 
+/// Reconstructs the list from the node folders, for when the file is missing or damaged.
 fn from_folders(directory: &Path) -> Vec<NodeRecord> {
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let nodes = entries.filter(|entry| is_node_folder(&entry.path()));
@@ -103,10 +104,11 @@ pub(super) fn extend(
     let present = u32::try_from(records.len()).unwrap_or(u32::MAX);
     let default_count = if present == 0 { DEFAULT_NODES } else { present };
     let count = options.nodes.or(implied.map(u32::from)).unwrap_or(default_count);
-    if let Some(invalid) =
-        [count, count.max(present)].into_iter().find(|count| !(1..=MAX_NODES).contains(count))
-    {
-        return Err(LabError::NodeCount(invalid));
+    if !(1..=MAX_NODES).contains(&count) {
+        return Err(LabError::NodeCount(count));
+    }
+    if present > MAX_NODES {
+        return Err(LabError::NodeCount(present));
     }
 
     for _ in present..count {
@@ -121,7 +123,7 @@ pub(super) fn find<'a>(records: &'a [NodeRecord], name: &str) -> Option<&'a Node
     records.iter().find(|record| names::same(&record.name, name))
 }
 
-/// The record of a further node with this name, which none of the others has.
+/// Creates the record of a new node. None of the `others` may have this name.
 pub(super) fn new_record(
     others: &[NodeRecord],
     name: String,
@@ -156,6 +158,7 @@ pub(super) fn next_name(others: &[NodeRecord], default_prefix: &str) -> String {
     names.find(|name| find(others, name).is_none()).unwrap_or_default()
 }
 
+/// The first free number after the highest one in use, wrapping around at [`MAX_NUMBER`].
 fn next_number(others: &[NodeRecord]) -> u32 {
     let highest = others.iter().map(|record| record.number).max().unwrap_or(0);
     let mut numbers = (highest.saturating_add(1)..=MAX_NUMBER).chain(1..=MAX_NUMBER);

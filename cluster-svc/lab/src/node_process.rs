@@ -85,16 +85,13 @@ pub(super) struct LabNode {
     pub(super) health: Health,
 }
 
-/// The process of a service.
+/// The state of a node's Cluster service process, with its process id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ServiceProcess {
-    /// It was started and is not ready yet.
+    /// The service has not printed its ready line yet.
     Starting(u32),
-    /// It runs.
     Running(u32),
-    /// It is frozen.
     Frozen(u32),
-    /// There is none.
     Stopped,
 }
 
@@ -191,8 +188,8 @@ impl LabNode {
     }
 }
 
-/// Starts the clock of the lab in this directory. Its services and watchdogs hold the clock while
-/// they wait for a CPU.
+/// Starts the clock of the lab in this directory. The clock pauses while one of the lab's services
+/// or watchdogs is waiting for a CPU.
 pub(super) fn start_clock(lab_dir: &Path) -> std::io::Result<ClockKeeper> {
     let file = lab_dir.join("shared").join(".clock");
     let lab_dir = lab_dir.to_owned();
@@ -204,12 +201,13 @@ pub(super) fn start_clock(lab_dir: &Path) -> std::io::Result<ClockKeeper> {
     })
 }
 
+/// Rejects 0 and 1: as process groups, they would signal the lab's own group or every process.
 pub(super) fn to_pid(process_id: u32) -> Option<Pid> {
     i32::try_from(process_id).ok().filter(|number| *number > 1).and_then(Pid::from_raw)
 }
 
 /// Starts all nodes: existing members concurrently, new ones in order. A member that cannot start
-/// is reported, and the lab goes on with the others.
+/// is reported, and the lab continues with the others.
 pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
     let (names, returning) = nodes_to_start(lab);
     super::thread_limit::check(names.len() + returning.len())?;
@@ -256,8 +254,8 @@ pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
         }
     }
 
-    // One after the other, so that their ids follow their order. The first of a new cluster forms
-    // it.
+    // Start these one at a time, so that they get their ids in order. In a new cluster, the first
+    // node forms the cluster.
     let _guard = lab.membership_change.lock().await;
     for name in rebuilt.into_iter().chain(new) {
         match start(lab, &name).await {
@@ -278,7 +276,8 @@ pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
     Ok(())
 }
 
-/// The members and new nodes that the options ask for, and the evicted nodes that they name.
+/// Returns two lists: the members and new nodes to start, and the evicted nodes that are to rejoin
+/// because the options name them.
 fn nodes_to_start(lab: &LabState) -> (Vec<String>, Vec<String>) {
     let count = lab.options.nodes.map_or(usize::MAX, |count| count as usize);
     let is_named = |name: &String| {
@@ -289,10 +288,12 @@ fn nodes_to_start(lab: &LabState) -> (Vec<String>, Vec<String>) {
     let mut returning = Vec::new();
     let records = lab.state().records();
     for (position, NodeRecord { name, is_evicted, .. }) in records.into_iter().enumerate() {
-        match (is_evicted, is_named(&name)) {
-            (true, true) => returning.push(name),
-            (false, is_named) if is_named || position < count => members.push(name),
-            (true | false, _) => {}
+        if is_evicted {
+            if is_named(&name) {
+                returning.push(name);
+            }
+        } else if is_named(&name) || position < count {
+            members.push(name);
         }
     }
     (members, returning)
@@ -443,7 +444,8 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
     if !member.has_never_joined() {
         lab.record_process(name, Process::Running);
     }
-    // Its options name only the links that are cut on all networks.
+    // The command line lists only the links that are cut on all networks. Other network faults
+    // still have to be sent to the node.
     member.has_current_links = !has_network_cuts && member.unplugged.is_empty() && !has_site_links;
     member.sent_addresses.clear();
     member.switches = StartSwitches::default();
@@ -470,7 +472,8 @@ fn service_args(lab: &LabState, state: &MutableState, name: &str) -> Vec<String>
             .values()
             .filter(|member| member.dir != dir && !member.is_evicted)
             .collect();
-        // A frozen sponsor would use up the time of a whole attempt.
+        // The sponsors are the members that the node asks to admit it. Running ones come first,
+        // because a frozen sponsor would use up the time of a whole attempt.
         others.sort_by_key(|member| member.api().is_none());
         let sponsors: Vec<String> =
             others.iter().filter_map(|member| Some(member.ready.as_ref()?.peer.clone())).collect();

@@ -59,20 +59,20 @@ pub(super) fn profile_args(profile: Profile, nodes: usize) -> Vec<String> {
 /// The options of a lab.
 #[derive(Clone, Debug)]
 pub struct LabOptions {
-    /// How many nodes, n1, n2, ...; at least 1, [`MAX_NODES`] at most. Further ones of the folder
-    /// stay stopped. `None`: those that are in the folder or named, else three.
+    /// How many nodes to start, from 1 to [`MAX_NODES`]. Any further nodes in the folder stay
+    /// stopped. Defaults to the nodes that exist or are named, or to three if there are none.
     pub nodes: Option<u32>,
     /// Nodes that are to be members. Those that the folder lacks join, in this order; so do those
     /// that were evicted.
     pub node_names: Vec<String>,
-    /// How many numbered disks there are at least, up to [`MAX_DISKS`]. `None`: those of the
-    /// folder, three in a new one.
+    /// The minimum number of numbered disks, up to [`MAX_DISKS`]. Defaults to the existing disks,
+    /// or to three in a new lab.
     pub disks: Option<u32>,
-    /// How many networks all nodes share. `None`: those of the folder; in a new one, one unless
-    /// there are `subnets`. With a single network all nodes listen on 127.0.0.1, or where they did
-    /// last.
+    /// How many networks all nodes share. Defaults to the existing networks; a new lab has one,
+    /// unless there are `subnets`. With a single network, each node listens on 127.0.0.1 or on its
+    /// previous address.
     pub networks: Option<u32>,
-    /// Further networks, each with the names of its nodes. Empty: those of the folder.
+    /// Further networks, each with the names of its nodes. If empty, existing subnets are kept.
     pub subnets: Vec<Vec<String>>,
     /// The name prefix for new nodes; a number follows.
     pub node_prefix: String,
@@ -82,7 +82,7 @@ pub struct LabOptions {
     /// Port of the dashboard on 127.0.0.1; 0 is any free one. A port that is taken is replaced by
     /// another one, unless the lab is exposed.
     pub port: u16,
-    /// How else the dashboard is reached.
+    /// How the dashboard can be reached other than at 127.0.0.1.
     pub exposure: Exposure,
     /// Open the dashboard in a browser once the lab is ready.
     pub open_browser: bool,

@@ -29,8 +29,8 @@ pub(super) async fn set_partition(State(lab): State<Arc<LabState>>, body: Bytes)
     to_response(&lab, result)
 }
 
-/// Resolves the sides to the lab's node names. Every member must be on exactly one; an evicted node
-/// may be.
+/// Resolves the sides to the lab's node names. Every member must be on exactly one side. Evicted
+/// nodes may be left out.
 fn resolve_sides(
     request: &PartitionRequest,
     names: &[String],
@@ -77,10 +77,17 @@ impl LabState {
         {
             let mut state = self.state();
             let names: Vec<String> = state.members.keys().cloned().collect();
-            let pairs = names.iter().flat_map(|from| names.iter().map(move |to| (from, to)));
-            let cuts = pairs
-                .filter(|(from, to)| side_of(from).zip(side_of(to)).is_some_and(|(a, b)| a != b));
-            state.cuts = cuts.map(|(from, to)| (from.clone(), to.clone())).collect();
+            state.cuts.clear();
+            for from in &names {
+                for to in &names {
+                    if let Some(from_side) = side_of(from)
+                        && let Some(to_side) = side_of(to)
+                        && from_side != to_side
+                    {
+                        state.cuts.insert((from.clone(), to.clone()));
+                    }
+                }
+            }
             state.network_cuts.clear();
             state.sites.repair_links();
             for member in state.members.values_mut() {

@@ -20,6 +20,7 @@ use wolfden_view::{Accepted, parse_level};
 
 use super::lab_state::LabState;
 use super::routes::Wait;
+use super::status_poll::Health;
 use super::{discovery, status_poll};
 use wolfden_server::http::error::ApiError;
 use wolfden_server::http::{self, large_responses};
@@ -29,7 +30,7 @@ use wolfden_server::rest::{MAX_IMPORT_BYTES, consistency, reject_dot_segments};
 const MAX_BODY_BYTES: usize = 2 * MAX_IMPORT_BYTES;
 /// The longest `/events` response that is merged, in bytes.
 const MAX_EVENTS_BYTES: usize = 32 << 20;
-/// The longest `/simulations/state` response that is completed, in bytes.
+/// The longest `/simulations/state` response to which the lab's faults are added, in bytes.
 const MAX_STATE_BYTES: usize = 512 << 20;
 /// The longest answer to a change, in bytes. It is read to its end before it is passed on.
 const MAX_RESPONSE_BYTES: usize = 16 << 20;
@@ -74,7 +75,8 @@ enum ForwardOutcome {
 }
 
 impl LabState {
-    /// The APIs to try, the best first: those with quorum, those that answer, those that run.
+    /// The API addresses of the running nodes, in the order in which to try them: nodes with
+    /// quorum, then other responsive nodes, then the rest.
     pub(super) fn ranked_apis(&self) -> Vec<String> {
         self.ranked_apis_avoiding(None)
     }
@@ -83,24 +85,21 @@ impl LabState {
     /// nodes do.
     fn ranked_apis_avoiding(&self, avoided: Option<&str>) -> Vec<String> {
         let state = self.state();
-        let mut ranked: Vec<((u8, bool), String)> = state
-            .members
-            .iter()
-            .filter_map(|(name, member)| {
-                let has_id =
-                    |text: &str| state.id_of(member).is_some_and(|id| text.parse() == Ok(id));
-                let is_avoided =
-                    avoided.is_some_and(|text| names::same(text, name) || has_id(text));
-                let rank = match (member.health.is_quorate, member.health.is_responsive) {
-                    (true, _) => 0,
-                    (false, true) => 1,
-                    (false, false) => 2,
-                };
-                Some(((rank, is_avoided || member.is_evicted), member.api()?.to_owned()))
-            })
-            .collect();
+        let mut ranked = Vec::new();
+        for (name, member) in &state.members {
+            let Some(api) = member.api() else { continue };
+            let has_id = |text: &str| state.id_of(member).is_some_and(|id| text.parse() == Ok(id));
+            let is_avoided = avoided.is_some_and(|text| names::same(text, name) || has_id(text));
+            let rank = match member.health {
+                Health { is_quorate: true, .. } => 0,
+                Health { is_responsive: true, .. } => 1,
+                Health { .. } => 2,
+            };
+            let sort_key = (rank, is_avoided || member.is_evicted);
+            ranked.push((sort_key, api.to_owned()));
+        }
 
-        ranked.sort_by_key(|(rank, _)| *rank);
+        ranked.sort_by_key(|(sort_key, _)| *sort_key);
         ranked.into_iter().map(|(_, api)| api).collect()
     }
 
@@ -237,6 +236,7 @@ impl ForwardedRequest<'_> {
         }
     }
 
+    /// The outcome of a request that was sent but got no complete response.
     fn interrupted(&self, reason: String) -> ForwardOutcome {
         if self.method.is_safe() {
             return ForwardOutcome::NoEffect(reason);
@@ -258,8 +258,8 @@ pub(super) async fn cluster(State(lab): State<Arc<LabState>>, request: Request) 
     response
 }
 
-/// `POST /cluster/stop` and `POST /nodes/{node}/stop`. Only the lab can wait until the services
-/// have exited, and can be started again.
+/// `POST /cluster/stop` and `POST /nodes/{node}/stop`. The lab handles `?wait=` itself, because a
+/// node cannot report that its own service has exited.
 pub(super) async fn stop(
     State(lab): State<Arc<LabState>>,
     wait: Wait,
@@ -285,10 +285,11 @@ pub(super) async fn stop(
 
     let names =
         accepted.node.as_ref().map_or_else(|| lab.member_names(), |node| vec![node.name.clone()]);
-    // A node that has joined by hand is not the lab's.
+    // The lab cannot watch the process of a node that was joined to the cluster by hand.
     if names.iter().all(|name| lab.names().contains(name)) {
         for (_, member) in lab.state().members.iter_mut().filter(|(name, _)| names.contains(name)) {
-            member.stopping_service = member.api().and(member.process_id());
+            let is_running = member.api().is_some();
+            member.stopping_service = if is_running { member.process_id() } else { None };
         }
         match wait.until(lab.wait_until_stopped(&names)).await {
             // The response describes the node before it stopped, which would be misleading.
@@ -360,7 +361,7 @@ fn merge_lab_events(
     let lab_events = lab_events.filter(|(_, event)| parse_level(&event.level) >= min_level);
     list.extend(lab_events.filter_map(|(_, event)| serde_json::to_value(&*event).ok()));
 
-    // Times are all of one form in UTC, so their text sorts as they do. Equal ones stay in order.
+    // All times are UTC in the same format, so they can be compared as text. The sort is stable.
     list.sort_by(|a, b| a["Time"].as_str().cmp(&b["Time"].as_str()));
     let surplus = list.len().saturating_sub(limit);
     list.drain(..surplus);

@@ -75,10 +75,12 @@ async fn check_read_only_token(lab: Arc<LabState>, digest: String) -> Result<(),
 
 /// All routes of the lab's server.
 pub(super) fn routes(lab: Arc<LabState>, authenticator: &Authenticator) -> Router {
-    let own_routes = LabRoute::ALL
-        .iter()
-        .fold(Router::new(), |router, route| router.route(&route.path(), handler(*route)));
-    let routes = own_routes
+    let mut lab_routes = Router::new();
+    for route in LabRoute::ALL {
+        lab_routes = lab_routes.route(&route.path(), handler(*route));
+    }
+
+    let routes = lab_routes
         .route("/api/v1/lab/{*rest}", any(no_such_route))
         .route("/api/v1/dll/check", post(library_check::check))
         .route("/api/v1/arbitration/test", post(library_check::test_arbitration))
@@ -125,11 +127,11 @@ fn handler(route: LabRoute) -> MethodRouter<Arc<LabState>> {
         LabRoute::Command => on(method, super::commands::run),
         LabRoute::Site => on(method, sites::change_site),
     };
-    // Every change takes `wait` and no other parameter. Most are complete when they answer.
+    // Every change accepts `?wait=` and no other parameter, although most have nothing to wait for.
     handler.route_layer(from_extractor::<Wait>())
 }
 
-/// Extractor: `?wait=`.
+/// Extracts `?wait=`: how long the client is willing to wait for a change to complete.
 #[derive(Clone, Copy)]
 pub(super) struct Wait(Option<Duration>);
 
@@ -148,7 +150,8 @@ impl Wait {
         Some(tokio::time::timeout(self.0?, done).await.is_ok())
     }
 
-    /// The response to a change, which is complete when `done` is.
+    /// Responds to a change. If the change was accepted and the client asked to wait, waits for
+    /// `done` first.
     async fn respond(
         self,
         lab: &LabState,
@@ -388,15 +391,15 @@ impl LabState {
         }
         {
             let mut state = self.state();
-            for direction in directions {
-                match (change.network, change.cut) {
-                    (None, true) => drop(state.cuts.insert(direction)),
-                    (None, false) => state.restore_link(&direction),
-                    (Some(network), true) => {
-                        state.network_cuts.insert((network, direction.0, direction.1));
+            for (sender, receiver) in directions {
+                match change.network {
+                    None if change.cut => drop(state.cuts.insert((sender, receiver))),
+                    None => state.restore_link(&(sender, receiver)),
+                    Some(network) if change.cut => {
+                        state.network_cuts.insert((network, sender, receiver));
                     }
-                    (Some(network), false) => {
-                        state.network_cuts.remove(&(network, direction.0, direction.1));
+                    Some(network) => {
+                        state.network_cuts.remove(&(network, sender, receiver));
                     }
                 }
             }

@@ -4,12 +4,12 @@
 //! |---|---|
 //! | Ledger | a disk, an IP address, and a server that keeps a ledger on the disk; the lab's client writes to it |
 //! | Web | an IP address, a network name on it, and a small web server that needs both |
-//! | Backup | a shell script in the shared directory: change it and see what the cluster makes of it |
+//! | Backup | a shell script in the shared directory: change it and see how the cluster reacts |
 //! | Reports | the example resource type from `examples/hello-resource`, when it was built |
 //! | Listener | only in a lab with subnets: an address in each, and a network name that needs one of them |
 //! | Cluster Group | a disk that all nodes see, made the witness: the nodes and the disk vote |
 //!
-//! The core group is in a set of its own, so that others can be told to start after it.
+//! The core group is in a group set of its own, so that other sets can depend on it.
 
 use std::net::{IpAddr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -32,9 +32,9 @@ use super::lab_state::LabState;
 use super::ledger_client::LedgerClient;
 
 /// The address of the sample web server.
-const ADDRESS: &str = "127.77.0.10";
+const WEB_ADDRESS: &str = "127.77.0.10";
 /// Its port, when it is free.
-const PORT: u16 = 8080;
+const WEB_PORT: u16 = 8080;
 /// The ledger's address, and its port when that is free.
 const LEDGER_ADDRESS: &str = "127.77.0.11";
 const LEDGER_PORT: u16 = 8081;
@@ -45,7 +45,7 @@ const LEDGER: &str = "Ledger";
 const LEDGER_SERVER: &str = "Ledger Server";
 /// The host part of the listener's address in each subnet; no node has it.
 const LISTENER_HOST: &str = "1.10";
-/// How long a group may take to come online, in seconds, before the lab goes on.
+/// How long the lab waits for a group to come online, in seconds.
 const ONLINE_SECONDS: u32 = 15;
 /// For how long, and how often, a request is repeated that the cluster cannot take at the moment.
 const RETRY_TIME: Duration = Duration::from_secs(30);
@@ -90,8 +90,8 @@ pub(super) enum SampleError {
     Client(#[from] reqwest::Error),
 }
 
-/// Creates the sample groups, unless they are there already, and starts the client. Returns what
-/// had to be left out.
+/// Creates any missing sample groups, and starts the ledger's client. Returns a message for the
+/// user about each part that had to be left out.
 pub(super) async fn create(lab: &Arc<LabState>) -> Result<Vec<String>, SampleError> {
     let existing = send(|| lab.rest.groups()).await?;
     let has_group = |name: &str| existing.iter().any(|group| group.name == name);
@@ -185,8 +185,8 @@ async fn create_ledger_group(lab: &LabState) -> Result<(), SampleError> {
     Ok(bring_online(lab, LEDGER, 0).await?)
 }
 
-/// Where a sample server listens. From its command line, since an earlier lab in this folder may
-/// have chosen the port.
+/// Reads where a sample server listens from its command line, since an earlier lab in this folder
+/// may have chosen the port.
 async fn server_address(lab: &LabState, resource: &str) -> Option<SocketAddr> {
     let parameters = send(|| lab.rest.parameters(Kind::Resource, resource)).await.ok()?;
     let command = parameters.get("CommandLine")?.value.as_str()?;
@@ -195,8 +195,8 @@ async fn server_address(lab: &LabState, resource: &str) -> Option<SocketAddr> {
     Some(SocketAddr::new(host, option("--port")?.parse().ok()?))
 }
 
-/// The address at which a sample server listens. It is not the configured one if another demo has
-/// that.
+/// The address at which a sample server listens. It differs from the configured address if another
+/// demo is using that address.
 async fn effective_address(lab: &LabState, configured: IpAddr) -> IpAddr {
     let shared_dir = lab.directory.join("shared");
     let mapped =
@@ -212,6 +212,7 @@ async fn server_command(lab: &LabState, server: &str, address: &str, port: u16) 
         effective_address(lab, address.parse().expect("the samples have valid addresses")).await;
     let try_bind =
         |port| TcpListener::bind((host, port)).and_then(|listener| listener.local_addr()).ok();
+    // Binding port 0 lets the system choose a free port.
     let candidates = std::iter::once(port).chain(std::iter::repeat_n(0, PORT_ATTEMPTS));
     let port = candidates
         .filter_map(try_bind)
@@ -233,14 +234,14 @@ fn arbitration_interval(lab: &LabState) -> Option<(&'static str, Value)> {
 }
 
 async fn create_web_group(lab: &LabState) -> Result<(), SampleError> {
-    let command = server_command(lab, "sample-web", ADDRESS, PORT).await;
+    let command = server_command(lab, "sample-web", WEB_ADDRESS, WEB_PORT).await;
     create_group(lab, "Web").await?;
     create_resource(
         lab,
         "Web",
         "Web IP",
         "IP Address",
-        &[("Address", ADDRESS.into()), ("SubnetMask", "255.0.0.0".into())],
+        &[("Address", WEB_ADDRESS.into()), ("SubnetMask", "255.0.0.0".into())],
     )
     .await?;
     create_resource(lab, "Web", "Network Name", "Network Name", &[("Name", "WEB".into())]).await?;
@@ -381,7 +382,8 @@ fn write_script(path: &Path) -> std::io::Result<()> {
     std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o700))
 }
 
-/// Like [`send`]. The object may exist already, from an attempt whose outcome was unknown.
+/// Like [`send`], but succeeds if the object exists: an attempt with an unknown outcome may have
+/// created it.
 async fn send_creation<T: 'static>(request: impl Fn() -> rest::Call<T>) -> Result<(), rest::Error> {
     match send(request).await {
         Err(rest::Error::Refused(refusal)) if EXISTS_CODES.contains(&refusal.code) => Ok(()),

@@ -24,7 +24,7 @@ use wolfden_view::lab::{SiteAction, SiteLinkView, SiteView};
 use wolfden_view::request::ObjectPatch;
 
 use super::lab_state::LabState;
-use super::node_process::ServiceProcess;
+use super::node_process::{LabNode, ServiceProcess};
 use super::options::MAX_NODES;
 use super::routes::to_response;
 
@@ -130,14 +130,16 @@ impl LabState {
                 self.state().sites.set_down(&site, true);
                 self.write_storage_links()?;
                 self.emit_info(format!("site {site} lost power"), None);
-                let running = self.nodes_at(&site, true);
+                let running = self.nodes_at(&site, |node| node.process != ServiceProcess::Stopped);
                 self.kill_nodes(&running).await
             }
             SiteAction::Start => {
                 let site = self.require_site(site)?;
                 self.state().sites.set_down(&site, false);
                 self.announce_sites(format!("power was restored to site {site}")).await?;
-                let stopped = self.nodes_at(&site, false);
+                let stopped = self.nodes_at(&site, |node| {
+                    node.process == ServiceProcess::Stopped && !node.is_evicted
+                });
                 join_all(stopped.iter().map(|name| self.start_node(name)))
                     .await
                     .into_iter()
@@ -236,7 +238,8 @@ impl LabState {
         self.announce_sites(format!("the link between site {site} and {beyond} {outcome}")).await
     }
 
-    /// Gives all sites their power back, for the storage there. Their nodes are left to the caller.
+    /// Restores power to all sites, which makes their storage available. The caller starts their
+    /// nodes.
     pub(super) fn restore_site_power(&self) {
         let mut state = self.state();
         for site in state.sites.sites().to_vec() {
@@ -255,25 +258,21 @@ impl LabState {
         Ok(())
     }
 
-    /// The nodes at a site that have processes, or the members that have none.
-    fn nodes_at(&self, site: &str, has_processes: bool) -> Vec<String> {
+    /// The nodes at a site that satisfy `filter`.
+    fn nodes_at(&self, site: &str, filter: impl Fn(&LabNode) -> bool) -> Vec<String> {
         let state = self.state();
         let mut nodes = state.sites.nodes_at(site);
-        nodes.retain(|name| {
-            let Some(member) = state.members.get(name) else { return false };
-            let is_stopped = member.process == ServiceProcess::Stopped;
-            if has_processes { !is_stopped } else { is_stopped && !member.is_evicted }
-        });
+        nodes.retain(|name| state.members.get(name).is_some_and(&filter));
         nodes
     }
 
-    /// The name of a site as it was first written.
+    /// Looks up a site, ignoring case, and returns the lab's spelling of its name.
     fn require_site(&self, name: &str) -> Result<String, Refusal> {
-        let known = self.state().sites.sites().to_vec();
-        known.iter().find(|site| names::same(site, name)).cloned().ok_or_else(|| {
-            let advice = match known.is_empty() {
+        let sites = self.state().sites.sites().to_vec();
+        sites.iter().find(|site| names::same(site, name)).cloned().ok_or_else(|| {
+            let advice = match sites.is_empty() {
                 true => "create one with `cluster lab site NAME NODE...`".to_owned(),
-                false => format!("its sites are {}", known.join(", ")),
+                false => format!("its sites are {}", sites.join(", ")),
             };
             Refusal::new(win32::ERROR_NOT_FOUND, format!("the lab has no site '{name}'; {advice}"))
                 .with_fact("Site", name)

@@ -7,12 +7,10 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use super::arbitration_observer::RecordReader;
-use super::lab_state::LabState;
+use super::lab_state::{LabState, MutableState};
 use super::node_process::{LabNode, ServiceProcess};
 use super::{discovery, membership};
-use wolfden_node::lab_endpoints::{
-    ADDRESSES_PATH, Addresses, CABLES_PATH, CUT_PATH, CutRequest, Unplugged,
-};
+use wolfden_node::lab_endpoints::{ADDRESSES_PATH, Addresses, CABLES_PATH, CUT_PATH, CutRequest};
 
 /// How often the nodes are polled.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -91,16 +89,15 @@ pub(super) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
     });
     let results = join_all(polls).await;
 
-    let newest = results.iter().filter_map(|(_, health, cluster, api)| {
+    // The newest state is that of a node with quorum, and among those the one with the most
+    // entries.
+    let states = results.iter().filter_map(|(_, health, cluster, api)| {
         let cluster = cluster.as_ref()?;
-        Some((
-            health.is_quorate,
-            cluster["Applied"].as_u64()?,
-            api.clone(),
-            cluster["Name"].as_str()?.to_owned(),
-        ))
+        let applied = cluster["Applied"].as_u64()?;
+        let cluster_name = cluster["Name"].as_str()?.to_owned();
+        Some((health.is_quorate, applied, api.clone(), cluster_name))
     });
-    let newest = newest.max();
+    let newest = states.max();
 
     let mut has_changed = false;
     {
@@ -112,9 +109,9 @@ pub(super) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
 
         // If another poll has changed the name in the meantime, its result is more recent.
         if state.cluster_name == former_name
-            && let Some((.., name)) = &newest
+            && let Some((.., cluster_name)) = &newest
         {
-            state.cluster_name.clone_from(name);
+            state.cluster_name.clone_from(cluster_name);
         }
 
         for (name, health, ..) in results {
@@ -143,7 +140,7 @@ pub(super) fn quorate_apis(lab: &LabState) -> Vec<String> {
 
 /// Waits until every node that runs is a member, as the cluster itself says.
 pub(super) async fn wait_until_all_up(lab: &Arc<LabState>) {
-    // Subscribe like a client: an election may take longer than the poll stays awake.
+    // Subscribe like a client, so that polling does not slow down during a long election.
     let _subscription = lab.changed();
     loop {
         if let Some(api) = quorate_apis(lab).first()
@@ -180,7 +177,7 @@ pub(super) async fn wait_until_all_up(lab: &Arc<LabState>) {
 impl LabState {
     /// Waits until each of these nodes has quorum and is a member, or turns out to be evicted.
     pub(super) async fn wait_until_up(&self, names: &[String]) {
-        // Subscribe like a client, so that the poll goes on.
+        // Subscribe like a client, so that polling does not slow down.
         let _subscription = self.changed();
         for name in names {
             while self.member_names().contains(name) && !self.is_up(name).await {
@@ -206,32 +203,20 @@ impl LabState {
     /// Sends each running node the others' addresses, if they have changed. Nodes that lost quorum
     /// because ports changed could not agree on the new ones themselves.
     async fn push_addresses(&self) {
-        let outdated: Vec<(String, String, Addresses)> = {
+        let mut outdated = Vec::new();
+        {
             let state = self.state();
-            let running = || {
-                state
-                    .members
+            for (name, member) in &state.members {
+                let Some(api) = member.api() else { continue };
+                let current = peer_addresses(&state, name);
+                if current
                     .iter()
-                    .filter_map(|(name, member)| Some((name, member, member.api()?)))
-            };
-            let others = |name: &String| -> Addresses {
-                let all = running().filter(|(other, ..)| *other != name);
-                all.filter_map(|(_, member, _)| {
-                    Some((state.id_of(member)?, member.ready.as_ref()?.peer.clone()))
-                })
-                .collect()
-            };
-
-            let per_node = running()
-                .map(|(name, member, api)| (name, api, &member.sent_addresses, others(name)));
-            let has_changed = |sent: &Addresses, current: &Addresses| {
-                current.iter().any(|(id, address)| sent.get(id) != Some(address))
-            };
-            let outdated = per_node.filter(|(_, _, sent, current)| has_changed(sent, current));
-            outdated
-                .map(|(name, api, _, current)| (name.clone(), api.to_owned(), current))
-                .collect()
-        };
+                    .any(|(id, address)| member.sent_addresses.get(id) != Some(address))
+                {
+                    outdated.push((name.clone(), api.to_owned(), current));
+                }
+            }
+        }
 
         let sent = outdated.into_iter().map(|(name, api, current)| async move {
             let request = self.client.post(self.token.url(&api, ADDRESSES_PATH));
@@ -249,40 +234,19 @@ impl LabState {
 
     /// Sends each running node its cut links and pulled cables, if they have changed.
     pub(super) async fn push_links(&self) {
-        let outdated: Vec<(String, String, Vec<CutRequest>, Unplugged)> = {
+        let mut outdated = Vec::new();
+        {
             let state = self.state();
-            let members = state.members.iter().filter(|(_, member)| !member.has_current_links);
-            members
-                .filter_map(|(name, member)| {
-                    let api = member.api()?.to_owned();
-                    let others = state.members.iter().filter(|(other, _)| *other != name);
-                    let is_cut = |from: &str, to: &str| {
-                        state.cuts.contains(&(from.to_owned(), to.to_owned()))
-                    };
-                    let is_cut_on = |network: u8, from: &str, to: &str| {
-                        state.network_cuts.contains(&(network, from.to_owned(), to.to_owned()))
-                    };
-
-                    let cuts = others.filter_map(|(other, peer)| Some((other, state.id_of(peer)?)));
-                    let cuts = cuts.flat_map(|(other, node)| {
-                        let quality = Some(state.sites.quality_between(name, other));
-                        let incoming = is_cut(other, name);
-                        let outgoing = is_cut(name, other);
-                        let whole_link = CutRequest { node, incoming, outgoing, at: None, quality };
-                        let network_cut = move |(network, address)| CutRequest {
-                            node,
-                            incoming: is_cut_on(network, other, name),
-                            outgoing: is_cut_on(network, name, other),
-                            at: Some(address),
-                            quality: None,
-                        };
-                        std::iter::once(whole_link)
-                            .chain(self.interfaces_of(member).into_iter().map(network_cut))
-                    });
-                    Some((name.clone(), api, cuts.collect(), self.unplugged_addresses(member)))
-                })
-                .collect()
-        };
+            for (name, member) in &state.members {
+                if !member.has_current_links
+                    && let Some(api) = member.api()
+                {
+                    let cuts = self.cut_requests(&state, name, member);
+                    let unplugged = self.unplugged_addresses(member);
+                    outdated.push((name.clone(), api.to_owned(), cuts, unplugged));
+                }
+            }
+        }
 
         // All at the same time: a partition begins for all nodes at about the same moment.
         let pushes = outdated.iter().map(|(name, api, cuts, unplugged)| async move {
@@ -305,4 +269,45 @@ impl LabState {
             }
         }
     }
+
+    /// The state of all links of the node `name`, cut or not. For each peer there is one request
+    /// for the whole link, and one for each network.
+    fn cut_requests(&self, state: &MutableState, name: &str, member: &LabNode) -> Vec<CutRequest> {
+        let is_cut = |from: &str, to: &str| state.cuts.contains(&(from.to_owned(), to.to_owned()));
+        let is_cut_on = |network: u8, from: &str, to: &str| {
+            state.network_cuts.contains(&(network, from.to_owned(), to.to_owned()))
+        };
+
+        let mut requests = Vec::new();
+        for (other, peer) in state.members.iter().filter(|(other, _)| *other != name) {
+            let Some(node) = state.id_of(peer) else { continue };
+            requests.push(CutRequest {
+                node,
+                incoming: is_cut(other, name),
+                outgoing: is_cut(name, other),
+                at: None,
+                quality: Some(state.sites.quality_between(&name.to_owned(), other)),
+            });
+            for (network, address) in self.interfaces_of(member) {
+                requests.push(CutRequest {
+                    node,
+                    incoming: is_cut_on(network, other, name),
+                    outgoing: is_cut_on(network, name, other),
+                    at: Some(address),
+                    quality: None,
+                });
+            }
+        }
+        requests
+    }
+}
+
+/// The addresses of all running nodes except `name`, by node id.
+fn peer_addresses(state: &MutableState, name: &str) -> Addresses {
+    state
+        .members
+        .iter()
+        .filter(|(other, member)| *other != name && member.api().is_some())
+        .filter_map(|(_, member)| Some((state.id_of(member)?, member.ready.as_ref()?.peer.clone())))
+        .collect()
 }

@@ -102,13 +102,13 @@ impl LabState {
     /// Cuts or restores the paths from all nodes to the device of one resource.
     async fn set_device(&self, resource: &str, cut: bool) -> Result<(), Refusal> {
         // A device that is cut off can be restored even if no node answers.
-        let known = self
+        let already_cut = self
             .state()
             .cut_devices
             .iter()
             .find(|device| names::same(&device.name, resource))
             .cloned();
-        let device = match known {
+        let device = match already_cut {
             Some(device) => device,
             None => self.find_device(resource).await?,
         };
@@ -184,9 +184,10 @@ impl MutableState {
         storage.set_cut_devices(devices.iter().map(|device| (&*device.id, &*device.name)))?;
 
         let is_witness_cut = storage.is_broken() || devices.iter().any(|device| device.is_witness);
-        if std::mem::replace(&mut member.is_witness_cut, is_witness_cut) == is_witness_cut {
+        if member.is_witness_cut == is_witness_cut {
             return Ok(());
         }
+        member.is_witness_cut = is_witness_cut;
         arbitration_record::append(
             &member.dir.with_file_name("shared"),
             name,

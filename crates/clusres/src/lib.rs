@@ -1,6 +1,6 @@
-//! The built-in resource types: programs, scripts and services, addresses and names, disks, shares
-//! and witnesses, working for real on Linux and macOS without root; every other type of the real
-//! cluster is there too, and simulated ([`TYPES`] has them all).
+//! The built-in resource types. Programs, scripts, services, addresses, names, disks, shares and
+//! witnesses are implemented for Linux and macOS, and work without root. All other types of a
+//! Windows cluster are simulated. [`TYPES`] lists both kinds.
 //!
 //! They are ordinary users of the portable trait in `resapi` and get nothing from the Resource
 //! Monitor that other resource libraries do not get, with three exceptions that a monitor must

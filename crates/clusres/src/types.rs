@@ -48,9 +48,9 @@ resapi::table!(
     pub SIMULATED_STARTUP = ThirdPartyResource
 );
 
-/// Between LooksAlive polls of every type, in milliseconds (reference data/resource-types.csv).
+/// The LooksAlive poll interval of every type, in milliseconds (reference data/resource-types.csv).
 const LOOKS_ALIVE_MS: u32 = 5_000;
-/// Between IsAlive polls of every type, in milliseconds (reference 01.3).
+/// The IsAlive poll interval of every type, in milliseconds (reference 01.3).
 const IS_ALIVE_MS: u32 = 60_000;
 
 /// One built-in type, as its key under `ResourceTypes` describes it.
@@ -70,7 +70,7 @@ pub struct TypeInfo {
     pub simulated: Option<&'static str>,
 }
 
-/// The types whose display name is not their name, by the output on the page of
+/// The types whose display name differs from their name, according to the documentation of
 /// Get-ClusterResourceType.
 const DISPLAY_NAMES: [(&str, &str); 2] =
     [(FileShareWitness::NAME, "File Share Quorum Witness"), ("Microsoft iSNS", "iSNSClusRes")];
@@ -92,7 +92,8 @@ impl TypeInfo {
     }
 }
 
-/// One list for what is registered and for what is served, so that the two cannot drift apart.
+/// Defines [`TYPES`] and [`STARTUP`] from one list, so that the two cannot drift apart. The numbers
+/// are indices into the table of simulated types.
 macro_rules! built_in {
     ($($resource_type:ty => $dll_name:expr),+; simulated $($number:literal)+) => {
         /// All built-in types.
@@ -167,7 +168,7 @@ const fn type_info<T: ResourceType>(dll_name: &'static str) -> TypeInfo {
     }
 }
 
-/// Refuses a text that the type could never use.
+/// Rejects a string property whose value could never be valid for the type `T`.
 fn check_syntax<T: resapi::ResourceType>(name: &str, value: &resapi::Value) -> resapi::Result {
     let texts = if let resapi::Value::Sz(text) = value {
         std::slice::from_ref(text)

@@ -4,9 +4,9 @@
 //! It is built into the Windows monitor: each node has its own service control manager in its Wine
 //! prefix. The service must be installed on every node and must not start automatically.
 //!
-//! An instance left by a previous incarnation is stopped first: a resource starts what it owns.
-//! Health checks look at the service control manager *and* the process, because Wine still reports
-//! a service as running after its process is killed.
+//! If the service is already running at Online, it is stopped first and then started by the
+//! resource. Health checks look at the service control manager *and* the process, because Wine
+//! still reports a service as running after its process is killed.
 //!
 //! On other systems only the testable parts are built.
 #![forbid(unsafe_code)]

@@ -127,8 +127,8 @@ impl ResourceType for GenericService {
     }
 }
 
-/// Sleeps once. Only the service's own progress is reported, so PendingTimeout ends the wait for a
-/// hung service.
+/// Sleeps for one poll interval. A checkpoint is reported only if the service's own checkpoint has
+/// changed, so PendingTimeout still expires for a hung service.
 fn wait_for_progress(
     status: &ServiceStatus,
     last_checkpoint: &mut Option<u32>,
@@ -156,6 +156,7 @@ impl Controller {
         let process = self.live_process(&status);
         let has_stopped = || match &process {
             Some(process) if process.has_exited() => true,
+            // Wine still reports a service as running after its process was killed.
             None if status.current_state == ServiceState::Running => true,
             _ => service
                 .query_status()

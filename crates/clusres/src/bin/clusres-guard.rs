@@ -1,5 +1,6 @@
-//! A standalone guard, for processes that host built-in types without being a Resource Monitor, and
-//! for trying a guard by hand:
+//! A standalone *guard*: a parent process that kills a program when the program's monitor dies. It
+//! is for processes that host built-in types without being a Resource Monitor, and for manual
+//! testing:
 //!
 //! - `clusres-guard guard --pid-file FILE -- PROGRAM...` is the guard that
 //!   [`clusres::process::process_guard`] describes.

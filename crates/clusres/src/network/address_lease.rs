@@ -28,6 +28,7 @@ const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 pub(crate) struct AddressLease {
     subnet: Subnet,
     interface: String,
+    /// The thread that renews the address. Dropping the sender stops the thread.
     renewer: Option<(Sender<()>, JoinHandle<()>)>,
 }
 
@@ -86,6 +87,7 @@ impl AddressLease {
 /// Whether another computer replies to ARP for the address. False if `arping` is missing or not
 /// permitted.
 fn is_in_use_elsewhere(address: IpAddr, interface: &str) -> bool {
+    // In duplicate address detection mode (-D), arping exits with 1 if it receives a reply.
     arping(&["-D", "-c", "1", "-w", "1"], address, interface)
         .and_then(|mut child| child.wait().ok())
         .is_some_and(|status| status.code() == Some(1))

@@ -113,15 +113,16 @@ fn replace_addresses<'a>(
     text: &str,
     mappings: impl IntoIterator<Item = (&'a str, &'a str)>,
 ) -> String {
-    let mut places = BTreeMap::new();
+    let mut matches_by_offset = BTreeMap::new();
     for (address, replacement) in mappings {
-        places.extend(find_address(text, address).map(|start| (start, (address, replacement))));
+        matches_by_offset
+            .extend(find_address(text, address).map(|start| (start, (address, replacement))));
     }
 
     let mut result = String::new();
     let mut copied = 0;
-    for (start, (address, replacement)) in places {
-        // An IPv6 address can end in an IPv4 address.
+    for (start, (address, replacement)) in matches_by_offset {
+        // Skip a match that overlaps the previous one: an IPv6 address can end in an IPv4 address.
         let Some(before) = text.get(copied..start) else { continue };
         result.push_str(before);
         result.push_str(replacement);

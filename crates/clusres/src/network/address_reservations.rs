@@ -58,7 +58,8 @@ impl LabReservations {
         Ok(reservations)
     }
 
-    /// Step 2.
+    /// Binds a socket for each reservation file, or removes the file if another lab has the
+    /// address.
     ///
     /// # Errors
     /// File system errors.
@@ -71,8 +72,8 @@ impl LabReservations {
         Ok(())
     }
 
-    /// Reserves one port, which is all that a role can have to itself on a computer with a single
-    /// loopback address. Returns false if another lab has it.
+    /// Reserves a single port, and returns false if another lab has it. On a computer with only one
+    /// loopback address, a role can reserve only a port rather than a whole address.
     pub fn hold(&mut self, address: SocketAddr) -> bool {
         let Entry::Vacant(entry) = self.sockets.entry(address) else { return true };
         match UdpSocket::bind(address) {
@@ -126,6 +127,7 @@ pub(super) fn reserve(shared_dir: &Path, holder: &str, start: Ipv4Addr) -> io::R
     Err(io::Error::new(io::ErrorKind::AddrInUse, text))
 }
 
+/// Asks the lab to process new reservation files, and waits for its reply.
 fn ask_lab(folder: &Path) -> io::Result<()> {
     let port: u16 = match fs::read_to_string(folder.join(LAB_PORT_FILE)) {
         // The resource is hosted by a test, without a lab process.

@@ -86,7 +86,7 @@ impl ManagedAddress {
         Ok(managed)
     }
 
-    /// For IsAlive.
+    /// Checks, for IsAlive, that this node still holds the claim and has the address.
     ///
     /// # Errors
     /// `ERROR_CLUSTER_IPADDR_IN_USE` if the claim was removed, `ERROR_NETWORK_NOT_AVAILABLE` if the
@@ -159,6 +159,8 @@ pub(crate) fn store_if_changed(cx: &Worker, key: Key<String>, value: String) -> 
     cx.store(key, value)
 }
 
+/// Claims the address. A claim that the same resource holds on another, frozen node is revoked
+/// first.
 fn take_claim(instance: &Instance, subnet: Subnet, record: &AddressRecord) -> Result<Claim> {
     let address = subnet.address.to_string();
     let path = claim_records::address_path(&instance.env.shared_dir, &address);

@@ -21,7 +21,8 @@ use resapi::{Error, Result};
 use wolfden_os::atomic_files;
 use wolfden_os::private_files;
 
-/// In the folder of each node: name and password for all file servers of the cluster.
+/// The file in each node's folder that has the user name and password for all of the cluster's file
+/// servers.
 const LOGIN_FILE: &str = "file-server.login";
 /// Maximum length of the path of a server's folder: Samba creates Unix sockets in it, whose paths
 /// must be short. If the node's directory is too deep, the folder goes into the temporary
@@ -31,6 +32,13 @@ const MAX_PATH_BYTES: usize = 75;
 const PASSWORD_BYTES: usize = 16;
 /// Folders searched in addition to PATH, which may lack them for ordinary users.
 const SBIN_FOLDERS: [&str; 2] = ["/usr/sbin", "/usr/local/sbin"];
+
+/// The credentials that clients need.
+#[derive(PartialEq, Eq)]
+struct Login {
+    user: String,
+    password: String,
+}
 
 /// One Samba instance, identified by its folder.
 #[derive(Clone, Debug)]
@@ -92,10 +100,12 @@ impl Samba {
 
         let config_path = self.folder.join("smb.conf").display().to_string();
         let args = ["-F", "--debug-stdout", "--no-process-group", "-s", &config_path];
-        Ok(Some([smbd.display().to_string()].into_iter().chain(args.map(str::to_owned)).collect()))
+        let mut command = vec![smbd.display().to_string()];
+        command.extend(args.map(str::to_owned));
+        Ok(Some(command))
     }
 
-    /// Takes over the login of the node if a rotation of the cluster secret has changed it, and
+    /// If a rotation of the cluster secret has changed the node's login, applies the new login and
     /// disconnects all clients.
     ///
     /// # Errors
@@ -109,11 +119,12 @@ impl Samba {
         self.end_sessions()
     }
 
-    /// Stops the processes that serve clients: a session whose shares are only closed can connect
-    /// them again without a password. Each process of this Samba has a socket named by its id, and
-    /// the server replaces its own workers.
+    /// Stops every Samba process except the main server, which starts new workers as needed.
+    /// Closing the shares would not be enough, because an existing session can reconnect without a
+    /// password.
     fn end_sessions(&self) -> Result {
         let server = fs::read_to_string(self.folder.join("smbd.pid"))?;
+        // Each process has a socket that is named after its process id.
         for socket in fs::read_dir(self.folder.join("msg.sock"))?.flatten() {
             let process = socket.file_name().to_string_lossy().into_owned();
             if process != server.trim() {
@@ -124,8 +135,9 @@ impl Samba {
         Ok(())
     }
 
-    /// Creates or replaces Samba's account, and notes what it was set to.
-    fn set_account(&self, (user, password): &(String, String)) -> Result {
+    /// Creates or replaces Samba's account, and saves a copy of the login so that a change can be
+    /// detected.
+    fn set_account(&self, Login { user, password }: &Login) -> Result {
         let mut command = Command::new(find_program("pdbedit").unwrap_or_else(|| "pdbedit".into()));
         command.arg("-s").arg(self.folder.join("smb.conf")).args(["-a", "-t", "-u", user]);
         run_with_input(command, &format!("{password}\n{password}\n"))?;
@@ -277,7 +289,7 @@ fn user_name() -> String {
 
 /// Reads the user name and password. A monitor without a Cluster service generates them on first
 /// use.
-fn load_or_create_login(path: &Path) -> Result<(String, String)> {
+fn load_or_create_login(path: &Path) -> Result<Login> {
     if !path.exists() {
         let password = hex::encode(wolfden_os::random::bytes::<PASSWORD_BYTES>());
         atomic_files::publish_new(path, login_text(&user_name(), &password).as_bytes())?;
@@ -288,11 +300,12 @@ fn load_or_create_login(path: &Path) -> Result<(String, String)> {
         let mut lines = text.lines().filter_map(|line| line.split_once('='));
         lines.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim().to_owned())
     };
-    value("username").zip(value("password")).ok_or_else(|| {
+    let (Some(user), Some(password)) = (value("username"), value("password")) else {
         let text = format!(
             "{} has no username and password; restart the node to write it again",
             path.display()
         );
-        Error::new(win32::ERROR_INVALID_DATA, text)
-    })
+        return Err(Error::new(win32::ERROR_INVALID_DATA, text));
+    };
+    Ok(Login { user, password })
 }

@@ -34,19 +34,16 @@ pub(crate) fn split(text: &str, lookup: impl Fn(&str) -> Option<String>) -> Resu
 pub(crate) fn expand(text: &str, lookup: impl Fn(&str) -> Option<String>) -> String {
     let mut result = String::with_capacity(text.len());
     let mut rest = text;
-    while let Some(start) = rest.find('%') {
-        let after = &rest[start + 1..];
-        let value = after.find('%').and_then(|end| lookup(&after[..end]).map(|value| (end, value)));
-        result.push_str(&rest[..start]);
-        match value {
-            Some((end, value)) => {
-                result.push_str(&value);
-                rest = &after[end + 1..];
-            }
-            None => {
-                result.push('%');
-                rest = after;
-            }
+    while let Some((before, after_percent)) = rest.split_once('%') {
+        result.push_str(before);
+        if let Some((name, after_variable)) = after_percent.split_once('%')
+            && let Some(value) = lookup(name)
+        {
+            result.push_str(&value);
+            rest = after_variable;
+        } else {
+            result.push('%');
+            rest = after_percent;
         }
     }
 

@@ -94,10 +94,12 @@ enum Phase {
     Ended(ProgramExit),
 }
 
+/// The state that an [`Application`] shares with the thread that reads the guard's reports.
 struct Shared {
     phase: Mutex<Phase>,
     changed: Condvar,
     guard: Mutex<Child>,
+    /// The guard's standard input. Closing it makes the guard kill the program.
     commands: Mutex<Option<ChildStdin>>,
     /// The value of [`APPLICATION_VARIABLE`]; `None` when daemons are spared.
     marker: Option<String>,
@@ -329,6 +331,7 @@ impl Shared {
         }
     }
 
+    /// Kills the program's process group, the guard and any strays, without relying on the guard.
     fn kill_directly(&self) {
         if let Phase::Running(group) = *self.phase() {
             let _ = kill_process_group(group, Signal::KILL);

@@ -84,7 +84,7 @@ struct GuardOptions {
     pid_file: PathBuf,
     keeps_orphans: bool,
     spares_daemons: bool,
-    /// Empty for the guard's own.
+    /// The user that runs the program; empty for the guard's own user.
     account: String,
     command: Vec<OsString>,
 }
@@ -232,12 +232,14 @@ impl GuardedProgram {
         }
         remove_pid_file(&self.pid_file);
 
-        let (verb, number, code) =
-            match (status.exit_status(), status.terminating_signal().unwrap_or(0)) {
-                (Some(code), _) => ("exited", code, code),
-                (None, signal) => ("signalled", signal, EXIT_SIGNAL_BASE + signal),
-            };
-        report(&format!("{verb} {number}"));
+        let code = if let Some(code) = status.exit_status() {
+            report(&format!("exited {code}"));
+            code
+        } else {
+            let signal = status.terminating_signal().unwrap_or(0);
+            report(&format!("signalled {signal}"));
+            EXIT_SIGNAL_BASE + signal
+        };
 
         if self.keeps_orphans {
             self.wait_for_orphans();
@@ -264,7 +266,8 @@ impl GuardedProgram {
                 }
                 waitpid(Some(self.program), WaitOptions::empty())
             } else {
-                // An adopted orphan; or the program after all, if it exited just now.
+                // Reap an adopted orphan. This may also reap the program, if it exited after the
+                // check.
                 wait(WaitOptions::NOHANG)
             };
 

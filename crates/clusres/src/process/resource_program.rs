@@ -80,8 +80,8 @@ impl Program {
         }
     }
 
-    /// For Online. First kills what an earlier monitor left running. `with_context` rewords a
-    /// failure to start.
+    /// Starts the program for Online, after killing anything that an earlier monitor left running.
+    /// `with_context` rewords a failure to start.
     ///
     /// # Errors
     /// The result of `with_context`; `ERROR_PROCESS_ABORTED` if the program exits at once;
@@ -221,7 +221,7 @@ impl Program {
 }
 
 impl RunningProgram {
-    /// For IsAlive.
+    /// Checks, for IsAlive, that the program is still running.
     ///
     /// # Errors
     /// `ERROR_PROCESS_ABORTED` if the program is not running.
@@ -235,7 +235,7 @@ impl RunningProgram {
         ))
     }
 
-    /// For Offline: SIGTERM, then SIGKILL after `timeout`.
+    /// Stops the program for Offline: sends SIGTERM, and then SIGKILL after `timeout`.
     ///
     /// # Errors
     /// `ERROR_OPERATION_ABORTED` if the resource was terminated meanwhile.

@@ -12,8 +12,7 @@ use wolfden_api::reservation::Reservation;
 /// [`ReservationRequest`] and its output an optional [`ReservationVersion`], as JSON.
 pub const ACCESS_RESERVATION: u32 = 0x010F_FFC1;
 
-/// Sends a query about the resource with this id to the Cluster service: a code and its input.
-/// Blocks.
+/// A blocking query to the Cluster service. The arguments are a resource id, a code and its input.
 pub type ServiceQuery = Box<dyn Fn(&str, u32, Vec<u8>) -> Result<Vec<u8>> + Send + Sync>;
 
 static SERVICE: OnceLock<ServiceQuery> = OnceLock::new();

@@ -25,6 +25,7 @@ use crate::storage::shared_folder::{self, FolderError};
 /// The path from one node to shared storage; it can be cut to inject a fault.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StoragePath {
+    /// The node's [`CUT_FILE`]. The other files that inject storage faults are in the same folder.
     marker: PathBuf,
     /// The id of the resource whose device the path leads to, if it leads to a single one.
     resource_id: Option<String>,
@@ -83,8 +84,8 @@ impl StoragePath {
                 .is_ok_and(|text| text == UNREACHABLE)
     }
 
-    /// Checks the path; call it before every access to a device. Blocks for a round trip to a
-    /// distant one.
+    /// Checks the path; call it before every access to a device. If the storage is at a distant
+    /// site, blocks for one round trip.
     ///
     /// # Errors
     /// `ERROR_NOT_READY` while the path is cut.
@@ -147,7 +148,8 @@ fn remove_marker(path: &Path) -> io::Result<()> {
     }
 }
 
-/// The private properties by which a Physical Disk names its disk. The first that is set counts.
+/// The private properties that identify a Physical Disk's disk. The first property that is set is
+/// used.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DiskSelector {
     /// `DiskPath`: absolute, or relative to `<shared_dir>/disks`.

@@ -124,21 +124,20 @@ impl DiskInfo {
     }
 }
 
-/// The identifiers that every interface reports for a disk. They follow from its name, so a copy of
-/// the cluster has the same.
+/// The identifiers that every interface reports for a disk. They are derived from the disk's name,
+/// so they are the same in a copy of the cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiskIdentity {
-    /// What selects it as `DiskPath`.
+    /// The disk's `DiskPath`.
     pub name: String,
-    /// What selects it as `DiskIdGuid`, and the GUID of its volume.
+    /// The disk's `DiskIdGuid`, which is also the GUID of its volume.
     pub id: Guid,
-    /// What selects it as `DiskSignature`: its name if that is 8 hex digits, otherwise a hash of
-    /// the name.
+    /// The disk's `DiskSignature`: its name if that is 8 hex digits, otherwise a hash of the name.
     pub signature: u32,
 }
 
 impl DiskIdentity {
-    /// Does not access the folder.
+    /// Derives the identity from the folder's path, without accessing the folder.
     pub(crate) fn of_folder(shared_dir: &Path, folder: &Path) -> DiskIdentity {
         let path = folder.strip_prefix(environment::disks_dir(shared_dir)).unwrap_or(folder);
         let name = path.components().collect::<PathBuf>().display().to_string();
@@ -221,6 +220,8 @@ impl Disk {
         ];
 
         if is_extended {
+            // CLUS_PARTITION_INFO_EX adds the sizes, the disk and partition numbers, and the volume
+            // GUID.
             partition
                 .extend([self.total_bytes.to_le_bytes(), self.free_bytes.to_le_bytes()].concat());
             partition.extend([number.to_le_bytes(), 1u32.to_le_bytes()].concat());
@@ -282,7 +283,7 @@ fn space(folder: &Path) -> (u64, u64) {
         .map_or((0, 0), |stats| (stats.f_blocks * stats.f_frsize, stats.f_bavail * stats.f_frsize))
 }
 
-/// FNV-1a with 128 bits.
+/// Derives a GUID from a name with the 128-bit FNV-1a hash.
 fn id_for_name(name: &str) -> Guid {
     const OFFSET_BASIS: u128 = 0x6C62_272E_07BB_0142_62B8_2175_6295_C58D;
     const PRIME: u128 = 0x0100_0000_0000_0000_0000_013B;

@@ -24,7 +24,10 @@ impl MaintenanceMode {
     /// The mode in the cluster registry now. `cluster apply` writes it there without telling the
     /// library.
     pub(crate) fn read(context: &Context) -> Self {
-        let stored = || context.resource_key()?.key("Parameters").ok()??.value(PROPERTY).ok()?;
+        let stored = || {
+            let parameters = context.resource_key()?.key("Parameters").ok().flatten()?;
+            parameters.value(PROPERTY).ok().flatten()
+        };
         match stored() {
             Some(Value::Dword(number)) => Self::from_number(number).unwrap_or(Self::Off),
             _ => Self::Off,
@@ -44,6 +47,8 @@ impl MaintenanceMode {
             "send a CLUS_MAINTENANCE_MODE_INFO or a CLUS_MAINTENANCE_MODE_INFOEX";
         let numbers: Vec<u32> =
             input.as_chunks().0.iter().map(|bytes| u32::from_le_bytes(*bytes)).collect();
+        // The fields are InMaintenance and, in the extended form, the type, a state and the
+        // signature.
         match numbers[..] {
             [] if input.is_empty() => Err(Error::new(win32::RPC_X_BAD_STUB_DATA, MALFORMED)),
             [] => Err(Error::new(win32::ERROR_INVALID_PARAMETER, MALFORMED)),

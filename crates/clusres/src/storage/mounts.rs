@@ -29,8 +29,8 @@ pub const MOUNT_DIR_VARIABLE: &str = "WOLFDEN_MOUNT_DIR";
 /// Prefixed to a node's name to form the folder that keeps its links while its storage path is cut.
 /// No node's own folder begins with a dot.
 const CUT_PREFIX: &str = ".cut-";
-/// Beside the folders of the nodes: for each Physical Disk, a link to the device that it mounted
-/// last.
+/// The folder, next to those of the nodes, in which each Physical Disk has a link to the device
+/// that it mounted last.
 const DEVICES_DIR: &str = ".devices";
 /// The relative path from a link in any of these folders to the shared directory.
 const LINK_TO_SHARED_DIR: &str = "../..";
@@ -132,7 +132,8 @@ impl NodeMounts {
         NodeMounts::remove_links(self.links());
     }
 
-    /// The first half of [`NodeMounts::clear`]: the mount points of this node.
+    /// Lists the mount points of this node, including those of shared volumes and of a cut storage
+    /// path.
     #[must_use]
     pub fn links(&self) -> Vec<PathBuf> {
         [self.folder(), self.cut_folder(), self.folder().join(super::shared_volumes::ROOT)]
@@ -141,7 +142,7 @@ impl NodeMounts {
             .collect()
     }
 
-    /// The second half of [`NodeMounts::clear`].
+    /// Removes mount points, such as those that [`NodeMounts::links`] returned.
     pub fn remove_links(links: Vec<PathBuf>) {
         for link in links {
             // A link that stays is removed by the next owner of its disk.
@@ -207,8 +208,11 @@ impl NodeMounts {
 
         // A device may hold the whole shared directory, and so every mount point.
         let text = text.replace(&*self.folder().to_string_lossy(), MOUNT_DIR_VARIABLE);
-        let named = devices.map(|device| device.components().collect::<PathBuf>());
-        match named.filter(|device| contains_path(&text, &device.to_string_lossy())).max() {
+        let normalized = devices.map(|device| device.components().collect::<PathBuf>());
+        // If one device is inside another, the inner one sorts last.
+        let named =
+            normalized.filter(|device| contains_path(&text, &device.to_string_lossy())).max();
+        match named {
             Some(device) if !self.mount_point(&device).is_symlink() => {
                 let text = format!(
                     "the disk {} is not online on this node; add a dependency on that Physical \
@@ -236,6 +240,8 @@ impl NodeMounts {
         Ok(mounted.unwrap_or(path))
     }
 
+    /// Removes a mount point, kills the processes in `scope` that still use its device, and returns
+    /// their ids.
     fn remove(&self, name: &str, scope: Scope) -> Vec<i32> {
         let link = self.folder().join(name);
         let cut_link = self.cut_folder().join(name);
@@ -271,8 +277,8 @@ impl NodeMounts {
         self.shared_dir.join(MOUNTS_DIR).join(format!("{CUT_PREFIX}{}", self.node))
     }
 
-    /// Relative inside the shared directory, so that the copy of a lab does not lead to the disks
-    /// of the original.
+    /// The target for a link to `device`. It is relative if the device is in the shared directory,
+    /// so that a copy of a lab does not use the original's disks.
     fn link_target(&self, device: &Path) -> PathBuf {
         device
             .strip_prefix(&self.shared_dir)

@@ -23,14 +23,15 @@ const KILL_INTERVAL: Duration = Duration::from_millis(5);
 /// Which processes of a node may be killed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Scope {
-    /// Those below a guard. Monitors and Wine's own processes serve other resources too.
+    /// Only the descendants of a guard process. Monitors and Wine's own processes serve other
+    /// resources too.
     Guarded,
     /// Monitors too: the node has not given the disk up, so it is dead or frozen.
     All,
 }
 
-/// Kills the users of `device`, a canonical path, and waits until they have exited. A node's
-/// processes are known by its `mount_dir`. Returns their ids.
+/// Kills a node's processes that use `device` (a canonical path), waits until they have exited, and
+/// returns their ids. The node's processes are those that have `mount_dir` in their environment.
 pub(super) fn kill_users(device: &Path, mount_dir: &Path, scope: Scope) -> Vec<i32> {
     // A node keeps its open files on a shared volume when it stops coordinating it, or loses its
     // path to the disk.
@@ -61,6 +62,7 @@ pub(super) fn kill_users(device: &Path, mount_dir: &Path, scope: Scope) -> Vec<i
     }
 }
 
+/// The node's [guard processes](crate::process::process_guard).
 fn guards(mount_dir: &Path) -> Vec<i32> {
     let is_of_node = |pid: &i32| {
         process_info::has_variable(*pid, MOUNT_DIR_VARIABLE, &[mount_dir.as_os_str().as_bytes()])

@@ -1,5 +1,6 @@
-//! Real-time ownership of a shared disk or share: challenges for it, defends it on a dedicated
-//! thread, detects its loss.
+//! Ownership of a shared disk or share, in real time. The owner *defends* its reservation by
+//! renewing it periodically on a dedicated thread. Another node *challenges* the owner by watching
+//! the reservation, and takes it only if the renewals have stopped.
 //!
 //! The rules are in [`wolfden_api::reservation`]; this file adds a monotonic clock, a thread and a
 //! way to stop. Used by the Physical Disk and the File Share Witness. `acquire` blocks; every other
@@ -39,6 +40,7 @@ pub(crate) type MaintenanceCheck = Box<dyn Fn() -> bool + Send + Sync>;
 /// One resource instance's claim to one disk.
 pub(crate) struct Ownership {
     shared: Arc<Shared>,
+    /// Held throughout `acquire`, so that only one arbitration runs at a time.
     acquiring: Mutex<()>,
 }
 
@@ -63,6 +65,7 @@ struct State {
     defenders: Vec<thread::JoinHandle<()>>,
 }
 
+/// One uninterrupted period of ownership.
 struct Tenure {
     id: u64,
     store: ReservationStore,
@@ -110,7 +113,7 @@ impl Ownership {
     ) -> Result {
         let _lock = self.acquiring.lock().unwrap_or_else(PoisonError::into_inner);
         let started_ms = self.shared.now_ms();
-        let releases = {
+        let releases_at_start = {
             let mut state = self.shared.state();
             if let Some(tenure) =
                 state.tenure.as_mut().filter(|tenure| !tenure.defence.is_lost(started_ms))
@@ -126,7 +129,7 @@ impl Ownership {
             state.releases
         };
 
-        let result = self.challenge(store, timing, on_lost, releases, should_continue);
+        let result = self.challenge(store, timing, on_lost, releases_at_start, should_continue);
         let took_ms = self.shared.now_ms() - started_ms;
         let message = match &result {
             Ok(()) => format!(
@@ -140,17 +143,18 @@ impl Ownership {
         result
     }
 
+    /// Watches the reservation until this node can take it or the holder proves to be alive.
     fn challenge(
         &self,
         store: &ReservationStore,
         timing: ArbitrationTiming,
         on_lost: OnLost,
-        releases: u64,
+        releases_at_start: u64,
         mut should_continue: impl FnMut() -> bool,
     ) -> Result {
         let mut challenge = Challenge::new(self.shared.contender.clone(), timing);
-        let mut races = 0;
-        let mut is_watching = false;
+        let mut lost_races = 0;
+        let mut has_logged_holder = false;
 
         loop {
             let version = store.read()?;
@@ -168,12 +172,12 @@ impl Ownership {
                             store,
                             DefenceTimer::new(timing.interval_ms, now_ms),
                             on_lost,
-                            releases,
+                            releases_at_start,
                         );
                     }
 
-                    races += 1;
-                    if races > MAX_WRITE_ATTEMPTS {
+                    lost_races += 1;
+                    if lost_races > MAX_WRITE_ATTEMPTS {
                         return Err(Error::new(
                             win32::ERROR_BUSY,
                             "the reservation keeps changing; too many nodes are arbitrating for it",
@@ -181,8 +185,8 @@ impl Ownership {
                     }
                 }
                 ChallengeStep::Wait(ms) => {
-                    if !is_watching && let Some(holder) = holder {
-                        is_watching = true;
+                    if !has_logged_holder && let Some(holder) = holder {
+                        has_logged_holder = true;
                         self.shared.emit_log(&format!(
                             "{} {} holds the reservation and promises to defend it every {} ms; \
                              waiting {} ms to see whether it does",
@@ -192,7 +196,7 @@ impl Ownership {
                             challenge.wait_ms(holder)
                         ));
                     }
-                    self.shared.sleep_unless_released(releases, ms);
+                    self.shared.sleep_unless_released(releases_at_start, ms);
                 }
                 ChallengeStep::Refused(holder) => {
                     return Err(Error::new(
@@ -205,7 +209,7 @@ impl Ownership {
                 }
             }
 
-            if self.shared.state().releases != releases || !should_continue() {
+            if self.shared.state().releases != releases_at_start || !should_continue() {
                 return Err(Error::new(
                     win32::ERROR_OPERATION_ABORTED,
                     "arbitration was aborted because the resource is stopping",
@@ -214,12 +218,13 @@ impl Ownership {
         }
     }
 
+    /// Records a reservation that was just won, and starts the thread that defends it.
     fn begin_tenure(
         &self,
         store: &ReservationStore,
         defence: DefenceTimer,
         on_lost: OnLost,
-        releases: u64,
+        releases_at_start: u64,
     ) -> Result {
         let tenure_id = {
             let mut state = self.shared.state();
@@ -244,7 +249,7 @@ impl Ownership {
             }
         }
 
-        if self.shared.state().releases != releases {
+        if self.shared.state().releases != releases_at_start {
             // `release` was called while the record was being written, so release what was just
             // won.
             self.release()?;
@@ -312,7 +317,8 @@ impl Ownership {
         };
         self.shared.changed.notify_all();
 
-        // A defence that has begun would otherwise write to the disk after the resource is offline.
+        // Wait for a defence in progress, which could otherwise write to the disk after the
+        // resource is offline.
         drop(self.shared.defending.lock());
         let Some(tenure) = tenure.filter(|tenure| tenure.store.is_disk_present()) else {
             return Ok(());
@@ -398,10 +404,10 @@ impl Shared {
     }
 
     /// Sleeps for `ms`, or until a release.
-    fn sleep_unless_released(&self, releases: u64, ms: u64) {
+    fn sleep_unless_released(&self, releases_at_start: u64, ms: u64) {
         let state = self.state();
         let waiting = self.changed.wait_timeout_while(state, Duration::from_millis(ms), |state| {
-            state.releases == releases
+            state.releases == releases_at_start
         });
         drop(waiting);
     }
@@ -462,9 +468,10 @@ impl Shared {
             let Some(tenure) = state.tenure.as_ref().filter(|tenure| tenure.id == tenure_id) else {
                 return false;
             };
-            let due_ms = tenure.defence.due_ms();
-            let due_ms =
-                failed_at_ms.map_or(due_ms, |failure_ms| failure_ms + tenure.defence.retry_ms());
+            let due_ms = match failed_at_ms {
+                Some(failure_ms) => failure_ms + tenure.defence.retry_ms(),
+                None => tenure.defence.due_ms(),
+            };
             let remaining_ms = due_ms.saturating_sub(self.now_ms());
             if remaining_ms == 0 {
                 return true;

@@ -180,7 +180,8 @@ impl QuorumDevice {
     }
 }
 
-/// The loss of the quorum resource is never hidden, whatever its properties say.
+/// Whether maintenance mode is in effect. It never is for the quorum resource, whose loss must not
+/// be hidden.
 fn is_in_maintenance(listeners: &Mutex<Listeners>) -> bool {
     let listeners = listeners.lock().unwrap_or_else(PoisonError::into_inner);
     listeners.is_in_maintenance && listeners.service.is_none()

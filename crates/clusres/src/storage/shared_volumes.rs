@@ -15,8 +15,8 @@ use crate::storage::open_files::{self, Scope};
 
 /// The name of the folder that holds the mount points.
 pub const ROOT: &str = "ClusterStorage";
-/// The link of an unavailable volume dangles, so that `mkdir -p` cannot create a folder in its
-/// place.
+/// The link target of an unavailable volume. The link dangles instead of being removed, so that
+/// `mkdir -p` cannot create a folder in its place.
 const UNAVAILABLE: &str = "the volume is not available/here";
 
 /// The device of each volume by its name; `None` while it is unavailable.
@@ -92,7 +92,7 @@ impl VolumeLinks {
             }
 
             if !link.is_symlink() && link.exists() {
-                // A program has created it before the volume existed.
+                // A program created this path before the volume existed.
                 fs::rename(
                     &link,
                     link.with_extension(format!("stray-{}", wolfden_os::random::token())),

@@ -18,7 +18,7 @@ use crate::resource_instance::Instance;
 
 /// The file with the signature, in the disk's root.
 const FILE: &str = ".signature";
-/// How much of that file counts, in bytes.
+/// The maximum number of bytes that are read from that file.
 const MAX_BYTES: u64 = 64;
 
 /// The signature on a disk; `None` if it has none.
@@ -53,6 +53,7 @@ pub(crate) fn read_or_create(disk: &Path) -> Result<String> {
 }
 
 /// Checks that `found`, the signature on `disk`, matches the resource's recorded signature, if any.
+/// `location` is the text of the properties that select the disk.
 ///
 /// # Errors
 /// `ERROR_FILE_NOT_FOUND` with advice; registry errors.

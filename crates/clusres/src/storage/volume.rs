@@ -30,7 +30,8 @@ struct Mounted {
 }
 
 impl Volume {
-    /// For Open. Removes the mount point that an earlier monitor has left behind.
+    /// Creates an unmounted volume, and removes any mount point that an earlier monitor left
+    /// behind.
     pub(crate) fn new(instance: &Instance) -> Volume {
         let left_over = fs::read_to_string(instance.run_file(RECORD_EXTENSION)).ok();
         let mounted = Mutex::new(left_over.map(|name| Mounted { name, drives: Vec::new() }));
@@ -39,8 +40,8 @@ impl Volume {
         volume
     }
 
-    /// Mounts `device`, unless that is done. `is_owner` is asked under the lock that
-    /// [`Volume::unmount`] takes, so that a disk which is being given up or lost does not stay
+    /// Mounts `device`, unless it is already mounted. `is_owner` is called under the lock that
+    /// [`Volume::unmount`] takes, so that a disk that is being released or lost does not stay
     /// mounted.
     ///
     /// # Errors
@@ -120,7 +121,7 @@ impl Volume {
             drive_letter::unmount(&env.run_dir, drive, &env.mounts().folder().join(&name));
         }
         let killed = env.mounts().unmount(&name);
-        // A record that stays names a mount point that is not there.
+        // A leftover record is harmless, because the mount point that it names no longer exists.
         let _ = fs::remove_file(self.instance.run_file(RECORD_EXTENSION));
 
         if !killed.is_empty() {
@@ -131,7 +132,7 @@ impl Volume {
         }
     }
 
-    /// For IsAlive.
+    /// Checks, for IsAlive, that the mount point still exists.
     ///
     /// # Errors
     /// `ERROR_PATH_NOT_FOUND` if somebody has removed the mount point.

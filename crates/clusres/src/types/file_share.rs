@@ -119,7 +119,8 @@ impl FileShare {
         env.storage_path().check()?;
 
         let path = &self.instance.expand_mount_dir(&settings.path);
-        // First, so that nothing is created on a disk that another node owns.
+        // Resolve the path before opening it, so that nothing is created on a disk that another
+        // node owns.
         let folder = env.mounts().resolve(&env.disks_dir().join(path))?;
         shared_folder::open(&env.disks_dir(), path).map_err(|error| {
             let text = format!(

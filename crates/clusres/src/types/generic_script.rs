@@ -176,7 +176,8 @@ impl ResourceType for GenericScript {
 }
 
 impl GenericScript {
-    fn call_terminate(&self, hung_in: Option<ScriptEntryPoint>, has_run: bool) {
+    /// Calls the script's Open, Terminate and Close, unless the script has hung or is not open.
+    fn call_terminate(&self, hung_in: Option<ScriptEntryPoint>, is_open: bool) {
         if let Some(entry) = hung_in {
             // Do not call the script: it would hang again. Its processes have been killed.
             self.instance
@@ -185,7 +186,7 @@ impl GenericScript {
                 .error(self.hang_mode_failure(ScriptEntryPoint::Terminate, entry));
             return;
         }
-        if !has_run {
+        if !is_open {
             return;
         }
 
@@ -219,7 +220,7 @@ impl GenericScript {
             }
             Ok(())
         };
-        let _interrupter = self.instance.context.guard(background.clone(), kill_all)?;
+        let _kill_on_terminate = self.instance.context.guard(background.clone(), kill_all)?;
 
         let started = Instant::now();
         let remaining = || BACKGROUND_STOP_TIMEOUT.saturating_sub(started.elapsed());
@@ -264,10 +265,10 @@ impl GenericScript {
         process_identity::kill_left_over(&launch.pid_file);
         let script = self.start(entry, &launch)?;
 
-        let interrupter = self.kill_on_terminate(&script)?;
+        let kill_guard = self.kill_on_terminate(&script)?;
         let exit = wait_for_script(&script, timeout, should_continue);
         if !matches!(exit, WaitResult::Stopped) {
-            interrupter.dismiss();
+            kill_guard.dismiss();
         }
         self.adopt_background_processes(&script);
 
@@ -300,11 +301,12 @@ impl GenericScript {
         mut should_continue: impl FnMut() -> bool,
     ) -> Result {
         let deadline = Instant::now() + timeout;
-        let interrupter;
+        let kill_guard;
         let running_engine = self.state().engine.take();
+        // Errors carry the host process, so that it can be killed below.
         let loaded = match running_engine {
             Some(engine) => {
-                interrupter = self.kill_on_terminate(&engine.application)?;
+                kill_guard = self.kill_on_terminate(&engine.application)?;
                 Ok((engine, FunctionResult::Done))
             }
             None => {
@@ -312,7 +314,7 @@ impl GenericScript {
                 let launch = listener.launch_options(&self.instance, script)?;
                 process_identity::kill_left_over(&launch.pid_file);
                 let application = self.start(entry, &launch)?;
-                interrupter = self.kill_on_terminate(&application)?;
+                kill_guard = self.kill_on_terminate(&application)?;
                 let accepted = listener.accept_host(&application, deadline, &mut should_continue);
                 let loaded = accepted.and_then(|mut engine| {
                     let result =
@@ -327,15 +329,16 @@ impl GenericScript {
             FunctionResult::Done | FunctionResult::Missing => {
                 let result =
                     engine.call(Some(entry.name()), &self.instance, deadline, &mut should_continue);
-                result
-                    .map_err(|error| (Arc::clone(&engine.application), error))
-                    .map(|result| (engine, result))
+                match result {
+                    Ok(result) => Ok((engine, result)),
+                    Err(error) => Err((Arc::clone(&engine.application), error)),
+                }
             }
             FunctionResult::Failed(text) => {
                 Ok((engine, FunctionResult::Failed(format!("it cannot be loaded: {text}"))))
             }
         });
-        interrupter.dismiss();
+        kill_guard.dismiss();
 
         match called {
             Ok((engine, result)) => {
@@ -411,6 +414,8 @@ impl GenericScript {
         })
     }
 
+    /// Tracks `script` if it left processes running, and forgets scripts whose processes have all
+    /// exited.
     fn adopt_background_processes(&self, script: &Arc<Application>) {
         let mut state = self.state();
         state.background.push(Arc::clone(script));
@@ -473,17 +478,18 @@ impl GenericScript {
     }
 
     fn environment(&self, settings: &Settings) -> BTreeMap<String, String> {
-        let declared =
-            std::iter::once((Settings::SCRIPT_FILEPATH.name(), settings.script_filepath.clone()));
-        let unknown = settings.others.iter().map(|(name, value)| {
-            (name.as_str(), self.instance.expand_mount_dir(&value_to_text(value)))
-        });
-        let mut environment: BTreeMap<String, String> = declared
-            .chain(unknown)
-            .flat_map(|(name, value)| {
-                variable_names(name).map(|variable| (variable, value.clone()))
-            })
-            .collect();
+        let mut properties =
+            vec![(Settings::SCRIPT_FILEPATH.name(), settings.script_filepath.clone())];
+        for (name, value) in &settings.others {
+            properties.push((name.as_str(), self.instance.expand_mount_dir(&value_to_text(value))));
+        }
+
+        let mut environment = BTreeMap::new();
+        for (name, value) in properties {
+            for variable in variable_names(name) {
+                environment.insert(variable, value.clone());
+            }
+        }
 
         self.state().addresses.apply_to(&mut environment);
         environment.insert("RESOURCE_NAME".into(), self.instance.name().to_owned());

@@ -47,11 +47,12 @@ impl ResourceType for Ipv6Address {
 
     fn online(&self, settings: Settings, cx: &Worker) -> Result<ManagedAddress> {
         let subnet = Subnet::parse_v6(&settings.address, settings.prefix_length)?;
+        let no_probe_port = 0;
         ManagedAddress::acquire(
             &self.instance,
             subnet,
             &settings.interface,
-            0,
+            no_probe_port,
             Settings::MAPPED_ADDRESS,
             cx,
         )

@@ -247,7 +247,8 @@ impl ResourceType for PhysicalDisk {
 
 /// Maintenance mode.
 impl PhysicalDisk {
-    /// The mode can be ended in any state, since it outlasts an offline.
+    /// Handles SET_MAINTENANCE_MODE. The mode persists while the disk is offline, so it can be
+    /// turned off in any state.
     fn set_maintenance_mode(&self, input: &[u8], is_online: bool) -> Result {
         let mode = MaintenanceMode::parse(input)?;
         if mode != MaintenanceMode::Off {
@@ -338,8 +339,8 @@ impl PhysicalDisk {
         })
     }
 
-    /// Mounts the volume, unless the disk has been lost. From then on it is the
-    /// resource's disk, also if it was replaced during maintenance.
+    /// Mounts the volume, unless the disk has been lost. Also records the disk's signature as the
+    /// expected one, which accepts a disk that was replaced during maintenance.
     fn mount(&self, disk: &Path) -> Result {
         let settings = self.settings()?;
         let letter = drive_letter::parse_letter(&settings.drive)?;
@@ -349,7 +350,7 @@ impl PhysicalDisk {
         self.volume.mount(disk, letter, || self.device.is_held())
     }
 
-    /// Uses the disk, but does not wait for one that hangs.
+    /// Runs `access` on another thread, and fails after [`IO_TIMEOUT`] if the disk hangs.
     fn access<T: Send + 'static>(
         &self,
         access: impl FnOnce() -> Result<T> + Send + 'static,
@@ -367,7 +368,7 @@ impl PhysicalDisk {
             release(&device)
         };
         match self.calls.call_anyway(IO_TIMEOUT, give_up.clone()) {
-            // No thread could be started.
+            // No thread could be started, so do the work on this thread.
             Err(error) if error.kind() != io::ErrorKind::TimedOut => Ok(give_up()),
             result => result.map_err(|error| self.access_failure(error)),
         }

@@ -22,7 +22,8 @@ use crate::process::guarded_application::APPLICATION_VARIABLE;
 const KILL_TIMEOUT: Duration = Duration::from_secs(1);
 /// Interval between rounds of killing.
 const KILL_INTERVAL: Duration = Duration::from_millis(2);
-/// A search of the process table can miss a daemon at each of its two forks.
+/// How many searches of the process table must all find nothing before the orphans count as gone. A
+/// search can miss a daemon at each of its two forks.
 const SEARCHES: usize = 3;
 /// Interval of polling whether a process group has exited.
 const GROUP_POLL_INTERVAL: Duration = Duration::from_millis(100);

@@ -1,6 +1,6 @@
-//! What a VBScript or JScript uses, for `cluster dll inspect`. The script host finds that out under
-//! Wine, without running the script (resmon/windows/scripthost/inspect.c); this reads what it
-//! prints.
+//! Lists the external features that a VBScript or JScript uses, for `cluster dll inspect`. The
+//! script host finds them under Wine without running the script
+//! (resmon/windows/scripthost/inspect.c), and this module parses the host's output.
 
 use std::collections::BTreeSet;
 
@@ -13,13 +13,13 @@ const REQUIRED_FUNCTIONS: [&str; 2] = ["LooksAlive", "IsAlive"];
 /// The result of inspecting a script.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct ScriptInspection {
-    /// Each thing once, in the order of its first use.
+    /// The features that the script uses, without duplicates, in order of first use.
     pub uses: Vec<ScriptUse>,
     /// Why the script cannot be loaded or cannot stay online, whatever the node has.
     pub faults: Vec<String>,
 }
 
-/// Something outside the script that it names.
+/// An external feature that a script refers to.
 #[derive(Debug, PartialEq, Eq)]
 pub struct ScriptUse {
     /// The first line that names it, from 1.

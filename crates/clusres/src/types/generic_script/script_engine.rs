@@ -32,8 +32,7 @@ pub(super) const SCRIPT_HOST: &str = "scripthost.exe";
 const TOKEN_VARIABLE: &str = "WOLFDEN_SCRIPT_TOKEN";
 /// How often a running call checks whether it should continue. The host's exit is noticed at once.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// The private property that, if it is not 0, turns what a script lacks from a failure into a
-/// warning.
+/// If this private property is not 0, a missing dependency causes a warning instead of a failure.
 const TOLERATE_PROPERTY: &str = "TolerateMissing";
 /// Maximum number of missing things that are logged, for one entry point or as tolerated.
 const MAX_MISSING: usize = 32;
@@ -149,8 +148,8 @@ impl HostListener {
 
         let mut last_poll = Instant::now();
         let mut error = EngineError::TimedOut;
-        let keep_waiting = |is_pending: bool| {
-            if !is_pending && application.wait(Duration::ZERO).is_some() {
+        let keep_waiting = |is_authenticating: bool| {
+            if !is_authenticating && application.wait(Duration::ZERO).is_some() {
                 error = EngineError::Disconnected;
                 return false;
             }
@@ -211,6 +210,8 @@ impl ScriptEngine {
         Ok(self.fail_for_missing(function, result))
     }
 
+    /// Logs a missing dependency and, unless it is tolerated, records it so that the entry point
+    /// fails.
     fn note_missing(&mut self, instance: &Instance, text: &str) {
         let setting =
             parameters_key(instance).and_then(|key| key.value(TOLERATE_PROPERTY)).ok().flatten();
@@ -247,7 +248,7 @@ impl ScriptEngine {
             missing = format!("{missing}; the cluster log has {} more", others.len());
         }
 
-        // A failed LooksAlive only leads to IsAlive, which has to fail too.
+        // Keep the list after LooksAlive: its failure only triggers IsAlive, which has to fail too.
         if function != Some("LooksAlive") {
             self.missing.clear();
         }
