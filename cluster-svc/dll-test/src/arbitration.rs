@@ -89,8 +89,8 @@ struct Node {
     hold: Hold,
 }
 
-/// The state of the verifier's hold on the library. A paused monitor cannot receive commands, so a
-/// change waits for the next poll.
+/// The state of a hold, in which the verifier blocks a thread of the library at an I/O call. A
+/// paused monitor cannot receive commands, so a change waits for the next poll.
 enum Hold {
     None,
     Requested(Fault),
@@ -258,6 +258,8 @@ impl Node {
         Ok(events)
     }
 
+    /// Advances the hold by one step: arms it, reports that a thread has reached it, or releases
+    /// the thread. Called only while the node is not paused.
     fn update_hold(&mut self, symbols: &Mutex<Symbols>) -> Result<Option<MonitorEvent>> {
         match self.hold {
             Hold::None => {}

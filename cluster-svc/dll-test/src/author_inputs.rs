@@ -100,6 +100,7 @@ impl Property {
         self.with_numbers(id, &text)
     }
 
+    /// Replaces `{}` and `{port}` in `text`, and parses the result as the property's type.
     fn with_numbers(&self, id: u128, text: &str) -> Result<Value> {
         let mut text = text.replace(NUMBER_PLACEHOLDER, &id.to_string());
         if text.contains(PORT_PLACEHOLDER) {
@@ -229,8 +230,8 @@ pub(super) fn parse_properties(options: &LibraryTest) -> Result<Vec<Property>> {
     options.properties.iter().map(|arg| Property::parse(arg)).collect()
 }
 
-/// For a test that has failed: a line about the first `--property` that names a file in the user's
-/// working folder.
+/// Returns a hint for a failed test if a `--property` names a file relative to the user's working
+/// folder.
 pub(super) fn hint_at_relative_path(arguments: &[String]) -> Option<String> {
     let values = arguments.iter().filter_map(|argument| Some(argument.split_once('=')?.1));
     let path = values
@@ -244,8 +245,7 @@ pub(super) fn hint_at_relative_path(arguments: &[String]) -> Option<String> {
     ))
 }
 
-/// For a test that has failed: a line about the first `--property` that looks like a number, and
-/// was stored as text.
+/// Returns a hint for a failed test if a `--property` looks like a number but was stored as text.
 pub(super) fn hint_at_untyped_number(arguments: &[String]) -> Option<String> {
     let mut pairs = arguments.iter().filter_map(|argument| argument.split_once('='));
     let (name, text) = pairs.find(|(name, text)| {

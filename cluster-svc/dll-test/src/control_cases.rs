@@ -352,6 +352,7 @@ fn malformed_lists(valid: &[u8]) -> Vec<(String, Vec<u8>)> {
         }
         list
     };
+    // A list begins with three DWORDs: the property count, then the first name's syntax and length.
     lists.push(("a count of 4 billion".into(), with_dword(0, u32::MAX)));
     lists.push(("a count that is one too high".into(), with_dword(0, 2)));
     lists.push(("a value instead of a name".into(), with_dword(4, 0x0001_0002)));

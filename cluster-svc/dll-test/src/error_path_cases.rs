@@ -1,5 +1,5 @@
-//! Each call of the library fails once: a true final state must follow, nothing may be left, and
-//! the next try must work.
+//! Test cases that make each of the library's system and API calls fail in turn. The library must
+//! report its real state, leave nothing behind, and work on the next attempt.
 
 use std::time::Duration;
 
@@ -47,7 +47,8 @@ pub(super) const ALL: &[Case] = &[
     },
 ];
 
-/// Runs `round` for each recorded call that can fail, and repeats the round while it leaks.
+/// Runs `round` for each recorded call that can fail, and repeats the round while it leaks. Returns
+/// how many calls were tried.
 fn fail_each(
     fixture: &CaseFixture,
     harness: &mut Harness,
@@ -148,18 +149,12 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
     let poll_points =
         harness.record(polls)?.points.into_iter().filter(|point| !point.is_on_worker).collect();
 
-    let offline_points = harness
-        .record(|harness| harness.offline(id))?
-        .points
-        .into_iter()
-        // A connection to its own socket is the usual way to wake a thread that is to stop.
-        .filter(|point| {
-            point.stack.entry_point == "Offline"
-                && !["socket", "WSASocket", "connect"]
-                    .iter()
-                    .any(|name| point.function.starts_with(name))
-        })
-        .collect();
+    // A connection to its own socket is the usual way to wake a thread that is to stop.
+    let may_wake_thread = |point: &Point| {
+        ["socket", "WSASocket", "connect"].iter().any(|name| point.function.starts_with(name))
+    };
+    let mut offline_points = harness.record(|harness| harness.offline(id))?.points;
+    offline_points.retain(|point| point.stack.entry_point == "Offline" && !may_wake_thread(point));
 
     let offline = |harness: &mut Harness| harness.call_and_wait(id, EntryPoint::Offline).map(drop);
     let works: [(Vec<Point>, Work<'_>); 2] = [(poll_points, &polls), (offline_points, &offline)];
@@ -212,11 +207,12 @@ fn fail_threads(
         harness.arm(Fault::Fail(point.site))?;
         harness.wait_until(RECURRENCE_TIME, |harness| Ok(harness.progress()?.has_fired))?;
 
-        let thread = harness.progress()?.thread;
+        // This is 0 if the fault has not fired.
+        let failed_thread = harness.progress()?.thread;
         let has_ended = |harness: &mut Harness| {
-            Ok(!harness.activity()?.threads.iter().any(|known| known.id == thread))
+            Ok(!harness.activity()?.threads.iter().any(|thread| thread.id == failed_thread))
         };
-        let has_nothing_left = thread != 0
+        let has_nothing_left = failed_thread != 0
             && harness.wait_until(POLL_PAUSE * 4, has_ended)?
             && count(&harness.activity()?, Kind::Thread) == 0
             && footprint.processes == 0;

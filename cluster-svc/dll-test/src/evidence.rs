@@ -22,10 +22,11 @@ pub(super) struct Injection {
 
 #[derive(Debug, Default)]
 pub(super) struct Evidence {
-    /// Each with the injection during which it was made.
+    /// Each finding, with the fault that was being injected at the time.
     pub(super) findings: Vec<(Finding, Option<Injection>)>,
+    /// The fault that is being injected now.
     pub(super) injection: Option<Injection>,
-    /// The damage that is being tried, as a clause with which findings begin.
+    /// The damage in progress, as a prefix for findings: "when the application hangs".
     pub(super) circumstance: Option<String>,
     /// Log lines of a monitor itself at warning level or above.
     pub(super) warnings: BTreeSet<String>,

@@ -33,13 +33,19 @@ impl LocatedFinding {
         case: &str,
         repeat: String,
     ) -> LocatedFinding {
-        let Finding { rule, severity, text, stack, related } = finding;
-        let related =
-            related.into_iter().chain(injection.map(|injection| (injection.text, injection.stack)));
-        let related = related.filter(|(_, stack)| !stack.offsets.is_empty());
-        let related = related
-            .filter_map(|(what, stack)| Some((what, symbols.resolve(&stack).into_iter().next()?)))
-            .collect();
+        let Finding { rule, severity, text, stack, related: mut related_stacks } = finding;
+        if let Some(injection) = injection {
+            related_stacks.push((injection.text, injection.stack));
+        }
+
+        let mut related = Vec::new();
+        for (what, stack) in related_stacks {
+            if !stack.offsets.is_empty()
+                && let Some(innermost) = symbols.resolve(&stack).into_iter().next()
+            {
+                related.push((what, innermost));
+            }
+        }
 
         LocatedFinding {
             rule,
@@ -65,27 +71,26 @@ impl LocatedFinding {
             None => finding.text.clone(),
         };
 
-        // Failures without a place of their own are put down to an entry point, which many may
-        // share.
-        let is_specific = !matches!(self.rule, Rule::Control | Rule::Property | Rule::Startup)
-            || self.text == other.text;
+        // Failures of these rules are attributed to a whole entry point, so different problems can
+        // have the same place.
+        let must_compare_text = matches!(self.rule, Rule::Control | Rule::Property | Rule::Startup);
         (self.rule, self.severity) == (other.rule, other.severity)
             && place(self) == place(other)
-            && is_specific
+            && (!must_compare_text || self.text == other.text)
     }
 
     pub(super) fn source(&self) -> Option<(&str, u32)> {
         self.stack.first()?.source.as_ref().map(|(file, line)| (file.as_str(), *line))
     }
 
-    /// One line.
+    /// Formats the finding as one line.
     pub(super) fn summary(&self) -> String {
         self.stack
             .first()
             .map_or_else(|| self.text.clone(), |place| format!("{} ({place})", self.text))
     }
 
-    /// Lines in the manner of a compiler.
+    /// Formats the finding like a compiler diagnostic.
     pub(super) fn to_text(&self) -> String {
         let description = self.rule.description();
         let place = self.stack.first().map_or_else(|| "(no place)".to_owned(), ToString::to_string);

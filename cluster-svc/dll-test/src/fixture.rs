@@ -16,8 +16,8 @@ use super::monitor_harness::{Harness, test_timing};
 use super::monitor_process::Hosting;
 use super::registry::Registry;
 
-/// After this long, the remaining injections into one kind of call are left out: the type takes
-/// long to start.
+/// The time after which [`CaseFixture::inject`] skips its remaining points. This bounds the test of
+/// a type that is slow to start.
 const INJECTION_BUDGET: Duration = Duration::from_secs(45);
 
 pub(super) struct CaseFixture {
@@ -36,7 +36,7 @@ pub(super) struct CaseFixture {
     pub(super) question: Option<String>,
 }
 
-/// No polls but those that the case asks for.
+/// Timing without automatic polls, so that the resource is polled only when the case requests it.
 pub(super) fn quiet_timing() -> Timing {
     let never = Millis(3_600_000);
     Timing {
@@ -129,8 +129,8 @@ impl CaseFixture {
         self.properties.is_empty() || self.properties.iter().any(Property::differs_by_resource)
     }
 
-    /// At most `limit` of the points, in their original order. Memory calls are dropped first; the
-    /// seed breaks ties.
+    /// Selects at most `limit` of the points (recorded calls of the library), in their original
+    /// order. Memory calls are dropped first; the seed breaks ties.
     pub(super) fn choose(
         &self,
         points: impl IntoIterator<Item = Point>,
@@ -152,8 +152,9 @@ impl CaseFixture {
         points.into_iter().map(|(_, point)| point).collect()
     }
 
-    /// Runs `step` for each point, and marks what is found meanwhile with it. `what` completes the
-    /// name of its function, as in "was made to fail". Returns how many were tried.
+    /// Runs `step` for each point, and attaches the point to any findings of that step. In a
+    /// finding, `what` follows the function's name: "malloc was made to fail". Returns how many
+    /// points were tried.
     pub(super) fn inject(
         &self,
         points: &[Point],

@@ -39,23 +39,25 @@ impl Footprint {
         })
     }
 
-    /// The files, if they are all that can be seen of the resource. Beside a process they are mere
-    /// bookkeeping.
+    /// The resource's files, unless it has a process or a listening socket, in which case the files
+    /// are only bookkeeping.
     pub(super) fn essential_files(&self) -> &[(String, Stack)] {
         if self.processes + self.listeners == 0 { &self.files } else { &[] }
     }
 
-    /// Whether the outcome of Online depends on this call: its thread reports a status later, or is
-    /// that of the entry point.
+    /// Whether the outcome of Online depends on this call. It does if the entry point itself makes
+    /// the call, or a worker that later reports a status.
     pub(super) fn decides_online(&self, point: &Point) -> bool {
-        let mut later = self.points.iter().skip_while(|known| known.site != point.site);
-        !point.is_on_worker
-            || later.any(|later| {
-                later.thread == point.thread && later.function.starts_with("SetResourceStatus")
-            })
+        if !point.is_on_worker {
+            return true;
+        }
+        let mut later_calls = self.points.iter().skip_while(|call| call.site != point.site);
+        later_calls.any(|call| {
+            call.thread == point.thread && call.function.starts_with("SetResourceStatus")
+        })
     }
 
-    /// What is missing of a resource that is said to be online.
+    /// Names the missing part, if any, of a resource that has been reported online.
     pub(super) fn missing(&self, now: &Activity) -> Option<&'static str> {
         let is_gone =
             |(path, _): &(String, Stack)| !now.files.iter().any(|(known, _)| known == path);
@@ -70,9 +72,9 @@ impl Footprint {
         }
     }
 
-    /// Reports what is left of the resource after `when`. Returns whether nothing is.
+    /// Reports what is left of the resource after `when`. Returns true if nothing is left.
     pub(super) fn expect_gone(&self, harness: &mut Harness, when: &str) -> Result<bool> {
-        let left = |harness: &mut Harness| {
+        let remaining_files = |harness: &mut Harness| {
             let mut files = harness.activity()?.files;
             files.retain(|(path, _)| {
                 self.essential_files().iter().any(|(essential, _)| essential == path)
@@ -81,11 +83,13 @@ impl Footprint {
         };
 
         let is_stopped = harness.expect_stopped(when)?;
-        if harness.wait_until_or_idle(STOP_TIMEOUT, |harness| Ok(left(harness)?.is_empty()))? {
+        if harness
+            .wait_until_or_idle(STOP_TIMEOUT, |harness| Ok(remaining_files(harness)?.is_empty()))?
+        {
             return Ok(is_stopped);
         }
 
-        for (path, stack) in left(harness)? {
+        for (path, stack) in remaining_files(harness)? {
             harness.report(
                 Rule::StillRunning,
                 format!("the file {path}, which is created here, still exists after {when}"),

@@ -1,5 +1,5 @@
-//! Inputs that nobody has thought of: every control code with every kind of buffer, and other names
-//! and versions.
+//! Test cases with unexpected inputs: every control code with every kind of buffer, unusual names,
+//! and unsupported interface versions.
 
 use anyhow::{Context, Result, bail};
 use resapi_sys_mock::abi::CLUS_CHAR_QUORUM;
@@ -70,11 +70,11 @@ fn startup(fixture: &mut CaseFixture) -> CaseResult {
         report("Startup accepts the name of a type that the library does not have".into());
     }
 
-    let own = inspection
+    let tested_type = inspection
         .types
         .iter()
         .find(|found| inspection.accepts_any_name || found.name == fixture.library.name);
-    let Some(own) = own else {
+    let Some(tested_type) = tested_type else {
         report(
             "Startup fails when called again with versions 0x100 to 0x400; it must accept any \
              range that includes its own version"
@@ -83,8 +83,8 @@ fn startup(fixture: &mut CaseFixture) -> CaseResult {
         return Ok(String::new());
     };
 
-    if let Some(wrong) = own.negotiated.iter().find(|asked| {
-        asked.code == ERROR_SUCCESS && !(asked.min..=asked.max).contains(&asked.version)
+    if let Some(wrong) = tested_type.negotiated.iter().find(|offer| {
+        offer.code == ERROR_SUCCESS && !(offer.min..=offer.max).contains(&offer.version)
     }) {
         report(format!(
             "offered the versions {:#x} to {:#x}, Startup succeeds with {:#x}; it must return 1306",
@@ -96,28 +96,33 @@ fn startup(fixture: &mut CaseFixture) -> CaseResult {
         Some(bytes) if characteristics.code == ERROR_SUCCESS => u32::from_le_bytes(*bytes),
         _ => 0,
     };
-    if bits & CLUS_CHAR_QUORUM != 0 && !own.is_quorum_capable {
+    if bits & CLUS_CHAR_QUORUM != 0 && !tested_type.is_quorum_capable {
         report("the type claims CLUS_CHAR_QUORUM, but its table lacks Arbitrate or Release".into());
     }
-    Ok(format!("{} ranges of versions", own.negotiated.len()))
+    Ok(format!("{} ranges of versions", tested_type.negotiated.len()))
 }
 
 /// The external codes of resources and types. Internal ones come from the Cluster service, whose
 /// input can be trusted.
 fn codes() -> Vec<u32> {
-    let known = control::ALL.iter().flat_map(|table| table.iter()).map(|(_, code)| *code);
-    let known =
-        known.filter(|code| matches!(control::object(*code), 1 | 2) && code & INTERNAL_BIT == 0);
+    let mut codes: Vec<u32> =
+        control::ALL.iter().flat_map(|table| table.iter()).map(|(_, code)| *code).collect();
+    // Object 1 is a resource, and object 2 is a resource type.
+    codes.retain(|code| matches!(control::object(*code), 1 | 2) && code & INTERNAL_BIT == 0);
 
-    let forms =
-        [0, 1, 2, 3, 2 | MODIFY_BIT, 3 | MODIFY_BIT].map(|bits| RESOURCE_OBJECT | USER_BIT | bits);
-    let user =
-        USER_FUNCTIONS.into_iter().flat_map(|function| forms.map(|form| form | function << 2));
-    let global = (0..4).flat_map(|function| {
-        (0..3).map(move |access| RESOURCE_OBJECT | GLOBAL_BIT | function << 2 | access)
-    });
+    // Guess the library's custom codes. The lowest two bits are the access mode, and the function
+    // number follows.
+    for function in USER_FUNCTIONS {
+        for access in [0, 1, 2, 3, 2 | MODIFY_BIT, 3 | MODIFY_BIT] {
+            codes.push(RESOURCE_OBJECT | USER_BIT | function << 2 | access);
+        }
+    }
+    for function in 0..4 {
+        for access in 0..3 {
+            codes.push(RESOURCE_OBJECT | GLOBAL_BIT | function << 2 | access);
+        }
+    }
 
-    let mut codes: Vec<u32> = known.chain(user).chain(global).collect();
     codes.sort_unstable();
     codes.dedup();
     codes
@@ -125,12 +130,12 @@ fn codes() -> Vec<u32> {
 
 fn all_control_codes(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
-    // Refusals are logged.
+    // This case provokes refusals, so the warnings that are logged for them must not count.
     fixture.evidence.lock().is_injecting_faults = true;
 
     let send = |harness: &mut Harness, code: u32, input: &[u8], size: u32| {
-        let is_of_type = control::object(code) == 2;
-        let result = if is_of_type {
+        let is_type_code = control::object(code) == 2;
+        let result = if is_type_code {
             harness.probe_type_with(fixture.library.clone(), code, input, size)
         } else {
             harness.probe(id, code, input, size)
@@ -138,7 +143,7 @@ fn all_control_codes(fixture: &mut CaseFixture) -> CaseResult {
 
         let call = format!(
             "Resource{}Control {} with {} bytes of input and {size} of output",
-            if is_of_type { "Type" } else { "" },
+            if is_type_code { "Type" } else { "" },
             code_label(code),
             input.len()
         );
@@ -169,7 +174,6 @@ fn all_control_codes(fixture: &mut CaseFixture) -> CaseResult {
         }
     }
 
-    let is_own = |code: &&u32| control::name(**code).is_none();
     for code in &handled {
         if control::name(*code).is_some_and(|name| name.contains("_COMMON_")) {
             bail!(
@@ -186,11 +190,12 @@ fn all_control_codes(fixture: &mut CaseFixture) -> CaseResult {
         }
     }
 
-    let own: Vec<u32> = handled.iter().filter(is_own).copied().collect();
-    let is_online =
-        !own.is_empty() && harness.call_and_wait(id, EntryPoint::Online)? == Status::Online;
+    let custom_codes: Vec<u32> =
+        handled.iter().copied().filter(|code| control::name(*code).is_none()).collect();
+    let is_online = !custom_codes.is_empty()
+        && harness.call_and_wait(id, EntryPoint::Online)? == Status::Online;
     if is_online {
-        for code in &own {
+        for code in &custom_codes {
             for input in &inputs {
                 for size in [0, 3, OUTPUT_BYTES] {
                     send(&mut harness, *code, input, size)?;
@@ -210,9 +215,9 @@ fn all_control_codes(fixture: &mut CaseFixture) -> CaseResult {
         }
     }
 
-    if harness.instrumentation.is_some() && !own.is_empty() {
+    if harness.instrumentation.is_some() && !custom_codes.is_empty() {
         expect_no_leak(&mut harness, "round of its own control codes", |harness| {
-            for code in &own {
+            for code in &custom_codes {
                 for size in [0, OUTPUT_BYTES] {
                     send(harness, *code, &[], size)?;
                 }

@@ -24,7 +24,7 @@ pub(super) const STOP_TIMEOUT: Duration = Duration::from_secs(3);
 /// periodically.
 pub(super) const NOTICE_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) const POLL_PAUSE: Duration = Duration::from_millis(50);
-/// By how much a time limit is extended at most while the library is not idle.
+/// The maximum extension of a time limit while the library is not idle.
 const MAX_EXTENSION: Duration = Duration::from_secs(4);
 
 pub(super) struct Instrumentation {
@@ -33,8 +33,8 @@ pub(super) struct Instrumentation {
 }
 
 impl Instrumentation {
-    /// The connection of a monitor that has already reached its service. `None` if it has no
-    /// instrumentation.
+    /// Accepts the verifier's connection from a monitor that has already connected to its service.
+    /// Returns `None` if the monitor has no instrumentation.
     pub(super) fn accept(
         listener: &TcpListener,
         token: &str,
@@ -42,7 +42,8 @@ impl Instrumentation {
     ) -> Option<Instrumentation> {
         let hello = Message::Hello { token: token.into() };
         let authenticate = move |connection: &Connection| {
-            HELLO_FRAMES.read::<Message>(connection).ok()?.filter(|first| *first == hello).map(drop)
+            let first_message = HELLO_FRAMES.read::<Message>(connection).ok()??;
+            (first_message == hello).then_some(())
         };
         let deadline = Instant::now() + RESPONSE_TIMEOUT;
         let keep_waiting = |is_pending: bool| is_pending && Instant::now() < deadline;
@@ -65,7 +66,8 @@ impl Instrumentation {
         Some(Instrumentation { socket, replies })
     }
 
-    /// `None` if the monitor has ended. All findings made until then have been reported.
+    /// Sends a command and waits for the reply; `None` if the monitor has exited. All earlier
+    /// findings have been reported by the time this returns.
     pub(super) fn ask(&self, command: &Command) -> Option<Reply> {
         // The reader notices a failure too, after the last finding.
         let _ = FRAMES.write(&self.socket, command);
@@ -73,6 +75,7 @@ impl Instrumentation {
     }
 }
 
+/// Defines methods that each send a [`Command`] and unwrap the [`Reply`] of the same name.
 macro_rules! questions {
     ($($method:ident: $name:ident -> $type:ty;)*) => {$(
         pub(super) fn $method(&mut self) -> Result<$type> {
@@ -100,7 +103,8 @@ impl Harness {
         instrumentation.ask(&command).ok_or_else(|| self.crash_error())
     }
 
-    /// Until [`Harness::stop_fault_injection`], the monitor's warnings do not count.
+    /// Arms a fault in the verifier. The monitor's warnings are then ignored until
+    /// [`Harness::stop_fault_injection`].
     pub(super) fn arm(&mut self, fault: Fault) -> Result<()> {
         self.evidence.lock().is_injecting_faults = true;
         self.instruct(Command::Arm(fault)).map(drop)
@@ -110,7 +114,7 @@ impl Harness {
         self.instruct(Command::Disarm).map(drop)
     }
 
-    /// The disturbance is over, and so are the failures that it has caused.
+    /// Disarms the fault, discards the statuses that it caused, and counts warnings again.
     pub(super) fn stop_fault_injection(&mut self) -> Result<()> {
         self.disarm()?;
         self.unsolicited_statuses(Duration::ZERO)?;
@@ -154,8 +158,8 @@ impl Harness {
             return Ok(is_met);
         }
 
-        // Twice in a row: threads are looked at one after the other, and may wake each other
-        // meanwhile.
+        // The library must be idle twice in a row, because threads are inspected one at a time and
+        // may wake each other meanwhile.
         let mut idle_looks = 0;
         let has_ended = self.wait_until(MAX_EXTENSION, |harness| {
             idle_looks = if harness.activity()?.is_idle { idle_looks + 1 } else { 0 };
@@ -169,8 +173,8 @@ impl Harness {
         Ok(is_met)
     }
 
-    /// Reports each process and listening socket that is still active a while after `when`. Returns
-    /// whether there was none.
+    /// Reports each process and listening socket that is still active a while after `when`, which
+    /// begins with the name of an entry point. Returns true if everything has stopped.
     pub(super) fn expect_stopped(&mut self, when: &str) -> Result<bool> {
         let is_stopped = |harness: &mut Harness| Ok(in_service(&harness.activity()?).is_empty());
         if self.wait_until_or_idle(STOP_TIMEOUT, is_stopped)? {
@@ -191,7 +195,8 @@ impl Harness {
     /// Reports that a call has not returned, with the place of each thread of the library.
     pub(super) fn report_stuck(&mut self, rule: Rule, text: &str) {
         let Ok(Activity { mut threads, .. }) = self.activity() else { return };
-        // Entry points first, and of those the latest.
+        // The finding is located at the first thread: entry points sort before workers, newest
+        // first.
         threads.sort_by_key(|thread| (thread.is_worker, std::cmp::Reverse(thread.id)));
         let mut threads = threads.into_iter();
         let Some(first) = threads.next() else { return };
@@ -219,6 +224,7 @@ pub(super) fn count(activity: &Activity, kind: Kind) -> usize {
     activity.running.iter().filter(|running| running.kind == kind).count()
 }
 
+/// Finds the stack of an entry point. Returns a stack without frames if there is none.
 pub(super) fn stack_of(stacks: &[Stack], entry_point: &str) -> Stack {
     let found = stacks.iter().find(|stack| stack.entry_point == entry_point).cloned();
     found.unwrap_or_else(|| Stack { entry_point: entry_point.into(), ..Stack::default() })

@@ -1,5 +1,5 @@
-//! What a library acquires and starts: nothing grows, and nothing runs unless the resource is
-//! online.
+//! Test cases that use the verifier's ledger, its record of what a library has acquired and
+//! started. Nothing may leak, and nothing may run unless the resource is online.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES,
 };
 use wolfden_verifier::growth::Growth;
-use wolfden_verifier::protocol::{Activity, Fault, Finding, Kind, Stack};
+use wolfden_verifier::protocol::{Activity, Fault, Finding, Kind, Running, Stack};
 use wolfden_verifier::rules::Rule;
 use wolfden_verifier::supervisor;
 
@@ -22,20 +22,20 @@ use super::monitor_harness::Harness;
 use super::sandbox::Sandbox;
 use super::{Case, CaseResult, Skipped};
 
-/// A site must grow in this many consecutive rounds to count as a leak.
+/// What a call site holds must grow in this many consecutive rounds to count as a leak.
 const ROUNDS: u32 = 4;
-/// The rounds of polls, each as long as all before: a cache may fill, and a vector that is only
-/// appended to doubles.
+/// The number of rounds for polls. Each round is twice as long as the previous one, so that a cache
+/// fills up, while a vector that is only appended to doubles every time.
 const POLL_ROUNDS: u32 = 7;
-/// How long a thread may take to free what it holds after its call is over: in any round, and in
-/// the last.
+/// How long a thread may take to free what it holds after its call is over.
 const SETTLE_TIME: Duration = Duration::from_millis(30);
+/// Replaces [`SETTLE_TIME`] in the last round, after which a leak is reported.
 const LAST_SETTLE_TIME: Duration = Duration::from_secs(1);
 /// How long threads are watched while there is nothing to do.
 const IDLE_TIME: Duration = Duration::from_millis(300);
-/// The maximum number of such periods, while some thread is runnable.
+/// The maximum number of [`IDLE_TIME`] periods for which a runnable thread is watched.
 const MAX_IDLE_PERIODS: u32 = 6;
-/// A thread that has slept no more often than this in that time does not wait for anything.
+/// A runnable thread counts as spinning if it sleeps at most this many times in [`IDLE_TIME`].
 const BUSY_SLEEPS: u64 = 3;
 /// How long a thread that outlives Offline is given to end, or to show that it still works.
 const LINGER_TIME: Duration = Duration::from_millis(1_500);
@@ -71,22 +71,24 @@ fn nothing_left_running(fixture: &mut CaseFixture) -> CaseResult {
 
     let by_offline = stop_and_compare(&mut harness, id, "Offline", Harness::offline)?;
     let by_terminate = stop_and_compare(&mut harness, id, "Terminate", Harness::terminate)?;
-    for (own, other) in [(&by_offline, &by_terminate), (&by_terminate, &by_offline)] {
+    // Whatever one of the two entry points cleans up, the other must clean up too.
+    for (stop, other) in [(&by_offline, &by_terminate), (&by_terminate, &by_offline)] {
         let report_leftover = |what: &str, verb: &str, stack: &Stack| {
             let text = format!(
                 "{what} is still there after {}, although {} {verb} it",
-                own.entry_point, other.entry_point
+                stop.entry_point, other.entry_point
             );
             let finding = Finding::error(Rule::StillRunning, text, stack.clone());
             fixture.evidence.report(
-                finding.with(own.entry_point, stack_of(&own.after.entry_points, own.entry_point)),
+                finding
+                    .with(stop.entry_point, stack_of(&stop.after.entry_points, stop.entry_point)),
             );
         };
 
-        let is_files_only = in_service(&own.online).is_empty();
+        let is_files_only = in_service(&stop.online).is_empty();
         if is_files_only {
             let removed_by_other = removed_files(&other.online, &other.after);
-            for (path, stack) in &own.after.files {
+            for (path, stack) in &stop.after.files {
                 if removed_by_other.iter().any(|(removed, _)| removed == path) {
                     report_leftover(
                         &format!("the file {path}, which is created here,"),
@@ -97,11 +99,11 @@ fn nothing_left_running(fixture: &mut CaseFixture) -> CaseResult {
             }
         }
 
-        for stack in own.threads(true) {
+        for stack in stop.remaining_threads() {
             // A thread that both entry points leave to exit by itself also remains after the other
             // one.
-            let is_stopped_by_other =
-                other.threads(false).contains(&stack) && !other.threads(true).contains(&stack);
+            let is_stopped_by_other = other.exited_threads().contains(&stack)
+                && !other.remaining_threads().contains(&stack);
             if is_stopped_by_other {
                 report_leftover("the thread started here", "ends", stack);
             }
@@ -123,7 +125,7 @@ fn nothing_left_running(fixture: &mut CaseFixture) -> CaseResult {
     ))
 }
 
-/// A resource before and after one way to stop it.
+/// The library's activity before and after Offline or Terminate.
 struct Stop {
     entry_point: &'static str,
     online: Activity,
@@ -131,16 +133,27 @@ struct Stop {
 }
 
 impl Stop {
-    /// The places that have started the threads which remain, or else those which have ended.
-    fn threads(&self, remain: bool) -> Vec<&Stack> {
-        let threads = self.online.running.iter().filter(|running| {
-            running.kind == Kind::Thread && running.stack.entry_point == "Online"
-        });
+    /// Where Online started each thread that is still running after the stop.
+    fn remaining_threads(&self) -> Vec<&Stack> {
+        let threads = self.online.running.iter().filter(|running| is_online_thread(running));
         threads
-            .filter(|thread| self.after.running.contains(thread) == remain)
+            .filter(|thread| self.after.running.contains(thread))
             .map(|thread| &thread.stack)
             .collect()
     }
+
+    /// Where Online started each thread that has exited after the stop.
+    fn exited_threads(&self) -> Vec<&Stack> {
+        let threads = self.online.running.iter().filter(|running| is_online_thread(running));
+        threads
+            .filter(|thread| !self.after.running.contains(thread))
+            .map(|thread| &thread.stack)
+            .collect()
+    }
+}
+
+fn is_online_thread(running: &Running) -> bool {
+    running.kind == Kind::Thread && running.stack.entry_point == "Online"
 }
 
 fn stop_and_compare(
@@ -157,11 +170,8 @@ fn stop_and_compare(
 
     stop(harness, id)?;
     harness.expect_stopped(&format!("{entry_point} is over"))?;
-    let is_of_online = |running: &wolfden_verifier::protocol::Running| {
-        running.kind == Kind::Thread && running.stack.entry_point == "Online"
-    };
     harness.wait_until_or_idle(LINGER_TIME, |harness| {
-        Ok(!harness.activity()?.running.iter().any(is_of_online))
+        Ok(!harness.activity()?.running.iter().any(is_online_thread))
     })?;
     Ok(Stop { entry_point, online, after: harness.activity()? })
 }
@@ -199,8 +209,9 @@ fn idle(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("{POLLS} of each poll"))
 }
 
-/// Watches until all threads sleep. One period is not conclusive: a thread may not have started
-/// yet, or may be waiting for the verifier's own lock or for a page of its code.
+/// Returns the stack of a spinning thread, or `None` once all threads sleep. One period is not
+/// conclusive: a thread may not have started yet, or may be waiting for the verifier's own lock or
+/// for a page of its code.
 fn find_busy_thread(harness: &mut Harness) -> Result<Option<Stack>> {
     let mut before = harness.activity()?.threads;
     for period in 1..=MAX_IDLE_PERIODS {
@@ -232,8 +243,9 @@ fn find_busy_thread(harness: &mut Harness) -> Result<Option<Stack>> {
     Ok(None)
 }
 
-/// Repeats `round` for as long as some site grows with each, and reports those that still do after
-/// `rounds`. `round` gets its number. `work` completes "with every".
+/// Repeats `round` while some call site holds more after every round, and reports the sites that
+/// are still growing after `rounds`. `round` receives the round number, from 1. A finding begins
+/// "with every `work`".
 pub(super) fn expect_no_growth(
     harness: &mut Harness,
     work: &str,
@@ -321,7 +333,7 @@ fn leaks(fixture: &mut CaseFixture) -> CaseResult {
     Ok("nothing grows".into())
 }
 
-/// Each common code in a way that succeeds and one that does not.
+/// Sends each common control code once so that it succeeds, and once so that it fails.
 fn send_control_codes(
     fixture: &CaseFixture,
     harness: &mut Harness,
@@ -375,9 +387,8 @@ fn monitor_killed(fixture: &mut CaseFixture) -> CaseResult {
     fixture.evidence.lock().is_injecting_faults = true;
     let mut second = fixture.open_on(1, id)?;
     let status = second.call_and_wait(id, EntryPoint::Online)?;
-    let survives = !second.wait_until(STOP_TIMEOUT, |_| {
-        Ok(!survivors.iter().any(|pid| supervisor::is_running(*pid)))
-    })?;
+    let have_exited = || !survivors.iter().any(|pid| supervisor::is_running(*pid));
+    let survives = !second.wait_until(STOP_TIMEOUT, |_| Ok(have_exited()))?;
 
     let problem = match status {
         _ if !survives => None,
@@ -386,9 +397,7 @@ fn monitor_killed(fixture: &mut CaseFixture) -> CaseResult {
         }
         Status::Online => {
             second.offline(id)?;
-            let is_adopted = second.wait_until(STOP_TIMEOUT, |_| {
-                Ok(!survivors.iter().any(|pid| supervisor::is_running(*pid)))
-            })?;
+            let is_adopted = second.wait_until(STOP_TIMEOUT, |_| Ok(have_exited()))?;
             (!is_adopted).then(|| "the next Online and Offline leave it running".to_owned())
         }
         other => Some(format!("the next Online ends in {}", describe_status(&other))),

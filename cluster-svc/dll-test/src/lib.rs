@@ -41,7 +41,7 @@ use wolfden_verifier::rules::Rule;
 
 use self::fixture::CaseFixture;
 use self::report::Report;
-use self::runner::Runner;
+use self::runner::{Conclusion, Runner};
 
 pub use self::arbitration::{real_time_algorithm, typed_assignment};
 pub use self::monitor_harness::Harness;
@@ -84,7 +84,7 @@ struct Case {
 /// Cases of one subject.
 struct Suite {
     cases: &'static [Case],
-    /// What a failure is reported as, unless the verifier knows better.
+    /// The rule under which a failure is reported, unless the verifier has found the cause.
     rule: Rule,
     needs_online: bool,
     needs_verifier: bool,
@@ -114,7 +114,7 @@ static SUITES: [Suite; 11] = {
     ]
 };
 
-/// What a case with several resources says if they would all have the same settings.
+/// The reason to skip a case whose resources would all have the same settings.
 const NEEDS_PLACEHOLDER: Skipped =
     Skipped("put {} or {port} into a --property, so that the resources differ");
 
@@ -184,7 +184,7 @@ pub fn run(
         cases.push(case);
     }
 
-    let (findings, question, is_testable) = runner.finish();
+    let Conclusion { findings, question, is_testable } = runner.finish();
     let report = Report {
         file: dll_name.to_owned(),
         resource_type: options.resource_type.clone(),
@@ -212,11 +212,13 @@ pub fn run(
         xml.with_context(|| path.display().to_string())?;
     }
 
-    Ok(match (is_testable, report.has_failed()) {
-        (false, _) => EXIT_UNTESTABLE,
-        (true, true) => EXIT_VIOLATES,
-        (true, false) => EXIT_CONFORMS,
-    })
+    if !is_testable {
+        Ok(EXIT_UNTESTABLE)
+    } else if report.has_failed() {
+        Ok(EXIT_VIOLATES)
+    } else {
+        Ok(EXIT_CONFORMS)
+    }
 }
 
 /// Resolves the library's path. If no such file exists, the argument is tried as the DLL name of a

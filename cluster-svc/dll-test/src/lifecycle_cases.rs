@@ -27,8 +27,8 @@ pub(super) const BASIC: &str = "online and offline";
 const CYCLES: u32 = 10;
 /// How long an online resource is observed; long enough for several of each poll.
 const OBSERVATION_TIME: Duration = Duration::from_millis(300);
-/// IsAlive is then called this often, since a busy machine may have left the monitor no time to
-/// poll.
+/// How many times IsAlive is called after the observation, since a busy machine may have left the
+/// monitor no time to poll.
 const MIN_POLLS: u32 = 5;
 /// Delays between a call and the Terminate that interrupts it.
 const TERMINATE_DELAYS_MS: [u64; 12] = [0, 0, 1, 2, 3, 5, 8, 13, 21, 50, 120, 300];
@@ -275,9 +275,10 @@ fn terminate_during_transitions(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("at {} moments of Online and of Offline", TERMINATE_DELAYS_MS.len()))
 }
 
-/// Calls an entry point, checks that it completes exactly once, and describes how it went. The
-/// monitor passes on only checkpoints that grow, and one of them perhaps twice; the verifier sees
-/// them as they are reported.
+/// Calls an entry point, checks that it completes exactly once, and describes how it went.
+///
+/// Checking the checkpoints is left to the verifier, which sees them unfiltered. The monitor
+/// forwards only increasing checkpoints, and may forward one twice.
 fn check_pending_call(
     harness: &mut Harness,
     id: u128,

@@ -37,7 +37,7 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(8);
 const PENDING_LIMIT: Duration = Duration::from_secs(120);
 /// A library that prints more than this in one case floods the node's log.
 const FLOOD_BYTES: usize = 16 << 20;
-/// The shortest and the longest pause between two looks at a condition.
+/// The shortest and the longest pause between two checks of a condition.
 const FIRST_PAUSE: Duration = Duration::from_micros(500);
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
@@ -70,8 +70,9 @@ pub struct Harness {
     pub(super) quorum_losses: u32,
     /// Statuses received but not yet consumed, with their resource and request number.
     statuses: Vec<(u128, u64, Status)>,
-    /// Control requests that nobody is blocked on, and the output of those that were answered.
+    /// The unanswered requests of [`Harness::start_control`].
     unawaited: BTreeSet<u64>,
+    /// The output of each answered request of [`Harness::start_control`].
     pub(super) responses: BTreeMap<u64, Vec<u8>>,
     /// The library has failed to become idle in time, and is not waited for again.
     pub(super) is_never_idle: bool,
@@ -88,7 +89,7 @@ pub(super) fn test_timing() -> Timing {
 }
 
 impl Harness {
-    /// Starts a monitor that has no case. `folder` holds its shared and run directories.
+    /// Starts a monitor for use outside a test case. `folder` holds its shared and run directories.
     ///
     /// # Errors
     /// The monitor cannot be started or does not complete the handshake.
@@ -152,7 +153,7 @@ impl Harness {
         let mut process =
             MonitorProcess::start(hosting, &address.to_string(), &folders.common(), &environment)?;
         let monitor = MonitorConnection::accept(&listener, token.clone())
-            .with_context(|| process.end().0.trim().to_owned())?;
+            .with_context(|| process.end().text().trim().to_owned())?;
         process.id = monitor.process_id;
         let instrumentation = Instrumentation::accept(&verifier_listener, &token, evidence.clone());
 
@@ -298,7 +299,7 @@ impl Harness {
         let deadline = Instant::now() + timeout;
         let mut pause = FIRST_PAUSE;
         loop {
-            // Once more after the time is up, however late this thread has run.
+            // Check once more after the deadline, however late this thread was scheduled.
             let is_last = Instant::now() >= deadline;
             while let Ok(message) = self.inbox.try_recv() {
                 self.handle_message(message)?;
@@ -344,12 +345,14 @@ impl Harness {
     /// Has the monitor call IsAlive, and act on the answer. False also if the resource is not
     /// online.
     pub(super) fn is_alive(&mut self, id: u128) -> Result<bool> {
-        Ok(self.control(id, CALL_IS_ALIVE, &[])?.1.iter().any(|byte| *byte != 0))
+        let (_, output) = self.control(id, CALL_IS_ALIVE, &[])?;
+        Ok(output.iter().any(|byte| *byte != 0))
     }
 
     /// Like [`Harness::is_alive`].
     pub(super) fn looks_alive(&mut self, id: u128) -> Result<bool> {
-        Ok(self.control(id, CALL_LOOKS_ALIVE, &[])?.1.iter().any(|byte| *byte != 0))
+        let (_, output) = self.control(id, CALL_LOOKS_ALIVE, &[])?;
+        Ok(output.iter().any(|byte| *byte != 0))
     }
 
     /// Sends a resource control code, with the monitor's default processing. Returns the Win32 code
@@ -582,7 +585,8 @@ impl Harness {
         Err(self.hang_error(format!("no result within {} s", RESPONSE_TIMEOUT.as_secs())))
     }
 
-    /// Like [`Harness::receive_one`]; `None` if no message comes.
+    /// Handles at most one message. Returns `None` on a timeout, and `Some(None)` if the message
+    /// was not the response to a request.
     fn receive_within(&mut self, timeout: Duration) -> Result<Option<Option<FromMonitor>>> {
         match self.inbox.recv_timeout(timeout) {
             Ok(message) => self.handle_message(message).map(Some),
@@ -698,24 +702,26 @@ impl Drop for Harness {
             self.end_wine_processes();
         }
 
-        let (output, bytes) = self.process.end();
+        let output = self.process.end();
+        let text = output.text();
         // Returns when the last finding has been read.
         if let Some(instrumentation) = &self.instrumentation {
             instrumentation.ask(&Command::Progress);
         }
 
-        for finding in sanitizers::findings(&output, &self.library) {
+        for finding in sanitizers::findings(&text, &self.library) {
             self.evidence.report(finding);
         }
-        if bytes > FLOOD_BYTES {
+        if output.total_bytes > FLOOD_BYTES {
+            let megabytes = output.total_bytes >> 20;
             self.report(
                 Rule::Log,
-                format!("the library or its programs have printed {} MB in one case", bytes >> 20),
+                format!("the library or its programs have printed {megabytes} MB in one case"),
                 Stack::default(),
             );
         }
         if self.process.status().is_some_and(|status| !status.success()) {
-            let last_lines: Vec<_> = output.lines().rev().take(2).collect();
+            let last_lines: Vec<_> = text.lines().rev().take(2).collect();
             for line in last_lines.into_iter().rev() {
                 self.evidence.log(line.into());
             }

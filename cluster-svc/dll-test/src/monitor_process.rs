@@ -16,11 +16,12 @@ use wolfden_verifier::supervisor;
 
 use super::sanitizers;
 
-/// How much of the end of its output is kept.
+/// How much of the end of the monitor's output is kept.
 const KEPT_OUTPUT_BYTES: usize = 256 << 10;
 /// How long the rest of the output may take. Under Wine other processes keep the pipe open.
 const OUTPUT_TIMEOUT: Duration = Duration::from_millis(200);
-/// The same once a supervisor has ended, and with it all that could keep the pipe open.
+/// Replaces [`OUTPUT_TIMEOUT`] after a supervisor has exited, when no process is left that could
+/// keep the pipe open.
 const SUPERVISED_OUTPUT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How the monitors of a library are started.
@@ -38,11 +39,25 @@ pub(super) struct MonitorProcess {
     /// monitor.
     supervised_status: Option<Receiver<ExitStatus>>,
     status: Option<ExitStatus>,
-    /// The end of what it has printed, and how many bytes that was in all.
-    output: Arc<Mutex<(Vec<u8>, usize)>>,
+    output: Arc<Mutex<Output>>,
+    /// Disconnects when all output has been read.
     output_end: Receiver<()>,
     /// The monitor's process id, once the monitor has reported it.
     pub(super) id: u32,
+}
+
+/// What the monitor has printed to its standard error.
+#[derive(Default)]
+pub(super) struct Output {
+    /// The most recent bytes.
+    tail: Vec<u8>,
+    pub(super) total_bytes: usize,
+}
+
+impl Output {
+    pub(super) fn text(&self) -> String {
+        String::from_utf8_lossy(&self.tail).into_owned()
+    }
 }
 
 impl MonitorProcess {
@@ -69,7 +84,7 @@ impl MonitorProcess {
                 command.envs(
                     hosting.preload.iter().map(|runtime| (supervisor::PRELOAD_VARIABLE, runtime)),
                 );
-                // In a group of its own it survives Ctrl-C, and cleans up.
+                // In its own process group, the supervisor survives Ctrl-C and can clean up.
                 command.stdin(Stdio::piped()).stdout(Stdio::piped()).process_group(0);
                 command
             }
@@ -93,7 +108,7 @@ impl MonitorProcess {
             receiver
         });
 
-        let output = Arc::<Mutex<(Vec<u8>, usize)>>::default();
+        let output = Arc::<Mutex<Output>>::default();
         let (end, output_end) = channel();
         let mut stderr = child.stderr.take().expect("it is piped");
         let kept = Arc::clone(&output);
@@ -101,11 +116,12 @@ impl MonitorProcess {
             let _end = end;
             let mut buffer = vec![0; KEPT_OUTPUT_BYTES];
             while let Ok(count @ 1..) = stderr.read(&mut buffer) {
-                let (bytes, total) = &mut *kept.lock().unwrap_or_else(PoisonError::into_inner);
-                bytes.extend(&buffer[..count]);
-                *total += count;
-                if bytes.len() > 2 * KEPT_OUTPUT_BYTES {
-                    bytes.drain(..bytes.len() - KEPT_OUTPUT_BYTES);
+                let Output { tail, total_bytes } =
+                    &mut *kept.lock().unwrap_or_else(PoisonError::into_inner);
+                tail.extend(&buffer[..count]);
+                *total_bytes += count;
+                if tail.len() > 2 * KEPT_OUTPUT_BYTES {
+                    tail.drain(..tail.len() - KEPT_OUTPUT_BYTES);
                 }
             }
         });
@@ -126,7 +142,7 @@ impl MonitorProcess {
     pub(super) fn exception_report(&self) -> Option<String> {
         let _ = self.output_end.recv_timeout(OUTPUT_TIMEOUT);
         let output = self.output.lock().unwrap_or_else(PoisonError::into_inner);
-        let text = String::from_utf8_lossy(&output.0);
+        let text = output.text();
         text.lines()
             .rev()
             .find_map(|line| line.trim_end().strip_suffix("; the monitor exits"))
@@ -185,10 +201,10 @@ impl MonitorProcess {
         all.into_iter().filter(|pid| *pid != self.id).collect()
     }
 
-    /// Kills the monitor and everything that it has started. Returns the end of its output, and the
-    /// output's total size.
-    pub(super) fn end(&mut self) -> (String, usize) {
-        // Errors mean that the process has already exited.
+    /// Kills the monitor and everything that it has started, and returns its output.
+    pub(super) fn end(&mut self) -> Output {
+        // Closing a supervisor's input makes it kill everything. Without a supervisor, the child is
+        // the monitor. Errors mean that the process has already exited.
         if self.child.stdin.take().is_none() {
             let _ = self.child.kill();
         }
@@ -197,9 +213,7 @@ impl MonitorProcess {
         let is_supervised = wolfden_os::extras::are_enabled() && self.supervised_status.is_some();
         let timeout = if is_supervised { SUPERVISED_OUTPUT_TIMEOUT } else { OUTPUT_TIMEOUT };
         let _ = self.output_end.recv_timeout(timeout);
-        let (bytes, total) =
-            std::mem::take(&mut *self.output.lock().unwrap_or_else(PoisonError::into_inner));
-        (String::from_utf8_lossy(&bytes).into_owned(), total)
+        std::mem::take(&mut *self.output.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 

@@ -1,5 +1,5 @@
-//! What private properties mean: a new value is stored for all nodes and is used, and a wrong one
-//! changes nothing.
+//! Test cases for private properties: a new value must be stored for all nodes and take effect, and
+//! an invalid value must change nothing.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use wolfden_api::codes::win32::{
 };
 use wolfden_api::names::same;
 use wolfden_api::registry::{self, Batch, ValueType};
-use wolfden_verifier::protocol::{Command, Fault, Finding, Recording};
+use wolfden_verifier::protocol::{Command, Fault, Finding, Point, Recording};
 use wolfden_verifier::rules::Rule;
 use wolfden_view::code_name;
 
@@ -31,11 +31,11 @@ use super::{Case, CaseResult, Skipped};
 const MAX_PROPERTIES: usize = 12;
 /// How long Online may try with a value that perhaps cannot work.
 const TRIAL_TIME: Duration = Duration::from_secs(2);
-/// The number of the resource whose values, where they differ by resource, serve as other values.
+/// The resource number that is substituted into a `--property` to get a second valid value.
 const OTHER_RESOURCE: u128 = 7;
 /// Lengths beyond MAX_PATH, beyond PATH_MAX, and beyond the longest Windows path.
 const LONG_TEXTS: [usize; 3] = [300, 5_000, 40_000];
-/// Smaller numbers turn up in any text.
+/// Smaller numbers appear in recordings by chance, so they do not prove that a value is used.
 const SMALLEST_DISTINCT_NUMBER: u32 = 100;
 
 /// These need no verifier.
@@ -87,6 +87,7 @@ pub(super) fn is_accepted(code: u32) -> bool {
     matches!(code, ERROR_SUCCESS | ERROR_RESOURCE_PROPERTIES_STORED)
 }
 
+/// Sends the control `code` with a list of one property, and returns the Win32 code.
 pub(super) fn send(
     harness: &mut Harness,
     id: u128,
@@ -118,8 +119,8 @@ fn text_of(value: &Value) -> Option<&str> {
     if let Value::Sz(text) | Value::ExpandSz(text) = value { Some(text) } else { None }
 }
 
-/// The property's text with an ending. Any text may be used as a path, so a text that is empty or
-/// leads out of the case's folders is replaced with a path inside them.
+/// Appends `ending` to the value of a text property. Any text may be used as a path, so a text that
+/// is empty or leads out of the case's folders is replaced with a path inside them.
 fn extended(fixture: &CaseFixture, property: &Description, ending: &str) -> Option<Value> {
     let old = property.value.as_ref().and_then(text_of);
     let old = old.filter(|text| !text.is_empty() && fixture.folders.contain_paths_in(text));
@@ -140,12 +141,16 @@ fn other_values(fixture: &CaseFixture, property: &Description) -> Vec<Value> {
         .properties
         .iter()
         .find(|given| same(&given.name, &property.name) && given.differs_by_resource());
-    let given = given.and_then(|given| given.value(OTHER_RESOURCE, &fixture.folders).ok());
-    let mut values = Vec::from_iter(given.and_then(|value| match property.format {
-        Format::Dword => value.as_dword().map(Value::Dword),
-        Format::Sz => value.as_sz().map(Value::Sz),
-        _ => None,
-    }));
+    let mut values = Vec::new();
+    if let Some(given) = given
+        && let Ok(value) = given.value(OTHER_RESOURCE, &fixture.folders)
+    {
+        match property.format {
+            Format::Dword => values.extend(value.as_dword().map(Value::Dword)),
+            Format::Sz => values.extend(value.as_sz().map(Value::Sz)),
+            _ => {}
+        }
+    }
 
     values.extend(extended(fixture, property, "-changed"));
     match &property.value {
@@ -164,8 +169,7 @@ fn other_values(fixture: &CaseFixture, property: &Description) -> Vec<Value> {
     values
 }
 
-/// Puts the stored properties back as they were, behind the library's back, and opens the resource
-/// anew.
+/// Restores the stored properties directly in the registry, and reopens the resource.
 fn restore(
     fixture: &CaseFixture,
     harness: &mut Harness,
@@ -187,6 +191,13 @@ fn restore(
     fixture.open_with(harness, id, quiet_timing())
 }
 
+/// The private properties as the library reports them, and as the registry stores them.
+#[derive(PartialEq)]
+struct Snapshot {
+    reported: Vec<(String, Option<Value>)>,
+    stored: Vec<(String, u32, Vec<u8>)>,
+}
+
 /// Sends VALIDATE and then SET. Returns whether they accept the value; fails if they disagree, or
 /// change what they must not.
 fn validate_and_set(
@@ -197,7 +208,10 @@ fn validate_and_set(
     value: &Value,
 ) -> Result<bool> {
     let snapshot = |harness: &mut Harness| {
-        anyhow::Ok((read_all(harness, id)?, fixture.registry.parameters(id)))
+        anyhow::Ok(Snapshot {
+            reported: read_all(harness, id)?,
+            stored: fixture.registry.parameters(id),
+        })
     };
     let shown: String = format!("{name} = {value:?}").chars().take(80).collect();
 
@@ -225,10 +239,13 @@ fn validate_and_set(
             "ResourceControl SET_PRIVATE_PROPERTIES refuses {shown}, but has changed the properties"
         );
     }
-    if let Some((other, _)) =
-        before.0.iter().find(|old| !same(&old.0, name) && !after.0.contains(old))
-    {
-        bail!("ResourceControl SET_PRIVATE_PROPERTIES with {shown} alone has changed {other} too");
+    for property in &before.reported {
+        let (other, _) = property;
+        if !same(other, name) && !after.reported.contains(property) {
+            bail!(
+                "ResourceControl SET_PRIVATE_PROPERTIES with {shown} alone has changed {other} too"
+            );
+        }
     }
     Ok(is_accepted(set))
 }
@@ -236,7 +253,7 @@ fn validate_and_set(
 fn changed(fixture: &mut CaseFixture) -> CaseResult {
     let (mut first, id) = fixture.open_quiet_resource()?;
     let mut second = fixture.open_on(2, id)?;
-    // Refusals are logged.
+    // This case provokes refusals, so the warnings that are logged for them must not count.
     fixture.evidence.lock().is_injecting_faults = true;
 
     let mut count = 0;
@@ -301,11 +318,12 @@ fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
     let properties = writable(&mut harness, id)?;
     let mut count = 0;
     for property in &properties {
-        let mut values = vec![if property.format == Format::Dword {
+        let wrong_format = if property.format == Format::Dword {
             Value::Sz("text".into())
         } else {
             Value::Dword(7)
-        }];
+        };
+        let mut values = vec![wrong_format];
         if property.format == Format::Dword
             && let Some(range) = &property.range
         {
@@ -325,10 +343,11 @@ fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
         }
 
         for value in values {
-            let is_known = !is_accepted(send(&mut harness, id, VALIDATE, &property.name, &value)?)
-                || property.default.is_some()
-                || property.range.is_some();
-            if validate_and_set(fixture, &mut harness, id, &property.name, &value)? && is_known {
+            let must_refuse =
+                !is_accepted(send(&mut harness, id, VALIDATE, &property.name, &value)?)
+                    || property.default.is_some()
+                    || property.range.is_some();
+            if validate_and_set(fixture, &mut harness, id, &property.name, &value)? && must_refuse {
                 bail!(
                     "ResourceControl SET_PRIVATE_PROPERTIES accepts {value:?} for {}, against its \
                      own declaration",
@@ -336,16 +355,15 @@ fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
                 );
             }
 
-            let good =
+            // A refused list must change nothing, even if a valid change precedes the wrong value.
+            let valid_change =
                 properties.iter().filter(|other| other.name != property.name).find_map(|other| {
                     Some((&other.name, other_values(fixture, other).into_iter().next()?))
                 });
             let before = fixture.registry.parameters(id);
-            let (code, _) = harness.control(
-                id,
-                SET,
-                &property_list::build(good.into_iter().chain([(&property.name, value)])),
-            )?;
+            let list =
+                property_list::build(valid_change.into_iter().chain([(&property.name, value)]));
+            let (code, _) = harness.control(id, SET, &list)?;
             if !is_accepted(code) && fixture.registry.parameters(id) != before {
                 bail!(
                     "ResourceControl SET_PRIVATE_PROPERTIES rejects a list with an invalid {}, but \
@@ -388,7 +406,7 @@ fn no_properties(fixture: &mut CaseFixture) -> CaseResult {
     // lead to real files.
     let mut summary = "opened and configured";
     if !fixture.properties.iter().any(Property::is_text) {
-        if try_online(&mut harness, id)? == Some(true) {
+        if try_online(&mut harness, id)? == OnlineOutcome::Succeeded {
             harness.expect_alive(id, "right after an Online without properties")?;
             summary = "opened; Online works with defaults";
         }
@@ -413,15 +431,25 @@ fn no_properties(fixture: &mut CaseFixture) -> CaseResult {
     Ok(summary.into())
 }
 
-/// Whether Online succeeds; `None` if it is still pending after a while.
-fn try_online(harness: &mut Harness, id: u128) -> Result<Option<bool>> {
+#[derive(PartialEq)]
+enum OnlineOutcome {
+    Succeeded,
+    Failed,
+    StillPending,
+}
+
+/// Calls Online, and waits up to [`TRIAL_TIME`] for its outcome.
+fn try_online(harness: &mut Harness, id: u128) -> Result<OnlineOutcome> {
     let request = harness.start_call(id, EntryPoint::Online);
     let has_ended =
         harness.wait_until_or_idle(TRIAL_TIME, |harness| Ok(harness.has_outcome(id, request)))?;
     if !has_ended {
-        return Ok(None);
+        return Ok(OnlineOutcome::StillPending);
     }
-    Ok(Some(harness.wait_for_status(id, request)? == Status::Online))
+    match harness.wait_for_status(id, request)? {
+        Status::Online => Ok(OnlineOutcome::Succeeded),
+        _ => Ok(OnlineOutcome::Failed),
+    }
 }
 
 /// Whether a value shows in the paths, ports, command lines and files of a recording.
@@ -437,14 +465,18 @@ fn shows(recording: &Recording, value: &Value) -> bool {
     }
 }
 
-/// Brings the resource online and terminates it. Returns the outcome, and whether the value was
-/// used.
-fn is_used(harness: &mut Harness, id: u128, value: &Value) -> Result<(Option<bool>, bool)> {
+struct Observation {
+    outcome: OnlineOutcome,
+    is_value_used: bool,
+}
+
+/// Brings the resource online while watching for a use of `value`, and then terminates it.
+fn observe_online(harness: &mut Harness, id: u128, value: &Value) -> Result<Observation> {
     harness.instruct(Command::Record)?;
     let outcome = try_online(harness, id)?;
-    let is_shown = shows(&harness.recording()?, value);
+    let is_value_used = shows(&harness.recording()?, value);
     harness.terminate(id)?;
-    Ok((outcome, is_shown))
+    Ok(Observation { outcome, is_value_used })
 }
 
 fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
@@ -454,7 +486,7 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
     let is_checked = checks_properties(&mut harness, id)?;
     harness.close(id)?;
 
-    let reads = |points: &[wolfden_verifier::protocol::Point]| {
+    let find_read = |points: &[Point]| {
         let is_read = |function: &str| {
             ["ClusterRegQuery", "ClusterRegEnum", "ResUtilGet", "ClusterResourceControl"]
                 .iter()
@@ -463,11 +495,10 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
         points.iter().find(|point| is_read(&point.function)).cloned()
     };
 
-    let in_open =
-        reads(&harness.record(|harness| fixture.open_with(harness, id, quiet_timing()))?.points);
+    let open = harness.record(|harness| fixture.open_with(harness, id, quiet_timing()))?;
     let properties = writable(&mut harness, id)?;
-    if let Some(point) = in_open
-        && reads(&footprint.points).is_none()
+    if let Some(point) = find_read(&open.points)
+        && find_read(&footprint.points).is_none()
         && !properties.is_empty()
     {
         harness.report(
@@ -492,11 +523,14 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
         harness.online(id)?;
         harness.offline(id)?;
         send(&mut other_node, id, SET, &property.name, &value)?;
-        let (outcome, is_shown) = is_used(&mut harness, id, &value)?;
-        if outcome == Some(true) && !is_shown {
+        let Observation { outcome, is_value_used } = observe_online(&mut harness, id, &value)?;
+        if outcome == OnlineOutcome::Succeeded && !is_value_used {
+            // The value may have no visible effect. But if a new monitor behaves differently, the
+            // first monitor has kept the old value.
             let mut fresh = fixture.open_on(1, id)?;
             fresh.arm(Fault::Outside)?;
-            if matches!(is_used(&mut fresh, id, &value)?, (_, true) | (Some(false), _)) {
+            let observed = observe_online(&mut fresh, id, &value)?;
+            if observed.is_value_used || observed.outcome == OnlineOutcome::Failed {
                 let text = format!(
                     "Online keeps using the old {} after it was changed on another node; only a \
                      new monitor uses the new one",
@@ -509,7 +543,7 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
         }
         restore(fixture, &mut harness, id, &stored)?;
 
-        if is_shown {
+        if is_value_used {
             seen += 1;
         }
         change_while_online(
@@ -517,17 +551,19 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
             id,
             &footprint,
             (&property.name, &value),
-            is_checked && is_shown,
+            is_checked && is_value_used,
         )?;
         restore(fixture, &mut harness, id, &stored)?;
 
-        if is_shown
+        // If the library casts the number to a 16-bit port, adding 65536 makes no difference.
+        if is_value_used
             && is_checked
             && let Value::Dword(port @ ..=0xFFFF) = &value
         {
             let beyond = Value::Dword(port + 0x1_0000);
             if is_accepted(send(&mut harness, id, SET, &property.name, &beyond)?)
-                && is_used(&mut harness, id, &value)? == (Some(true), true)
+                && let Observation { outcome: OnlineOutcome::Succeeded, is_value_used: true } =
+                    observe_online(&mut harness, id, &value)?
             {
                 let text = format!(
                     "{} = {} is accepted and then truncated to {port}; give it a range",
@@ -546,7 +582,8 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("{seen} of {} properties were seen in use", properties.len()))
 }
 
-/// With `must_show`, the value would be seen if it took effect.
+/// Sets a property while the resource is online, and checks that the returned code matches the
+/// effect. `must_show` means that the value appears in a recording if it takes effect.
 fn change_while_online(
     harness: &mut Harness,
     id: u128,
@@ -628,7 +665,7 @@ fn unusual_values(fixture: &mut CaseFixture) -> CaseResult {
 
             // The value may be a count, and Online must not start four billion of anything.
             if value != Value::Dword(u32::MAX) {
-                if try_online(&mut harness, id)? == Some(true) {
+                if try_online(&mut harness, id)? == OnlineOutcome::Succeeded {
                     harness.looks_alive(id)?;
                     harness.is_alive(id)?;
                     harness.call_and_wait(id, EntryPoint::Offline)?;

@@ -25,7 +25,8 @@ use super::test_cluster::TestCluster;
 pub(super) struct Registry {
     hive: Arc<Mutex<Hive>>,
     pub(super) cluster: Option<Arc<TestCluster>>,
-    /// With folders, each resource depends on a disk in them, a loopback address and a name.
+    /// If set, each resource depends on a disk in these folders, a loopback address and a network
+    /// name.
     disks: Option<Folders>,
     /// The type of the resources under test.
     type_name: String,
@@ -129,6 +130,7 @@ impl Registry {
         resource: &str,
         code: u32,
     ) -> Result<Vec<u8>, u32> {
+        // The path is `Resources\<guid>` or one of its subkeys.
         let id = path
             .split('\\')
             .nth(1)
@@ -177,14 +179,13 @@ fn copy_of_key(cluster: &TestCluster, call: &RegistryCall) -> Hive {
     if let Ok(Response::Key(key)) =
         cluster.session.request(&Request::ReadKey { path: path.clone() })
     {
-        let batch =
-            key.values.into_iter().fold(Batch::at("").create_key(path), |batch, (name, value)| {
-                batch.set_value(name, Value { kind: ValueType(value.kind), data: value.bytes })
-            });
-        let batch = key
-            .subkeys
-            .iter()
-            .fold(batch, |batch, (name, _)| batch.create_key(format!("{path}\\{name}")));
+        let mut batch = Batch::at("").create_key(path);
+        for (name, value) in key.values {
+            batch = batch.set_value(name, Value { kind: ValueType(value.kind), data: value.bytes });
+        }
+        for (name, _) in &key.subkeys {
+            batch = batch.create_key(format!("{path}\\{name}"));
+        }
         // This cannot fail, because the data comes from another hive.
         let _ = hive.apply(&batch, FileTime(1));
     }

@@ -59,6 +59,7 @@ impl Report {
         self.cases.iter().any(|case| matches!(case.verdict, Verdict::Failed(_)))
     }
 
+    /// The numbers of passed, failed and skipped cases.
     fn counts(&self) -> [usize; 3] {
         let count = |predicate: fn(&Verdict) -> bool| {
             self.cases.iter().filter(|case| predicate(&case.verdict)).count()
@@ -152,20 +153,20 @@ impl Report {
     }
 
     fn write_junit_case(&self, writer: &mut Writer<Vec<u8>>, case: &CaseReport) -> io::Result<()> {
-        let own: Vec<&LocatedFinding> =
+        let findings: Vec<&LocatedFinding> =
             self.findings.iter().filter(|finding| finding.case == case.name).collect();
         let details: String =
-            own.iter().map(|finding| format!("\n\n{}", finding.to_text())).collect();
+            findings.iter().map(|finding| format!("\n\n{}", finding.to_text())).collect();
 
-        let source = own
+        let source = findings
             .iter()
             .find_map(|finding| finding.source())
             .map(|(file, line)| (file, line.to_string()));
-        let file = source.as_ref().map_or(self.file.as_str(), |(file, _)| file);
-        let line = source.as_ref().map(|(_, line)| ("line", line.as_str()));
-        let attributes = [("name", case.name.as_str()), ("classname", "dll"), ("file", file)]
-            .into_iter()
-            .chain(line);
+        let mut attributes = vec![("name", case.name.as_str()), ("classname", "dll")];
+        match &source {
+            Some((file, line)) => attributes.extend([("file", *file), ("line", line.as_str())]),
+            None => attributes.push(("file", self.file.as_str())),
+        }
 
         writer.create_element("testcase").with_attributes(attributes).write_inner_content(
             |writer| {

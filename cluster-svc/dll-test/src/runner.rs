@@ -55,8 +55,9 @@ pub(super) struct Runner<'a> {
     hosting: Hosting,
     /// Started when the library first calls OpenCluster.
     cluster: Option<Arc<TestCluster>>,
-    /// Set once a resource that asks what it depends on has not come online. Until then required
-    /// dependencies, which may be of any type, are not checked.
+    /// Whether resources get a disk, an address and a name to depend on. Set once a resource has
+    /// asked for its dependencies and failed to come online. Until then, required dependencies are
+    /// not checked, because they may be of any type.
     has_providers: bool,
     symbols: Symbols,
     findings: Vec<LocatedFinding>,
@@ -69,6 +70,7 @@ pub(super) struct Runner<'a> {
     can_go_online: bool,
     has_verifier: bool,
     hangs: u32,
+    /// What the user must supply before the type can be tested.
     question: Option<String>,
     folder: ScratchDir,
 }
@@ -78,6 +80,15 @@ struct Outcome {
     result: CaseResult,
     evidence: Evidence,
     question: Option<String>,
+}
+
+/// The results that apply to the whole test.
+pub(super) struct Conclusion {
+    /// Errors come first.
+    pub(super) findings: Vec<LocatedFinding>,
+    /// What the user must supply before the type can be tested.
+    pub(super) question: Option<String>,
+    pub(super) is_testable: bool,
 }
 
 impl<'a> Runner<'a> {
@@ -143,11 +154,12 @@ impl<'a> Runner<'a> {
         CaseReport { name: case.name.into(), rule: case.rule.into(), verdict }
     }
 
+    /// Runs a case, records its findings, and notes failures that rule out later cases.
     fn judge(&mut self, suite: &Suite, case: &Case) -> Verdict {
         let Outcome { result, mut evidence, question } = self.run_with_confirmation(case);
-        let (result, without_problems): (_, fn(String) -> Verdict) = match result {
-            Err(reason) if reason.is::<Skipped>() => (Ok(reason.to_string()), Verdict::NotRun),
-            result => (result, Verdict::Passed),
+        let (result, is_skipped) = match result {
+            Err(reason) if reason.is::<Skipped>() => (Ok(reason.to_string()), true),
+            result => (result, false),
         };
 
         if evidence.has_hung {
@@ -160,46 +172,49 @@ impl<'a> Runner<'a> {
             self.can_go_online = false;
         }
 
-        let is_own = |finding: &Finding| {
+        let fails_this_case = |finding: &Finding| {
             finding.severity == Severity::Error && case_across_all(finding.rule).is_none()
         };
-        let is_explained = evidence.findings.iter().any(|(finding, _)| is_own(finding));
+        let is_explained = evidence.findings.iter().any(|(finding, _)| fails_this_case(finding));
         self.has_proof |= is_explained;
 
         let log_tail: String =
             evidence.log_tail.iter().map(|line| format!("\nthe library said: {line}")).collect();
         if !is_explained && let Some(question) = question {
             self.question = Some(question);
-            return Verdict::NotRun(format!(
-                "{}{log_tail}",
-                result.map_or_else(|problem| error_text(&problem), |_| String::new())
-            ));
+            let problem = result.as_ref().err().map(error_text).unwrap_or_default();
+            return Verdict::NotRun(format!("{problem}{log_tail}"));
         }
 
-        let warnings = std::mem::take(&mut evidence.warnings).into_iter();
-        evidence.findings.extend(
-            warnings
-                .map(|text| (Finding::error(Rule::MonitorWarning, text, Stack::default()), None)),
-        );
-
-        let mut problems: Vec<String> = result.as_ref().err().map(error_text).into_iter().collect();
-        if !is_explained && let Some(problem) = problems.first() {
-            let finding = Finding::error(suite.rule, problem.clone(), place_of(problem, &evidence));
-            evidence.findings.push((finding, evidence.injection.clone()));
-            problems.clear();
+        for text in std::mem::take(&mut evidence.warnings) {
+            let finding = Finding::error(Rule::MonitorWarning, text, Stack::default());
+            evidence.findings.push((finding, None));
         }
 
-        let mut own: Vec<LocatedFinding> = Vec::new();
+        let mut problems = Vec::new();
+        if let Err(error) = &result {
+            let problem = error_text(error);
+            if is_explained {
+                problems.push(problem);
+            } else {
+                // No finding explains the failure, so the failure itself becomes a finding.
+                let place = place_of(&problem, &evidence);
+                let finding = Finding::error(suite.rule, problem, place);
+                evidence.findings.push((finding, evidence.injection.clone()));
+            }
+        }
+
+        let mut case_errors: Vec<LocatedFinding> = Vec::new();
         for (finding, injection) in evidence.findings {
-            let counts = is_own(&finding);
+            let is_case_error = fails_this_case(&finding);
             let name = case_across_all(finding.rule).unwrap_or(case.name);
             let repeat =
                 self.command_line(case, injection.as_ref().map(|injection| injection.site));
             let finding = LocatedFinding::new(&mut self.symbols, finding, injection, name, repeat);
 
-            if counts && !own.iter().any(|known| known.is_same(&finding)) {
+            if is_case_error && !case_errors.iter().any(|known| known.is_same(&finding)) {
                 problems.push(finding.summary());
-                own.push(finding.clone());
+                case_errors.push(finding.clone());
             }
             if !self.findings.iter().any(|known| known.is_same(&finding)) {
                 self.findings.push(finding);
@@ -207,14 +222,15 @@ impl<'a> Runner<'a> {
         }
 
         match result {
-            Ok(summary) if problems.is_empty() => without_problems(summary),
-            Ok(_) => Verdict::Failed(problems.join("\n")),
+            Ok(_) if !problems.is_empty() => Verdict::Failed(problems.join("\n")),
+            Ok(reason) if is_skipped => Verdict::NotRun(reason),
+            Ok(summary) => Verdict::Passed(summary),
             Err(_) => Verdict::Failed(problems.join("\n") + &log_tail),
         }
     }
 
-    /// Runs a case again with a cluster if the library wants one, and again while something that
-    /// depends on time is found.
+    /// Runs a case. Repeats it if the library turns out to need a cluster or dependencies, and to
+    /// confirm findings that depend on timing.
     fn run_with_confirmation(&mut self, case: &Case) -> Outcome {
         let mut outcome = self.run_once(case);
         if outcome.evidence.opens_cluster && self.cluster.is_none() {
@@ -235,39 +251,37 @@ impl<'a> Runner<'a> {
             outcome = self.run_once(case);
         }
 
-        // A machine that is busy enough lets any limit expire.
+        // On a busy machine any limit can expire, so the first hang gets a second chance.
         if outcome.evidence.has_hung && self.hangs == 0 {
             outcome = self.run_once(case);
         }
 
         let key = |finding: &Finding| (finding.rule, finding.stack.entry_point.clone());
-        let keys = |evidence: &Evidence| -> BTreeSet<(Rule, String)> {
+        let is_timing_error = |finding: &Finding| {
+            finding.rule.depends_on_time() && finding.severity == Severity::Error
+        };
+        let timing_errors = |evidence: &Evidence| -> BTreeSet<(Rule, String)> {
             let findings = evidence.findings.iter().map(|(finding, _)| finding);
-            findings
-                .filter(|finding| {
-                    finding.rule.depends_on_time() && finding.severity == Severity::Error
-                })
-                .map(key)
-                .collect()
+            findings.filter(|finding| is_timing_error(finding)).map(key).collect()
         };
 
-        let mut suspected = &keys(&outcome.evidence) - &self.confirmed;
+        let mut suspected = timing_errors(&outcome.evidence);
+        suspected.retain(|error| !self.confirmed.contains(error));
         for _ in 1..TRIES {
             if !suspected.is_empty() {
-                suspected = &suspected & &keys(&self.run_once(case).evidence);
+                let repeated = timing_errors(&self.run_once(case).evidence);
+                suspected.retain(|error| repeated.contains(error));
             }
         }
         self.confirmed.append(&mut suspected);
 
-        let is_unconfirmed = |finding: &Finding| {
-            finding.rule.depends_on_time()
-                && finding.severity == Severity::Error
-                && !self.confirmed.contains(&key(finding))
-        };
+        let is_unconfirmed =
+            |finding: &Finding| is_timing_error(finding) && !self.confirmed.contains(&key(finding));
         outcome.evidence.findings.retain(|(finding, _)| !is_unconfirmed(finding));
         outcome
     }
 
+    /// Whether `case` may be the first to call Online. With `--only`, any case may be.
     fn is_first_online(&self, case: &Case) -> bool {
         case.name == lifecycle_cases::BASIC || self.options.only.is_some()
     }
@@ -341,18 +355,20 @@ impl<'a> Runner<'a> {
     /// The cases that summarize the findings collected across all other cases.
     pub(super) fn cases_across_all(&self) -> [CaseReport; 3] {
         let errors = |name: &str| {
-            let own = self
-                .findings
+            self.findings
                 .iter()
-                .filter(|finding| finding.case == name && finding.severity == Severity::Error);
-            own.map(LocatedFinding::summary).collect::<Vec<_>>()
+                .filter(|finding| finding.case == name && finding.severity == Severity::Error)
+                .map(LocatedFinding::summary)
+                .collect::<Vec<_>>()
         };
         let has_customary_call = self.findings.iter().any(|finding| finding.case == FORBIDDEN_CASE);
         let case = |name: &str, rule: &str, problems: Vec<String>, pass_text: &str| {
-            let verdict = match (self.can_open && self.question.is_none(), problems.is_empty()) {
-                (false, _) => Verdict::NotRun("nothing could be seen".into()),
-                (true, true) => Verdict::Passed(pass_text.into()),
-                (true, false) => Verdict::Failed(problems.join("\n")),
+            let verdict = if !self.can_open || self.question.is_some() {
+                Verdict::NotRun("nothing could be seen".into())
+            } else if problems.is_empty() {
+                Verdict::Passed(pass_text.into())
+            } else {
+                Verdict::Failed(problems.join("\n"))
             };
             CaseReport { name: name.into(), rule: rule.into(), verdict }
         };
@@ -383,15 +399,15 @@ impl<'a> Runner<'a> {
         ]
     }
 
-    /// The findings, errors first; what the user is asked; and whether the type could be tested.
-    pub(super) fn finish(mut self) -> (Vec<LocatedFinding>, Option<String>, bool) {
+    pub(super) fn finish(mut self) -> Conclusion {
         self.findings.sort_by_key(|finding| {
             (std::cmp::Reverse(finding.severity), finding.source().is_none())
         });
         let is_testable = (self.can_open || self.has_proof) && self.question.is_none();
-        (self.findings, self.question, is_testable)
+        Conclusion { findings: self.findings, question: self.question, is_testable }
     }
 
+    /// The shell command that repeats a case, injecting faults only at `site` if one is given.
     fn command_line(&self, case: &Case, site: Option<SiteId>) -> String {
         let options = self.options;
         let mut arguments = vec![("--type", options.resource_type.clone())];
@@ -419,6 +435,7 @@ impl<'a> Runner<'a> {
     }
 }
 
+/// The summary case, if any, that collects the findings of this rule from all other cases.
 fn case_across_all(rule: Rule) -> Option<&'static str> {
     match rule {
         Rule::Slow => Some(SLOW_CASE),
@@ -431,6 +448,7 @@ fn case_across_all(rule: Rule) -> Option<&'static str> {
 /// The place to blame for a failed case: the origin of the result of the last entry point that
 /// `problem` names.
 fn place_of(problem: &str, evidence: &Evidence) -> Stack {
+    // The expected state, such as "Online", must not be mistaken for the name of an entry point.
     let problem = problem.split("; the state should be").next().unwrap_or_default();
     let named =
         ENTRY_POINTS.into_iter().filter_map(|name| Some((problem.rfind(name)?, name))).max();

@@ -23,8 +23,13 @@ const OPTIONS: [(&str, &str); 3] = [
     ("UBSAN_OPTIONS", "print_stacktrace=1:symbolize=0"),
 ];
 
-/// Rule, text, and each stack with the line above it.
-type Report = (Rule, String, Vec<(String, Stack)>);
+/// One error that a sanitizer has printed.
+struct Report {
+    rule: Rule,
+    text: String,
+    /// Each stack, with a label taken from the line above it.
+    stacks: Vec<(String, Stack)>,
+}
 
 /// The runtime to preload for a library: `None` without AddressSanitizer and ThreadSanitizer.
 ///
@@ -77,17 +82,18 @@ pub(super) fn environment() -> [(&'static str, String); 3] {
         .map(|(name, ours)| (name, format!("{ours}:{}", std::env::var(name).unwrap_or_default())))
 }
 
-/// The reports in what a monitor has printed, as far as their stacks touch `library`.
+/// Parses the sanitizer reports in a monitor's output. Reports without a frame in `library` are
+/// ignored.
 pub(super) fn findings(output: &str, library: &str) -> Vec<Finding> {
     let file_name = library.rsplit('/').next().unwrap_or_default();
     let mut reports: Vec<Report> = Vec::new();
     let mut heading = "";
     for line in output.lines().map(str::trim) {
         if let Some((rule, text)) = title(line) {
-            reports.push((rule, text, Vec::new()));
+            reports.push(Report { rule, text, stacks: Vec::new() });
         }
         let stacks = match reports.last_mut() {
-            Some((_, _, stacks)) if line.starts_with('#') => stacks,
+            Some(report) if line.starts_with('#') => &mut report.stacks,
             _ => {
                 heading = line;
                 continue;
@@ -95,19 +101,16 @@ pub(super) fn findings(output: &str, library: &str) -> Vec<Finding> {
         };
 
         if line.starts_with("#0 ") {
-            let what = heading
-                .split(" of size")
-                .next()
-                .unwrap_or_default()
-                .split(" by ")
-                .next()
-                .unwrap_or_default();
+            // "READ of size 4 at ..." becomes "read", and "freed by thread T1 here:" becomes
+            // "freed".
+            let what = text_before(text_before(heading, " of size"), " by ");
             stacks.push((
                 what.trim_end_matches(':').to_lowercase(),
                 Stack { module: library.into(), ..Stack::default() },
             ));
         }
 
+        // A frame looks like "#1 0x7f3a5c (/path/libexample.so+0x1a2b)".
         let offset = line
             .split_once(&format!("{file_name}+0x"))
             .and_then(|(_, rest)| u64::from_str_radix(rest.split(')').next()?, 16).ok());
@@ -116,24 +119,25 @@ pub(super) fn findings(output: &str, library: &str) -> Vec<Finding> {
         }
     }
 
-    let finding = |(rule, text, stacks): Report| {
+    let finding = |Report { rule, text, stacks }| {
         let mut stacks = stacks.into_iter().filter(|(_, stack)| !stack.offsets.is_empty());
-        let finding = Finding::error(rule, text, stacks.next()?.1);
-        Some(stacks.take(2).fold(finding, |finding, (what, stack)| finding.with(what, stack)))
+        let (_, first_stack) = stacks.next()?;
+        let mut finding = Finding::error(rule, text, first_stack);
+        finding.related.extend(stacks.take(2));
+        Some(finding)
     };
     reports.into_iter().filter_map(finding).collect()
 }
 
+/// The text up to the first `separator`, or all of the text if there is none.
+fn text_before<'a>(text: &'a str, separator: &str) -> &'a str {
+    text.split(separator).next().unwrap_or_default()
+}
+
+/// If `line` begins a report, returns the rule and the text for its finding.
 fn title(line: &str) -> Option<(Rule, String)> {
-    let kind = |rest: &str| {
-        rest.split(" on ")
-            .next()
-            .unwrap_or_default()
-            .split(" (")
-            .next()
-            .unwrap_or_default()
-            .to_owned()
-    };
+    // Drops the details from "heap-use-after-free on address ..." or "data race (pid=7)".
+    let kind = |rest: &str| text_before(text_before(rest, " on "), " (").to_owned();
 
     if let Some((_, rest)) = line.split_once("ERROR: AddressSanitizer: ") {
         return Some((Rule::MemoryError, format!("AddressSanitizer finds {} here", kind(rest))));

@@ -1,5 +1,5 @@
-//! A thread of the library is held at one of its calls while another entry point runs, for each
-//! call in turn.
+//! Test cases that provoke races. In each *schedule*, the verifier holds (blocks) a thread of the
+//! library at one *point*, a recorded system or API call, while another entry point runs.
 
 use std::time::Duration;
 
@@ -9,7 +9,8 @@ use wolfden_api::call::{EntryPoint, Status};
 use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES,
 };
-use wolfden_verifier::protocol::{Fault, Kind, Point, ThreadState};
+use wolfden_verifier::growth::Growth;
+use wolfden_verifier::protocol::{Fault, Holding, Kind, Point, ThreadState};
 
 use super::control_cases::read_private_properties;
 use super::fixture::{CaseFixture, expect_status, quiet_timing};
@@ -19,22 +20,22 @@ use super::ledger_cases::expect_no_leak;
 use super::monitor_harness::{Harness, RESPONSE_TIMEOUT};
 use super::{Case, CaseResult};
 
-/// At how many calls of Online a thread is held, and of any other entry point.
+/// The maximum number of points tried in Online.
 const MAX_ONLINE_POINTS: usize = 24;
+/// The maximum number of points tried in any other entry point.
 const MAX_POINTS: usize = 8;
 
-/// How long the other call may run before the held thread goes on: it may be polling for what that
-/// thread is to do.
+/// How long the overlapping call may run before the held thread is released. The call may be
+/// polling for something that the held thread has yet to do.
 const OVERLAP_TIME: Duration = Duration::from_millis(150);
-/// How long the threads of an online resource are watched for calls, and waited for to make one
-/// again.
+/// How long to record the background calls of an online resource, and to wait for one to recur.
 const STEADY_TIME: Duration = Duration::from_millis(250);
 
 pub(super) const ALL: &[Case] = &[
     Case {
         name: "schedules of Online",
         rule: "Terminate and Close can interrupt Online at any point (01.3)",
-        run: of_online,
+        run: during_online,
     },
     Case {
         name: "schedules while online",
@@ -44,11 +45,12 @@ pub(super) const ALL: &[Case] = &[
     Case {
         name: "schedules of two resources",
         rule: "two resources of a type start at the same time (01.3)",
-        run: of_two_resources,
+        run: with_two_resources,
     },
 ];
 
-/// Waits until the armed hold has a thread, or `is_over`. Returns whether it has one.
+/// Waits until a thread reaches the armed hold, or until `is_over`. Returns whether a thread is
+/// held.
 fn wait_for_hold(
     harness: &mut Harness,
     timeout: Duration,
@@ -72,6 +74,7 @@ fn let_entry_point_return(harness: &mut Harness, held_at: &Point) -> Result<()> 
 fn overlap(harness: &mut Harness, id: u128, entry: EntryPoint) -> Result<Status> {
     let request = harness.start_call(id, entry);
     if !harness.wait_until_or_idle(OVERLAP_TIME, |harness| Ok(harness.has_outcome(id, request)))? {
+        // Replacing the armed fault releases the thread.
         harness.arm(Fault::Outside)?;
     }
     harness.wait_for_status(id, request)
@@ -110,10 +113,12 @@ fn finish_workers(harness: &mut Harness, before: &[ThreadState]) -> Result<()> {
     harness.wait_until_or_idle(STEADY_TIME * 2, have_ended).map(drop)
 }
 
+/// Runs `step` with a hold before each point, and then with a hold after each point. Returns how
+/// many schedules were tried.
 fn both_sides(
     fixture: &CaseFixture,
     points: &[Point],
-    other: &str,
+    overlapping_call: &str,
     mut step: impl FnMut(&Point, Fault) -> Result<()>,
 ) -> Result<usize> {
     let mut tried = 0;
@@ -124,7 +129,8 @@ fn both_sides(
             .filter(|point| !is_after || !point.is_memory || point.function == "free")
             .cloned()
             .collect();
-        let what = format!("was reached, and its thread was held {side} it while {other} ran");
+        let what =
+            format!("was reached, and its thread was held {side} it while {overlapping_call} ran");
         tried += fixture.inject(&points, &what, |point| {
             step(point, Fault::Hold { site: point.site, is_after })
         })?;
@@ -132,7 +138,8 @@ fn both_sides(
     Ok(tried)
 }
 
-/// Reports what is left, and ends the case then: it would be found again and again.
+/// Fails the case if anything is left of the resource, because every later schedule would report
+/// the same leftovers.
 fn expect_gone(harness: &mut Harness, footprint: &Footprint, when: &str) -> Result<()> {
     anyhow::ensure!(
         footprint.expect_gone(harness, when)?,
@@ -141,7 +148,7 @@ fn expect_gone(harness: &mut Harness, footprint: &Footprint, when: &str) -> Resu
     harness.stop_fault_injection()
 }
 
-fn of_online(fixture: &mut CaseFixture) -> CaseResult {
+fn during_online(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let footprint = Footprint::learn(&mut harness, id)?;
     let points = fixture.choose(footprint.points.clone(), MAX_ONLINE_POINTS);
@@ -179,16 +186,19 @@ fn of_online(fixture: &mut CaseFixture) -> CaseResult {
         expect_gone(harness, &footprint, "Terminate has overlapped Online")
     };
 
-    let before = harness.holdings()?;
+    let initial_holdings = harness.holdings()?;
     let tried = both_sides(fixture, &points, "Terminate", |point, fault| {
-        let earlier = wolfden_verifier::growth::Growth::new(harness.holdings()?);
+        let growth = Growth::new(harness.holdings()?);
         interrupt(&mut harness, point, fault)?;
 
+        // A leak check repeats the schedule several times, so run it only if something has grown.
         let now = harness.holdings()?;
-        let is_new = |holding: &wolfden_verifier::protocol::Holding| {
-            before.iter().all(|known| known.site != holding.site || known.count < holding.count)
+        let exceeds_initial = |holding: &Holding| {
+            initial_holdings
+                .iter()
+                .all(|initial| initial.site != holding.site || initial.count < holding.count)
         };
-        if earlier.grown(&now).iter().any(is_new) {
+        if growth.grown(&now).iter().any(exceeds_initial) {
             expect_no_leak(&mut harness, "Terminate at this point of Online", |harness| {
                 interrupt(harness, point, fault)
             })?;
@@ -243,6 +253,8 @@ fn while_online(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("{tried} schedules"))
 }
 
+/// Overlaps Offline with Terminate, and then the resource's background threads with Offline,
+/// Terminate and Close. Returns how many schedules were tried.
 fn against_offline(
     fixture: &CaseFixture,
     harness: &mut Harness,
@@ -256,16 +268,16 @@ fn against_offline(
             .unsolicited_statuses(if has_threads { STEADY_TIME } else { Duration::ZERO })
             .map(drop)
     };
-    let steady = harness.record(pause)?.points.into_iter().filter(|point| !point.is_memory);
-    let steady = fixture.choose(steady, MAX_POINTS / 2);
+    let recorded = harness.record(pause)?.points.into_iter().filter(|point| !point.is_memory);
+    let background_points = fixture.choose(recorded, MAX_POINTS / 2);
 
-    let of_offline = harness.record(|harness| harness.offline(id))?.points;
-    let of_offline = fixture.choose(
-        of_offline.into_iter().filter(|point| point.stack.entry_point == "Offline"),
+    let recorded = harness.record(|harness| harness.offline(id))?.points;
+    let offline_points = fixture.choose(
+        recorded.into_iter().filter(|point| point.stack.entry_point == "Offline"),
         MAX_POINTS,
     );
 
-    let mut tried = both_sides(fixture, &of_offline, "Terminate", |point, fault| {
+    let mut tried = both_sides(fixture, &offline_points, "Terminate", |point, fault| {
         harness.online(id)?;
         harness.arm(fault)?;
         let request = harness.start_call(id, EntryPoint::Offline);
@@ -282,7 +294,7 @@ fn against_offline(
 
     for (entry, name) in [(EntryPoint::Offline, "Offline"), (EntryPoint::Terminate, "Terminate")] {
         let what = format!("was reached, and its thread was held before it while {name} ran");
-        tried += fixture.inject(&steady, &what, |point| {
+        tried += fixture.inject(&background_points, &what, |point| {
             harness.online(id)?;
             harness.arm(Fault::Hold { site: point.site, is_after: false })?;
             wait_for_hold(harness, STEADY_TIME, |_| false)?;
@@ -297,7 +309,7 @@ fn against_offline(
     Ok(tried)
 }
 
-fn of_two_resources(fixture: &mut CaseFixture) -> CaseResult {
+fn with_two_resources(fixture: &mut CaseFixture) -> CaseResult {
     if !fixture.can_run_several() {
         return Err(super::NEEDS_PLACEHOLDER.into());
     }

@@ -53,7 +53,8 @@ struct LabThread {
 impl TestCluster {
     pub(super) fn start(type_name: &str) -> Result<TestCluster> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        // With the timing of a lab, a machine that stalls for a second would cost it its quorum.
+        // With a lab's usual timing, the cluster would lose quorum if the machine stalled for a
+        // second.
         let profile = Profile { windows: None, timing: Some(Timing::Real) };
         let options = LabOptions {
             nodes: Some(NODES),
@@ -76,6 +77,7 @@ impl TestCluster {
             runtime.shutdown_background();
         });
         let lab = LabThread { stop: Some(stop), thread: Some(thread) };
+        // Checked only now, so that a failed start drops `lab`, which stops the nodes.
         started?;
 
         let session =
@@ -95,7 +97,7 @@ impl TestCluster {
             name: GROUP_NAME.into(),
             group_type: None,
         })?;
-        // A built-in type is there already.
+        // This fails harmlessly for a built-in type, which already exists.
         let _ = cluster.execute(Operation::CreateType {
             name: type_name.into(),
             display_name: type_name.into(),
@@ -106,7 +108,7 @@ impl TestCluster {
         Ok(cluster)
     }
 
-    /// Creates a resource of the type, in place of the one of an earlier case.
+    /// Creates a resource of the type. Replaces an earlier case's resource with the same number.
     pub(super) fn create_resource(&self, number: u128, name: String) -> Result<()> {
         let mut ids = self.ids.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(earlier) = ids.remove(&number) {
@@ -232,7 +234,7 @@ impl TestCluster {
 impl Drop for LabThread {
     fn drop(&mut self) {
         self.stop.take();
-        // Its panic has been printed.
+        // If the thread has panicked, the message has already been printed.
         let _ = self.thread.take().map(JoinHandle::join);
     }
 }

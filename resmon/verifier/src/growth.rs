@@ -1,5 +1,6 @@
-//! What counts as a leak: a site whose holdings grow in every round of the same work. What is made
-//! once and kept, or kept until it is replaced, does not grow.
+//! Detects leaks. A call site leaks if its *holdings*, the objects that it has acquired and not
+//! released, grow in every round of the same work. An object that is created once and kept, or kept
+//! until it is replaced, is not a leak.
 
 use crate::protocol::{Finding, Holding, Kind};
 use crate::rules::Rule;
@@ -19,12 +20,14 @@ impl Growth {
         Growth { previous: baseline, suspects: None, rounds: 0 }
     }
 
-    /// The sites that would be left if `now` ended a round.
+    /// The sites that would still be suspected of leaking if the round ended with the holdings
+    /// `now`.
     pub fn grown(&self, now: &[Holding]) -> Vec<Holding> {
         let is_same = |a: &Holding, b: &Holding| a.site == b.site && a.kind == b.kind;
         let has_grown = |holding: &&Holding| {
             let before = self.previous.iter().find(|before| is_same(before, holding));
-            // A text that gets one character longer is no leak; a vector that doubles is.
+            // The size must grow by at least half: a string that gets one character longer is not a
+            // leak, but a vector that doubles is.
             before.is_none_or(|before| {
                 holding.count > before.count || holding.bytes * 2 >= (before.bytes * 3).max(1)
             })
@@ -43,7 +46,9 @@ impl Growth {
         let suspects = self.grown(&now);
         self.previous = now;
         self.rounds += 1;
-        !self.suspects.insert(suspects).is_empty()
+        let has_suspects = !suspects.is_empty();
+        self.suspects = Some(suspects);
+        has_suspects
     }
 
     pub fn rounds(&self) -> u32 {

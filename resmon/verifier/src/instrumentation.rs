@@ -57,8 +57,8 @@ use crate::rules::Rule;
 /// Whether libraries can be instrumented on this system.
 pub const IS_SUPPORTED: bool = true;
 
-/// Reports a call that the monitor's call guard has found on this thread, with its place. Only
-/// under test: in a lab the guard's own report is enough.
+/// Reports a forbidden call that the monitor's call guard has detected on this thread, with its
+/// stack. Does nothing in a lab, where the guard's own report is enough.
 pub fn on_forbidden_call(function: &str, entry_point: Option<&str>, text: &str) {
     if !is_connected() {
         return;

@@ -1,5 +1,5 @@
 //! The verifier: watches what an unchanged resource library does inside a Resource Monitor, and
-//! makes things go wrong for it. `docs/guides/resource-types/verifier.md` describes it for its
+//! injects faults into it. `docs/guides/resource-types/verifier.md` describes it for its
 //! users.
 //!
 //! [`instrumentation`] runs in the monitor. It stands between the monitor and the library's entry

@@ -1,4 +1,4 @@
-//! What `cluster dll test` and the instrumentation in one monitor say to each other.
+//! The messages between `cluster dll test` and the instrumentation in one monitor.
 //!
 //! The test names a loopback address and a token in [`CONNECTION_VARIABLE`]. The monitor connects
 //! there before it connects to its service, and sends [`Message::Hello`]. Each [`Command`] gets one
@@ -12,7 +12,7 @@ use crate::rules::{Rule, Severity};
 
 /// The environment variable with `ADDRESS TOKEN`.
 pub const CONNECTION_VARIABLE: &str = "WOLFDEN_VERIFIER";
-/// The environment variable with what `LD_PRELOAD` is to be for the programs that a library starts.
+/// The environment variable with the `LD_PRELOAD` value for the programs that a library starts.
 /// It is set when the monitor has been given the runtime of a sanitizer.
 pub const OUTER_PRELOAD_VARIABLE: &str = "WOLFDEN_VERIFIER_OUTER_PRELOAD";
 
@@ -69,11 +69,11 @@ pub enum Kind {
     Descriptor,
     /// A `FILE` or `DIR`.
     Stream,
-    /// Of Windows: a file, an event, a thread, a process, a socket.
+    /// A Windows handle of a file, event, thread, process or socket.
     Handle,
-    /// Of the Cluster API.
+    /// A handle from the Cluster API.
     ClusterHandle,
-    /// Of the cluster registry or that of Windows.
+    /// A key of the cluster registry or the Windows registry.
     Key,
     /// A thread that is running, or that has exited and was neither joined nor detached.
     Thread,
@@ -140,12 +140,11 @@ pub struct ThreadState {
     pub is_worker: bool,
     /// The redirected call that it is in.
     pub call: Option<String>,
-    /// Of that call, or else of its last one.
+    /// The stack of the current call, or else of the last call.
     pub stack: Stack,
     /// Identifies it within the monitor.
     pub id: u64,
-    /// How often it has slept, if it wants a processor now. `None` if it sleeps, or that is not
-    /// known.
+    /// How often the thread has slept so far. `None` unless it is known to be runnable now.
     pub sleeps_if_runnable: Option<u64>,
 }
 
@@ -163,13 +162,13 @@ pub struct Activity {
     pub entry_points: Vec<Stack>,
     /// The last Online has supplied an event handle.
     pub has_event: bool,
-    /// No thread of the monitor, but one that is held, and no process of the library waits for a
-    /// processor, a disk or the Cluster service. On Windows only the last is known, and whether
-    /// each thread of the library has begun.
+    /// No thread of the monitor and no process of the library is waiting for a processor, a disk or
+    /// the Cluster service. A held thread does not count. On Windows, this covers only waits for
+    /// the Cluster service and threads that have not begun to run.
     pub is_idle: bool,
 }
 
-/// A redirected call that the library has made.
+/// A redirected call that the library has made, and at which a test can inject a fault.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Point {
     pub site: SiteId,
@@ -186,14 +185,14 @@ pub struct Point {
 /// What happened since [`Command::Record`].
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recording {
-    /// Each once, in the order of their first calls.
+    /// One point for each call site, in the order of their first calls.
     pub points: Vec<Point>,
     /// The paths and ports that were used, the command lines and environments of the library's
     /// processes, and the beginnings of its files.
     pub texts: Vec<String>,
 }
 
-/// Something that goes wrong once.
+/// A fault that a test can arm. It fires at most once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Fault {
     /// The call is not made, and returns an error.
@@ -201,14 +200,15 @@ pub enum Fault {
     /// The thread is held before or after the call, until [`Command::Disarm`] or until a later call
     /// waits for a thread.
     Hold { site: SiteId, is_after: bool },
-    /// The same at one of the library's next calls on files and sockets; 1 is the next.
+    /// Like [`Fault::Hold`], at the library's `call`th file or socket call from now, counting
+    /// from 1.
     HoldAtIo { call: u32, is_after: bool },
-    /// The next process that the library starts gets this at once.
+    /// The next process that the library starts receives this signal immediately.
     NewProcess(Signal),
     /// The next Terminate does not reach the library.
     SkipTerminate,
-    /// Nothing is injected, but only LooksAlive has a time limit: the test has broken something
-    /// outside.
+    /// The test has damaged something outside the library. Nothing is injected, but entry points
+    /// other than LooksAlive are allowed to be slow.
     Outside,
 }
 
@@ -229,10 +229,10 @@ pub enum Command {
     Activity,
     /// Begins a new recording.
     Record,
-    /// Answered by [`Reply::Recording`]. The recording goes on.
+    /// Answered by [`Reply::Recording`]. Does not stop the recording.
     Recording,
     Arm(Fault),
-    /// Lets a held thread go, and forgets the fault.
+    /// Releases a held thread, and clears the fault.
     Disarm,
     /// Answered by [`Reply::Progress`].
     Progress,

@@ -1,9 +1,10 @@
-//! The parent of a monitor under test. On Linux it adopts the orphans among the monitor's
-//! descendants, so everything that a library starts stays below it, daemons too, also after the
-//! monitor has died. When its standard input ends, as it does however the test ends, it kills them
-//! all.
+//! The supervisor: the parent process of a monitor under test.
 //!
-//! It prints one line when the monitor has ended: the raw wait status.
+//! On Linux it adopts orphans, so every process that a library starts remains its descendant, even
+//! a daemon or one that outlives the monitor. It kills them all when its standard input closes,
+//! which happens however the test exits.
+//!
+//! When the monitor exits, the supervisor prints one line with the raw wait status.
 
 use std::ffi::OsString;
 use std::io::{Read, Write};

@@ -1,5 +1,5 @@
-//! From an address in a library to a function, a file and a line: by DWARF in the file, or by a PDB
-//! beside it.
+//! Resolves an address in a library to a function, a file and a line, using the library's DWARF
+//! information or its PDB file.
 
 mod program_database;
 
@@ -12,8 +12,7 @@ use object::{Object, ObjectSection, ObjectSymbol};
 use self::program_database::ProgramDatabase;
 use crate::protocol::Stack;
 
-/// Parts of the paths of code that a library's author has not written: of languages, then of
-/// Wolfden.
+/// Path fragments that identify the sources of standard libraries and third-party crates.
 const LANGUAGE_PATHS: [&str; 8] = [
     "/rustc/",
     "/rust/deps/",
@@ -24,6 +23,7 @@ const LANGUAGE_PATHS: [&str; 8] = [
     "/mingw-w64",
     "/Microsoft Visual Studio/",
 ];
+/// Path fragments that identify Wolfden's sources.
 const WOLFDEN_PATHS: [&str; 5] = [
     "crates/resapi/src/",
     "resapi-sys-mock/",
@@ -67,7 +67,7 @@ pub struct Symbols {
 }
 
 struct Module {
-    /// What the file's addresses count from.
+    /// The image base, which converts an offset to an address in the debug information.
     base: u64,
     dwarf: Option<addr2line::Context<EndianSlice<'static, LittleEndian>>>,
     database: Option<ProgramDatabase>,
@@ -94,9 +94,10 @@ impl Symbols {
             self.modules.entry(stack.module.clone()).or_insert_with(|| Module::read(&stack.module));
         let locate = |offset: u64| {
             let address = format!("{name}+{offset:#x}");
-            let frames =
-                module.as_ref().map_or_else(|| vec![(None, None)], |module| module.frames(offset));
-            frames.into_iter().map(move |(source, function)| Location {
+            let frames = module
+                .as_ref()
+                .map_or_else(|| vec![Frame::default()], |module| module.frames(offset));
+            frames.into_iter().map(move |Frame { source, function }| Location {
                 source,
                 function,
                 address: address.clone(),
@@ -113,22 +114,31 @@ impl Symbols {
             };
             locations.iter().filter(is_kept).cloned().collect()
         };
-        let written = without(&all, &LANGUAGE_PATHS);
-        let mut own = without(&written, &WOLFDEN_PATHS);
-        // The exports of a Rust library are expanded from a macro.
-        own.dedup_by(|a, b| a.source == b.source);
+        let by_author_or_wolfden = without(&all, &LANGUAGE_PATHS);
+        let mut by_author = without(&by_author_or_wolfden, &WOLFDEN_PATHS);
+        // The exports of a Rust library are expanded from a macro, so several frames can share a
+        // line.
+        by_author.dedup_by(|a, b| a.source == b.source);
 
-        if own.is_empty() {
+        if by_author.is_empty() {
             let method = module
                 .as_ref()
                 .and_then(|module| module.trait_method(&stack.entry_point, &self.type_name));
-            own.extend(method.and_then(|offset| locate(offset).next_back()));
+            by_author.extend(method.and_then(|offset| locate(offset).next_back()));
         }
-        [own, written, all].into_iter().find(|locations| !locations.is_empty()).unwrap_or_default()
+        [by_author, by_author_or_wolfden, all]
+            .into_iter()
+            .find(|locations| !locations.is_empty())
+            .unwrap_or_default()
     }
 }
 
-type Frame = (Option<(String, u32)>, Option<String>);
+#[derive(Default)]
+struct Frame {
+    /// The source file and line.
+    source: Option<(String, u32)>,
+    function: Option<String>,
+}
 
 impl Module {
     fn read(path: &str) -> Option<Module> {
@@ -163,10 +173,9 @@ impl Module {
             while let Ok(Some(frame)) = frames.next() {
                 let source =
                     frame.location.and_then(|at| Some((at.file?.replace('\\', "/"), at.line?)));
-                found.push((
-                    source,
-                    frame.function.and_then(|name| Some(name.demangle().ok()?.into_owned())),
-                ));
+                let function =
+                    frame.function.and_then(|name| Some(name.demangle().ok()?.into_owned()));
+                found.push(Frame { source, function });
             }
         }
 
@@ -174,13 +183,15 @@ impl Module {
             found.extend(self.database.as_ref().and_then(|database| database.frame(offset)));
         }
         if found.is_empty() {
-            found.push((None, None));
+            found.push(Frame::default());
         }
 
-        // Line tables alone name no function.
-        if let Some((_, function @ None)) = found.last_mut() {
+        // Line tables alone name no function, so fall back on the symbol table.
+        if let Some(outermost) = found.last_mut()
+            && outermost.function.is_none()
+        {
             let symbol = self.functions.range(..=offset).next_back();
-            *function =
+            outermost.function =
                 symbol.map(|(_, name)| addr2line::demangle_auto((*name).into(), None).into_owned());
         }
         found
@@ -206,14 +217,14 @@ impl Module {
         if let [(offset, _)] = &matches[..] {
             return Some(*offset);
         }
-        let own = matches
+        matches
             .iter()
-            .find(|(_, name)| name.to_lowercase().contains(&format!("::{type_name} as ")));
-        own.map(|(offset, _)| *offset)
+            .find(|(_, name)| name.to_lowercase().contains(&format!("::{type_name} as ")))
+            .map(|(offset, _)| *offset)
     }
 }
 
-/// The path here of a file that a monitor has named, perhaps under Wine.
+/// Converts a path from a monitor, which may run under Wine, to a path on this system.
 fn host_path(path: &str) -> String {
     match path.strip_prefix("Z:") {
         Some(rest) if cfg!(unix) => rest.replace('\\', "/"),

@@ -1,7 +1,8 @@
-//! The rules by which every trial is judged.
+//! The rules by which every trial is judged. A trial damages one part of the resource's application
+//! at one moment, such as killing its process during Online.
 //!
-//! A finding is an error if the test has proof. It is a warning if that depends on something that
-//! only the author knows, such as whether a helper process is essential.
+//! A finding is an error if the test has proof. It is a warning if the verdict depends on something
+//! that only the author knows, such as whether a helper process is essential.
 
 use std::time::{Duration, Instant};
 
@@ -17,10 +18,10 @@ use super::{Damage, Target, Trial};
 use crate::instrumentation::{NOTICE_TIMEOUT, POLL_PAUSE, in_service, stack_of};
 use crate::monitor_harness::Harness;
 
-/// How long IsAlive may wait for a hung application, and a worker without a new checkpoint. A slow
-/// start takes as long.
+/// How long IsAlive may wait for a hung application, and how long a worker may go without a new
+/// checkpoint. A slow start also keeps the application frozen for this long.
 pub(super) const STALL_TIMEOUT: Duration = Duration::from_secs(6);
-/// The type's limits while its application hangs.
+/// The value for the type's timeout properties while its application hangs.
 pub(super) const SHORT_LIMIT: Duration = Duration::from_secs(2);
 /// How far a call may exceed the limits in its properties.
 const LIMIT_MARGIN: Duration = Duration::from_secs(13);
@@ -31,7 +32,7 @@ const TERMINATE_LIMIT: Duration = Duration::from_millis(1_500);
 
 /// Every report is true when it is made.
 impl Bench<'_> {
-    /// Online was reported although the start was damaged.
+    /// Checks that the application is really ready when Online succeeds after a damaged start.
     pub(super) fn expect_true_online(&mut self, trial: Trial<'_>) -> Result<()> {
         const TOO_EARLY: &str = "Online is reported before the application is ready";
         if trial.damage == Damage::Slow {
@@ -76,7 +77,7 @@ impl Bench<'_> {
                 Self::error
             }
             (Damage::Missing, _) if self.application.is_files_only() => Self::warning,
-            // The service may still work, so either result is true.
+            // The service may still work, so either result is acceptable.
             _ => return self.is_alive().map(drop),
         };
 
@@ -128,11 +129,11 @@ impl Bench<'_> {
     /// process has died.
     fn expect_signalled_event(&mut self) -> Result<()> {
         let id = self.id;
-        let is_over =
+        let has_failed_or_restarted =
             |harness: &mut Harness| Ok(harness.has_failed(id) || !harness.processes()?.is_empty());
 
         if self.harness.activity()?.has_event
-            && !self.harness.wait_until(NOTICE_TIMEOUT, is_over)?
+            && !self.harness.wait_until(NOTICE_TIMEOUT, has_failed_or_restarted)?
             && !self.harness.is_alive(id)?
         {
             self.error(
@@ -173,7 +174,7 @@ impl Bench<'_> {
 
 /// Calls return in reasonable time.
 impl Bench<'_> {
-    /// `None` if IsAlive does not return, which is reported.
+    /// Calls IsAlive. If the call hangs, reports a finding and returns `None`.
     fn is_alive(&mut self) -> Result<Option<bool>> {
         let request = self.harness.start_control(self.id, CALL_IS_ALIVE, &[]);
         let has_returned = |harness: &mut Harness| Ok(harness.responses.contains_key(&request));
@@ -205,8 +206,8 @@ impl Bench<'_> {
             );
         }
 
-        let is_configured = self.limits.iter().any(|limit| limit.duration <= began.elapsed());
-        if self.harness.has_failed(self.id) && !is_configured {
+        let has_limit_expired = self.limits.iter().any(|limit| limit.duration <= began.elapsed());
+        if self.harness.has_failed(self.id) && !has_limit_expired {
             let text = format!(
                 "Online gives up after {:.1?}, and no property extends that limit",
                 began.elapsed()
@@ -344,7 +345,7 @@ impl Bench<'_> {
         Ok(())
     }
 
-    /// Like [`Bench::error`].
+    /// Like [`Bench::error`], but reports a warning.
     pub(super) fn warning(&mut self, rule: Rule, call: &str, text: &str) -> Result<()> {
         let place = self.harness.result_of(call)?;
         self.harness.evidence.report(Finding::warning(rule, text, place));

@@ -18,6 +18,7 @@ use crate::property_cases::{describe, is_accepted, send};
 const LIMIT_WORDS: [&str; 6] = ["timeout", "timelimit", "deadline", "grace", "wait", "seconds"];
 const START_WORDS: [&str; 4] = ["start", "online", "ready", "recover"];
 const STOP_WORDS: [&str; 6] = ["stop", "offline", "shutdown", "grace", "kill", "term"];
+/// Words in the names of timeouts that limit neither a start nor a stop.
 const OTHER_WORDS: [&str; 8] =
     ["alive", "health", "check", "probe", "monitor", "connect", "idle", "lease"];
 /// A value without a unit is taken as milliseconds if it is at least this large, otherwise as
@@ -60,7 +61,7 @@ impl Bench<'_> {
             self.limits.push(Limit {
                 name: property.name,
                 original,
-                duration: unit * if is_set { count } else { original },
+                duration: if is_set { unit * count } else { unit * original },
             });
         }
         Ok(())
@@ -78,19 +79,21 @@ impl Bench<'_> {
     }
 }
 
+/// Guesses from a property's name whether it limits the start or stop. For example, `StartWait`
+/// limits a start, `Timeout` limits both, and `HealthTimeout` limits neither.
 fn is_limit(name: &str, moment: Moment) -> bool {
     let name = name.to_ascii_lowercase();
     let has = |words: &[&str]| words.iter().any(|word| name.contains(word));
-    let (own, opposite) = if moment == Moment::Starting {
+    let (moment_words, opposite_words) = if moment == Moment::Starting {
         (&START_WORDS[..], &STOP_WORDS[..])
     } else {
         (&STOP_WORDS[..], &START_WORDS[..])
     };
 
-    if has(own) {
+    if has(moment_words) {
         return has(&LIMIT_WORDS) || name.contains("limit");
     }
-    name.contains("timeout") && !has(opposite) && !has(&OTHER_WORDS)
+    name.contains("timeout") && !has(opposite_words) && !has(&OTHER_WORDS)
 }
 
 fn unit_of(property: &Description, value: u32) -> Duration {

@@ -1,5 +1,5 @@
-//! Damage to the application behind a resource: to each of its processes and files, at each moment
-//! of its life.
+//! Test cases that damage the application behind a resource. Each *trial* damages one target, such
+//! as a process or a file, at one moment of the resource's life.
 //!
 //! `survey` learns what the application consists of, [`TABLE`] says what to try, and `trial` does
 //! it. Every trial is judged by the rules in `judge`: reports are true, calls return in time,
@@ -173,6 +173,8 @@ fn run(fixture: &mut CaseFixture, moment: Moment) -> CaseResult {
     }
 }
 
+/// Expands the rows of [`TABLE`] for `moment` into one trial for each target that the application
+/// has.
 fn trials(application: &Application, moment: Moment) -> Vec<Trial<'_>> {
     let processes = application.processes.iter().map(Target::Process);
     let mut trials = Vec::new();

@@ -17,8 +17,8 @@ pub(super) fn run(fixture: &mut CaseFixture) -> CaseResult {
     passive.arm(Fault::Outside)?;
 
     for entry_point in ["Open", "Terminate", "Close"] {
-        // Both nodes use the same links, so the owner must not run while they show the passive
-        // node's view.
+        // Both nodes reach their folders through the same symbolic links, so the owner must not run
+        // while the links show the passive node's view.
         owner.wait_until_idle()?;
         owner.instruct(Command::Signal(Signal::Freeze))?;
         let lost_file = owner.while_stopped(|| {

@@ -1,5 +1,5 @@
-//! Learns the processes and files of an application from two undisturbed runs. Only what both runs
-//! have counts.
+//! Learns the processes and files of an application from two undisturbed runs. A process or file
+//! counts only if it appears in both runs.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -17,7 +17,7 @@ const MAX_PROCESSES: usize = 4;
 /// Further processes with the same name are taken to be identical workers.
 const MAX_PROCESSES_PER_NAME: usize = 3;
 const MAX_FILES: usize = 8;
-/// Lets the helpers of a start exit.
+/// How long to wait after Online for short-lived helper processes to exit.
 const SETTLE_TIME: Duration = Duration::from_millis(100);
 
 pub(super) struct Application {
@@ -35,7 +35,7 @@ pub(super) struct Application {
 #[derive(PartialEq, Eq)]
 pub(super) struct AppProcess {
     pub(super) name: String,
-    /// Among the processes with this name, from 0.
+    /// The index among the processes with this name.
     pub(super) position: usize,
 }
 
@@ -54,11 +54,11 @@ pub(super) enum FileKind {
     Pid,
     /// It is removed when the resource stops.
     Runtime,
-    /// It stays. The application need not work without it.
+    /// It remains after the resource stops. The application is allowed to fail without it.
     Data,
 }
 
-/// What one run has shown.
+/// The processes and files observed during one run.
 struct Run {
     processes: Vec<Process>,
     files: BTreeMap<PathBuf, AppFile>,
@@ -133,7 +133,7 @@ impl Application {
 }
 
 impl AppProcess {
-    /// Its id in this run.
+    /// Returns the id of this process, if it is among `running`.
     pub(super) fn find(&self, running: &[Process]) -> Option<u32> {
         running
             .iter()

@@ -23,12 +23,12 @@ use crate::monitor_harness::{Harness, RESPONSE_TIMEOUT};
 
 /// How long a slow application keeps IsAlive or Offline waiting.
 pub(super) const SHORT_DELAY: Duration = Duration::from_millis(400);
-/// The type's limits while its application is slow.
+/// The value for the type's timeout properties while its application is slow.
 const LONG_LIMIT: Duration = Duration::from_secs(60);
 /// How often a starting application is searched for a process.
 const SEARCH_INTERVAL: Duration = Duration::from_micros(200);
 
-/// A resource on the first node. It is stopped between trials.
+/// The test bench: a resource on the first node, which is stopped between trials.
 pub(super) struct Bench<'a> {
     pub(super) fixture: &'a mut CaseFixture,
     pub(super) harness: Harness,
@@ -139,8 +139,10 @@ impl<'a> Bench<'a> {
         Ok(true)
     }
 
-    /// Returns whether the target was caught. The monitor freezes the first process; later ones
-    /// have to be watched for.
+    /// Freezes the target as soon as Online has started it. Returns whether the target was caught.
+    ///
+    /// The monitor freezes only the first new process. To catch a later process, this thaws the
+    /// first one and polls the process list.
     fn freeze_on_appearance(&mut self, target: Target<'_>, request: u64) -> Result<bool> {
         let id = self.id;
         let Target::Process(process) = target else {
@@ -205,7 +207,7 @@ impl<'a> Bench<'a> {
         }
 
         if trial.damage == Damage::Slow {
-            // Either result is true. What matters is that a late response does no harm.
+            // Either result is acceptable. What matters is that a late response does no harm.
             self.harness.start_control(self.id, CALL_IS_ALIVE, &[]);
             self.harness.pause(SHORT_DELAY)?;
             self.thaw()?;
@@ -306,7 +308,9 @@ impl<'a> Bench<'a> {
         if next_owner != 1 {
             self.expect_terminated()?;
             self.harness.close(self.id)?;
-            std::mem::replace(&mut self.harness, open(self.fixture, 1, self.id)?).shut_down()?;
+            let first_node = open(self.fixture, 1, self.id)?;
+            let other_node = std::mem::replace(&mut self.harness, first_node);
+            other_node.shut_down()?;
         }
         Ok(true)
     }

@@ -1,4 +1,5 @@
-//! The calls from a library to the monitor.
+//! Intercepts and checks a library's callbacks to the monitor, such as SetResourceStatus and
+//! LogEvent.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
@@ -8,6 +9,8 @@ use resapi_sys_mock::abi::{
     RESOURCE_STATUS, RESOURCE_STATUS_EX, ResourceExitStateTerminate,
 };
 
+use super::effects::Timing;
+use super::faults::CallTraits;
 use super::imports::{self, Arguments, Effect, Import, UntimedSection};
 use super::resource::{self, Report};
 use super::state::{self, IS_FORKED, Side, Site};
@@ -17,7 +20,8 @@ use crate::rules::Rule;
 
 /// The `CLUSRESDLL_STATUS_OFFLINE_*` flags.
 const DECLINING_FLAGS: u32 = 0xF;
-/// One report may cross the request to stop, and one more may say that the worker has given up.
+/// How many status reports a worker may make after a request to stop. One may race with the
+/// request, and one more may say that the worker has given up.
 const MAX_REFUSED_REPORTS: u32 = 2;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,8 +32,8 @@ pub(super) enum Callback {
     Other,
 }
 
-/// The table to give to the StartupEx of an instrumented library in place of `table`, which is
-/// always the same.
+/// Returns the table to pass to the StartupEx of an instrumented library in place of `table`. The
+/// result is cached, so `table` must be the same in every call.
 pub fn wrap_callbacks(
     table: &'static CLRES_CALLBACK_FUNCTION_TABLE,
 ) -> &'static CLRES_CALLBACK_FUNCTION_TABLE {
@@ -86,11 +90,11 @@ pub(super) fn call(import: &Import, callback: Callback, arguments: &Arguments) -
 
     let error = system::error();
     let _inside = state::enter_verifier();
-    let time = UntimedSection::from_now();
+    let untimed = UntimedSection::from_now();
     let site = state::current_site(import.name);
     let handle = arguments.get(0);
     state::with(|state| state.actor().map(|actor| actor.last_site = Some(Arc::clone(&site))));
-    faults::before_call(&site, false, false);
+    faults::before_call(&site, CallTraits { is_memory: false, can_fail: false });
 
     let report = read_report(callback, arguments.get(1));
     if let Some(report) = report {
@@ -102,9 +106,11 @@ pub(super) fn call(import: &Import, callback: Callback, arguments: &Arguments) -
     }
 
     sanitizer::before_return_to_monitor(handle);
-    drop(time);
-    let result = effects::timed(&site, false, true, || {
-        (state::run_as(Side::Monitor, || import.call(arguments)), false)
+    drop(untimed);
+    let result = effects::timed(&site, Timing { is_waiting: false, is_untimed: true }, || {
+        let result = state::run_as(Side::Monitor, || import.call(arguments));
+        let is_forked = false;
+        (result, is_forked)
     });
     if report.is_some() && result as u32 == ResourceExitStateTerminate as u32 {
         count_refusal(&site);
@@ -143,11 +149,13 @@ fn read_report(callback: Callback, status: usize) -> Option<Report> {
     }
 }
 
+/// Counts a status report that was answered with ResourceExitStateTerminate, and reports a worker
+/// that keeps ignoring that answer.
 fn count_refusal(site: &Site) {
     let count = state::with(|state| {
         state.resource()?.is_told_to_stop = true;
         // Until Terminate has reached the library, a worker that relies on ClusWorkerCheckTerminate
-        // cannot know.
+        // cannot know that it should stop.
         let resource = state.resource()?;
         if resource.stops == 0 || resource.is_preempted {
             return None;
@@ -158,7 +166,7 @@ fn count_refusal(site: &Site) {
         Some(actor.refused_reports)
     });
 
-    if count > Some(MAX_REFUSED_REPORTS) {
+    if count.is_some_and(|count| count > MAX_REFUSED_REPORTS) {
         let text = "the worker keeps reporting here, although SetResourceStatus returned \
             ResourceExitStateTerminate";
         state::report(Finding::error(Rule::SlowStop, text, site.stack.clone()));

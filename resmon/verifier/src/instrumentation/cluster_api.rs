@@ -1,5 +1,5 @@
-//! What the functions of the Cluster API do, and the same functions in the monitor's host table,
-//! through which a type in Rust calls.
+//! Describes and checks a library's calls of the Cluster API. A resource type in Rust reaches the
+//! same functions through the monitor's host table, so that table is redirected too.
 
 use std::mem::offset_of;
 use std::sync::{Arc, OnceLock};
@@ -19,7 +19,7 @@ pub(super) enum Action {
     OpenCluster,
     SetLastError,
     SetEvent,
-    /// ClusWorkerTerminate and its like.
+    /// ClusWorkerTerminate and ClusWorkerTerminateEx.
     EndWorker,
     /// ClusWorkersTerminate.
     EndWorkers,
@@ -39,6 +39,7 @@ pub(super) fn behaviour(name: &str) -> Behaviour {
     let is_one_of = |prefixes: &[&str]| prefixes.iter().any(|prefix| name.starts_with(prefix));
     let handle = Acquire(Kind::ClusterHandle, Output::Result);
 
+    // `error` is the code for an injected failure, or 0 if the function is never made to fail.
     let (action, returns, error) = match name {
         "ClusWorkerCreate" => (StartThread(threads::Start::Worker), Code, FAILS),
         "ClusWorkerTerminate" => (Cluster(Action::EndWorker), Nothing, 0),
@@ -81,7 +82,7 @@ pub(super) fn behaviour(name: &str) -> Behaviour {
     Behaviour { action, returns, error, provider: Provider::ClusterApi }
 }
 
-/// The host table to give out in place of `table`: itself, unless a test is connected.
+/// Returns a redirected copy of the host table if a test is connected, or else `table` itself.
 pub fn wrap_host_table(table: &'static HostTable) -> &'static HostTable {
     const NAMES: [(usize, &str); 10] = [
         (offset_of!(HostTable, ClusterRegOpenKey), "ClusterRegOpenKey"),
@@ -119,13 +120,13 @@ pub fn wrap_host_table(table: &'static HostTable) -> &'static HostTable {
     })
 }
 
-/// Stands for the other functions of the host table.
+/// The placeholder name of the host table's functions that the verifier does not track.
 pub(super) const UNNAMED: &str = "a call of the monitor";
 
-/// Leaves the error of a call that was made to fail where its caller looks for it.
+/// Sets the error of an injected failure, in the way that the real function would.
 pub(super) fn fail(name: &str, behaviour: Behaviour, arguments: &Arguments) {
     if name == "ResUtilGetPropertiesToParameterBlock" {
-        // The name of the property in error.
+        // Clear the output argument for the name of the property in error.
         arguments.write(4, 0_usize);
     }
     if behaviour.provider != Provider::System && behaviour.returns != ReturnConvention::Code {
@@ -140,8 +141,8 @@ pub(super) fn note_last_error(is_set: bool) {
     state::with(|state| state.actor().map(|actor| actor.has_set_error = is_set));
 }
 
-/// Cluster API handles are never reused, so a closed handle can be distinguished from any other
-/// argument.
+/// Reports the use of a closed handle. Cluster API handles are never reused, so a closed handle can
+/// be distinguished from any other argument.
 pub(super) fn check_handle(site: &Site, handle: usize) {
     let takes_no_handle =
         ["Local", "SetLast", "GetLast"].iter().any(|prefix| site.function.starts_with(prefix));
@@ -169,8 +170,14 @@ pub(super) fn before(action: Action, site: &Arc<Site>, arguments: &Arguments) ->
     true
 }
 
-pub(super) fn after(action: Action, site: &Arc<Site>, arguments: &Arguments, made: Option<usize>) {
-    match (action, made) {
+/// `success` is the call's result, or `None` if the call has failed.
+pub(super) fn after(
+    action: Action,
+    site: &Arc<Site>,
+    arguments: &Arguments,
+    success: Option<usize>,
+) {
+    match (action, success) {
         (Action::OpenCluster, Some(handle)) => effects::acquire(Kind::ClusterHandle, site, handle),
         (Action::SetEvent, None) => {
             effects::report_released(Kind::Handle, arguments.get(0), site, "signalled");

@@ -99,6 +99,8 @@ fn execute(command: Command) -> Reply {
     Reply::Done
 }
 
+/// Returns the current recording. Adds the beginning of each file that the library has created, and
+/// the command lines and environments of its processes.
 fn recording() -> Recording {
     let (mut recording, paths) = state::with(|state| {
         let recording = state.faults.recording.as_ref().map(|(recording, _)| recording.clone());

@@ -1,26 +1,31 @@
-//! What a redirected call means for the ledger and the rules, whatever system it belongs to.
+//! The platform-independent handling of a library's calls of system and Cluster API functions.
+//!
+//! Each redirected function has a [`Behaviour`]. [`call`] uses it to inject faults, check rules,
+//! and update the ledger, which records what the library has acquired.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use super::faults::CallTraits;
 use super::imports::{Arguments, Import, UntimedSection};
 use super::state::{self, Call, IS_FORKED, Side, Site};
 use super::{cluster_api, faults, locks, resource, system, threads};
 use crate::protocol::{Finding, Kind};
 use crate::rules::Rule;
 
-/// What is known of a function. Numbers are positions of arguments.
+/// Describes a redirected function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Behaviour {
     pub(super) action: Action,
     pub(super) returns: ReturnConvention,
-    /// The error with which it can be made to fail; 0 for none.
+    /// The error code for an injected failure; 0 if the function is never made to fail.
     pub(super) error: u32,
     pub(super) provider: Provider,
 }
 
-/// Whose function it is. The time that the last two take is not the library's.
+/// Who implements a function. Time in the Cluster API or the monitor does not count against the
+/// library.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Provider {
     System,
@@ -45,10 +50,11 @@ pub(super) enum ReturnConvention {
     Boolean,
 }
 
-/// Where a function puts what it has made.
+/// Where a function returns the object that it has created.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Output {
     Result,
+    /// Through the pointer argument at this position.
     Pointer(usize),
 }
 
@@ -56,15 +62,15 @@ pub(super) enum Output {
 pub(super) enum Action {
     Other,
     Acquire(Kind, Output),
-    /// Of the first argument.
+    /// Releases the object in the first argument.
     Release(Kind),
     Lock(locks::Operation),
     /// Waits for another thread.
     Wait,
-    /// Waits for time, or for the world outside.
+    /// Sleeps, or polls for I/O.
     Sleep,
     StartThread(threads::Start),
-    /// Changes the whole process in this way.
+    /// Changes process-wide state, which the text names.
     ChangeProcess(&'static str),
     Exit,
     /// Starts to unwind: in Rust, a panic.
@@ -103,7 +109,8 @@ impl Behaviour {
     }
 }
 
-/// Carries out a call.
+/// Handles a redirected call: checks it, calls the original function unless a failure is injected,
+/// and records the outcome.
 pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments) -> usize {
     let inner_side =
         if behaviour.provider == Provider::Monitor { Side::Monitor } else { Side::Import };
@@ -120,19 +127,21 @@ pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments)
         return state::run_as(inner_side, || import.call(arguments));
     }
 
+    // The verifier's own work may overwrite the last error, so it is saved and restored.
     let mut error = system::error();
     let _inside = state::enter_verifier();
-    let time = UntimedSection::from_now();
+    let untimed = UntimedSection::from_now();
     let site = state::current_site(import.name);
     let action = behaviour.action;
     let can_fail =
         behaviour.error != 0 && import.is_direct && system::can_fail(action, &site, arguments);
-    let fails = system::is_point(action) && faults::before_call(&site, false, can_fail);
+    let fails = system::is_point(action)
+        && faults::before_call(&site, CallTraits { is_memory: false, can_fail });
     let mut arguments = *arguments;
     note_place(action, &site);
 
     if fails {
-        drop(time);
+        drop(untimed);
         cluster_api::fail(import.name, behaviour, &arguments);
         return behaviour.failure();
     }
@@ -148,11 +157,11 @@ pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments)
     let is_timed_sleep = action == Action::Sleep
         && state::with(|state| state.actor().is_some_and(|actor| !actor.is_worker));
     let sleep = is_timed_sleep.then(|| (system::scheduling_delay(), Instant::now()));
-    drop(time);
+    drop(untimed);
 
     let is_waiting = is_waiting(action);
     let is_untimed = behaviour.provider != Provider::System && !is_waiting;
-    let result = timed(&site, is_waiting, is_untimed, || {
+    let result = timed(&site, Timing { is_waiting, is_untimed }, || {
         system::set_error(error);
         let result = state::run_as(inner_side, || {
             let result = import.call(&arguments);
@@ -163,18 +172,18 @@ pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments)
     });
 
     if !IS_FORKED.load(Ordering::Relaxed) {
-        let _time = UntimedSection::from_now();
+        let _untimed = UntimedSection::from_now();
         if let Some((delay_before, began)) = sleep {
             let elapsed = began.elapsed();
             let delay = system::scheduling_delay().saturating_sub(delay_before);
             note_sleep(&site, elapsed.saturating_sub(delay));
         }
 
-        let made = behaviour.has_succeeded(result).then_some(result);
+        let success = behaviour.has_succeeded(result).then_some(result);
         if let Action::StartThread(start) = action {
-            threads::on_started(start, thread, &site, &arguments, made);
+            threads::on_started(start, thread, &site, &arguments, success);
         }
-        after(behaviour, &site, &arguments, made, error);
+        after(behaviour, &site, &arguments, success, error);
         faults::after_call(&site);
     }
 
@@ -182,12 +191,19 @@ pub(super) fn call(import: &Import, behaviour: Behaviour, arguments: &Arguments)
     result
 }
 
+/// How the time in a call is treated.
+pub(super) struct Timing {
+    /// The call waits for another thread.
+    pub(super) is_waiting: bool,
+    /// The time does not count against the entry point's limit.
+    pub(super) is_untimed: bool,
+}
+
 /// Runs a call, and records it as this thread's current call. `run` returns the result, and whether
 /// it has returned in a forked process.
 pub(super) fn timed(
     site: &Arc<Site>,
-    is_waiting: bool,
-    is_untimed: bool,
+    Timing { is_waiting, is_untimed }: Timing,
     run: impl FnOnce() -> (usize, bool),
 ) -> usize {
     let began = Instant::now();
@@ -228,6 +244,7 @@ fn is_waiting(action: Action) -> bool {
         || matches!(action, Action::System(action) if action.is_waiting())
 }
 
+/// Remembers this call as the thread's latest, so that later findings can point to it.
 fn note_place(action: Action, site: &Arc<Site>) {
     state::with(|state| {
         let Some(actor) = state.actor() else { return };
@@ -242,6 +259,8 @@ fn note_place(action: Action, site: &Arc<Site>) {
         if is_work {
             actor.last_work = Some(Arc::clone(site));
         }
+
+        // A thread that was given an address on this stack may finish using it during this wait.
         if action == Action::Sleep || (is_waiting(action) && !matches!(action, Action::Lock(_))) {
             actor.shared_stack = None;
         }
@@ -274,15 +293,15 @@ fn before(behaviour: Behaviour, site: &Arc<Site>, arguments: &mut Arguments) -> 
     true
 }
 
-/// `made` is the result of a call that has succeeded.
+/// `success` is the call's result, or `None` if the call has failed.
 fn after(
     behaviour: Behaviour,
     site: &Arc<Site>,
     arguments: &Arguments,
-    made: Option<usize>,
+    success: Option<usize>,
     error: u32,
 ) {
-    match (behaviour.action, made) {
+    match (behaviour.action, success) {
         (Action::Acquire(kind, output), Some(result)) => {
             acquire(kind, site, output.of(arguments, result))
         }
@@ -292,10 +311,10 @@ fn after(
             report_released(kind, id_of(kind, arguments.get(0)), site, "closed");
         }
         (Action::Lock(operation), _) => {
-            locks::after(operation, site, arguments.get(0), made.is_some())
+            locks::after(operation, site, arguments.get(0), success.is_some())
         }
-        (Action::Cluster(action), _) => cluster_api::after(action, site, arguments, made),
-        (Action::System(action), _) => system::after(action, site, arguments, made),
+        (Action::Cluster(action), _) => cluster_api::after(action, site, arguments, success),
+        (Action::System(action), _) => system::after(action, site, arguments, success),
         _ => {}
     }
 }
@@ -309,7 +328,8 @@ impl Output {
     }
 }
 
-/// A descriptor has 32 bits.
+/// The ledger's id for a raw value. A descriptor has 32 bits, and the upper half of its register is
+/// arbitrary.
 fn id_of(kind: Kind, value: usize) -> usize {
     if kind == Kind::Descriptor { value as u32 as usize } else { value }
 }
@@ -355,7 +375,7 @@ fn release(kind: Kind, site: &Arc<Site>, id: usize) -> bool {
 /// the current use.
 pub(super) fn report_released(kind: Kind, id: usize, site: &Site, verb: &str) -> bool {
     let earlier = state::with(|state| {
-        state.ledger.released.get(&(kind, id)).map(|(site, ..)| Arc::clone(site))
+        state.ledger.released.get(&(kind, id)).map(|release| Arc::clone(&release.site))
     });
     let Some(earlier) = earlier else { return false };
 
@@ -368,12 +388,15 @@ pub(super) fn report_released(kind: Kind, id: usize, site: &Site, verb: &str) ->
     true
 }
 
-/// A path or port is used; with `is_new`, the call has created the file.
-pub(super) fn note_path(path: &str, site: &Arc<Site>, is_new: bool) {
+/// Adds a path, port or command line that the library uses to the recording.
+pub(super) fn record_text(text: &str) {
+    state::with(|state| state.faults.record_text(text));
+}
+
+/// Adds a file that the library has created to the recording and to the ledger.
+pub(super) fn note_new_file(path: &str, site: &Arc<Site>) {
     state::with(|state| {
         state.faults.record_text(path);
-        if is_new {
-            state.note_file(path.to_owned(), site);
-        }
+        state.note_file(path.to_owned(), site);
     });
 }

@@ -1,5 +1,5 @@
-//! The calls from the monitor to a library: each becomes an actor, gets guarded arguments, and is
-//! timed.
+//! Intercepts the monitor's calls of a library's entry points. Each call is timed, and is tracked
+//! as an [`Actor`]. Its buffers are copied next to guard pages, so that an overrun faults.
 
 use std::time::Duration;
 
@@ -31,8 +31,9 @@ const NAMES: [&str; 14] = [
     "ResourceControl",
     "ResourceTypeControl",
 ];
-/// Reference 01.3.
+/// How long an entry point may take (reference 01.3).
 const TIME_LIMIT: Duration = Duration::from_millis(300);
+/// Replaces [`TIME_LIMIT`] while all processors are busy.
 const SATURATED_TIME_LIMIT: Duration = Duration::from_secs(2);
 /// A poll that writes to the log this many times in a row is assumed to do so always.
 const LOGGING_POLLS: u32 = 12;
@@ -47,7 +48,7 @@ pub(super) struct Table {
 }
 
 /// Instruments the library whose Startup or StartupEx is at `function`, and runs `startup`, which
-/// calls that. Returns its code, and the table to use in place of the one that it has returned.
+/// must call that function. Returns its Win32 code, and a redirected copy of its function table.
 ///
 /// # Safety
 /// The library stays loaded, its imports are the functions that their names say, and a table that
@@ -67,6 +68,7 @@ pub unsafe fn start_type(
         return (code, table);
     }
 
+    // The stack grows downwards, so Startup's local variables were just below this function's.
     let is_on_stack = (&raw const code as usize).wrapping_sub(table as usize) < STACK_BYTES;
     if is_on_stack {
         let text = "Startup returns the address of a local variable as its function table";
@@ -84,18 +86,15 @@ pub unsafe fn start_type(
         copy.cast::<u8>().copy_from_nonoverlapping(table.cast(), HEADER_BYTES);
         let effect =
             Effect::EntryPoint(Table { address: table as usize, version: (*copy).Version });
-        let slots = match (*copy).Version >> 8 {
+        let slots_in_version = match (*copy).Version >> 8 {
             1 => 11,
             2 | 3 => 12,
             _ => NAMES.len(),
         };
+        let slots = slots_in_version.min((*copy).TableSize as usize / size_of::<usize>());
 
         let mut missing_controls = Vec::new();
-        for (index, name) in NAMES
-            .into_iter()
-            .enumerate()
-            .take(slots.min((*copy).TableSize as usize / size_of::<usize>()))
-        {
+        for (index, name) in NAMES.into_iter().enumerate().take(slots) {
             let original = table.byte_add(HEADER_BYTES).cast::<usize>().add(index).read_unaligned();
             // The slots after Cancel are the optional variants for a user's control codes.
             if original == 0 && name.ends_with("Control") && !NAMES[..index].contains(&name) {
@@ -163,7 +162,8 @@ fn enter(import: &Import, handle: usize, arguments: &Arguments) -> (usize, Actor
     run(handle, import.name, import.original, || import.call(arguments))
 }
 
-/// Runs an entry point as an actor, which it returns.
+/// Runs an entry point, and reports it if it is too slow. Returns its result, and the [`Actor`]
+/// that has recorded what it did.
 fn run<R>(
     handle: usize,
     name: &'static str,
@@ -172,7 +172,7 @@ fn run<R>(
 ) -> (R, Actor) {
     let system_id = system::thread_id();
     let stack_top = &raw const handle as usize;
-    let (id, faults) = state::with(|state| {
+    let (id, fault_changes) = state::with(|state| {
         state.entry_points.entry(name).or_insert_with(|| state::function_stack(function, name));
         let attempt = state.resources.get(&handle).map_or(0, |resource| resource.attempt);
         let id = state.add_actor(Actor {
@@ -181,7 +181,8 @@ fn run<R>(
             attempt,
             ..Actor::new(handle, name, function)
         });
-        // LooksAlive must be quick even if the test has damaged the application.
+        // An armed fault excuses a slow call. But LooksAlive must be quick even if the test has
+        // damaged the application.
         let is_timed =
             state.faults.armed.is_none_or(|fault| fault == Fault::Outside && name == "LooksAlive");
         (id, is_timed.then_some(state.faults.changes))
@@ -195,14 +196,15 @@ fn run<R>(
     let actor = threads::remove_current().expect("only this thread removes its actor");
 
     let took = actor.began.elapsed().saturating_sub(actor.untimed);
-    // Arbitration has a limit of its own, of many seconds.
+    // Arbitration has its own limit of many seconds. A call is also excused if a fault was armed or
+    // disarmed while it ran.
     if took > TIME_LIMIT
         && name != "Arbitrate"
-        && faults == Some(state::with(|state| state.faults.changes))
+        && fault_changes == Some(state::with(|state| state.faults.changes))
     {
         let took = took.saturating_sub(system::scheduling_delay().saturating_sub(delay_before));
-        // A wait for a processor within untimed time is now left out twice. A sleep is measured by
-        // itself.
+        // Scheduling delays within untimed sections have now been subtracted twice. Sleeps are
+        // measured separately, so the longest one is a lower bound.
         let long_sleep = actor.longest_sleep.as_ref().filter(|(slept, _)| *slept > TIME_LIMIT);
         let took = long_sleep.map_or(took, |(slept, _)| took.max(*slept));
 
@@ -348,18 +350,19 @@ fn transition(import: &Import, handle: usize, pending: Phase, arguments: &Argume
 
 /// Terminate or Close.
 fn stop(import: &Import, handle: usize, arguments: &Arguments) -> usize {
-    let overlapped = state::with(|state| {
+    let attempt_to_stop = state::with(|state| {
         let resource = state.resources.get_mut(&handle)?;
         resource.stops += 1;
         resource.is_preempted |= resource.is_in_transition_call;
-        Some((resource.attempt, resource.is_in_transition_call))
+        // An Online or Offline call that is still running may go on to change the state.
+        (!resource.is_in_transition_call).then_some(resource.attempt)
     });
 
     let (result, _) = enter(import, handle, arguments);
     state::with(|state| {
         let Some(resource) = state.resources.get_mut(&handle) else { return };
         resource.stops -= 1;
-        if overlapped == Some((resource.attempt, false)) {
+        if attempt_to_stop == Some(resource.attempt) {
             resource.phase = Phase::Stopped("Terminate has returned");
             resource.is_preempted = false;
         }
@@ -374,10 +377,11 @@ fn stop(import: &Import, handle: usize, arguments: &Arguments) -> usize {
     result
 }
 
+/// LooksAlive or IsAlive.
 fn poll(import: &Import, handle: usize, arguments: &Arguments) -> usize {
     let (result, actor) = enter(import, handle, arguments);
     let is_healthy = result as u32 != 0;
-    let is_started_here = |state: &State| {
+    let find_started_process = |state: &State| {
         let mut running = state.in_service().into_iter();
         running.find(|(kind, _, entry)| {
             *kind == Kind::Process
@@ -387,7 +391,7 @@ fn poll(import: &Import, handle: usize, arguments: &Arguments) -> usize {
     };
 
     let finding = state::with(|state| {
-        if let Some((_, _, entry)) = is_started_here(state)
+        if let Some((_, _, entry)) = find_started_process(state)
             && is_healthy
             && state.faults.armed.is_some()
         {
@@ -416,7 +420,10 @@ fn poll(import: &Import, handle: usize, arguments: &Arguments) -> usize {
     result
 }
 
+/// ResourceControl or ResourceTypeControl. The output buffer and BytesReturned are filled with a
+/// pattern beforehand, which reveals what the library leaves unset.
 fn control(import: &Import, handle: usize, original: &Arguments) -> usize {
+    // Argument positions. Each buffer is followed by its size.
     const INPUT: usize = 2;
     const OUTPUT: usize = 4;
     const RETURNED: usize = 6;

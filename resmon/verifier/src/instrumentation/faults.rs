@@ -1,5 +1,5 @@
-//! What a test makes go wrong: a call that fails, a thread that is held. Also the recording from
-//! which it chooses.
+//! Injects a test's faults: makes a call fail, or *holds* (blocks) a thread at a call to provoke a
+//! race. Also records the library's calls, from which the test chooses where to inject.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -54,11 +54,24 @@ pub(super) struct Faults {
     pub(super) thread: state::ActorId,
     pub(super) is_holding: bool,
     pub(super) held_at: Option<Stack>,
-    /// With the number of changes at that time.
-    hold_began: Option<(u64, Instant)>,
+    latest_hold: Option<Hold>,
     /// Counts arming and disarming, so that a call can detect whether a fault has overlapped it.
     pub(super) changes: u64,
+    /// The recording in progress, and the sites that it already contains.
     pub(super) recording: Option<(Recording, BTreeSet<SiteId>)>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+struct Hold {
+    /// The value of [`Faults::changes`] when the hold began.
+    changes: u64,
+    began: Instant,
+}
+
+/// What a test needs to know about a call to choose faults for it.
+pub(super) struct CallTraits {
+    pub(super) is_memory: bool,
+    pub(super) can_fail: bool,
 }
 
 impl Faults {
@@ -90,8 +103,9 @@ impl Faults {
     }
 }
 
-/// A call is about to be made. Returns whether it is to fail instead.
-pub(super) fn before_call(site: &Site, is_memory: bool, can_fail: bool) -> bool {
+/// Records a call that is about to be made, and holds the thread if a hold is armed for it. Returns
+/// whether the call must fail instead.
+pub(super) fn before_call(site: &Site, CallTraits { is_memory, can_fail }: CallTraits) -> bool {
     let (holds, fails) = state::with(|state| {
         let is_on_worker = state.actor().is_some_and(|actor| actor.is_worker);
         if let Some((recording, seen)) = &mut state.faults.recording
@@ -111,6 +125,7 @@ pub(super) fn before_call(site: &Site, is_memory: bool, can_fail: bool) -> bool 
             });
         }
 
+        // Count down the I/O calls, and become an ordinary hold at the requested one.
         if let Some(Fault::HoldAtIo { call, is_after }) = state.faults.armed
             && IO_FUNCTIONS.iter().any(|name| site.function.starts_with(name))
         {
@@ -141,17 +156,17 @@ fn begin_hold(state: &mut State, site: &Site, is_after: bool) -> bool {
     if fires {
         state.faults.held_at = Some(site.stack.clone());
         state.faults.is_holding = true;
-        state.faults.hold_began = Some((state.faults.changes, Instant::now()));
+        state.faults.latest_hold =
+            Some(Hold { changes: state.faults.changes, began: Instant::now() });
     }
     fires
 }
 
-/// Holds this thread for as long as a scheduler could: until the test lets it go, or a later call
-/// waits for it. A call that lacks a processor, or waits for a thread that does, goes on without
-/// this one.
+/// Blocks this thread for as long as a scheduler could: until the test releases it, or a later call
+/// waits for it. A call counts as waiting for this thread only once all other threads are idle.
 fn hold() {
-    let (changes, began) =
-        state::with(|state| state.faults.hold_began).unwrap_or((0, Instant::now()));
+    let Hold { changes, began } = state::with(|state| state.faults.latest_hold)
+        .unwrap_or(Hold { changes: 0, began: Instant::now() });
     let is_awaited = |state: &mut State| {
         let waits =
             |call: &state::Call| call.is_waiting && call.began.elapsed() >= WAIT_BEFORE_RELEASE;
@@ -161,7 +176,8 @@ fn hold() {
             .any(|actor| actor.began > began && actor.call.as_ref().is_some_and(waits))
     };
 
-    // Twice in a row: threads are looked at one after the other, and may wake each other meanwhile.
+    // The threads must be idle twice in a row, because they are inspected one at a time and may
+    // wake each other meanwhile.
     let mut idle_looks = 0;
     while idle_looks < 2 && state::with(|state| state.faults.changes == changes) {
         std::thread::sleep(HOLD_INTERVAL);
@@ -171,7 +187,7 @@ fn hold() {
 
     // Another thread may be held by now.
     state::with(|state| {
-        if state.faults.hold_began == Some((changes, began)) {
+        if state.faults.latest_hold == Some(Hold { changes, began }) {
             state.faults.is_holding = false;
         }
     });

@@ -1,9 +1,12 @@
-//! Blocks of memory that end at a page without access, and that become such pages when they are
-//! freed. Addresses are never used twice, so an overrun or a use after free faults at the
-//! instruction that does it.
+//! An allocator that detects memory errors. Each block ends at an inaccessible *guard page*, and
+//! its own pages become inaccessible when it is freed. Addresses are never reused, so an overrun or
+//! a use after free faults at the offending instruction.
 //!
-//! The few bytes between a block and the page, and some before the block, hold a pattern that is
-//! checked on free.
+//! ```text
+//! | unused | header: size, pattern | block | padding: pattern | guard page |
+//! ```
+//!
+//! A write to the header or padding does not fault, so their pattern is checked on free.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -15,18 +18,20 @@ use super::system;
 use crate::protocol::{Finding, Stack};
 use crate::rules::Rule;
 
-/// Address space, not memory: enough for a million blocks. Later ones come from the ordinary heap.
+/// The reserved address space, enough for a million blocks. Later blocks come from the ordinary
+/// heap.
 const ARENA_BYTES: usize = 8 << 30;
 /// Each live block takes two mappings, of which Linux allows 65,530.
 const MAX_LIVE_BLOCKS: usize = 12_000;
 const MAX_BLOCK_BYTES: usize = 16 << 20;
 /// How many freed blocks are remembered, to say where they were freed.
 const MAX_FREED_BLOCKS: usize = 50_000;
-/// Before a block: its size, then the pattern.
+/// The header before each block holds the block's size, followed by the pattern.
 const HEADER_BYTES: usize = 32;
-/// What new memory and the margins of a block hold.
+/// The byte that fills new blocks, headers and padding.
 pub(super) const PATTERN: u8 = 0xA5;
 
+/// The arena's address; 0 until the first allocation.
 static START: AtomicUsize = AtomicUsize::new(0);
 static ARENA: Mutex<Arena> =
     Mutex::new(Arena { used: 0, blocks: BTreeMap::new(), freed: VecDeque::new() });
@@ -59,7 +64,7 @@ pub(super) fn contains(address: usize) -> bool {
     start != 0 && address.wrapping_sub(start) < ARENA_BYTES
 }
 
-/// A block that is filled with the pattern. `None` if there is no room for it here.
+/// Allocates a block and fills it with the pattern. Returns `None` if the arena cannot hold it.
 pub(super) fn allocate(bytes: usize, alignment: usize, origin: Origin) -> Option<usize> {
     let page = system::page_bytes();
     let mut arena = lock(&ARENA);
@@ -102,7 +107,8 @@ pub(super) unsafe fn size(address: usize) -> usize {
     unsafe { ((address - HEADER_BYTES) as *const usize).read_unaligned() }.min(MAX_BLOCK_BYTES)
 }
 
-/// Frees a block. `site` is where the library does so; `None` if somebody else does.
+/// Frees a block, and reports an invalid free or a damaged pattern. `site` is the library's call,
+/// or `None` if the caller is not the library.
 pub(super) fn free(address: usize, site: Option<&Arc<Site>>) {
     let stack = || site.map_or_else(state::current_stack, |site| site.stack.clone());
     let mut arena = lock(&ARENA);
@@ -140,13 +146,12 @@ pub(super) fn free(address: usize, site: Option<&Arc<Site>>) {
             .iter()
             .all(|byte| *byte == PATTERN)
     };
-    let damage = match (
-        is_intact(address - HEADER_BYTES / 2, address),
-        is_intact(address + block.bytes, end),
-    ) {
-        (true, true) => None,
-        (false, _) => Some("before the beginning"),
-        (true, false) => Some("beyond the end"),
+    let damage = if !is_intact(address - HEADER_BYTES / 2, address) {
+        Some("before the beginning")
+    } else if !is_intact(address + block.bytes, end) {
+        Some("beyond the end")
+    } else {
+        None
     };
 
     // SAFETY: the pages of this block alone.
@@ -233,19 +238,20 @@ fn explain(address: usize, stack: &Stack) -> Option<Finding> {
             .map(|(start, block)| (*start, block.clone()))?
     };
 
-    let text = match (&block.origin, block.freed.is_some()) {
-        (Origin::Library(_), true) => "memory is used here after it was freed".to_owned(),
-        (Origin::Argument(name), true) => {
+    let is_freed = block.freed.is_some();
+    let text = match &block.origin {
+        Origin::Library(_) if is_freed => "memory is used here after it was freed".to_owned(),
+        Origin::Argument(name) if is_freed => {
             format!("{name} is used here after its call has returned; copy it")
         }
-        (Origin::Library(_), false) => {
+        Origin::Library(_) => {
             format!(
                 "byte {} of a block of {} bytes is used here",
                 address.saturating_sub(start),
                 block.bytes
             )
         }
-        (Origin::Argument(name), false) => {
+        Origin::Argument(name) => {
             format!(
                 "byte {} of {name}, which has {} bytes, is used here",
                 address.saturating_sub(start),
@@ -276,7 +282,7 @@ impl Argument {
     /// A copy of `bytes` bytes at `address`; the original itself if it is NULL or there is no room.
     ///
     /// # Safety
-    /// They can be read.
+    /// `address` is NULL, or readable for `bytes` bytes.
     pub(super) unsafe fn copy(address: usize, bytes: usize, name: &'static str) -> Argument {
         let argument = Argument::blank(address, bytes, name);
         if argument.is_copy {
@@ -290,9 +296,11 @@ impl Argument {
 
     /// Like [`Argument::copy`], but filled with the pattern.
     pub(super) fn blank(address: usize, bytes: usize, name: &'static str) -> Argument {
+        // The largest alignment, up to 8, that leaves no padding before the guard page.
         let alignment = 1 << bytes.trailing_zeros().min(3);
         let is_wanted = address != 0 && super::memory::HAS_GUARD_PAGES.load(Ordering::Relaxed);
-        let block = is_wanted.then(|| allocate(bytes, alignment, Origin::Argument(name))).flatten();
+        let block =
+            if is_wanted { allocate(bytes, alignment, Origin::Argument(name)) } else { None };
         Argument { address: block.unwrap_or(address), is_copy: block.is_some() }
     }
 }

@@ -1,4 +1,5 @@
-//! The stand-ins: the functions that replace redirected functions.
+//! A fixed pool of *stand-ins*: the hook functions that replace redirected functions. Each stand-in
+//! has its index compiled in, and uses it to find the [`Import`] that it replaces.
 //!
 //! All have one signature, sixteen integers in and one out. On the 64-bit systems that are
 //! supported, such a function can stand in for any whose arguments are integers and pointers:
@@ -11,6 +12,7 @@ use std::time::Instant;
 use super::{callbacks, effects, entry_points, memory, state};
 
 pub(super) const ARGUMENTS: usize = 16;
+// The pool is a grid, so that `replacements!` need not list every index.
 const ROWS: usize = 24;
 const COLUMNS: usize = 32;
 
@@ -27,7 +29,7 @@ pub(super) struct Import {
     pub(super) is_direct: bool,
 }
 
-/// Who carries out a call.
+/// Selects the module that handles a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Effect {
     Allocator(memory::Function),
@@ -36,7 +38,7 @@ pub(super) enum Effect {
     Callback(callbacks::Callback),
 }
 
-/// The arguments of a call. Those of 32 bits have arbitrary upper halves.
+/// The arguments of a call. The upper half of a 32-bit argument is arbitrary.
 #[derive(Clone, Copy)]
 pub(super) struct Arguments(pub(super) [usize; ARGUMENTS]);
 
@@ -138,7 +140,7 @@ impl Arguments {
         }
     }
 
-    /// A text of bytes, without its NUL.
+    /// Reads the argument as a C string, without its NUL.
     pub(super) fn bytes(&self, position: usize) -> &[u8] {
         let pointer = self.0[position] as *const std::ffi::c_char;
         if pointer.is_null() {
@@ -148,7 +150,7 @@ impl Arguments {
         unsafe { std::ffi::CStr::from_ptr(pointer) }.to_bytes()
     }
 
-    /// A text of UTF-16 units.
+    /// Reads the argument as a NUL-terminated UTF-16 string.
     pub(super) fn wide_text(&self, position: usize) -> String {
         // SAFETY: the table of functions says that the argument is such a text, or NULL.
         unsafe { resapi_sys_mock::wide::read(self.0[position] as *const u16) }.unwrap_or_default()

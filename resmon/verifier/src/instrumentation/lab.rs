@@ -11,7 +11,7 @@ use crate::symbols::Symbols;
 
 /// A site must grow in this many consecutive rounds to count as a leak.
 const ROUNDS: u32 = 4;
-/// The first round of polls has this many; each later one as many as all before.
+/// The number of polls in the first round. Each later round doubles the total.
 const FIRST_POLLS: u64 = 4;
 
 static RECEIVER: OnceLock<fn(LabFinding)> = OnceLock::new();
@@ -30,8 +30,8 @@ pub fn report_to(receiver: fn(LabFinding)) {
     RECEIVER.get_or_init(|| receiver);
 }
 
-/// Where the library is making the call that this thread is in. `None` unless it is instrumented,
-/// in a lab.
+/// The source location of the library's call on this thread. `None` unless the library is
+/// instrumented and runs in a lab.
 pub fn caller_location() -> Option<String> {
     if RECEIVER.get().is_none() || connection::is_connected() {
         return None;
@@ -99,17 +99,20 @@ pub(super) fn after_close(handle: usize) {
     });
 }
 
-fn check(handle: usize, look: impl FnOnce(&mut State) -> Option<Vec<Finding>>) {
+/// Runs a leak check and reports its findings. Does nothing under a test, which has its own checks.
+fn check(handle: usize, find_leaks: impl FnOnce(&mut State) -> Option<Vec<Finding>>) {
     if !connection::is_connected() {
-        for finding in state::with(look).unwrap_or_default() {
+        for finding in state::with(find_leaks).unwrap_or_default() {
             state::report_for(handle, finding);
         }
     }
 }
 
-/// Starts again whenever nothing has grown, so that a leak that begins late is found too.
+/// Ends a round, and returns findings after [`ROUNDS`] rounds of growth. Starts again whenever
+/// nothing has grown, so that a leak that begins late is found too.
 fn end_round(growth: &mut Option<Growth>, now: Vec<Holding>, work: &str) -> Option<Vec<Finding>> {
-    if !growth.as_mut().is_some_and(|growth| growth.end_round(now.clone())) {
+    let has_grown = growth.as_mut().is_some_and(|growth| growth.end_round(now.clone()));
+    if !has_grown {
         *growth = Some(Growth::new(now));
     }
     growth.as_ref().filter(|growth| growth.rounds() >= ROUNDS).map(|growth| growth.findings(work))

@@ -22,15 +22,22 @@ pub(super) struct Ledger {
     /// Where the last process was started. Daemons, whose parents are gone, are attributed to this
     /// place.
     pub(super) last_spawn: Option<Entry>,
-    /// What was released lately and has not been acquired again: where, by whom and when.
-    pub(super) released: BTreeMap<(Kind, usize), (Arc<Site>, ActorId, Instant)>,
+    /// What was released recently and has not been acquired again.
+    pub(super) released: BTreeMap<(Kind, usize), Release>,
+}
+
+pub(super) struct Release {
+    pub(super) site: Arc<Site>,
+    pub(super) actor: ActorId,
+    pub(super) at: Instant,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Entry {
     pub(super) site: Arc<Site>,
     pub(super) resource: usize,
-    /// The bytes of memory; of anything else, the [`system::identity`].
+    /// The size in bytes for memory, the verifier's own handle for a Windows process, and otherwise
+    /// the [`system::identity`].
     pub(super) detail: u64,
     /// A listening socket that a test has shut down.
     pub(super) is_broken: bool,
@@ -53,9 +60,12 @@ impl State {
             self.ledger.released.clear();
         }
         if self.release(kind, id).is_some() {
-            self.ledger
-                .released
-                .insert((kind, id), (Arc::clone(site), state::context().actor, Instant::now()));
+            let release = Release {
+                site: Arc::clone(site),
+                actor: state::context().actor,
+                at: Instant::now(),
+            };
+            self.ledger.released.insert((kind, id), release);
         }
     }
 
@@ -82,12 +92,13 @@ impl State {
             .retain(|(kind, id), entry| system::is_still_held(*kind, *id, entry.detail));
     }
 
-    /// The holdings of the resources whose handles pass the test.
+    /// Totals the ledger's entries by call site, for the resource handles that `is_included`
+    /// accepts.
     pub(super) fn holdings(&mut self, is_included: impl Fn(usize) -> bool) -> Vec<Holding> {
         self.reconcile();
         let mut by_site = BTreeMap::new();
         for ((kind, _), entry) in &self.ledger.entries {
-            // A listener is counted as the descriptor that it is.
+            // A listening socket also has an entry as a descriptor or handle.
             if *kind == Kind::Listener || !is_included(entry.resource) {
                 continue;
             }
@@ -114,8 +125,7 @@ impl State {
             .map(|((_, id), entry)| (*id, entry))
     }
 
-    /// The processes that the library has started itself and the sockets that it listens on, as far
-    /// as they are active.
+    /// The running processes that the library has started directly, and its open listening sockets.
     pub(super) fn in_service(&self) -> Vec<(Kind, usize, Entry)> {
         let processes = self
             .entries_of(Kind::Process)
@@ -144,10 +154,11 @@ pub(super) fn activity() -> Activity {
         let is_known = |id: usize| {
             active.iter().any(|(kind, known, _)| *kind == Kind::Process && *known == id)
         };
-        let others: Vec<usize> = descendants.into_iter().filter(|id| !is_known(*id)).collect();
+        let indirect_processes: Vec<usize> =
+            descendants.into_iter().filter(|id| !is_known(*id)).collect();
         if let Some(entry) = &state.ledger.last_spawn {
             active.extend(
-                others
+                indirect_processes
                     .into_iter()
                     .map(|id| (Kind::Process, id, Entry { resource: 0, ..entry.clone() })),
             );

@@ -33,7 +33,8 @@ pub(super) fn set_error(error: u32) {
     unsafe { *libc::__errno_location() = error.cast_signed() };
 }
 
-/// Nothing that the verifier does on the way changes errno unnoticed.
+/// Calls the original of a redirected function. Unlike the last error on Windows, errno needs no
+/// special handling here.
 pub(super) fn call_original(call: impl FnOnce() -> usize) -> usize {
     call()
 }
@@ -49,14 +50,15 @@ pub(super) fn set_cluster_error(error: u32) {
     }
 }
 
-/// Whether the system has kept an error for the monitor that did not pass through a redirected
+/// Always false: on Linux, a library can set its last error only through the redirected
 /// SetLastError.
 pub(super) fn has_last_error() -> bool {
     false
 }
 
-/// CloseHandle of `libclusapi` fails for no other reason and leaves errno alone, so any failure
-/// counts.
+/// Whether a close that failed with `error` was given an invalid handle. Everything but an
+/// interruption or I/O error counts, because CloseHandle of `libclusapi` fails for no other reason
+/// and does not set errno.
 pub(super) fn is_invalid_handle(error: u32) -> bool {
     !matches!(error.cast_signed(), libc::EINTR | libc::EIO | libc::ENOSPC | libc::EDQUOT)
 }
@@ -80,7 +82,7 @@ pub(super) fn page_bytes() -> usize {
     unsafe { libc::sysconf(libc::_SC_PAGESIZE) as usize }
 }
 
-/// Address space without access.
+/// Reserves inaccessible address space.
 pub(super) fn reserve(bytes: usize) -> Option<usize> {
     // SAFETY: a new mapping.
     let address =
@@ -106,7 +108,7 @@ pub(super) unsafe fn decommit(address: usize, bytes: usize) {
     };
 }
 
-/// A new block from the heap of this `realloc`, whose block is at `position`.
+/// Allocates from the heap of this `realloc` call, by passing NULL for the block at `position`.
 pub(super) fn allocate_like(import: &Import, arguments: &Arguments, position: usize) -> usize {
     let mut arguments = *arguments;
     arguments.0[position] = 0;
@@ -161,13 +163,13 @@ pub(super) fn sleeps_if_runnable(thread: u32) -> Option<u64> {
     field("voluntary_ctxt_switches:")?.parse().ok()
 }
 
-/// Whether no thread of a process, but this one and `ignored`, runs or waits for a processor or a
-/// disk.
+/// Whether no thread of a process is running, runnable or waiting for a disk. The calling thread
+/// and `ignored` do not count.
 pub(super) fn is_idle(process: usize, ignored: Option<u32>) -> bool {
-    let own = thread_id();
+    let current = thread_id();
     let tasks = std::fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten().flatten();
     let threads = tasks.filter_map(|task| task.file_name().to_str()?.parse::<u32>().ok());
-    threads.filter(|thread| *thread != own && Some(*thread) != ignored).all(|thread| {
+    threads.filter(|thread| *thread != current && Some(*thread) != ignored).all(|thread| {
         let stat = std::fs::read_to_string(format!("/proc/{process}/task/{thread}/stat"))
             .unwrap_or_default();
         // A thread that has just exited does not count as idle, because it may have woken another.
@@ -193,7 +195,7 @@ fn status_of(descriptor: usize) -> Option<libc::stat> {
     }
 }
 
-/// False if it was released by a function that is not redirected.
+/// Returns false if the object of a ledger entry was released by a function that is not redirected.
 pub(super) fn is_still_held(kind: Kind, id: usize, detail: u64) -> bool {
     match kind {
         Kind::Descriptor | Kind::Listener => {
@@ -209,7 +211,7 @@ pub(super) fn is_still_held(kind: Kind, id: usize, detail: u64) -> bool {
     }
 }
 
-/// Returns whether it has worked.
+/// Shuts a listening socket down. Returns whether that succeeded.
 pub(super) fn break_listener(socket: usize) -> bool {
     // SAFETY: takes any number; the descriptor stays the library's.
     unsafe { libc::shutdown(socket as i32, libc::SHUT_RDWR) == 0 }

@@ -1,5 +1,6 @@
-//! The locks that a library takes through the system. Those of Rust's standard library make no call
-//! unless they wait.
+//! Checks how a library uses the system's locks: unbalanced releases, inconsistent order, and
+//! status reports under a lock that a poll needs. The locks of Rust's standard library cannot be
+//! checked, because they make no call unless they wait.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,20 +18,27 @@ pub(super) enum Operation {
     /// Gives up after a time, or at once.
     Try,
     Unlock,
-    /// Makes or destroys it.
+    /// Initializes or destroys the lock.
     Reset,
 }
 
-/// By address.
+/// How locks have been used so far. A lock is identified by its address.
 #[derive(Default)]
 pub(super) struct Locks {
-    /// Those that polls have taken.
+    /// The locks that LooksAlive or IsAlive has taken, and where.
     polled: BTreeMap<usize, Arc<Site>>,
-    /// Those held during a status report, with its stack.
+    /// The locks that were held during a status report: where each was taken, and the report's
+    /// stack.
     reported: BTreeMap<usize, (Arc<Site>, Stack)>,
-    /// Where the second was taken while only the first was held, and whether that can overlap other
-    /// entry points.
-    order: BTreeMap<(usize, usize), (Arc<Site>, bool)>,
+    /// The pairs of locks of which the second was taken while only the first was held.
+    order: BTreeMap<(usize, usize), NestedLock>,
+}
+
+struct NestedLock {
+    /// Where the second lock was taken.
+    site: Arc<Site>,
+    /// The code can run at the same time as other entry points.
+    can_overlap: bool,
 }
 
 pub(super) fn before(operation: Operation, site: &Arc<Site>, lock: usize) {
@@ -114,6 +122,7 @@ pub(super) fn on_status_report(site: &Site) {
 }
 
 impl Locks {
+    /// Returns a finding if `lock` has been both taken by a poll and held during a status report.
     fn conflict(&self, lock: usize) -> Option<Finding> {
         let polled = self.polled.get(&lock)?;
         let (taken, report) = self.reported.get(&lock)?;
@@ -131,26 +140,27 @@ impl Locks {
     }
 }
 
+/// Records the order in which this thread nests `lock`. Returns a finding if concurrent code has
+/// used the opposite order.
 fn check_order(state: &mut State, site: &Arc<Site>, lock: usize) -> Option<Finding> {
     let actor = state.actor()?;
-    let overlaps = actor.is_worker || actor.entry_point == "Terminate";
+    let can_overlap = actor.is_worker || actor.entry_point == "Terminate";
     // Under a third lock both orders may be safe.
     let [(held, _)] = actor.locks[..] else { return None };
     if held == lock || state.locks.order.len() >= MAX_REMEMBERED {
         return None;
     }
 
-    state.locks.order.insert((held, lock), (Arc::clone(site), overlaps));
-    let (other, _) = state
-        .locks
-        .order
-        .get(&(lock, held))
-        .filter(|(_, other_overlaps)| overlaps || *other_overlaps)?;
+    state.locks.order.insert((held, lock), NestedLock { site: Arc::clone(site), can_overlap });
+    let opposite = state.locks.order.get(&(lock, held))?;
+    if !can_overlap && !opposite.can_overlap {
+        return None;
+    }
 
     let text = "two locks are taken here in one order and elsewhere in the other, so two threads \
         can deadlock";
     Some(
         Finding::error(Rule::Lock, text, site.stack.clone())
-            .with("the other order", other.stack.clone()),
+            .with("the other order", opposite.site.stack.clone()),
     )
 }

@@ -10,6 +10,7 @@ use super::system;
 use crate::protocol::Finding;
 use crate::rules::Rule;
 
+/// The position of the format among LogEvent's arguments. The inserts follow it.
 const FORMAT: usize = 2;
 /// A thread that writes more lines than this, at this rate or faster, floods the log.
 const FLOOD_LINES: u32 = 1_000;
@@ -21,7 +22,8 @@ const NARROW_BYTES: usize = 6;
 /// What follows a percent sign.
 #[derive(Debug, PartialEq, Eq)]
 enum Directive {
-    /// The insert with this number, from 1, and whether it is a text of UTF-16 units or of bytes.
+    /// The insert with this number, from 1. `is_wide` distinguishes UTF-16 from narrow strings, and
+    /// is `None` if the insert is not a string.
     Insert { number: usize, is_wide: Option<bool> },
     /// A printf conversion, which FormatMessage prints literally.
     Printf(String),
@@ -69,7 +71,7 @@ pub(super) fn check(site: &Site, arguments: &Arguments) -> bool {
             Directive::Printf(text) => report(format!(
                 "the format of LogEvent here has {text}, as for printf; write %1, %2!u! and so on"
             )),
-            // The stand-in cannot pass it on.
+            // The verifier's hook cannot forward that many arguments.
             Directive::Insert { number, .. } if FORMAT + number >= ARGUMENTS => is_safe = false,
             Directive::Insert { number, is_wide } => {
                 let insert = arguments.get(FORMAT + number);
@@ -99,11 +101,13 @@ fn text_problem(address: usize, is_wide: bool) -> Option<&'static str> {
         .then_some("is a narrow string, but is read as UTF-16; such an insert needs !hs!")
 }
 
+/// Parses a FormatMessage format, such as `%1 failed with %2!u!`.
 fn directives(format: &str) -> Vec<Directive> {
     let mut found = Vec::new();
     let mut rest = format;
     while let Some((_, after)) = rest.split_once('%') {
         let digits = after.bytes().take(2).take_while(u8::is_ascii_digit).count();
+        // `%0` ends the message.
         if after.starts_with('0') {
             break;
         }
@@ -115,6 +119,7 @@ fn directives(format: &str) -> Vec<Directive> {
             let is_narrow = specification.contains('h')
                 || (specification.ends_with('S') && !specification.contains(['l', 'w']));
             let is_wide = specification.ends_with(['s', 'S']).then_some(!is_narrow);
+            // Each `*` takes a width or precision from an argument before the value.
             found.push(Directive::Insert {
                 number: number + specification.matches('*').count(),
                 is_wide,

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use super::faults::CallTraits;
 use super::guard_pages::{self, Origin};
 use super::imports::{Arguments, Import, UntimedSection};
 use super::state::{self, IS_FORKED, Side, Site};
@@ -28,7 +29,7 @@ pub(super) enum Function {
         block: usize,
         size: usize,
     },
-    /// `success` is what the function returns then.
+    /// `success` is the value that the function returns on success.
     Free {
         block: usize,
         success: usize,
@@ -38,6 +39,7 @@ pub(super) enum Function {
     },
 }
 
+/// How an allocation function differs from `malloc`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Style {
     Plain,
@@ -52,13 +54,13 @@ pub(super) enum Style {
     /// `strdup`: the size is that of the text.
     #[cfg(unix)]
     Text,
-    /// Zeroed if this argument has this bit.
+    /// The block is zeroed if the argument at position `flags` contains `zero_bit`.
     #[cfg(windows)]
     Flagged {
         flags: usize,
         zero_bit: usize,
     },
-    /// Somebody who is not redirected may free it, so it gets no guard page.
+    /// Code that is not redirected may free the block, so it gets no guard page.
     #[cfg(windows)]
     Shared,
     /// `operator new`, which fails only with an exception.
@@ -100,7 +102,7 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
     }
 
     let _inside = state::enter_verifier();
-    let _time = UntimedSection::from_now();
+    let _untimed = UntimedSection::from_now();
     #[cfg(unix)]
     if style == Style::Indirect && system::is_called_from_later_module() {
         return import.call(arguments);
@@ -142,15 +144,17 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
         Style::HandedOut => is_guarded &= cfg!(unix),
     }
 
+    // Memory from the Cluster API is attributed to the API call that the library is making.
     let site = match style {
         Style::HandedOut => {
             state::with(|state| Some(Arc::clone(&state.actor()?.call.as_ref()?.site)))
         }
         _ => None,
     };
-    let is_own_call = site.is_none() && import.is_direct;
+    let is_library_call = site.is_none() && import.is_direct;
     let site = site.unwrap_or_else(|| state::current_site(import.name));
-    if is_own_call && faults::before_call(&site, true, can_fail && !site.is_rust) {
+    let traits = CallTraits { is_memory: true, can_fail: can_fail && !site.is_rust };
+    if is_library_call && faults::before_call(&site, traits) {
         system::set_error(system::OUT_OF_MEMORY);
         return 0;
     }
@@ -160,10 +164,13 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
     } else {
         None
     };
+    #[cfg_attr(windows, allow(unused_mut))]
     let mut result = guarded.unwrap_or_else(|| import.call(arguments));
     let block = match style {
         #[cfg(unix)]
         Style::AlignedInPlace => {
+            // `posix_memalign` stores the block through its first argument, and returns 0 on
+            // success.
             if let Some(block) = guarded {
                 arguments.write(0, block);
                 result = 0;
@@ -178,7 +185,7 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
             };
             result
         }
-        _ => std::mem::replace(&mut result, 0),
+        _ => result,
     };
 
     if guarded.is_some() && is_zeroed {
@@ -200,15 +207,19 @@ fn reallocate(import: &Import, arguments: &Arguments, position: usize, bytes: us
     let old = arguments.get(position);
     let is_watched = state::is_watched();
     let was_guarded = guard_pages::contains(old);
-    let is_own_call = is_watched && import.is_direct;
-    if !was_guarded && !is_own_call && is_unnoticed() {
+    let is_library_call = is_watched && import.is_direct;
+    if !was_guarded && !is_library_call && bypasses_ledger() {
         return import.call(arguments);
     }
 
     let _inside = state::enter_verifier();
     let is_forked = IS_FORKED.load(Ordering::Relaxed);
-    let site = is_own_call.then(|| state::current_site(import.name));
-    if site.as_ref().is_some_and(|site| faults::before_call(site, true, !site.is_rust && bytes > 0))
+    let site = is_library_call.then(|| state::current_site(import.name));
+    if let Some(site) = &site
+        && faults::before_call(
+            site,
+            CallTraits { is_memory: true, can_fail: !site.is_rust && bytes > 0 },
+        )
     {
         system::set_error(system::OUT_OF_MEMORY);
         return 0;
@@ -216,6 +227,7 @@ fn reallocate(import: &Import, arguments: &Arguments, position: usize, bytes: us
 
     let entry =
         if is_forked { None } else { state::with(|state| state.release(Kind::Memory, old)) };
+    // If another module resizes the library's block, the block keeps its original site.
     let owner = site.clone().or(entry.map(|entry| entry.site));
     let new = if was_guarded {
         let guarded = owner
@@ -251,7 +263,7 @@ fn reallocate(import: &Import, arguments: &Arguments, position: usize, bytes: us
 
 fn free(import: &Import, arguments: &Arguments, block: usize, success: usize) -> usize {
     let is_guarded = guard_pages::contains(block);
-    if block == 0 || (!is_guarded && is_unnoticed()) {
+    if block == 0 || (!is_guarded && bypasses_ledger()) {
         return import.call(arguments);
     }
     if IS_FORKED.load(Ordering::Relaxed) {
@@ -261,7 +273,7 @@ fn free(import: &Import, arguments: &Arguments, block: usize, success: usize) ->
     let is_watched = state::is_watched();
     let error = system::error();
     let _inside = state::enter_verifier();
-    let _time = (is_watched && is_guarded).then(UntimedSection::from_now);
+    let _untimed = (is_watched && is_guarded).then(UntimedSection::from_now);
     let site: Option<Arc<Site>> =
         (is_watched && is_guarded).then(|| state::current_site(import.name));
 
@@ -281,30 +293,29 @@ fn free(import: &Import, arguments: &Arguments, block: usize, success: usize) ->
     };
 
     if let Some(site) = site.filter(|site| import.is_direct && !site.is_rust) {
-        faults::before_call(&site, true, false);
+        faults::before_call(&site, CallTraits { is_memory: true, can_fail: false });
         faults::after_call(&site);
     }
     system::set_error(error);
     result
 }
 
-/// On Windows `LocalAlloc` and `malloc` need not share a heap.
+/// Reports memory that is freed with the wrong function. On Windows, `LocalAlloc` and `malloc` need
+/// not share a heap.
 fn check_allocator(import: &Import, allocated: &Site, freed: &Site) {
-    let is_of_cluster_api = allocated.function.starts_with(char::is_uppercase);
+    let is_from_cluster_api = allocated.function.starts_with(char::is_uppercase);
     let is_local_free = || {
         state::with(|state| Some(state.actor()?.call.as_ref()?.site.function)) == Some("LocalFree")
     };
-    let text = match (is_of_cluster_api, import.is_direct) {
-        (true, true) => {
-            format!(
-                "memory from {} is given to {} here; it needs LocalFree",
-                allocated.function, import.name
-            )
-        }
-        (false, false) if is_local_free() => {
-            format!("memory from {} is given to LocalFree here", allocated.function)
-        }
-        _ => return,
+    let text = if is_from_cluster_api && import.is_direct {
+        format!(
+            "memory from {} is given to {} here; it needs LocalFree",
+            allocated.function, import.name
+        )
+    } else if !is_from_cluster_api && !import.is_direct && is_local_free() {
+        format!("memory from {} is given to LocalFree here", allocated.function)
+    } else {
+        return;
     };
 
     state::report(
@@ -313,7 +324,8 @@ fn check_allocator(import: &Import, allocated: &Site, freed: &Site) {
     );
 }
 
-/// Whether a block that this thread frees cannot be in the ledger, or the ledger cannot be reached.
-fn is_unnoticed() -> bool {
+/// Whether this thread must leave the ledger alone. The verifier's own blocks are not in the
+/// ledger, and a forked child cannot take its lock.
+fn bypasses_ledger() -> bool {
     state::context().side == Side::Verifier || IS_FORKED.load(Ordering::Relaxed)
 }

@@ -10,7 +10,7 @@ use resapi_sys_mock::abi::{
 };
 
 use super::lab::Leaks;
-use super::state::{self, Actor, Site, State};
+use super::state::{self, Actor, LateSleeps, Site, State};
 use super::{connection, system};
 use crate::protocol::{Finding, Kind, Message, Stack};
 use crate::rules::Rule;
@@ -22,37 +22,39 @@ const MAX_LATE_TIME: Duration = Duration::from_millis(50);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Phase {
-    /// After this, as in "after Terminate has returned".
+    /// The text names the preceding event for findings, such as "Terminate has returned".
     Stopped(&'static str),
     OnlinePending,
     Online,
     OfflinePending,
-    /// Terminate is to come.
+    /// The resource has failed, and Terminate has not returned yet.
     Failed,
 }
 
 pub(super) struct Resource {
     pub(super) name: String,
-    /// Its function table, and the RESID.
+    /// The address of the type's function table, and the RESID that Open returned.
     pub(super) id: (usize, usize),
+    /// The registry key that was passed to Open.
     pub(super) key: usize,
     pub(super) phase: Phase,
-    /// Counts the calls of Online and Offline.
+    /// The number of the current attempt. Each call of Online or Offline begins a new attempt.
     pub(super) attempt: u64,
-    /// Of the last pending report of this attempt.
+    /// The checkpoint in this attempt's last pending report.
     checkpoint: Option<u32>,
     /// Online or Offline has not returned.
     pub(super) is_in_transition_call: bool,
     /// How many calls of Terminate or Close are in progress.
     pub(super) stops: u32,
-    /// Terminate has overlapped this attempt's call, which could not know of it.
+    /// Terminate has overlapped this attempt's Online or Offline call, which may not have noticed.
     pub(super) is_preempted: bool,
     /// A report of this attempt was answered with ResourceExitStateTerminate, or Cancel was called.
     pub(super) is_told_to_stop: bool,
-    /// The last call of the thread of this attempt that has ended last.
+    /// The last call that was made by this attempt's most recently exited worker.
     last_worker: Option<Stack>,
     /// When a thread last ended, and the longest call that it had made.
     pub(super) last_wait: Option<(Instant, Stack)>,
+    /// The event handle that Online has supplied; 0 for none.
     pub(super) event: usize,
     /// How many consecutive polls have succeeded and written to the log, for LooksAlive and for
     /// IsAlive.
@@ -113,8 +115,8 @@ impl Resource {
         self.stops > 0 || self.is_preempted
     }
 
-    /// Takes a report from a thread that descends from `entry_point`. `Err` says what is wrong with
-    /// it.
+    /// Applies a status report from a thread that descends from `entry_point`. `Err` describes why
+    /// the report is invalid.
     #[allow(non_upper_case_globals)]
     fn accept(&mut self, report: Report, entry_point: &str) -> Result<(), String> {
         let name = match report.state {
@@ -225,24 +227,28 @@ pub(super) fn on_report(handle: usize, report: Report, site: &Site) {
     }
 }
 
-/// A finding for each process and listening socket of a resource. `when` happens at `place`.
+/// Returns a finding for each active process and listening socket of a resource. `when` names the
+/// event by which they should have stopped, and `place` is its location.
 pub(super) fn still_running(
     state: &State,
     handle: usize,
     when: &str,
     place: &Stack,
 ) -> Vec<Finding> {
-    let own = state.in_service().into_iter().filter(|(kind, _, entry)| {
+    let leftovers = state.in_service().into_iter().filter(|(kind, _, entry)| {
         entry.resource == handle && !(*kind == Kind::Process && system::is_ending(entry.detail))
     });
-    own.map(|(kind, _, entry)| {
-        let text = format!("{} started here is still active when {when}", kind.noun());
-        Finding::error(Rule::StillRunning, text, entry.site.stack.clone()).with(when, place.clone())
-    })
-    .collect()
+    leftovers
+        .map(|(kind, _, entry)| {
+            let text = format!("{} started here is still active when {when}", kind.noun());
+            Finding::error(Rule::StillRunning, text, entry.site.stack.clone())
+                .with(when, place.clone())
+        })
+        .collect()
 }
 
-/// This thread is about to do what only an online resource does, such as "starts a process".
+/// Reports a worker of Online that does `work`, such as "starts a process", after its resource has
+/// stopped.
 pub(super) fn on_service_work(site: &Site, work: &str) {
     let finding = state::with(|state| {
         let handle = state
@@ -269,6 +275,7 @@ pub(super) fn on_service_work(site: &Site, work: &str) {
     }
 }
 
+/// Reports a worker of Online that stays in its waiting loop although Terminate has been called.
 pub(super) fn on_sleep(site: &Arc<Site>) {
     let ignores_stop = state::with(|state| {
         let is_holding = state.faults.is_holding;
@@ -280,16 +287,16 @@ pub(super) fn on_sleep(site: &Arc<Site>) {
         let actor =
             state.actor().filter(|actor| actor.is_first_generation && actor.attempt == attempt)?;
         if !is_stopping || is_holding {
-            actor.sleeps = Some((site.id, 0, Instant::now()));
+            actor.late_sleeps = Some(LateSleeps { site: site.id, count: 0, since: Instant::now() });
             return None;
         }
 
-        let (_, count, since) = actor.sleeps.as_mut().filter(|(place, ..)| *place == site.id)?;
-        if *count == 0 {
-            *since = Instant::now();
+        let sleeps = actor.late_sleeps.as_mut().filter(|sleeps| sleeps.site == site.id)?;
+        if sleeps.count == 0 {
+            sleeps.since = Instant::now();
         }
-        *count += 1;
-        Some(*count >= MAX_LATE_SLEEPS && since.elapsed() >= MAX_LATE_TIME)
+        sleeps.count += 1;
+        Some(sleeps.count >= MAX_LATE_SLEEPS && sleeps.since.elapsed() >= MAX_LATE_TIME)
     });
 
     if ignores_stop == Some(true) {
@@ -305,15 +312,15 @@ pub(super) fn on_worker_ended(worker: &Actor) {
             resource.last_wait = Some((Instant::now(), site.stack.clone()));
         }
 
-        let is_of_transition = matches!(worker.entry_point, "Online" | "Offline");
-        if is_of_transition && resource.attempt == worker.attempt {
+        let is_transition_worker = matches!(worker.entry_point, "Online" | "Offline");
+        if is_transition_worker && resource.attempt == worker.attempt {
             resource.last_worker = Some(worker.last_place());
         }
     });
     check_abandoned(worker.resource);
 }
 
-/// A pending call whose last thread has ended never gets its outcome.
+/// Reports a pending call that can never finish, because no thread is left to report its outcome.
 pub(super) fn check_abandoned(handle: usize) {
     let place = state::with(|state| {
         let resource = state

@@ -12,11 +12,13 @@ const TOKENS: usize = 1 << 12;
 const ACQUIRE: usize = 0;
 const RELEASE: usize = 1;
 
-/// ThreadSanitizer wants addresses of real memory. Two objects that share one only hide a race.
+/// ThreadSanitizer synchronizes on addresses of real memory, so each resource and thread maps to an
+/// element of these arrays. A collision can hide a race, but cannot cause a false report.
 static RESOURCES: [u64; TOKENS] = [0; TOKENS];
 static THREADS: [u64; TOKENS] = [0; TOKENS];
 
-/// An entry point of this resource begins. 0 stands for the type.
+/// Called before an entry point. `resource` is a handle, which is a multiple of 8, or 0 for a call
+/// on behalf of the type.
 pub(super) fn before_entry_point(resource: usize) {
     annotate(ACQUIRE, &RESOURCES[0]);
     annotate(ACQUIRE, &RESOURCES[resource / 8 % TOKENS]);

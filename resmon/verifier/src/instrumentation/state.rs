@@ -1,9 +1,9 @@
-//! All that the instrumentation knows, behind one lock, and which side of the boundary each thread
-//! is on.
+//! The instrumentation's global state, behind one lock, and each thread's context, which says whose
+//! code the thread is running.
 //!
-//! The allocator of the whole process is redirected, so the verifier's own work must not be taken
-//! for the library's: it happens between [`enter_verifier`] and the drop of its guard, where every
-//! redirected call passes through.
+//! The allocator of the whole process is redirected, so the verifier's own calls must not be
+//! mistaken for the library's. The verifier therefore works under the guard from
+//! [`enter_verifier`], which makes redirected calls go straight to the original functions.
 
 use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,10 +40,10 @@ thread_local! {
 #[derive(Clone, Debug)]
 pub(super) struct Module {
     pub(super) path: String,
-    /// What the addresses in its file count from.
+    /// The load address, to which the addresses in the file are relative.
     pub(super) base: usize,
     pub(super) addresses: Range<usize>,
-    /// Its allocations cannot fail, and its exceptions are panics.
+    /// A Rust library gets no injected allocation failures, and its exceptions are panics.
     pub(super) is_rust: bool,
 }
 
@@ -76,6 +76,7 @@ pub(super) struct Actor {
     pub(super) is_worker: bool,
     /// The address of its function.
     pub(super) function: usize,
+    /// The operating system's thread id; 0 until the thread has begun to run.
     pub(super) system_id: u32,
     /// The redirected call that it is in.
     pub(super) call: Option<Call>,
@@ -84,31 +85,41 @@ pub(super) struct Actor {
     /// Its last call that neither released something nor was about memory or a lock.
     pub(super) last_work: Option<Arc<Site>>,
     pub(super) longest_call: Option<(Duration, Arc<Site>)>,
-    /// Of an entry point; without the wait for a processor that follows it.
+    /// Excludes scheduling delays. Measured only for entry points.
     pub(super) longest_sleep: Option<(Duration, Arc<Site>)>,
-    /// The time that the verifier and the Cluster service have taken from it.
+    /// The time spent in the verifier and the Cluster service, which does not count against the
+    /// library.
     pub(super) untimed: Duration,
+    /// The address of each lock that it holds, and where the lock was taken.
     pub(super) locks: Vec<(usize, Arc<Site>)>,
     pub(super) log_lines: u32,
     pub(super) last_log: Option<Stack>,
     pub(super) began: Instant,
-    /// The Online or Offline of its resource during which it began.
+    /// The value of [`Resource::attempt`] for the Online or Offline that it belongs to.
     pub(super) attempt: u64,
-    /// An entry point has started it, not another thread.
+    /// The thread was started directly by an entry point, not by another worker.
     pub(super) is_first_generation: bool,
-    /// Of a thread that another thread has started: the stack of that call, which counts as its
-    /// callers.
+    /// If another worker started this thread, the stack of that call. It is appended to this
+    /// thread's stacks.
     pub(super) origin: Vec<u64>,
     /// An address on its stack above all frames of the library.
     pub(super) stack_top: usize,
-    /// Where it has given a thread an address on its stack, and has not waited since.
+    /// Where it has passed an address on its stack to a new thread. Cleared by the next wait.
     pub(super) shared_stack: Option<Arc<Site>>,
-    /// Where it last slept before Terminate; how often it has slept there afterwards, and since
-    /// when.
-    pub(super) sleeps: Option<(SiteId, u32, Instant)>,
+    pub(super) late_sleeps: Option<LateSleeps>,
     /// How many of its status reports were answered with ResourceExitStateTerminate.
     pub(super) refused_reports: u32,
     pub(super) has_set_error: bool,
+}
+
+/// Counts how often a worker repeats a sleep after Terminate has been called.
+#[derive(Debug)]
+pub(super) struct LateSleeps {
+    /// Where the worker last slept before Terminate.
+    pub(super) site: SiteId,
+    pub(super) count: u32,
+    /// When the first counted sleep began.
+    pub(super) since: Instant,
 }
 
 impl Actor {
@@ -134,13 +145,13 @@ impl Actor {
             origin: Vec::new(),
             stack_top: 0,
             shared_stack: None,
-            sleeps: None,
+            late_sleeps: None,
             refused_reports: 0,
             has_set_error: false,
         }
     }
 
-    /// The place that best stands for what it has done: its last work, or else its function.
+    /// The location for a finding about this actor: `last_work`, or else the start of its function.
     pub(super) fn last_place(&self) -> Stack {
         match &self.last_work {
             Some(site) => site.stack.clone(),
@@ -180,8 +191,9 @@ pub(super) struct State {
     pub(super) resources: BTreeMap<usize, Resource>,
     pub(super) ledger: Ledger,
     pub(super) faults: Faults,
-    /// By entry point: where its last result came from, and where it begins.
+    /// Where each entry point's last result came from.
     pub(super) results: BTreeMap<&'static str, Stack>,
+    /// Where each entry point's function begins.
     pub(super) entry_points: BTreeMap<&'static str, Stack>,
     pub(super) locks: Locks,
     pub(super) threads: Threads,
@@ -247,13 +259,13 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Never nested, and never around foreign code.
+/// Runs `use_state` under the global lock. It must not call `with` again, or run foreign code.
 pub(super) fn with<R>(use_state: impl FnOnce(&mut State) -> R) -> R {
     let _inside = enter_verifier();
     use_state(lock(&STATE).get_or_insert_default())
 }
 
-/// Returns false if the module is known.
+/// Returns false if the module has been added before.
 pub(super) fn add_module(module: Module) -> bool {
     let mut modules = MODULES.write().unwrap_or_else(PoisonError::into_inner);
     let is_new = !modules.iter().any(|known| known.base == module.base);
@@ -263,8 +275,8 @@ pub(super) fn add_module(module: Module) -> bool {
     is_new
 }
 
-/// The stack of these code addresses in the first instrumented library among them, and whether that
-/// is written in Rust.
+/// Builds a stack from the addresses that belong to the innermost instrumented library. Also
+/// returns whether that library is written in Rust.
 fn stack_of(addresses: &[usize], entry_point: &str) -> (Stack, bool) {
     let modules = MODULES.read().unwrap_or_else(PoisonError::into_inner);
     let module = addresses
@@ -274,8 +286,8 @@ fn stack_of(addresses: &[usize], entry_point: &str) -> (Stack, bool) {
         return (Stack { entry_point: entry_point.into(), ..Stack::default() }, false);
     };
 
-    let own = addresses.iter().filter(|address| module.addresses.contains(address));
-    let offsets = own.map(|address| (address - module.base) as u64).collect();
+    let in_module = addresses.iter().filter(|address| module.addresses.contains(address));
+    let offsets = in_module.map(|address| (address - module.base) as u64).collect();
     (
         Stack { module: module.path.clone(), offsets, entry_point: entry_point.into() },
         module.is_rust,
@@ -287,17 +299,18 @@ pub(super) fn function_stack(function: usize, entry_point: &str) -> Stack {
     stack_of(&[function], entry_point).0
 }
 
-/// The stack of these addresses of this thread. A tail call leaves no frame; the actor's function
-/// is used instead.
+/// Like [`stack_of`], for a backtrace of this thread. If a tail call has left no frame in the
+/// library, the actor's function is used instead.
 pub(super) fn thread_stack(addresses: &[usize]) -> (Stack, bool) {
     let actor = with(|state| {
         state.actor().map(|actor| (actor.function, actor.entry_point, actor.origin.clone()))
     });
     let (function, entry_point, origin) = actor.unwrap_or_default();
 
-    let found = stack_of(addresses, entry_point);
-    let (mut stack, is_rust) =
-        if found.0.offsets.is_empty() { stack_of(&[function], entry_point) } else { found };
+    let (mut stack, mut is_rust) = stack_of(addresses, entry_point);
+    if stack.offsets.is_empty() {
+        (stack, is_rust) = stack_of(&[function], entry_point);
+    }
     stack.offsets.extend(origin);
     (stack, is_rust)
 }

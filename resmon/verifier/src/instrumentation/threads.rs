@@ -1,22 +1,23 @@
-//! The threads of a library. Each starts in a function of ours, which makes it an actor of the
-//! resource that started it.
+//! Tracks the threads of a library. Each thread starts in a wrapper routine, which associates it
+//! with an [`Actor`] of the resource that started it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use super::faults::CallTraits;
 use super::imports::Arguments;
 use super::state::{self, Actor, ActorId, Side, Site, State};
 use super::{faults, resource, sanitizer, system};
 use crate::protocol::{Finding, Kind};
 use crate::rules::Rule;
 
-/// Keeps the stacks of threads that start each other for ever from growing.
+/// Limits [`Actor::origin`], which would grow without bound if each thread started another.
 const MAX_ORIGIN_FRAMES: usize = 32;
 
 /// A function that starts a thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Start {
-    /// Routine and parameter are its third and fourth arguments.
+    /// `pthread_create`, `CreateThread` or `_beginthreadex`.
     Thread,
     /// ClusWorkerCreate.
     Worker,
@@ -25,26 +26,29 @@ pub(super) enum Start {
 #[derive(Default)]
 pub(super) struct Threads {
     by_handle: BTreeMap<usize, ActorId>,
-    /// Those that must still be joined, detached or given to ClusWorkerTerminate.
+    /// The threads that must still be joined, detached or passed to ClusWorkerTerminate.
     unjoined: BTreeSet<ActorId>,
 }
 
+/// The parameter of the wrapper routine.
 struct Launch {
     actor: ActorId,
     routine: usize,
     parameter: usize,
-    /// Stands for the moment before the routine runs.
+    /// An artificial call site, at which a test can hold the thread before its routine runs.
     beginning: Site,
 }
 
 impl Start {
-    /// The position of the routine; the parameter follows.
+    /// The position of the routine among the arguments. The routine's parameter is the next
+    /// argument.
     fn routine(self) -> usize {
         if self == Start::Worker { 1 } else { 2 }
     }
 }
 
-/// Puts our routine in place of the library's. [`on_started`] must follow.
+/// Replaces the library's routine in `arguments` with the wrapper. Returns the new thread's actor,
+/// or 0 if the thread is not tracked. [`on_started`] must follow.
 pub(super) fn prepare(start: Start, site: &Arc<Site>, arguments: &mut Arguments) -> ActorId {
     let routine = arguments.get(start.routine());
     let parameter = arguments.get(start.routine() + 1);
@@ -61,8 +65,8 @@ pub(super) fn prepare(start: Start, site: &Arc<Site>, arguments: &mut Arguments)
             parent.shared_stack = Some(Arc::clone(site));
         }
 
-        let (is_first_generation, attempt) =
-            if parent.is_worker { (false, parent.attempt) } else { (true, attempt) };
+        let is_first_generation = !parent.is_worker;
+        let attempt = if is_first_generation { attempt } else { parent.attempt };
         let origin = if is_first_generation {
             Vec::new()
         } else {
@@ -86,6 +90,7 @@ pub(super) fn prepare(start: Start, site: &Arc<Site>, arguments: &mut Arguments)
     let Some(actor) = actor else { return 0 };
 
     let beginning = Site {
+        // Inverting the bits gives an id that differs from the call's, and is equally stable.
         id: !site.id,
         function: "the beginning of the thread",
         stack: site.stack.clone(),
@@ -99,15 +104,15 @@ pub(super) fn prepare(start: Start, site: &Arc<Site>, arguments: &mut Arguments)
     actor
 }
 
-/// `made` is the result of the call, if it has succeeded.
+/// `success` is the call's result, or `None` if the call has failed.
 pub(super) fn on_started(
     start: Start,
     actor: ActorId,
     site: &Arc<Site>,
     arguments: &Arguments,
-    made: Option<usize>,
+    success: Option<usize>,
 ) {
-    match made {
+    match success {
         _ if actor == 0 => {}
         None => {
             // SAFETY: from `prepare`, and no thread has got it.
@@ -115,7 +120,7 @@ pub(super) fn on_started(
             state::with(|state| {
                 state.actors.remove(&actor);
                 state.threads.unjoined.remove(&actor);
-                settle(state, actor);
+                release_if_finished(state, actor);
             });
         }
         Some(handle) if cfg!(windows) && start == Start::Thread => {
@@ -125,7 +130,8 @@ pub(super) fn on_started(
     }
 }
 
-/// Both threads do this, since the handle may be used as soon as either goes on.
+/// Maps a thread's handle to its actor. Both the parent and the new thread call this, because
+/// either may be the first to use the handle.
 fn register(handle: usize, actor: ActorId) {
     state::with(|state| {
         if state.threads.unjoined.contains(&actor) {
@@ -144,6 +150,7 @@ pub(super) fn are_idle() -> bool {
     let (held, has_work) = state::with(|state| {
         let held =
             if state.faults.is_holding { state.actors.get(&state.faults.thread) } else { None };
+        // The thread has yet to begin, or is waiting for the monitor or the Cluster service.
         let has_work = |actor: &Actor| {
             actor.system_id == 0 || actor.call.as_ref().is_some_and(|call| call.is_untimed)
         };
@@ -157,7 +164,7 @@ pub(super) fn on_joined(handle: usize) {
     let actor = state::with(|state| {
         let actor = state.threads.by_handle.remove(&handle)?;
         state.threads.unjoined.remove(&actor);
-        settle(state, actor);
+        release_if_finished(state, actor);
         Some(actor)
     });
     if let Some(actor) = actor {
@@ -165,7 +172,8 @@ pub(super) fn on_joined(handle: usize) {
     }
 }
 
-fn settle(state: &mut State, actor: ActorId) {
+/// Removes a thread from the ledger once it has exited and no longer needs to be joined.
+fn release_if_finished(state: &mut State, actor: ActorId) {
     if !state.actors.contains_key(&actor) && !state.threads.unjoined.contains(&actor) {
         state.release(Kind::Thread, actor as usize);
     }
@@ -221,7 +229,7 @@ unsafe fn run(
     });
     register(handle, actor);
 
-    faults::before_call(&beginning, false, false);
+    faults::before_call(&beginning, CallTraits { is_memory: false, can_fail: false });
     drop(beginning);
     let _end = End;
     state::run_as(Side::Library, || call(routine, parameter))
@@ -233,7 +241,7 @@ pub(super) fn end_current() {
     let id = state::context().actor;
     sanitizer::before_end_of_thread(id);
     let Some(actor) = remove_current() else { return };
-    state::with(|state| settle(state, id));
+    state::with(|state| release_if_finished(state, id));
     resource::on_worker_ended(&actor);
 }
 

@@ -51,12 +51,12 @@ unsafe extern "system" {
 }
 
 thread_local! {
-    /// The last error as the library is to see it. The real one is reset by every look at a
+    /// The last error that the library should see. The real one is reset by every access to a
     /// thread-local.
     static ERROR: Cell<u32> = const { Cell::new(0) };
 }
 
-/// Takes the last error over when a stand-in is entered, and hands it back when that returns.
+/// Saves the last error when a redirected call begins, and restores it when dropped.
 pub(super) struct PreservedError;
 
 impl PreservedError {
@@ -120,7 +120,7 @@ pub(super) fn page_bytes() -> usize {
     4_096
 }
 
-/// Address space without access.
+/// Reserves inaccessible address space.
 pub(super) fn reserve(bytes: usize) -> Option<usize> {
     // SAFETY: a new range.
     Some(unsafe { VirtualAlloc(0, bytes, MEM_RESERVE, PAGE_NOACCESS) })
@@ -141,8 +141,10 @@ pub(super) unsafe fn decommit(address: usize, bytes: usize) {
     unsafe { VirtualFree(address, bytes, MEM_DECOMMIT) };
 }
 
-/// A new block from the heap of this `realloc` or HeapReAlloc, whose block is at `position`.
+/// Allocates from the heap of this `realloc` or HeapReAlloc call, whose block argument is at
+/// `position`.
 pub(super) fn allocate_like(import: &Import, arguments: &Arguments, position: usize) -> usize {
+    // Only HeapReAlloc has arguments before the block.
     if position > 0 {
         // SAFETY: the library has promised a heap.
         return unsafe { HeapAlloc(arguments.get(0), 0, arguments.get(position + 1)) };
@@ -169,17 +171,17 @@ pub(super) fn is_joinable(_arguments: &Arguments) -> bool {
     false
 }
 
-/// Not known.
+/// Not measured on Windows.
 pub(super) fn scheduling_delay() -> Duration {
     Duration::ZERO
 }
 
-/// Not known.
+/// Not measured on Windows.
 pub(super) fn sleeps_if_runnable(_thread: u32) -> Option<u64> {
     None
 }
 
-/// Not known.
+/// Thread states are not inspected on Windows, so every process counts as idle.
 pub(super) fn is_idle(_process: usize, _ignored: Option<u32>) -> bool {
     true
 }
@@ -188,7 +190,7 @@ pub(super) fn identity(_kind: Kind, _id: usize) -> u64 {
     0
 }
 
-/// Only those in the ledger are known.
+/// Always empty: on Windows, only the processes in the ledger are known.
 pub(super) fn library_processes() -> Vec<usize> {
     Vec::new()
 }
@@ -212,7 +214,7 @@ struct Exception {
     nested: usize,
     instruction: usize,
     parameter_count: u32,
-    /// Of an access violation: its kind and its address.
+    /// For an access violation, the kind of access and the address.
     parameters: [usize; 2],
 }
 

@@ -63,6 +63,7 @@ impl ProgramDatabase {
             .range(*start..=offset)
             .next_back()
             .map(|(_, (file, line))| (file.to_string(), *line));
-        (offset < start + length).then(|| (line, Some(name.clone())))
+        (offset < start + length)
+            .then(|| super::Frame { source: line, function: Some(name.clone()) })
     }
 }

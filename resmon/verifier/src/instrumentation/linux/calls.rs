@@ -1,4 +1,4 @@
-//! The effects that only functions of Linux have.
+//! The checks and bookkeeping before and after a library's calls of Linux-specific functions.
 
 use std::cell::Cell;
 use std::os::unix::ffi::OsStrExt;
@@ -13,7 +13,7 @@ use super::{processes, status_of};
 use crate::protocol::{Finding, Kind};
 use crate::rules::Rule;
 
-/// Numbers are positions of arguments.
+/// What a function does. Each `usize` is the position of an argument.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in super::super) enum Action {
     Open {
@@ -21,7 +21,7 @@ pub(in super::super) enum Action {
         mode: Mode,
         kind: Kind,
     },
-    /// Makes a stream of a descriptor.
+    /// Wraps a descriptor in a stream, like `fdopen`.
     Adopt,
     /// `fcntl`.
     Duplicate,
@@ -74,7 +74,7 @@ impl Action {
     }
 }
 
-/// Whether a call can pass without a look at its stack.
+/// Whether a call can be forwarded without capturing its stack.
 pub(in super::super) fn is_uninteresting(action: effects::Action, arguments: &Arguments) -> bool {
     match action {
         effects::Action::System(Action::Futex) => {
@@ -89,7 +89,8 @@ pub(in super::super) fn is_uninteresting(action: effects::Action, arguments: &Ar
     }
 }
 
-/// Whether a test may come back to this call. A lock of Rust waits only now and then.
+/// Whether a test can inject a fault at this call, which must then recur in the next run. A futex
+/// wait may not, because a Rust lock waits only when it is contended.
 pub(in super::super) fn is_point(action: effects::Action) -> bool {
     !matches!(
         action,
@@ -97,15 +98,15 @@ pub(in super::super) fn is_point(action: effects::Action) -> bool {
     )
 }
 
-/// Whether this call of a function that can fail does so in practice, and its caller can be
-/// expected to cope.
+/// Whether a failure may be injected into this call: the failure must happen in practice, and the
+/// caller must be expected to cope.
 pub(in super::super) fn can_fail(
     action: effects::Action,
     site: &Site,
     arguments: &Arguments,
 ) -> bool {
     match action {
-        // `std::thread::spawn` panics then, and is still the usual way.
+        // `std::thread::spawn` panics on failure, but is still the usual way to start a thread.
         effects::Action::StartThread(threads::Start::Thread) => !site.is_rust,
         effects::Action::System(Action::Write) => is_file(arguments.int(0)),
         effects::Action::System(Action::FileLock) => {
@@ -127,7 +128,7 @@ fn text(arguments: &Arguments, position: usize) -> String {
 
 /// Returns false if the call must not be made.
 pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arguments) -> bool {
-    let shared =
+    let report_shared =
         |text: String| state::report(Finding::error(Rule::SharedProcess, text, site.stack.clone()));
 
     match action {
@@ -141,18 +142,16 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
             let file = Path::new(std::ffi::OsStr::from_bytes(arguments.bytes(path)));
             IS_NEW.set(creates && !file.exists());
 
-            effects::note_path(&text(arguments, path), site, false);
+            effects::record_text(&text(arguments, path));
             if creates && !file.starts_with("/dev") {
                 resource::on_service_work(site, "writes a file");
             }
         }
-        Action::Path(path) | Action::Create(path) => {
-            effects::note_path(&text(arguments, path), site, false)
-        }
+        Action::Path(path) | Action::Create(path) => effects::record_text(&text(arguments, path)),
         Action::Write if is_file(arguments.int(0)) => {
             resource::on_service_work(site, "writes a file")
         }
-        Action::Address => note_address(site, arguments),
+        Action::Address => record_address(arguments),
         Action::Listen => resource::on_service_work(site, "opens a listening socket"),
         Action::Fork | Action::Spawn => resource::on_service_work(site, "starts a process"),
         Action::Shell => state::with(|state| {
@@ -161,7 +160,7 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
                 Some(Entry { site: Arc::clone(site), resource: 0, detail: 0, is_broken: false });
         }),
         Action::Reap { is_any } if is_any || matches!(arguments.int(0), 0 | -1) => {
-            shared(format!(
+            report_shared(format!(
                 "{} here can reap any child of the monitor, including another resource's",
                 site.function
             ));
@@ -171,7 +170,7 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
             return check_kill(site, target, arguments.int(1));
         }
         Action::HandleSignal if arguments.get(1) != 0 && arguments.int(0) != libc::SIGPIPE => {
-            shared(format!(
+            report_shared(format!(
                 "{} here changes what signal {} does to the whole monitor",
                 site.function,
                 arguments.int(0)
@@ -196,14 +195,14 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
     true
 }
 
-/// `made` is the result of a call that has succeeded.
+/// `success` is the call's result, or `None` if the call has failed.
 pub(in super::super) fn after(
     action: Action,
     site: &Arc<Site>,
     arguments: &Arguments,
-    made: Option<usize>,
+    success: Option<usize>,
 ) {
-    let Some(result) = made else {
+    let Some(result) = success else {
         if action == (Action::Join { is_timed: false }) {
             let text = "pthread_join fails here: the thread is this one, is detached, or was \
                 joined before";
@@ -215,7 +214,12 @@ pub(in super::super) fn after(
     match action {
         Action::Open { path, kind, .. } => {
             effects::acquire(kind, site, result);
-            effects::note_path(&text(arguments, path), site, IS_NEW.get());
+            let path = text(arguments, path);
+            if IS_NEW.get() {
+                effects::note_new_file(&path, site);
+            } else {
+                effects::record_text(&path);
+            }
         }
         Action::Adopt => {
             state::with(|state| state.release(Kind::Descriptor, arguments.int(0) as usize));
@@ -227,7 +231,7 @@ pub(in super::super) fn after(
                 effects::acquire(Kind::Descriptor, site, descriptor as usize);
             }
         }
-        Action::Create(path) => effects::note_path(&text(arguments, path), site, true),
+        Action::Create(path) => effects::note_new_file(&text(arguments, path), site),
         Action::Listen => effects::acquire(Kind::Listener, site, arguments.int(0) as usize),
         Action::Join { .. } => threads::on_joined(arguments.get(0)),
         Action::Fork => processes::on_started(site, result as u32),
@@ -250,23 +254,22 @@ pub(in super::super) fn after(
     }
 }
 
-fn note_address(site: &Arc<Site>, arguments: &Arguments) {
+/// Records the port or the socket path in the address of a `bind` or `connect` call.
+fn record_address(arguments: &Arguments) {
     let [family, port] = arguments.read::<[u16; 2]>(1);
     match i32::from(family) {
         libc::AF_INET | libc::AF_INET6 if port != 0 => {
-            effects::note_path(&u16::from_be(port).to_string(), site, false)
+            effects::record_text(&u16::from_be(port).to_string())
         }
         libc::AF_UNIX => {
+            // The path follows the two bytes of the address family.
             let length = (arguments.int(2) as usize).clamp(2, size_of::<libc::sockaddr_un>());
             // SAFETY: the library has promised an address of this length.
             let path = unsafe {
                 std::slice::from_raw_parts((arguments.get(1) + 2) as *const u8, length - 2)
             };
-            effects::note_path(
-                &String::from_utf8_lossy(path.split(|byte| *byte == 0).next().unwrap_or_default()),
-                site,
-                false,
-            );
+            let path = path.split(|byte| *byte == 0).next().unwrap_or_default();
+            effects::record_text(&String::from_utf8_lossy(path));
         }
         _ => {}
     }
@@ -299,10 +302,11 @@ fn check_kill(site: &Site, target: i32, signal: i32) -> bool {
 
     let reaped = state::with(|state| {
         let began = state.actor()?.began;
-        let (reaped, reaper, when) =
-            state.ledger.released.get(&(Kind::Process, usize::try_from(target).ok()?))?;
-        // A thread that waits for the process cannot say at the same instant that it has ended.
-        (*when < began && !state.actors.contains_key(reaper)).then(|| Arc::clone(reaped))
+        let release = state.ledger.released.get(&(Kind::Process, usize::try_from(target).ok()?))?;
+        // A thread cannot reap a process and announce that in the same instant, so a signal that
+        // may have raced with the reaping is excused.
+        let could_have_known = release.at < began && !state.actors.contains_key(&release.actor);
+        could_have_known.then(|| Arc::clone(&release.site))
     });
     if let Some(reaped) = reaped {
         let text = "a signal is sent here to a process that has exited and been reaped; its id may \

@@ -14,7 +14,7 @@ use super::super::threads::Start;
 use super::calls::{Action, Mode};
 use crate::protocol::Kind;
 
-/// `None` for a function that stays as it is.
+/// Describes the function with this name. Returns `None` if it is not redirected.
 pub(super) fn effect(name: &str) -> Option<Effect> {
     // Large files and fortified builds have their own names for the same functions.
     let plain = name
@@ -29,6 +29,8 @@ pub(super) fn effect(name: &str) -> Option<Effect> {
 
 fn allocator(name: &str) -> Option<Function> {
     let allocate = |size, style| Function::Allocate { size, style };
+    // The mangled names are C++ operators: `_Znw` is new, `_Zna` new[], `_Zdl` delete, `_Zda`
+    // delete[].
     Some(match name {
         "malloc" | "_ZnwmRKSt9nothrow_t" | "_ZnamRKSt9nothrow_t" => allocate(0, Style::Plain),
         "_Znwm" | "_Znam" => allocate(0, Style::Infallible),

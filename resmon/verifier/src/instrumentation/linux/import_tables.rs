@@ -1,8 +1,8 @@
 //! Redirects the global offset tables of loaded ELF modules.
 //!
-//! In the library, every function that is known. In the C++ runtime too, since threads and files of
-//! C++ are made there. In all other modules only the allocator: they hand out memory that the
-//! library must free, and free the library's.
+//! In the library, every known function is redirected. The C++ runtime's calls are redirected too,
+//! because it creates the threads and files of C++ code. In all other modules only the allocator is
+//! redirected: they return memory that the library must free, and free the library's memory.
 
 use std::ffi::{CStr, c_void};
 use std::ops::Range;
@@ -24,13 +24,14 @@ const SLOT_TYPES: [u32; 2] = [elf::R_X86_64_JUMP_SLOT, elf::R_X86_64_GLOB_DAT];
 #[cfg(target_arch = "aarch64")]
 const SLOT_TYPES: [u32; 2] = [elf::R_AARCH64_JUMP_SLOT, elf::R_AARCH64_GLOB_DAT];
 
-/// Parts of the names of modules that stay as they are.
+/// The name prefixes of modules that are never redirected.
 const UNTOUCHED: [&str; 7] =
     ["ld-linux", "linux-vdso", "libasan", "libtsan", "liblsan", "libubsan", "libclang_rt"];
 
 /// The addresses of the modules that were loaded when a library was last attached.
 static KNOWN_MODULES: Mutex<Vec<Range<usize>>> = Mutex::new(Vec::new());
 
+/// A loaded ELF module.
 struct Loaded {
     /// Empty for the program.
     path: &'static CStr,
@@ -38,6 +39,7 @@ struct Loaded {
     headers: &'static [Elf64_Phdr],
 }
 
+/// An entry of a module's global offset table.
 struct Slot {
     name: &'static CStr,
     address: usize,
@@ -82,7 +84,7 @@ pub(in super::super) unsafe fn attach(address: usize) {
 
     // The library comes last: before it gets a guarded block, everybody must be able to free one.
     for module in modules.iter().filter(|module| module.base != library.base) {
-        // The monitor frees nothing of a library's.
+        // The executable is skipped, because the monitor never frees a library's memory.
         if !module.path.is_empty() && !UNTOUCHED.iter().any(|name| module.is_named(name)) {
             module.redirect(false, |slot, _| indirect_effect(module, slot));
         }
@@ -129,6 +131,7 @@ fn prepare_process() {
     });
 }
 
+/// How to redirect a slot of a module other than the library; `None` leaves the slot unchanged.
 fn indirect_effect(module: &Loaded, slot: &Slot) -> Option<Effect> {
     let name = slot.name.to_str().ok()?;
     let allocate = |size, style| Some(Effect::Allocator(Function::Allocate { size, style }));
@@ -196,15 +199,18 @@ impl Loaded {
         let Some(dynamic) = self.segments(libc::PT_DYNAMIC).next() else { return Vec::new() };
         // SAFETY: the segment consists of tags and values.
         let entries = unsafe {
-            std::slice::from_raw_parts(dynamic.start as *const [usize; 2], dynamic.len() / 16)
+            std::slice::from_raw_parts(
+                dynamic.start as *const [usize; 2],
+                dynamic.len() / size_of::<[usize; 2]>(),
+            )
         };
 
-        let value = |tag: u32| {
+        let value = |wanted: u32| {
             entries
                 .iter()
-                .take_while(|entry| entry[0] != 0)
-                .find(|entry| entry[0] == tag as usize)
-                .map_or(0, |entry| entry[1])
+                .take_while(|[tag, _]| *tag != 0)
+                .find(|[tag, _]| *tag == wanted as usize)
+                .map_or(0, |[_, value]| *value)
         };
         // The loader has made the addresses absolute, unless the segment is read-only.
         let address =
@@ -221,8 +227,13 @@ impl Loaded {
             // SAFETY: a table of offsets, types with symbols, and addends, which the loader has
             // read too.
             let relocations = unsafe {
-                std::slice::from_raw_parts(address(table) as *const [usize; 3], value(size) / 24)
+                std::slice::from_raw_parts(
+                    address(table) as *const [usize; 3],
+                    value(size) / size_of::<[usize; 3]>(),
+                )
             };
+            // The lower half of `info` is the relocation's type, and the upper half is its symbol's
+            // index.
             for [offset, info, _] in
                 relocations.iter().filter(|[_, info, _]| SLOT_TYPES.contains(&(*info as u32)))
             {
@@ -241,7 +252,9 @@ impl Loaded {
         slots
     }
 
-    /// `effect_of` gets a slot and the function that it leads to.
+    /// Points each slot for which `effect_of` returns an effect to a stand-in (a hook). `effect_of`
+    /// receives the slot and the address of the original function. `is_direct` is true for the
+    /// library itself.
     fn redirect(&self, is_direct: bool, effect_of: impl Fn(&Slot, usize) -> Option<Effect>) {
         let page_bytes = page_bytes();
         let addresses = self.addresses();
@@ -251,21 +264,22 @@ impl Loaded {
             // SAFETY: an aligned word of the table, which other threads only read.
             let word = unsafe { AtomicUsize::from_ptr(slot.address as *mut usize) };
             let current = word.load(Ordering::Relaxed);
-            // A slot that is not bound yet leads back into the module. `vfork` would return into a
-            // frame of ours.
-            let is_bound = !addresses.contains(&current) && slot.name != c"vfork";
-            let original = if is_bound {
-                current
+            let original = if slot.name == c"vfork" {
+                // The child of `vfork` shares this stack, and would return through the stand-in's
+                // frames.
+                self.resolve(c"fork")
+            } else if addresses.contains(&current) {
+                // A slot that is not bound yet points back into the module.
+                self.resolve(slot.name)
             } else {
-                self.resolve(if slot.name == c"vfork" { c"fork" } else { slot.name })
+                current
             };
             let Some(effect) = effect_of(&slot, original) else { continue };
             if original == 0 {
                 continue;
             }
 
-            // A library that was loaded before another was instrumented has been treated as a
-            // bystander.
+            // The slot may have been redirected already, when another library was instrumented.
             let original =
                 if imports::is_stand_in(original) { self.resolve(slot.name) } else { original };
             let stand_in = imports::redirect(Import {

@@ -1,4 +1,4 @@
-//! The processes of a library.
+//! Lists, freezes and kills the processes that a library has started.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -10,9 +10,9 @@ use super::super::{connection, effects};
 use crate::protocol::{Fault, Kind, Process, Signal, TEST_DIR_VARIABLE};
 use crate::supervisor;
 
-/// How long a new process may take to run its program: one that certainly does, and one that may be
-/// a mere copy.
+/// How long a Rust library's child may take to execute its program, which it is certain to do.
 const EXEC_TIMEOUT: Duration = Duration::from_secs(5);
+/// The limit for other libraries, whose child may be a plain fork that never executes a program.
 const FORK_TIMEOUT: Duration = Duration::from_millis(100);
 /// How long a process may take to stop or end. One that waits in `vfork` for a frozen child never
 /// stops.
@@ -39,13 +39,13 @@ pub(in super::super) fn library_processes() -> Vec<usize> {
     all.into_iter().filter(|pid| *pid != std::process::id()).map(|pid| pid as usize).collect()
 }
 
-/// Its arguments, and the variables that it has not inherited.
+/// Returns the environment variables that a process has not inherited, and its command line.
 pub(in super::super) fn process_texts(pid: usize) -> Vec<String> {
     let inherited = texts_of("self", "environ");
-    let own = texts_of(&pid.to_string(), "environ")
-        .into_iter()
-        .filter(|variable| !inherited.contains(variable));
-    own.chain([texts_of(&pid.to_string(), "cmdline").join(" ")]).collect()
+    let mut texts = texts_of(&pid.to_string(), "environ");
+    texts.retain(|variable| !inherited.contains(variable));
+    texts.push(texts_of(&pid.to_string(), "cmdline").join(" "));
+    texts
 }
 
 fn texts_of(process: &str, file: &str) -> Vec<String> {
@@ -90,7 +90,9 @@ pub(super) fn is_unrelated(pid: u32) -> bool {
 
 fn parent_of(pid: u32) -> Option<u32> {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    stat.rsplit_once(") ")?.1.split(' ').nth(1)?.parse().ok()
+    // The format is "pid (name) state ppid ...", and the name may contain any character.
+    let (_, fields) = stat.rsplit_once(") ")?;
+    fields.split(' ').nth(1)?.parse().ok()
 }
 
 /// Returns when the signal has taken effect. Until then the library would find a killed process
@@ -100,6 +102,7 @@ fn deliver(targets: &[usize], signal: Signal) {
         send(*pid, signal);
     }
 
+    // In proc_pid_stat(5), Z and X mean dead, and T and t mean stopped.
     let states: &[char] = match signal {
         Signal::Kill => &['Z', 'X'],
         Signal::Freeze => &['T', 't', 'Z', 'X'],
@@ -126,6 +129,7 @@ fn send(pid: usize, signal: Signal) {
     unsafe { libc::kill(pid as i32, number) };
 }
 
+/// Whether this is one of Wolfden's guard processes, which are not part of the application.
 fn is_guard(pid: usize) -> bool {
     is_own_program(pid)
         && texts_of(&pid.to_string(), "cmdline").iter().take(3).any(|argument| argument == "guard")
@@ -146,10 +150,12 @@ pub(super) fn on_started(site: &Arc<Site>, pid: u32) {
     let Some(signal) = signal else { return };
 
     signal_new_process(site, pid, signal);
-    // The test goes on as soon as it sees this.
+    // Fire only now, because the test continues as soon as it sees that the fault has fired.
     state::with(|state| state.faults.fire(Fault::NewProcess(signal)));
 }
 
+/// Waits until the child or its descendants run a program other than the monitor's executable, and
+/// signals those processes. After a timeout, signals the child itself.
 fn signal_new_process(site: &Site, pid: u32, signal: Signal) {
     let deadline = Instant::now() + if site.is_rust { EXEC_TIMEOUT } else { FORK_TIMEOUT };
     while supervisor::is_running(pid) {

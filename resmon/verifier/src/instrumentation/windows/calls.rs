@@ -1,4 +1,5 @@
-//! The effects that only functions of Windows have, and the processes of a DLL.
+//! The checks and bookkeeping before and after a DLL's calls of Windows-specific functions. Also
+//! lists, freezes and kills the DLL's processes.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -13,7 +14,7 @@ use crate::rules::Rule;
 
 const WAIT_TIMEOUT: u32 = 0x102;
 const PROCESS_ALL_ACCESS: u32 = 0x1F_FFFF;
-/// TerminateProcess returns before the process has ended.
+/// How long to wait for a process to exit, because TerminateProcess returns before it has.
 const ENDING_MS: u32 = 500;
 
 #[link(name = "kernel32", kind = "raw-dylib")]
@@ -77,6 +78,7 @@ pub(in super::super) fn is_uninteresting(_action: effects::Action, _arguments: &
     false
 }
 
+/// Whether a test can inject a fault at this call.
 pub(in super::super) fn is_point(action: effects::Action) -> bool {
     !matches!(action, effects::Action::Exit | effects::Action::System(Action::EndThread))
 }
@@ -88,10 +90,10 @@ pub(in super::super) fn can_fail(
     _arguments: &Arguments,
 ) -> bool {
     match action {
-        // `std::thread::spawn` panics then, and is still the usual way.
+        // `std::thread::spawn` panics on failure, but is still the usual way to start a thread.
         effects::Action::StartThread(threads::Start::Thread) => !site.is_rust,
-        // The threads and locks of a C++ runtime that is linked in make these, and abort without
-        // them.
+        // A statically linked C++ runtime calls these for its threads and locks, and aborts if they
+        // fail.
         effects::Action::Acquire(Kind::Handle, _) => {
             !matches!(site.function, "CreateEventA" | "CreateSemaphoreA")
         }
@@ -117,15 +119,16 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
                     && !path.starts_with(r"\\.\")
                     && !std::path::Path::new(&path).exists(),
             );
-            effects::note_path(&path, site, false);
+            effects::record_text(&path);
         }
         Action::Address => {
             let [_family, port] = arguments.read::<[u16; 2]>(1);
-            effects::note_path(&u16::from_be(port).to_string(), site, false);
+            effects::record_text(&u16::from_be(port).to_string());
         }
         Action::Listen => resource::on_service_work(site, "opens a listening socket"),
         Action::Spawn { is_wide, first } => {
-            effects::note_path(&text(arguments, first + 1, is_wide), site, false);
+            let command_line = text(arguments, first + 1, is_wide);
+            effects::record_text(&command_line);
             resource::on_service_work(site, "starts a process");
         }
         Action::StartService | Action::StartNamedService => {
@@ -141,35 +144,37 @@ pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arg
     true
 }
 
-/// `made` is the result of a call that has succeeded.
+/// `success` is the call's result, or `None` if the call has failed.
 pub(in super::super) fn after(
     action: Action,
     site: &Arc<Site>,
     arguments: &Arguments,
-    made: Option<usize>,
+    success: Option<usize>,
 ) {
-    let Some(result) = made else { return };
+    let Some(result) = success else { return };
     match action {
         Action::Open { is_wide, kind } => {
             effects::acquire(kind, site, result);
             if IS_NEW.get() {
-                effects::note_path(&text(arguments, 0, is_wide), site, true);
+                effects::note_new_file(&text(arguments, 0, is_wide), site);
                 resource::on_service_work(site, "creates a file");
             }
         }
         Action::Listen => effects::acquire(Kind::Listener, site, arguments.get(0)),
         Action::Spawn { first, .. } => {
+            // PROCESS_INFORMATION has two handles, followed by the 32-bit process id and thread id.
             let [process, thread, ids] = arguments.read::<[usize; 3]>(first + 9);
             effects::acquire(Kind::Handle, site, process);
             effects::acquire(Kind::Handle, site, thread);
 
-            let own = OpenProcess(PROCESS_ALL_ACCESS, 0, ids as u32);
+            let process_id = ids as u32;
+            let ledger_handle = OpenProcess(PROCESS_ALL_ACCESS, 0, process_id);
             state::with(|state| {
-                state.acquire(Kind::Process, ids as u32 as usize, site, own as u64);
+                state.acquire(Kind::Process, process_id as usize, site, ledger_handle as u64);
                 if let Some(fault @ Fault::NewProcess(signal)) = state.faults.armed
                     && state.faults.fire(fault)
                 {
-                    send(own, signal);
+                    send(ledger_handle, signal);
                 }
             });
         }
@@ -181,7 +186,7 @@ pub(in super::super) fn after(
     }
 }
 
-/// `handle` is the ledger's own.
+/// `handle` is the process handle that the verifier has opened for the ledger.
 pub(in super::super) fn is_running(_id: usize, handle: u64) -> bool {
     WaitForSingleObject(handle as usize, 0) == WAIT_TIMEOUT
 }
@@ -190,7 +195,8 @@ pub(in super::super) fn is_ending(handle: u64) -> bool {
     WaitForSingleObject(handle as usize, ENDING_MS) != WAIT_TIMEOUT
 }
 
-/// A process that has ended is forgotten: what remains of it is its handles.
+/// Returns false for a process that has exited. The DLL's handles to it have their own ledger
+/// entries.
 pub(in super::super) fn is_still_held(kind: Kind, id: usize, detail: u64) -> bool {
     let has_ended = kind == Kind::Process && !is_running(id, detail);
     if has_ended {
@@ -236,8 +242,8 @@ pub(in super::super) fn signal_processes(signal: Signal, is_target: impl Fn(u32)
 fn note_service(site: &Arc<Site>, process_id: Option<u32>) {
     let Some(id) = process_id else { return };
     let handle = OpenProcess(PROCESS_ALL_ACCESS, 0, id);
-    // A service reports that it has stopped before its process exits. An entry without a resource
-    // gets time for that.
+    // A service reports that it has stopped before its process exits. The entry names no resource,
+    // so that the process is not reported the moment Offline finishes.
     let entry =
         Entry { site: Arc::clone(site), resource: 0, detail: handle as u64, is_broken: false };
     state::with(|state| state.ledger.entries.insert((Kind::Process, id as usize), entry));

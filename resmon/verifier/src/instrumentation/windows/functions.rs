@@ -20,7 +20,7 @@ const WSAEMFILE: u32 = 10_024;
 const WSAEADDRINUSE: u32 = 10_048;
 const WSAECONNREFUSED: u32 = 10_061;
 
-/// `None` for a function that stays as it is.
+/// Describes the function with this name. Returns `None` if it is not redirected.
 pub(super) fn effect(name: &str) -> Option<Effect> {
     let is_wide = name.ends_with('W') || name.starts_with("_w");
     let plain = name.strip_suffix(['A', 'W']).unwrap_or(name);

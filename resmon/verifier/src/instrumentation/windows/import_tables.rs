@@ -12,13 +12,20 @@ use super::super::memory::{Function, HAS_GUARD_PAGES, Style};
 use super::super::state::{self, Module};
 use super::{PAGE_READWRITE, functions};
 
-/// Offsets in the headers of a 64-bit image: of the PE header; from there, of SizeOfImage, of the
-/// import directory, of the number of sections, and of the first section.
+/// Where the DOS header stores the offset of the PE header.
 const PE_HEADER: usize = 0x3C;
+
+// Offsets from the PE header of a 64-bit image.
 const IMAGE_SIZE: usize = 0x50;
 const IMPORT_DIRECTORY: usize = 0x90;
 const SECTION_COUNT: usize = 6;
 const SECTIONS: usize = 0x108;
+
+const SECTION_HEADER_BYTES: usize = 40;
+// Offsets in a section header.
+const SECTION_SIZE: usize = 8;
+const SECTION_ADDRESS: usize = 12;
+
 const BY_ORDINAL: usize = 1 << 63;
 /// GET_MODULE_HANDLE_EX_FLAG_FROM_ADDRESS and _UNCHANGED_REFCOUNT.
 const FROM_ADDRESS: u32 = 4 | 2;
@@ -41,10 +48,11 @@ unsafe extern "system" {
     fn VirtualProtect(address: usize, bytes: usize, protection: u32, old: *mut u32) -> i32;
 }
 
-/// A module that stays loaded, by its base.
+/// The base address of a module that stays loaded.
 #[derive(Clone, Copy)]
 struct Image(usize);
 
+/// An entry of an import address table.
 struct Slot {
     /// In lower case.
     dll: String,
@@ -119,11 +127,10 @@ pub(in super::super) unsafe fn attach(address: usize) {
         } else {
             functions::effect(slot.name)
         };
-        if let Some(effect) = effect.filter(|effect| {
-            has_own_heap
-                || !matches!(effect, Effect::Allocator(_))
-                || slot.name.starts_with("Local")
-        }) {
+        let Some(effect) = effect else { continue };
+
+        let uses_heap = matches!(effect, Effect::Allocator(_)) && !slot.name.starts_with("Local");
+        if has_own_heap || !uses_heap {
             slot.redirect(effect, true);
         }
     }
@@ -148,16 +155,16 @@ impl Image {
         unsafe { CStr::from_ptr((self.0 + offset) as *const _) }.to_str().unwrap_or_default()
     }
 
-    /// Rust's standard library names its sources in its constants.
+    /// Detects Rust by the source paths that its standard library leaves in the read-only data.
     fn is_rust(self) -> bool {
         let sections = (0..self.header(SECTION_COUNT) & 0xFFFF)
-            .map(|index| self.number(PE_HEADER) + SECTIONS + 40 * index);
+            .map(|index| self.number(PE_HEADER) + SECTIONS + SECTION_HEADER_BYTES * index);
         sections.filter(|section| self.read::<[u8; 8]>(*section) == *b".rdata\0\0").any(|section| {
             // SAFETY: a section that can be read, with its address and size.
             let bytes = unsafe {
                 std::slice::from_raw_parts(
-                    (self.0 + self.number(section + 12)) as *const u8,
-                    self.number(section + 8),
+                    (self.0 + self.number(section + SECTION_ADDRESS)) as *const u8,
+                    self.number(section + SECTION_SIZE),
                 )
             };
             bytes.windows(7).any(|window| window == b"/rustc/")
@@ -170,24 +177,27 @@ impl Image {
             return Vec::new();
         }
 
+        // There is one IMAGE_IMPORT_DESCRIPTOR for each imported DLL, and then one without a name.
         let descriptors = (directory..)
-            .step_by(20)
+            .step_by(size_of::<[u32; 5]>())
             .map(|offset| self.read::<[u32; 5]>(offset).map(|field| field as usize));
         let mut slots = Vec::new();
-        for [names, _, _, dll, addresses] in descriptors.take_while(|fields| fields[3] != 0) {
+        for [names, _, _, dll, addresses] in descriptors.take_while(|[_, _, _, dll, _]| *dll != 0) {
             let dll = self.text(dll).to_lowercase();
             let entries = (0..)
                 .map(|index| (index, self.read::<usize>(names + 8 * index)))
                 .take_while(|(_, entry)| names != 0 && *entry != 0);
             slots.extend(entries.filter_map(|(index, entry)| {
-                let name = match entry & BY_ORDINAL {
-                    0 => self.text(entry + 2),
-                    _ => {
-                        SOCKET_ORDINALS
-                            .iter()
-                            .find(|(ordinal, _)| dll == "ws2_32.dll" && *ordinal == entry & 0xFFFF)?
-                            .1
-                    }
+                let name = if entry & BY_ORDINAL == 0 {
+                    // The name follows a two-byte hint.
+                    self.text(entry + 2)
+                } else if dll == "ws2_32.dll" {
+                    let (_, name) = SOCKET_ORDINALS
+                        .into_iter()
+                        .find(|(ordinal, _)| *ordinal == entry & 0xFFFF)?;
+                    name
+                } else {
+                    return None;
                 };
                 Some(Slot { dll: dll.clone(), name, address: self.0 + addresses + 8 * index })
             }));
