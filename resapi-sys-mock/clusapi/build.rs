@@ -1,5 +1,5 @@
-//! Gives the library its name for the loader, so that `libresutils` and programs find it by that
-//! name.
+//! Sets the library's soname (its install name on macOS), by which `libresutils` and programs find
+//! it.
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");

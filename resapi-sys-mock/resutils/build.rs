@@ -1,6 +1,6 @@
-//! Makes the import library of `libclusapi`, as Windows has one for every DLL: an empty shared
-//! library with the name and the functions that this one imports. The real one is found beside this
-//! library when a program is started.
+//! Builds a stub of `libclusapi` to link against, like an import library on Windows. The stub has
+//! the real library's name and an empty definition of each imported function. At run time, the
+//! loader finds the real `libclusapi` next to `libresutils`.
 
 use std::path::PathBuf;
 

@@ -1,15 +1,16 @@
 //! Reports each Cluster API call that a resource DLL makes to the Resource Monitor, for the
 //! resource's trace.
 //!
-//! [`export::run`](crate::export::run) surrounds every exported function with `begin` and `end`.
-//! Meanwhile the code that resolves the arguments says what the call is about. Outside a monitor
-//! all of this does nothing.
+//! [`export::run`](crate::export::run) surrounds every exported function with `begin` and `end`. In
+//! between, the code that reads the arguments adds details with the `note_*` functions. Outside a
+//! monitor, this module does nothing.
 
 use std::cell::RefCell;
 
 use crate::call_guard;
 
-/// Functions that are left out: one is polled in loops, the argument of the other may be a secret.
+/// Functions that are not traced: the first is polled in loops, and the second may be given a
+/// secret.
 const UNTRACED: [&str; 2] = ["ClusWorkerCheckTerminate", "ResUtilDupString"];
 
 /// What is known of a call in progress.
@@ -25,7 +26,8 @@ thread_local! {
     static CALLS: RefCell<Vec<Call>> = const { RefCell::new(Vec::new()) };
 }
 
-/// The DLL has called `function`. True if [`end`] must follow.
+/// Reports that the DLL has called `function`. Returns whether the call is traced, in which case
+/// [`end`] must follow.
 pub(crate) fn begin(function: &str) -> bool {
     let Some(monitor) = call_guard::monitor() else { return false };
     if UNTRACED.contains(&function) {
@@ -57,18 +59,18 @@ pub(crate) fn end(outcome: Result<String, u32>) {
     }
 }
 
-/// The id of the object that the current call concerns. The first one counts.
+/// Records the id of the object that the current call concerns. Only the first id is kept.
 pub fn note_object(id: &str) {
     note(|call| &mut call.object, id);
 }
 
-/// A name that the current call was given. The first one counts: later texts are values, which may
-/// be secret.
+/// Records a string argument of the current call. Only the first is kept, because it is a name,
+/// whereas later strings are values that may be secret.
 pub fn note_argument(text: &str) {
     note(|call| &mut call.argument, text);
 }
 
-/// What the current call returns, if the return value itself does not show it.
+/// Records the current call's result, for a return value that does not show it.
 pub fn note_result(text: &str) {
     note(|call| &mut call.result, text);
 }

@@ -17,6 +17,8 @@
 //!
 //! The header files for C authors are in `include/`; the tests check them, this crate and the
 //! published bindings of the real headers against each other.
+//!
+//! A citation such as "reference 01.2" names a chapter and section in `docs/reference/windows`.
 #![allow(unsafe_code, reason = "this is the C ABI")]
 
 pub mod abi;

@@ -1,11 +1,11 @@
 //! The monitor's `LogEvent`: C-variadic outside, a plain Rust function inside.
 //!
-//! A resource DLL logs with a FormatMessage-style text (`Cannot open %1, error %2!u!`) and inserts
-//! (reference 01.5). A monitor calls [`set_sink`] once and hands [`LOG_EVENT`] to the DLLs it
-//! starts; each line then arrives at the sink, formatted and cut to [`LOG_LINE_MAX_CHARS`]. The
-//! sink runs on the thread of the DLL that logs.
+//! A resource DLL logs with a FormatMessage-style format (`Cannot open %1, error %2!u!`) and its
+//! arguments, called *inserts* (reference 01.5). A monitor calls [`set_sink`] once and hands
+//! [`LOG_EVENT`] to the DLLs it starts; each line then arrives at the sink, formatted and cut to
+//! [`LOG_LINE_MAX_CHARS`]. The sink runs on the thread of the DLL that logs.
 //!
-//! Left out: floating point inserts, which FormatMessage does not know either.
+//! As in FormatMessage, floating point inserts are not supported.
 
 use std::sync::{Once, PoisonError, RwLock};
 
@@ -137,6 +137,7 @@ fn render(
 
         match next {
             '1'..='9' => rest = render_insert(rest, inserts, read_text, &mut line),
+            // `%0` ends the message.
             '0' => return to_single_line(line),
             other => {
                 line.push(match other {
@@ -172,6 +173,7 @@ fn render_insert<'a>(
         rest = after;
     }
 
+    // A `*` width or precision consumes an insert, and the value is the insert after it.
     let mut next = || {
         let insert = inserts.get(index).copied();
         index += 1;
@@ -197,7 +199,8 @@ struct Spec {
     precision: Option<usize>,
     /// Bits of an integer: 16, 32 or 64.
     bits: u32,
-    text: TextWidth,
+    text_width: TextWidth,
+    /// The conversion character, such as `s` or `X`.
     kind: char,
 }
 
@@ -227,7 +230,8 @@ impl Spec {
             precision = Some(parse_width(&mut rest, next)?.unwrap_or(0));
         }
 
-        let (kind_text, bits, text) = [
+        // An optional size prefix precedes the conversion character.
+        let (kind_text, bits, text_width) = [
             ("I64", 64, TextWidth::Wide),
             ("I32", 32, TextWidth::Wide),
             ("ll", 64, TextWidth::Wide),
@@ -242,7 +246,7 @@ impl Spec {
 
         let mut letters = kind_text.chars();
         let kind = letters.next()?;
-        let text = if kind == 'S' || kind == 'C' { TextWidth::Narrow } else { text };
+        let text_width = if kind == 'S' || kind == 'C' { TextWidth::Narrow } else { text_width };
         let is_known = "sScCdiuxXop".contains(kind) && letters.next().is_none();
         is_known.then_some(Self {
             left_align,
@@ -252,7 +256,7 @@ impl Spec {
             width,
             precision,
             bits,
-            text,
+            text_width,
             kind,
         })
     }
@@ -271,7 +275,7 @@ impl Spec {
 
         let body = match self.kind {
             's' | 'S' => {
-                let text = read_text(insert, self.text);
+                let text = read_text(insert, self.text_width);
                 let shown: String =
                     text.chars().take(self.precision.unwrap_or(usize::MAX)).collect();
                 return self.pad("", &shown);
@@ -281,10 +285,12 @@ impl Spec {
                 return self.pad("", &character.to_string());
             }
             'd' | 'i' => {
-                let sign = match (signed < 0, self.plus) {
-                    (true, _) => "-",
-                    (false, true) => "+",
-                    (false, false) => "",
+                let sign = if signed < 0 {
+                    "-"
+                } else if self.plus {
+                    "+"
+                } else {
+                    ""
                 };
                 return self.pad(sign, &self.digits(signed.unsigned_abs().to_string()));
             }
@@ -292,6 +298,7 @@ impl Spec {
             'x' => format!("{unsigned:x}"),
             'X' => format!("{unsigned:X}"),
             'o' => format!("{unsigned:o}"),
+            // `p`, a pointer.
             _ => format!("{insert:016X}"),
         };
 
@@ -303,24 +310,27 @@ impl Spec {
         self.pad(prefix, &self.digits(body))
     }
 
-    /// Leading zeros up to the precision.
+    /// Adds leading zeros up to the precision.
     fn digits(&self, body: String) -> String {
         format!("{body:0>width$}", width = self.precision.unwrap_or(1).min(LOG_LINE_MAX_CHARS))
     }
 
-    /// Fills up to the width, never beyond the longest line.
+    /// Pads to the field width, which is limited to the length of a log line.
     fn pad(&self, prefix: &str, body: &str) -> String {
         let length = prefix.len() + body.chars().count();
         let fill = self.width.min(LOG_LINE_MAX_CHARS).saturating_sub(length);
-        match (self.left_align, self.zero_pad && self.precision.is_none()) {
-            (true, _) => format!("{prefix}{body}{}", " ".repeat(fill)),
-            (false, true) => format!("{prefix}{}{body}", "0".repeat(fill)),
-            (false, false) => format!("{}{prefix}{body}", " ".repeat(fill)),
+        if self.left_align {
+            format!("{prefix}{body}{}", " ".repeat(fill))
+        } else if self.zero_pad && self.precision.is_none() {
+            format!("{prefix}{}{body}", "0".repeat(fill))
+        } else {
+            format!("{}{prefix}{body}", " ".repeat(fill))
         }
     }
 }
 
-/// Reads a width or precision: digits, or `*` for the next insert. `Some(None)` when there is none.
+/// Reads a width or precision: digits, or `*` for the next insert. Returns `Some(None)` if there is
+/// none, and `None` if it is invalid.
 fn parse_width(rest: &mut &str, next: &mut dyn FnMut() -> Option<usize>) -> Option<Option<usize>> {
     if let Some(after) = rest.strip_prefix('*') {
         *rest = after;

@@ -62,8 +62,7 @@ fn from_bytes(bytes: &[u8]) -> Option<Vec<WCHAR>> {
 /// Reads text from a pointer that crossed the interface. `None` for NULL.
 ///
 /// # Safety
-/// The caller's counterpart promised `pointer` to be NULL or NUL-terminated UTF-16 that stays
-/// unchanged during the call.
+/// `pointer` is NULL, or points to NUL-terminated UTF-16 that stays unchanged during the call.
 pub unsafe fn read(pointer: LPCWSTR) -> Option<String> {
     if pointer.is_null() {
         return None;
@@ -71,7 +70,7 @@ pub unsafe fn read(pointer: LPCWSTR) -> Option<String> {
 
     let mut units = Vec::new();
     while units.len() < READ_MAX_UNITS {
-        // SAFETY: the counterpart promised a NUL-terminated text; no earlier unit was the NUL, so
+        // SAFETY: the caller promised a NUL-terminated text; no earlier unit was the NUL, so
         // this one exists. Unaligned, because a C author may point into a packed buffer.
         let unit = unsafe { pointer.add(units.len()).read_unaligned() };
         if unit == 0 {

@@ -83,6 +83,7 @@ exports! {
         let cluster_info = handles::cluster(cluster)?.session.cluster()?;
 
         if !version.is_null() {
+            // The caller puts the size of its structure in the first field.
             let size = read_in(version.cast::<u32>())? as usize;
             // The older, shorter structure ends before dwClusterHighestVersion.
             if size < std::mem::offset_of!(CLUSTERVERSIONINFO, dwClusterHighestVersion) {
@@ -295,8 +296,8 @@ fn rename(cluster: HANDLE, name: String, reason: String) -> Result<(), u32> {
         return Err(ERROR_INVALID_PARAMETER);
     }
     object.execute(Operation::Rename { object: object.to_object()?, name }, reason)?;
-    // As documented: stored, and clients see the new name when the cluster's name resource comes
-    // online again.
+    // As on Windows, this code reports success: the name is stored, and takes effect when the
+    // cluster's name resource next comes online.
     Err(ERROR_RESOURCE_PROPERTIES_STORED)
 }
 

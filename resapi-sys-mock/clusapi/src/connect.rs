@@ -9,7 +9,8 @@ use wolfden_client::session::Session;
 /// Connects with the cluster of that name; `None` is the local one.
 ///
 /// # Errors
-/// 1753 when there is no local cluster, 1722 when it does not answer or no cluster has the name.
+/// `EPT_S_NOT_REGISTERED` if there is no local cluster; `RPC_S_SERVER_UNAVAILABLE` if the cluster
+/// does not respond or no cluster has the name.
 pub(crate) fn open(name: Option<&str>) -> Result<Session, u32> {
     open_with_node(name).map(|(session, _)| session)
 }

@@ -1,8 +1,9 @@
 //! Control codes (reference 05): one function for each kind of object, each with its later
 //! variants.
 //!
-//! Output is fitted to the caller's buffer here: a short buffer returns 234 and the required size.
-//! Codes with the "write" access bit need a handle with change access.
+//! Output is fitted to the caller's buffer here: a short buffer returns `ERROR_MORE_DATA` and the
+//! required size. Codes with the "write" access bit need a handle with change access. The `Ex`
+//! variants ignore their `reason`.
 
 use core::ffi::c_void;
 
@@ -37,7 +38,7 @@ struct Buffers {
 /// Sends a control code that the call guard has allowed, and writes its output.
 ///
 /// # Safety
-/// The buffers as the header says.
+/// Each pointer in `buffers` is NULL or valid for its size.
 unsafe fn send_control(
     object: &OpenObject,
     target_id: Id,
@@ -99,7 +100,7 @@ fn windows_mount_points(list: Vec<u8>) -> Vec<u8> {
 /// Sends a code to the object of a handle.
 ///
 /// # Safety
-/// The buffers as the header says.
+/// Each pointer in `buffers` is NULL or valid for its size.
 unsafe fn control_by_handle(
     function: &'static str,
     handle: HANDLE,
@@ -117,7 +118,7 @@ unsafe fn control_by_handle(
 /// Sends a control code to an object identified by cluster handle and name.
 ///
 /// # Safety
-/// The buffers and the name as the header says.
+/// Each pointer in `buffers` is NULL or valid for its size, and `name` is NULL or NUL-terminated.
 unsafe fn control_by_name(
     function: &'static str,
     cluster: HANDLE,

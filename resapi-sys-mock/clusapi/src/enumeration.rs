@@ -1,7 +1,7 @@
 //! Enumerations that return names (reference 08.2): open, count, iterate, close.
 //!
-//! The list is fixed when opened. Reading past the end returns 259; a short buffer returns 234 and
-//! the required length.
+//! The list is fixed when opened. Reading past the end returns `ERROR_NO_MORE_ITEMS`; a short
+//! buffer returns `ERROR_MORE_DATA` and the required length.
 
 use std::sync::Arc;
 
@@ -96,7 +96,7 @@ pub(crate) fn list_cluster_objects(
     Ok(items)
 }
 
-/// Networks with the cluster's own traffic (Role 1 or 3), by the value `Priority`.
+/// The networks that carry cluster traffic, sorted by their `Priority` value.
 fn internal_networks(object: &OpenObject) -> Result<Vec<Object>, u32> {
     let read_dword = |key: &str, name: &str, default: u32| -> Result<u32, u32> {
         let request = Request::ReadValue { path: key.to_owned(), name: name.to_owned() };
@@ -186,7 +186,7 @@ pub(crate) fn close(handle: HANDLE, family: EnumFamily) -> Result<(), u32> {
 /// Writes the name and type of the item at `index`.
 ///
 /// # Safety
-/// The pointers as the header says.
+/// The pointers meet the requirements of ClusterEnum.
 unsafe fn name_at(
     handle: HANDLE,
     family: EnumFamily,

@@ -1,7 +1,7 @@
 //! Enumerations that return items: id, name, owner and properties in one buffer (reference 08.2).
 //!
 //! The buffer holds the structure, followed by the data it points to. A missing or short buffer
-//! returns 234 and the required size.
+//! returns `ERROR_MORE_DATA` and the required size.
 
 use std::sync::Arc;
 
@@ -98,8 +98,10 @@ fn item_at(enumeration: &Enumeration, index: u32) -> Result<&(u32, Object), u32>
     enumeration.items.get(index as usize).ok_or(ERROR_NO_MORE_ITEMS)
 }
 
+/// Writes the type, id and name of the item at `index`.
+///
 /// # Safety
-/// The pointers as the header says.
+/// `size` is readable and writable, and `target` is NULL or writable for `*size` bytes.
 unsafe fn enum_item(
     handle: HANDLE,
     family: EnumFamily,
@@ -155,8 +157,10 @@ unsafe fn open_with_properties(
     }))))
 }
 
+/// Reads a MULTI_SZ of property names.
+///
 /// # Safety
-/// NULL, or readable for the size in bytes.
+/// `list` is NULL or readable for `size` bytes.
 unsafe fn read_name_list((list, size): (LPCWSTR, u32)) -> Result<Vec<String>, u32> {
     if list.is_null() {
         return Ok(Vec::new());

@@ -1,8 +1,8 @@
 //! The three functions of kernel32 with which a resource library signals a failure, for systems
 //! without kernel32.
 //!
-//! An event is an object of the Resource Monitor, which alone waits for it. Elsewhere they fail
-//! with 120.
+//! Events belong to the Resource Monitor, and only the monitor waits for them. Outside a monitor,
+//! these functions fail with `ERROR_CALL_NOT_IMPLEMENTED`.
 
 use core::ffi::c_void;
 
@@ -44,7 +44,7 @@ pub extern "system" fn CloseHandle(event: HANDLE) -> BOOL {
         .into()
 }
 
-/// `None` on failure, whose code is then the last error.
+/// Calls the Resource Monitor. On failure, sets the thread's last error and returns `None`.
 fn with_monitor<T>(call: impl FnOnce(&HostClient) -> Result<T, u32>) -> Option<T> {
     call_guard::monitor()
         .ok_or(ERROR_CALL_NOT_IMPLEMENTED)

@@ -1,5 +1,7 @@
 //! Group sets, dependencies between groups and sets, and affinity rules (reference 03.6). Groups
 //! start in the order that dependencies and sets require; affinity rules influence their placement.
+//!
+//! The `Ex` variants ignore their `reason`.
 
 use resapi_sys_mock::abi::*;
 use resapi_sys_mock::export::pointers::{read_in, read_optional_string, read_string};
@@ -91,25 +93,25 @@ exports! {
     }
 
     fn AddClusterGroupDependency(group: HGROUP, provider: HGROUP) -> Code {
-        update_dependency(group, Kind::Group, provider, Kind::Group, true)
+        update_dependency(group, Kind::Group, provider, Kind::Group, ProviderChange::Add)
     }
 
     fn AddClusterGroupDependencyEx(group: HGROUP, provider: HGROUP, reason: LPCWSTR) -> Code {
         read_optional_string(reason);
-        update_dependency(group, Kind::Group, provider, Kind::Group, true)
+        update_dependency(group, Kind::Group, provider, Kind::Group, ProviderChange::Add)
     }
 
     fn RemoveClusterGroupDependency(group: HGROUP, provider: HGROUP) -> Code {
-        update_dependency(group, Kind::Group, provider, Kind::Group, false)
+        update_dependency(group, Kind::Group, provider, Kind::Group, ProviderChange::Remove)
     }
 
     fn RemoveClusterGroupDependencyEx(group: HGROUP, provider: HGROUP, reason: LPCWSTR) -> Code {
         read_optional_string(reason);
-        update_dependency(group, Kind::Group, provider, Kind::Group, false)
+        update_dependency(group, Kind::Group, provider, Kind::Group, ProviderChange::Remove)
     }
 
     fn AddClusterGroupSetDependency(set: HGROUPSET, provider: HGROUPSET) -> Code {
-        update_dependency(set, Kind::GroupSet, provider, Kind::GroupSet, true)
+        update_dependency(set, Kind::GroupSet, provider, Kind::GroupSet, ProviderChange::Add)
     }
 
     fn AddClusterGroupSetDependencyEx(
@@ -118,11 +120,11 @@ exports! {
         reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
-        update_dependency(set, Kind::GroupSet, provider, Kind::GroupSet, true)
+        update_dependency(set, Kind::GroupSet, provider, Kind::GroupSet, ProviderChange::Add)
     }
 
     fn RemoveClusterGroupSetDependency(set: HGROUPSET, provider: HGROUPSET) -> Code {
-        update_dependency(set, Kind::GroupSet, provider, Kind::GroupSet, false)
+        update_dependency(set, Kind::GroupSet, provider, Kind::GroupSet, ProviderChange::Remove)
     }
 
     fn RemoveClusterGroupSetDependencyEx(
@@ -131,11 +133,11 @@ exports! {
         reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
-        update_dependency(set, Kind::GroupSet, provider, Kind::GroupSet, false)
+        update_dependency(set, Kind::GroupSet, provider, Kind::GroupSet, ProviderChange::Remove)
     }
 
     fn AddClusterGroupToGroupSetDependency(group: HGROUP, provider: HGROUPSET) -> Code {
-        update_dependency(group, Kind::Group, provider, Kind::GroupSet, true)
+        update_dependency(group, Kind::Group, provider, Kind::GroupSet, ProviderChange::Add)
     }
 
     fn AddClusterGroupToGroupSetDependencyEx(
@@ -144,11 +146,11 @@ exports! {
         reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
-        update_dependency(group, Kind::Group, provider, Kind::GroupSet, true)
+        update_dependency(group, Kind::Group, provider, Kind::GroupSet, ProviderChange::Add)
     }
 
     fn RemoveClusterGroupToGroupSetDependency(group: HGROUP, provider: HGROUPSET) -> Code {
-        update_dependency(group, Kind::Group, provider, Kind::GroupSet, false)
+        update_dependency(group, Kind::Group, provider, Kind::GroupSet, ProviderChange::Remove)
     }
 
     fn RemoveClusterGroupToGroupSetDependencyEx(
@@ -157,7 +159,7 @@ exports! {
         reason: LPCWSTR,
     ) -> Code {
         read_optional_string(reason);
-        update_dependency(group, Kind::Group, provider, Kind::GroupSet, false)
+        update_dependency(group, Kind::Group, provider, Kind::GroupSet, ProviderChange::Remove)
     }
 
     notes "every provider in the expression is required; OR is treated as AND"
@@ -248,11 +250,10 @@ fn update_dependency(
     kind: Kind,
     provider: HANDLE,
     provider_kind: Kind,
-    add: bool,
+    change: fn(Object) -> ProviderChange,
 ) -> Result<(), u32> {
     let object = handles::object(dependent, kind)?;
     let provider = handles::object(provider, provider_kind)?;
-    let change = if add { ProviderChange::Add } else { ProviderChange::Remove };
     let operation = Operation::SetProviders {
         dependent: object.to_object()?,
         change: change(provider.to_object()?),

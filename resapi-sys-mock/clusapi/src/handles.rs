@@ -1,8 +1,8 @@
 //! Handles: numbers that identify this library's objects (reference 08.1).
 //!
 //! Numbers are never reused within a process, so a closed, forged or wrong-kind handle is detected
-//! and returns 6. Objects are reference counted, so a call completes safely if its handle is closed
-//! meanwhile.
+//! and returns `ERROR_INVALID_HANDLE`. Objects are reference counted, so a call completes safely if
+//! its handle is closed meanwhile.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
@@ -86,7 +86,7 @@ pub(crate) fn insert_key(key: OpenKey) -> HANDLE {
     handle
 }
 
-/// Closes a key of either kind.
+/// Closes a key handle, whether this library or the monitor issued it.
 pub(crate) fn close_key(handle: HANDLE) -> Result<(), u32> {
     if let Some(key) = MonitorKey::find(handle) {
         return key.close();
@@ -98,7 +98,7 @@ pub(crate) fn close_key(handle: HANDLE) -> Result<(), u32> {
     Ok(())
 }
 
-/// Whether the handle is an open one of this library.
+/// Whether this library issued the handle, and it is still open.
 pub(crate) fn is_own(handle: HANDLE) -> bool {
     find(handle).is_ok()
 }
@@ -224,7 +224,7 @@ impl OpenObject {
         if self.access & CLUSAPI_CHANGE_ACCESS == 0 { Err(ERROR_ACCESS_DENIED) } else { Ok(()) }
     }
 
-    /// This object, as an operation names it.
+    /// The reference to this object that an [`Operation`] takes.
     pub(crate) fn to_object(&self) -> Result<object::Object, u32> {
         self.id.to_object().ok_or(ERROR_INVALID_HANDLE)
     }
@@ -247,7 +247,7 @@ pub(crate) fn optional_node_id(handle: HANDLE) -> Result<Option<u32>, u32> {
     }
 }
 
-/// The node behind a handle, as an operation names it; `None` for NULL.
+/// Converts a node handle to the reference that an [`Operation`] takes; `None` for NULL.
 pub(crate) fn optional_node(handle: HANDLE) -> Result<Option<NodeRef>, u32> {
     Ok(optional_node_id(handle)?.map(|id| NodeId(id).into()))
 }

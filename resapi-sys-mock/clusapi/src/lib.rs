@@ -3,21 +3,24 @@
 //!
 //! A program opens a cluster, gets handles to its objects and makes requests through them. These
 //! are served by the Cluster service of a node, over the protocol of [`wolfden_api::rpc`]. The
-//! library works in any program, and in a Resource Monitor, which binds it
-//! by [`WolfdenBindClusapi`]: then each call is checked by the call guard first, and the key that
-//! Open was given can be used.
+//! library works in any program. A Resource Monitor additionally calls [`WolfdenBindClusapi`]. From
+//! then on, the *call guard* checks that each call is allowed in the current entry point, and the
+//! registry key that the monitor passes to a resource's Open can be used.
 //!
 //! | file | what it holds |
 //! |---|---|
 //! | `connect` | which cluster a name refers to |
 //! | `handles`, `thread_state` | handles; the last error, and whether a call is nested |
-//! | `monitor_key` | the key of Open and those below it, which are the monitor's |
+//! | `monitor_key` | the key that the monitor passes to Open, and its subkeys |
 //! | `cluster` .. `unsupported` | the functions, by object |
 //! | `notify_port` | notification ports |
 //! | `crypt` | encryption for `libresutils` |
 //!
 //! On Linux there is no kernel32: GetLastError, SetLastError, LocalAlloc, LocalFree and `events`
 //! are exported here as well.
+//!
+//! A `u32` error is a Win32 error code. A citation such as "reference 08.1" names a chapter and
+//! section in `docs/reference/windows`.
 #![allow(unsafe_code, reason = "this is the C ABI")]
 #![warn(missing_docs)]
 
@@ -80,7 +83,8 @@ pub fn exports() -> Vec<Export> {
     .concat()
 }
 
-/// Binds the host table of the Resource Monitor that loaded this library. Returns 0, 87 or 1306.
+/// Binds the host table of the Resource Monitor that loaded this library. Returns `ERROR_SUCCESS`,
+/// `ERROR_INVALID_PARAMETER` or `ERROR_REVISION_MISMATCH`.
 ///
 /// # Safety
 /// The monitor promises what [`call_guard::bind`] asks for.

@@ -19,11 +19,11 @@ use crate::registry::{
 };
 use crate::{handles, notify_port};
 
-/// The rights of the keys that were opened here, by handle. The monitor enforces none, and the key
-/// of Open has all.
+/// The access rights of the keys that were opened here, by handle. The monitor does not enforce
+/// rights itself. The key that was passed to Open is not listed, and has all rights.
 static ACCESS: Mutex<BTreeMap<usize, u32>> = Mutex::new(BTreeMap::new());
 
-/// A handle that the monitor has issued, or will refuse.
+/// A key handle that is assumed to belong to the monitor. If it is invalid, the monitor rejects it.
 pub(crate) struct MonitorKey {
     pub(crate) monitor: &'static HostClient,
     handle: usize,

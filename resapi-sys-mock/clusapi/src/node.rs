@@ -22,7 +22,8 @@ pub(crate) fn open(cluster: HANDLE, kind: Kind, name: String) -> Result<HANDLE, 
     Ok(object.open(info.id))
 }
 
-/// Opens an object with rights of its own, never more than those of the cluster's handle.
+/// Opens an object with the `desired` access, limited to that of the cluster's handle. Returns the
+/// handle and the granted access.
 pub(crate) fn open_ex(
     cluster: HANDLE,
     kind: Kind,

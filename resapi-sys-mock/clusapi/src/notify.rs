@@ -22,13 +22,13 @@ const REGISTRY_BITS: u32 = 0xF0;
 const SUBTREE: u32 = 0x80;
 const SUBTREE_V2: u64 = 4;
 
-/// Returns the port's handle, the port and whether it is new. `INVALID_HANDLE_VALUE` creates one.
-fn get_or_create_port(change: HANDLE) -> Result<(HANDLE, Arc<Port>, bool), u32> {
+/// Returns the port's handle and the port. `INVALID_HANDLE_VALUE` creates a new port.
+fn get_or_create_port(change: HANDLE) -> Result<(HANDLE, Arc<Port>), u32> {
     if change == INVALID_HANDLE_VALUE {
         let port = Port::new()?;
-        return Ok((insert(HandleTarget::Port(Arc::clone(&port))), port, true));
+        return Ok((insert(HandleTarget::Port(Arc::clone(&port))), port));
     }
-    Ok((change, handles::port(change)?, false))
+    Ok((change, handles::port(change)?))
 }
 
 /// Creates or reuses a port and registers the filters. A new port is closed again if registration
@@ -41,11 +41,13 @@ fn create(
 ) -> Result<HANDLE, u32> {
     let open_object =
         if cluster == INVALID_HANDLE_VALUE { None } else { Some(handles::cluster(cluster)?) };
-    if open_object.is_none() && change != INVALID_HANDLE_VALUE {
+    let is_new = change == INVALID_HANDLE_VALUE;
+    // Without a cluster, the call can only create an empty port.
+    if open_object.is_none() && !is_new {
         return Err(ERROR_INVALID_PARAMETER);
     }
 
-    let (handle, port, is_new) = get_or_create_port(change)?;
+    let (handle, port) = get_or_create_port(change)?;
     let Some(open_object) = open_object else { return Ok(handle) };
 
     for filter in filters {

@@ -25,11 +25,20 @@ use wolfden_client::session::Session;
 const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 /// CLUSTER_CHANGE_HANDLE_CLOSE.
 const HANDLE_CLOSE: u32 = 0x8000_0000;
-/// CLUSTER_CHANGE_CLUSTER_STATE and CLUSTER_CHANGE_CLUSTER_RECONNECT, and the same for version 2.
-const CLUSTER_STATE: (u32, u64) = (0x2000_0000, 2);
-const RECONNECT: (u32, u64) = (0x0008_0000, 1);
-/// CLUSTER_CHANGE_CLUSTER_LOST_NOTIFICATIONS_V2.
-const LOST_NOTIFICATIONS: u64 = 0x200;
+
+/// The bits that identify an event to ports of version 1 and of version 2.
+#[derive(Clone, Copy)]
+struct EventBits {
+    v1: u32,
+    v2: u64,
+}
+
+/// CLUSTER_CHANGE_CLUSTER_STATE.
+const CLUSTER_STATE: EventBits = EventBits { v1: 0x2000_0000, v2: 2 };
+/// CLUSTER_CHANGE_CLUSTER_RECONNECT.
+const RECONNECT: EventBits = EventBits { v1: 0x0008_0000, v2: 1 };
+/// CLUSTER_CHANGE_CLUSTER_LOST_NOTIFICATIONS_V2, which version 1 does not have.
+const LOST_NOTIFICATIONS: EventBits = EventBits { v1: 0, v2: 0x200 };
 
 /// One registration of a port.
 #[derive(Clone)]
@@ -64,7 +73,7 @@ struct Inner {
     is_closed: bool,
 }
 
-/// Every port of the process, so that the threads and the closing of handles find them.
+/// Every port of the process, for delivering cluster events and handle-close events.
 static PORTS: Mutex<Vec<Weak<Port>>> = Mutex::new(Vec::new());
 static BATCH_PORTS: Mutex<Vec<Weak<BatchPort>>> = Mutex::new(Vec::new());
 /// The sessions that have a watcher thread.
@@ -196,12 +205,9 @@ impl Port {
     /// asked for one.
     fn on_handle_closed(&self, handle: usize) {
         let mut inner = lock(&self.inner);
-        let (closed, remaining) = inner
-            .registrations
-            .drain(..)
-            .partition(|registration: &Registration| registration.handle == handle);
+        let (closed, remaining): (Vec<Registration>, Vec<Registration>) =
+            inner.registrations.drain(..).partition(|registration| registration.handle == handle);
         inner.registrations = remaining;
-        let closed: Vec<Registration> = closed;
 
         for registration in closed {
             let Some(event) = registration.handle_close_event() else { continue };
@@ -213,7 +219,7 @@ impl Port {
 impl Registration {
     /// The event "handle closed", if it was asked for.
     fn handle_close_event(&self) -> Option<Event> {
-        let empty = cluster_event((0, 0));
+        let empty = cluster_event(EventBits { v1: 0, v2: 0 });
         match self.subscription.filter {
             Filter::V1(bits) => {
                 (bits & HANDLE_CLOSE != 0).then_some(Event { filter: HANDLE_CLOSE, ..empty })
@@ -284,11 +290,12 @@ fn run_watcher(session: &Arc<Session>, start_after: u64) {
     while has_subscribers(session) {
         match poll_events(session, last) {
             Ok(batch) => {
-                if std::mem::take(&mut is_disconnected) {
+                if is_disconnected {
+                    is_disconnected = false;
                     broadcast(session, &cluster_event(RECONNECT));
                 }
                 if batch.has_gap && last.is_some() {
-                    broadcast(session, &cluster_event((0, LOST_NOTIFICATIONS)));
+                    broadcast(session, &cluster_event(LOST_NOTIFICATIONS));
                 }
 
                 last = Some(batch.last);
@@ -306,7 +313,8 @@ fn run_watcher(session: &Arc<Session>, start_after: u64) {
                 }
             }
             Err(_) => {
-                if !std::mem::replace(&mut is_disconnected, true) {
+                if !is_disconnected {
+                    is_disconnected = true;
                     broadcast(session, &cluster_event(CLUSTER_STATE));
                 }
                 // Sequence numbers are per node, and the next connection may be to another one.
@@ -345,12 +353,12 @@ fn broadcast(session: &Arc<Session>, event: &Event) {
     }
 }
 
-/// An event about the cluster itself, with these bits for ports of version 1 and of version 2.
-fn cluster_event((filter, flags): (u32, u64)) -> Event {
+/// An event about the cluster itself.
+fn cluster_event(bits: EventBits) -> Event {
     Event {
         object_type: object_type::CLUSTER,
-        flags,
-        filter,
+        flags: bits.v2,
+        filter: bits.v1,
         id: String::new(),
         parent: String::new(),
         name: String::new(),

@@ -1,4 +1,8 @@
-//! The cluster registry (reference 06.3): keys, values, their security descriptors.
+//! The cluster registry (reference 06.3): keys, values and security descriptors.
+//!
+//! Most functions have two paths. A key that the Resource Monitor issued (`MonitorKey`) is accessed
+//! through the monitor, and any other key through a session with the Cluster service. The `Ex`
+//! variants ignore their `reason`.
 
 use std::sync::Arc;
 
@@ -332,7 +336,8 @@ exports! {
         let capacity = read_in(size)?;
         write_out(size, descriptor.len() as u32);
         if target.is_null() || (capacity as usize) < descriptor.len() {
-            // RegGetKeySecurity returns 122 rather than 234, and so does the cluster registry.
+            // RegGetKeySecurity does not return ERROR_MORE_DATA, and neither does the cluster
+            // registry.
             return Err(ERROR_INSUFFICIENT_BUFFER);
         }
 
@@ -361,6 +366,8 @@ exports! {
     }
 }
 
+/// Opens a subkey, creating it if it is missing. Returns its handle and whether it was created.
+/// `result` is only checked for NULL.
 fn create_key(
     key: HANDLE,
     sub_key: String,
@@ -422,7 +429,7 @@ fn query_value(key: HANDLE, name: String) -> Result<RegValue, u32> {
     }
 }
 
-/// `units` is only checked: it is where the caller wants the length of the name.
+/// The name and value at `index`. `units`, the caller's name length, is only checked for NULL.
 fn value_at(key: HANDLE, index: u32, units: *mut DWORD) -> Result<(String, RegValue), u32> {
     if let Some(key) = MonitorKey::find(key) {
         check_non_null(units)?;

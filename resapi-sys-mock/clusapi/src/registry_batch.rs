@@ -41,8 +41,10 @@ pub(crate) struct ReadBatch {
 struct BatchEntry {
     command: u32,
     kind: u32,
+    /// The command's key or value name. In a read batch reply, this is always the subkey.
     name: Vec<u16>,
-    value: Option<Vec<u16>>,
+    /// Set only in a read batch reply.
+    value_name: Option<Vec<u16>>,
     bytes: Vec<u8>,
 }
 
@@ -113,7 +115,7 @@ impl BatchEntry {
     fn from_command(command: RegCommand) -> BatchEntry {
         let RegCommand { command, name, value } = command;
         let name = wide::to_units(&name);
-        BatchEntry { command, kind: value.kind, name, value: None, bytes: value.bytes }
+        BatchEntry { command, kind: value.kind, name, value_name: None, bytes: value.bytes }
     }
 }
 
@@ -235,6 +237,7 @@ exports! {
         let reply = handles::reply(reply)?;
         check_non_null(target)?;
         let entry = next_entry(&reply.entries, &reply.cursor)?;
+        let value_name = entry.value_name.as_ref().map_or(std::ptr::null(), |name| name.as_ptr());
 
         write_out(
             target,
@@ -242,7 +245,7 @@ exports! {
                 Command: entry.command as i32,
                 dwOptions: entry.kind,
                 wzSubkeyName: entry.name.as_ptr(),
-                wzValueName: entry.value.as_ref().map_or(std::ptr::null(), |value| value.as_ptr()),
+                wzValueName: value_name,
                 lpData: data_ptr(entry),
                 cbData: entry.bytes.len() as u32,
             },
@@ -343,13 +346,13 @@ unsafe fn execute_read_batch(batch: HANDLE, reply: *mut HANDLE) -> Result<(), u3
     for (sub_key, value) in &batch.reads {
         reads.push((batch.key.subkey_path(sub_key)?, value.clone()));
     }
-    let Response::Values(result) = batch.key.session.request(&Request::ReadMany(reads))? else {
+    let Response::Values(results) = batch.key.session.request(&Request::ReadMany(reads))? else {
         return Err(RPC_S_CALL_FAILED);
     };
 
-    let entries = batch.reads.iter().zip(result).map(|((sub_key, value), result)| {
+    let entries = batch.reads.iter().zip(results).map(|((sub_key, value_name), result)| {
         let (command, kind, bytes) = match result {
-            Ok(Some(result)) => (CLUSREG_READ_VALUE, result.kind, result.bytes),
+            Ok(Some(value)) => (CLUSREG_READ_VALUE, value.kind, value.bytes),
             Ok(None) => (CLUSREG_READ_KEY, 0, Vec::new()),
             Err(code) => (CLUSREG_READ_ERROR, 0, code.to_le_bytes().to_vec()),
         };
@@ -357,7 +360,7 @@ unsafe fn execute_read_batch(batch: HANDLE, reply: *mut HANDLE) -> Result<(), u3
             command,
             kind,
             name: wide::to_units(sub_key),
-            value: value.as_deref().map(wide::to_units),
+            value_name: value_name.as_deref().map(wide::to_units),
             bytes,
         }
     });

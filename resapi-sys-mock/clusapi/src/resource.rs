@@ -402,7 +402,7 @@ fn offline(resource: HANDLE, flags: u32, input: &[u8], reason: String) -> Result
     )
 }
 
-/// Fails the resource for a restart by its own policy.
+/// Fails the resource, so that its restart policy restarts it.
 fn restart(resource: HANDLE, reason: String) -> Result<(), u32> {
     execute_on_resource(resource, |resource| Operation::FailResource { resource }, reason)
 }
@@ -444,7 +444,7 @@ fn update_dependency(
     object.execute(operation, reason).map(drop)
 }
 
-/// The Network Name that a resource depends on, directly or not; 5002 when there is none.
+/// Searches a resource's dependencies, breadth first, for a Network Name.
 fn find_network_name(object: &OpenObject) -> Result<Object, u32> {
     let mut level = vec![object.id.clone()];
     for _ in 0..MAX_LEVELS {

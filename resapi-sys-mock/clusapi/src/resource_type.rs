@@ -8,8 +8,9 @@ use wolfden_api::{Operation, TypeRef};
 
 use crate::handles;
 
-/// Default LooksAlive and IsAlive poll intervals (reference 04.1).
-const DEFAULT_POLL_INTERVALS_MS: (u32, u32) = (5_000, 60_000);
+// The default poll intervals (reference 04.1).
+const DEFAULT_LOOKS_ALIVE_MS: u32 = 5_000;
+const DEFAULT_IS_ALIVE_MS: u32 = 60_000;
 
 exports! {
     EXPORTS;
@@ -70,7 +71,7 @@ fn create(
     name: String,
     display_name: String,
     dll_name: String,
-    intervals_ms: (u32, u32),
+    (looks_alive_ms, is_alive_ms): (u32, u32),
     reason: String,
 ) -> Result<(), u32> {
     let object = handles::cluster(cluster)?;
@@ -81,8 +82,8 @@ fn create(
     // 0 and `u32::MAX` (CLUSTER_RESTYPE_DEFAULT_LOOKS_ALIVE and the like) select the default.
     let or_default =
         |value: u32, default: u32| if value == 0 || value == u32::MAX { default } else { value };
-    let looks_alive_ms = or_default(intervals_ms.0, DEFAULT_POLL_INTERVALS_MS.0);
-    let is_alive_ms = or_default(intervals_ms.1, DEFAULT_POLL_INTERVALS_MS.1);
+    let looks_alive_ms = or_default(looks_alive_ms, DEFAULT_LOOKS_ALIVE_MS);
+    let is_alive_ms = or_default(is_alive_ms, DEFAULT_IS_ALIVE_MS);
 
     let operation =
         Operation::CreateType { name, display_name, dll_name, looks_alive_ms, is_alive_ms };

@@ -33,7 +33,7 @@ pub(crate) fn set_last_error(code: u32) {
     #[cfg(not(windows))]
     {
         LAST_ERROR.set(code);
-        // What P/Invoke with SetLastError gives to Marshal.GetLastWin32Error here.
+        // Outside Windows, .NET's Marshal.GetLastWin32Error returns errno after a P/Invoke call.
         errno::set_errno(errno::Errno(code.cast_signed()));
     }
     // SAFETY: takes any number.
@@ -47,6 +47,7 @@ pub(crate) fn is_nested() -> bool {
     NESTING_DEPTH.get() > 0
 }
 
+/// Asks the call guard whether `function` may run, unless the call is nested.
 pub(crate) fn enter(function: &'static str) -> Result<(), u32> {
     if is_nested() { Ok(()) } else { call_guard::enter(function) }
 }

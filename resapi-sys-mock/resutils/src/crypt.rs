@@ -31,6 +31,7 @@ struct Provider {
 
 #[derive(Default)]
 struct Providers {
+    /// How many providers have ever been opened, so that no handle is reused.
     open_count: usize,
     by_handle: BTreeMap<usize, Arc<Provider>>,
 }

@@ -1,4 +1,6 @@
-//! What a resource depends on: by type, by class, by name (reference 03.3, 08.4).
+//! Finds a resource's *providers*, the resources that it depends on, by type or by class (reference
+//! 03.3, 08.4). `desired` is the access mask for the returned handle; 0 keeps the access of the
+//! cluster handle.
 
 use core::ffi::c_void;
 

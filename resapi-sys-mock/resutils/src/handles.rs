@@ -92,6 +92,7 @@ pub(crate) fn related_names(resource: HRESOURCE, mask: u32) -> Result<Vec<String
     })
 }
 
+/// Collects an enumeration's names by calling `next(index, buffer, buffer_units)` until it ends.
 fn read_names(mut next: impl FnMut(u32, LPWSTR, *mut DWORD) -> u32) -> Result<Vec<String>, u32> {
     let mut names = Vec::new();
     loop {
@@ -105,7 +106,7 @@ fn read_names(mut next: impl FnMut(u32, LPWSTR, *mut DWORD) -> u32) -> Result<Ve
     }
 }
 
-/// A resource by name, with the rights asked for; 0 for all.
+/// Opens a resource by name with the `desired` access; 0 keeps the access of the cluster handle.
 pub(crate) fn open_resource(cluster: HCLUSTER, name: &str, desired: u32) -> Result<Resource, u32> {
     let name = wide::to_units(name);
     // SAFETY: the text is NUL-terminated; libclusapi checks the handle.

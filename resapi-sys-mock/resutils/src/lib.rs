@@ -16,6 +16,9 @@
 //! | `services` | service control manager functions (Windows builds only) |
 //! | `crypt` | encryption of a resource's secrets |
 //! | `unsupported` | shared volumes; the backup functions only return a documented error |
+//!
+//! A `u32` error is a Win32 error code. A citation such as "reference 08.4" names a chapter and
+//! section in `docs/reference/windows`.
 #![allow(unsafe_code, reason = "this is the C ABI")]
 #![warn(missing_docs)]
 
@@ -105,7 +108,8 @@ pub fn exports() -> Vec<Export> {
     .concat()
 }
 
-/// Binds the host table of the Resource Monitor that loaded this library. Returns 0, 87 or 1306.
+/// Binds the host table of the Resource Monitor that loaded this library. Returns `ERROR_SUCCESS`,
+/// `ERROR_INVALID_PARAMETER` or `ERROR_REVISION_MISMATCH`.
 ///
 /// # Safety
 /// The monitor promises what [`call_guard::bind`] asks for.

@@ -423,8 +423,8 @@ fn paxos_sort_key(tag: &PaxosTagCStruct) -> (i32, i32, i32) {
     (tag.Epoch_Value, tag.NextEpoch_Value, tag.Sequence)
 }
 
-/// Hands out the core resources that were asked for. The name resource must be there, the others
-/// may be missing.
+/// Opens each core resource whose output pointer is not NULL. A missing name resource is an error;
+/// a missing address or quorum resource yields a NULL handle.
 ///
 /// # Safety
 /// The targets are NULL or writable.
@@ -436,32 +436,28 @@ unsafe fn get_core_resources(
     // Reject an invalid cluster handle even if no output is requested.
     handles::list_names(cluster, CLUSTER_ENUM_NODE)?;
 
-    let null = std::ptr::null_mut();
-    let mut resources = [None, None, None];
+    let mut opened_name = None;
     if !name.is_null() {
-        resources[0] = core_name(cluster, desired)?;
-        if resources[0].is_none() {
-            return Err(ERROR_RESOURCE_NOT_FOUND);
-        }
+        opened_name = Some(core_name(cluster, desired)?.ok_or(ERROR_RESOURCE_NOT_FOUND)?);
     }
+
+    let mut opened_address = None;
     if !address.is_null()
         && let Some(name) = core_name(cluster, desired)?
     {
         let find =
             |type_name| find_provider_by_type(cluster, name.0, type_name, false, desired).ok();
-        resources[1] = ["IP Address", "IPv6 Address"].into_iter().find_map(find).map(Resource);
-    }
-    if !quorum.is_null() {
-        resources[2] = quorum_resource(cluster, desired)?;
+        opened_address = ["IP Address", "IPv6 Address"].into_iter().find_map(find).map(Resource);
     }
 
-    let [name_handle, address_handle, quorum_handle] =
-        resources.map(|entry| entry.map_or(null, Resource::into_raw));
+    let opened_quorum = if quorum.is_null() { None } else { quorum_resource(cluster, desired)? };
+
+    let null = std::ptr::null_mut();
     // SAFETY: the caller's promise.
     unsafe {
-        write_out(name, name_handle);
-        write_out(address, address_handle);
-        write_out(quorum, quorum_handle);
+        write_out(name, opened_name.map_or(null, Resource::into_raw));
+        write_out(address, opened_address.map_or(null, Resource::into_raw));
+        write_out(quorum, opened_quorum.map_or(null, Resource::into_raw));
     }
     Ok(())
 }

@@ -23,7 +23,7 @@ const NAME_UNITS: usize = 256;
 /// The name of the Network Name resource that a resource depends on.
 ///
 /// # Safety
-/// A handle of the caller.
+/// `resource` is a handle that the caller of the exported function passed in.
 pub(crate) unsafe fn network_name(resource: HRESOURCE) -> Result<String, u32> {
     let mut name = [0; NAME_UNITS];
     let mut units = NAME_UNITS as u32;
@@ -53,19 +53,15 @@ pub(crate) fn expand_variables(source: &str) -> String {
     let mut rest = source;
     while let Some((before, after)) = rest.split_once('%') {
         expanded.push_str(before);
-        let value = after.split_once('%').and_then(|(name, after)| {
-            let value = if name.is_empty() { None } else { std::env::var(name).ok() };
-            value.map(|value| (value, after))
-        });
-        match value {
-            Some((value, after)) => {
-                expanded.push_str(&value);
-                rest = after;
-            }
-            None => {
-                expanded.push('%');
-                rest = after;
-            }
+        if let Some((name, after_name)) = after.split_once('%')
+            && !name.is_empty()
+            && let Ok(value) = std::env::var(name)
+        {
+            expanded.push_str(&value);
+            rest = after_name;
+        } else {
+            expanded.push('%');
+            rest = after;
         }
     }
     expanded + rest

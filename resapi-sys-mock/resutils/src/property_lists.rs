@@ -1,8 +1,8 @@
 //! Property lists: finding one property by name, and parsing one entry after the other.
 //!
-//! Pointers returned by the find functions are LocalAlloc copies; a malformed list returns 13, a
-//! missing property 2. A parse function checks one entry against the old value and the range, then
-//! advances the list.
+//! The `ResUtilFind...` functions return copies allocated with LocalAlloc. They fail with
+//! `ERROR_INVALID_DATA` for a malformed list, and `ERROR_FILE_NOT_FOUND` for a missing property.
+//! The `ResUtilGet...` functions parse one entry, advance the list and check the value's range.
 
 use core::ffi::c_void;
 
@@ -48,7 +48,7 @@ fn to_array<const N: usize>(bytes: &[u8]) -> Result<[u8; N], u32> {
     bytes.try_into().map_err(|_| ERROR_INVALID_DATA)
 }
 
-/// A text property, copied.
+/// Finds a string property and writes an allocated copy to `target`.
 ///
 /// # Safety
 /// As [`find`]; `target` is NULL or writable.
@@ -69,7 +69,7 @@ unsafe fn find_text(
     Ok(())
 }
 
-/// A property of any length, copied.
+/// Finds a property and writes an allocated copy of its bytes to `target`.
 ///
 /// # Safety
 /// As [`find`]; both targets are NULL or writable.

@@ -1,7 +1,8 @@
-//! Property tables and parameter blocks (reference 08.4).
+//! Property tables and parameter blocks (reference 08.4). A *property table* declares a resource
+//! type's properties, and a *parameter block* is the DLL's own structure that holds their values.
 //!
 //! Buffer convention: `returned` receives how many bytes were written, `required` how many are
-//! needed when the buffer is too small (234).
+//! needed when the buffer is too small (`ERROR_MORE_DATA`).
 
 use core::ffi::c_void;
 
@@ -88,22 +89,23 @@ unsafe fn fill_block(
     Ok(())
 }
 
-/// Verifies a list, writes it to a key, fills a block.
+/// Validates the property list `input`, stores its values in `key`, and copies them to the
+/// parameter block `target`.
 ///
 /// # Safety
-/// The pointers as the header says.
+/// The pointers meet the requirements of ResUtilSetPropertyTable.
 unsafe fn set_table(
     key: HKEY,
     table: *const RESUTIL_PROPERTY_ITEM,
     allow_unknown: bool,
-    input: (*const c_void, u32),
+    (input, input_size): (*const c_void, u32),
     force: bool,
     target: *mut u8,
 ) -> Result<(), u32> {
     // SAFETY: the caller's promise.
     let table = unsafe { Table::read(table) }?;
     // SAFETY: as above.
-    let input = unsafe { optional_list(input.0, input.1) }?;
+    let input = unsafe { optional_list(input, input_size) }?;
 
     let checked = table.verify(allow_unknown, input)?;
     table.store(&checked, &Key(key), force)?;
@@ -115,12 +117,12 @@ unsafe fn set_table(
 /// declare. Then copies the block to `target`.
 ///
 /// # Safety
-/// The pointers as the header says.
+/// The pointers meet the requirements of ResUtilSetPropertyParameterBlock.
 unsafe fn set_block(
     key: HKEY,
     table: *const RESUTIL_PROPERTY_ITEM,
     source: *const u8,
-    input: (*const c_void, u32),
+    (input, input_size): (*const c_void, u32),
     force: bool,
     target: *mut u8,
 ) -> Result<(), u32> {
@@ -128,7 +130,7 @@ unsafe fn set_block(
     // SAFETY: the caller's promise.
     let table = unsafe { Table::read(table) }?;
     // SAFETY: as above.
-    let input = unsafe { optional_list(input.0, input.1) }?;
+    let input = unsafe { optional_list(input, input_size) }?;
 
     let mut properties = Vec::new();
     for (index, item) in table.items.iter().enumerate() {
@@ -155,6 +157,7 @@ unsafe fn set_block(
     unsafe { fill_block(&table, &properties, target) }
 }
 
+/// Stores the properties in `input` that `table` does not declare.
 fn set_unknown(key: &Key, table: &Table, input: &[u8]) -> Result<(), u32> {
     let is_declared = |name: &str| table.find(name).is_some();
     let checked = Table { items: Vec::new() }.verify(true, Some(input))?;
@@ -374,13 +377,14 @@ exports! {
         required: *mut DWORD,
     ) -> Code {
         let table = Table::read(table)?;
-        let present = optional_list(buffer, read_in(returned)?.min(capacity))?
-            .filter(|list| !list.is_empty());
+        // On entry, `*returned` is the size of the list that the buffer already holds.
+        const EMPTY_LIST: &[u8] = &[0; 4];
+        let existing = optional_list(buffer, read_in(returned)?.min(capacity))?
+            .filter(|list| !list.is_empty())
+            .unwrap_or(EMPTY_LIST);
 
         let mut values: Vec<(String, Value)> = Vec::new();
-        for property in
-            property_list::parse(present.unwrap_or(&[0; 4])).map_err(|error| error.win32())?
-        {
+        for property in property_list::parse(existing).map_err(|error| error.win32())? {
             values.push((property.name.clone(), property.value().map_err(|error| error.win32())?));
         }
 

@@ -1,4 +1,5 @@
-//! The address and the drive letter of what a resource directly depends on (reference 03.3, 08.4).
+//! Reads the IP address or the drive letter of a resource's direct dependencies (reference 03.3,
+//! 08.4).
 
 use std::net::Ipv4Addr;
 
@@ -127,6 +128,8 @@ fn drive_letter(cluster: HCLUSTER, resource: HRESOURCE) -> Result<String, u32> {
     Err(error)
 }
 
+/// The first partition's drive letter, or else `Disk{N}Partition1`, from a disk's GET_DISK_INFO
+/// output.
 fn first_partition(disk_info: &[u8]) -> Option<String> {
     let values = property_list::parse_values(disk_info).ok()?;
     let data = |syntax| values.iter().find(|value| value.syntax == syntax).map(|value| value.data);

@@ -61,14 +61,14 @@ unsafe fn set_bytes(
     key: HKEY,
     name: LPCWSTR,
     kind: u32,
-    value: (*const u8, u32),
+    (value, value_size): (*const u8, u32),
     copy: *mut *mut u8,
     size: *mut DWORD,
 ) -> Result<(), u32> {
     // SAFETY: the caller's promise.
     let name = unsafe { read_string(name) }?;
     // SAFETY: as above.
-    let value = unsafe { read_bytes(value.0, value.1) }?;
+    let value = unsafe { read_bytes(value, value_size) }?;
 
     Key(key).write(&name, kind, value)?;
     if !copy.is_null() {

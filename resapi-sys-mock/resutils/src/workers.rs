@@ -112,7 +112,7 @@ impl StartArgs {
 /// The worker's `Terminate` field as an atomic, since two threads access it.
 ///
 /// # Safety
-/// The structure is not NULL and stays during the call.
+/// `worker` is not NULL, and stays valid while the returned reference is used.
 unsafe fn terminate_flag<'a>(worker: *const CLUS_WORKER) -> &'a AtomicI32 {
     // SAFETY: the caller's promise; the field is a BOOL, aligned as the structure is.
     unsafe { AtomicI32::from_ptr((&raw const (*worker).Terminate).cast_mut()) }
@@ -121,7 +121,7 @@ unsafe fn terminate_flag<'a>(worker: *const CLUS_WORKER) -> &'a AtomicI32 {
 /// Signals a worker to terminate (unless `wait_only`) and waits for it.
 ///
 /// # Safety
-/// NULL, or a structure that ClusWorkerCreate has filled, or one of zeroes.
+/// `worker` is NULL, or points to a structure that is zeroed or was filled by ClusWorkerCreate.
 unsafe fn terminate(
     worker: *const CLUS_WORKER,
     timeout_ms: u32,
@@ -129,7 +129,7 @@ unsafe fn terminate(
 ) -> Result<(), u32> {
     // SAFETY: the caller's promise.
     let handle = unsafe { read_in(worker) }?.hThread;
-    // A structure of zeroes, or of a worker that has ended: nothing to do, as on Windows.
+    // As on Windows, there is nothing to do if the structure is zeroed or the worker has ended.
     let Some(thread) = find_thread(handle) else { return Ok(()) };
 
     if !wait_only {

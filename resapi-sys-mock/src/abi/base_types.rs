@@ -71,7 +71,8 @@ impl From<FILETIME> for u64 {
 
 /// Status report of a V1 resource DLL, given to `SetResourceStatus` (reference 01.4).
 ///
-/// Sent from a worker after `Online` or `Offline` returned 997, until a final state was reported.
+/// Sent from a worker after `Online` or `Offline` returned `ERROR_IO_PENDING`, until a final state
+/// was reported.
 #[repr(C)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RESOURCE_STATUS {

@@ -87,7 +87,7 @@ structures! {
     }
     /// Maintenance mode of a disk.
     struct CLUS_MAINTENANCE_MODE_INFO { InMaintenance: BOOL, }
-    /// The same with its kind.
+    /// Maintenance mode of a disk, with the type of maintenance.
     struct CLUS_MAINTENANCE_MODE_INFOEX {
         InMaintenance: BOOL,
         MaintainenceModeType: i32,

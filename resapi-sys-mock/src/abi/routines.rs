@@ -57,7 +57,8 @@ pub type POPEN_V2_ROUTINE = Option<
 >;
 /// `Close`: ends an instance.
 pub type PCLOSE_ROUTINE = Option<unsafe extern "system" fn(Resource: RESID)>;
-/// `Online`: 0, 997 (pending), 5006 or an error.
+/// `Online`: returns `ERROR_SUCCESS`, `ERROR_IO_PENDING`, `ERROR_RESOURCE_NOT_AVAILABLE` or another
+/// error.
 pub type PONLINE_ROUTINE =
     Option<unsafe extern "system" fn(Resource: RESID, EventHandle: *mut HANDLE) -> u32>;
 /// `Online` of V2: with flags and a property list.
@@ -71,7 +72,7 @@ pub type PONLINE_V2_ROUTINE = Option<
         Reserved: u32,
     ) -> u32,
 >;
-/// `Offline`: 0, 997 (pending) or an error.
+/// `Offline`: returns `ERROR_SUCCESS`, `ERROR_IO_PENDING` or an error.
 pub type POFFLINE_ROUTINE = Option<unsafe extern "system" fn(Resource: RESID) -> u32>;
 /// `Offline` of V2: with the destination of a move, flags and a property list.
 pub type POFFLINE_V2_ROUTINE = Option<

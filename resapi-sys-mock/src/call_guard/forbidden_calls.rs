@@ -1,8 +1,8 @@
 //! The table of calls that a resource DLL should not make, and the verdict on one call (reference
 //! 01.9).
 //!
-//! Pure: names in, verdict out. The monitor determines a call's origin, its [`CallSite`]. Anything
-//! not in the table is allowed, including newer variants with different names.
+//! This module only looks calls up; the monitor determines a call's origin, its [`CallSite`].
+//! Anything not in the table is allowed, including newer variants with different names.
 
 /// An entry point of a resource DLL.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -1,8 +1,8 @@
 //! The call guard: detects forbidden calls by a resource DLL at run time (reference 01.9).
 //!
 //! [`forbidden_calls`] lists and classifies the 105 calls. The functions here are for the libraries
-//! that resource DLLs call (`clusapi`, `resutils`). Inside a Resource Monitor they ask it, in any
-//! other program they do nothing:
+//! that resource DLLs call (`clusapi`, `resutils`). Inside a Resource Monitor, they ask the monitor
+//! whether a call is allowed. In any other program, they do nothing.
 //!
 //! 1. The monitor binds each such library once, through its export [`CLUSAPI_EXPORT`] or
 //!    [`RESUTILS_EXPORT`], before any resource type that was linked with it starts. The library
@@ -33,12 +33,13 @@ use crate::host::{HostClient, HostTable};
 /// The export, of type [`crate::host::BIND_ROUTINE`], by which the monitor finds the cluster API
 /// library behind a resource DLL.
 pub const CLUSAPI_EXPORT: &str = "WolfdenBindClusapi";
-/// The same for the resource utility library.
+/// Like [`CLUSAPI_EXPORT`], for the resource utility library.
 pub const RESUTILS_EXPORT: &str = "WolfdenBindResutils";
 
 static MONITOR: OnceLock<HostClient> = OnceLock::new();
 
-/// Binds the monitor's table. Called by both exports; the first table wins. Returns 0, 87 or 1306.
+/// Binds the monitor's table. Called by both exports; the first table wins. Returns 0, or the error
+/// of [`HostClient::new`].
 ///
 /// # Safety
 /// The promise of [`HostClient::new`].

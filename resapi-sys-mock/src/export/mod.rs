@@ -21,7 +21,7 @@ use wolfden_api::codes::win32::ERROR_INTERNAL_ERROR;
 
 use crate::call_trace;
 
-/// A function of the table.
+/// An exported function, as listed in the table that [`exports!`](crate::exports) generates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Export {
     /// Its exported name.
@@ -38,8 +38,8 @@ pub struct Export {
 /// Library-specific hooks.
 #[derive(Clone, Copy)]
 pub struct ExportHooks {
-    /// Whether the other library makes this call as part of one of its own. Such a call is not
-    /// traced.
+    /// Whether `libresutils` is making this call to implement one of its own functions. Such a call
+    /// is not traced.
     pub is_nested: fn() -> bool,
     /// May the function run? Called first, with its name.
     pub enter: fn(&'static str) -> Result<(), u32>,
@@ -91,7 +91,8 @@ impl TracedValue for u32 {
     }
 }
 
-/// Declares return conventions.
+/// Declares return conventions, each as `Name: RustType => CType, on_success, on_failure;`.
+/// `on_failure` receives the Win32 code and the function that sets the last error.
 macro_rules! return_conventions {
     ($(
         $(#[$doc:meta])*

@@ -84,8 +84,9 @@ pub unsafe fn read_array<T: Copy>(pointer: *const T, count: u32) -> Result<Vec<T
 }
 
 /// Writes a string to a buffer. `*units` gives the capacity in characters, including the NUL, and
-/// receives the length without it. Returns 234 if too small. With no buffer, only the length is
-/// reported; with neither, nothing happens; a buffer without `units` is 87.
+/// receives the length without it. Returns `ERROR_MORE_DATA` if the buffer is too small. With no
+/// buffer, only the length is reported, if `units` is given. A buffer without `units` gives
+/// `ERROR_INVALID_PARAMETER`.
 ///
 /// # Safety
 /// `buffer` is NULL or writable for `*units` characters, `units` is NULL or readable and writable.
@@ -111,8 +112,8 @@ pub unsafe fn write_string(buffer: LPWSTR, units: *mut DWORD, text: &str) -> Res
     Ok(())
 }
 
-/// Writes bytes to a buffer of `capacity` bytes; `returned` receives their count. Returns 234 if
-/// the buffer is too small, or missing when there is data.
+/// Writes bytes to a buffer of `capacity` bytes; `returned` receives their count. Returns
+/// `ERROR_MORE_DATA` if the buffer is too small, or missing when there is data.
 ///
 /// # Safety
 /// `buffer` is NULL or writable for `capacity` bytes, `returned` is NULL or writable.
@@ -136,7 +137,8 @@ pub unsafe fn write_bytes(
 }
 
 /// Writes a registry value. `*size` gives the capacity in bytes and receives the value's size. With
-/// no buffer, only the size is reported; a buffer without `size` is 87; too small is 234.
+/// no buffer, only the size is reported. A buffer without `size` gives `ERROR_INVALID_PARAMETER`,
+/// and one that is too small gives `ERROR_MORE_DATA`.
 ///
 /// # Safety
 /// `buffer` is NULL or writable for `*size` bytes, `size` is NULL or readable and writable.

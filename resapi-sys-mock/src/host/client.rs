@@ -1,8 +1,8 @@
 //! The caller side: safe calls through a [`HostTable`].
 //!
 //! A [`HostClient`] is made once, when the table arrives. Its methods convert text and buffers and
-//! turn a missing function into 120 (not implemented), so that a library works with a host that
-//! offers less.
+//! turn a missing function into `ERROR_CALL_NOT_IMPLEMENTED`, so that a library works with a host
+//! that offers less.
 
 use wolfden_api::codes::win32::{
     ERROR_CALL_NOT_IMPLEMENTED, ERROR_GEN_FAILURE, ERROR_INVALID_PARAMETER, ERROR_MORE_DATA,
@@ -22,11 +22,11 @@ pub struct Value {
     pub data: Vec<u8>,
 }
 
-/// Largest value read, in bytes; a longer one is refused with 8.
+/// Largest value read, in bytes; a longer one is refused with `ERROR_NOT_ENOUGH_MEMORY`.
 const VALUE_MAX_BYTES: u32 = 16 * 1024 * 1024;
 /// Longest name read, in UTF-16 units with the NUL: value names have 16383 at most.
 const NAME_MAX_UNITS: usize = 16 * 1024;
-/// The first buffer for the answer to a query, which saves most of them a second request.
+/// The initial size of a query's output buffer, large enough that most queries need no retry.
 const QUERY_BYTES: u32 = 4096;
 /// Maximum attempts to read a value that keeps growing.
 const MAX_READ_ATTEMPTS: usize = 8;
@@ -38,8 +38,9 @@ pub struct HostClient {
 }
 
 impl HostClient {
-    /// Takes the functions out of a table. 87 for NULL or a table shorter than any version, 1306
-    /// for version 0. Functions beyond the end of an older table are treated as missing.
+    /// Copies the functions from a table. Functions beyond the end of an older table are treated as
+    /// missing. Fails with `ERROR_INVALID_PARAMETER` if the table is NULL or shorter than any
+    /// version, and with `ERROR_REVISION_MISMATCH` for version 0.
     ///
     /// # Safety
     /// The host promises that `table` is NULL or points to a table of `size` bytes whose functions
@@ -182,7 +183,8 @@ impl HostClient {
             Ok((String::from_utf16_lossy(&name[..(units as usize).min(capacity)]), value))
         };
 
-        // Nearly all names are short, and many resources read their properties at once.
+        // Try a small buffer first to save memory: nearly all names are short, and many resources
+        // read their properties at once.
         match read(256) {
             Err(ERROR_MORE_DATA) => read(NAME_MAX_UNITS),
             outcome => outcome,
@@ -208,7 +210,7 @@ impl HostClient {
         self.create_event_with(true, false)
     }
 
-    /// Makes an event of either kind.
+    /// Creates a manual-reset or auto-reset event.
     pub fn create_event_with(
         &self,
         is_manual_reset: bool,
@@ -318,7 +320,7 @@ impl HostClient {
         }
     }
 
-    /// Tells the host that the innermost such function returns.
+    /// Tells the host that this thread's innermost cluster API call is returning.
     pub fn call_ends(&self, arguments: &str, code: u32, result: &str) {
         if let Some(ends) = self.table.CallEnds {
             // SAFETY: by the promise of `new`; both texts are NUL-terminated.

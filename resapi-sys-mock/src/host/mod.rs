@@ -31,8 +31,8 @@ pub const HOST_TABLE_VERSION: u32 = 4;
 pub const HOST_TABLE_V1_BYTES: usize = 8 + 12 * size_of::<usize>();
 
 /// Type of the exports by which the monitor binds `libclusapi` and `libresutils`: takes the table,
-/// which must live as long as the library is loaded. Returns 0, 87 for NULL or a short table, 1306
-/// for version 0.
+/// which must live as long as the library is loaded. Returns 0, or the error of
+/// [`HostClient::new`].
 #[allow(non_camel_case_types)]
 pub type BIND_ROUTINE = unsafe extern "system" fn(table: *const HostTable) -> u32;
 
@@ -59,7 +59,8 @@ macro_rules! host_table {
         }
 
         impl HostTable {
-            /// A table without functions: every call through it returns 120 (not implemented).
+            /// A table without functions: every call through it returns
+            /// `ERROR_CALL_NOT_IMPLEMENTED`.
             pub const EMPTY: Self = Self {
                 size: size_of::<Self>() as u32,
                 version: HOST_TABLE_VERSION,
@@ -70,7 +71,7 @@ macro_rules! host_table {
 }
 
 host_table! {
-    /// Opens a subkey; `""` reopens the key itself. 2 when missing.
+    /// Opens a subkey; `""` reopens the key itself. `ERROR_FILE_NOT_FOUND` if it is missing.
     ClusterRegOpenKey: fn(key: HKEY, sub_key: LPCWSTR, access: REGSAM, result: *mut HKEY) -> LONG;
     /// Opens a subkey, creating any missing levels.
     ClusterRegCreateKey: fn(
@@ -84,7 +85,8 @@ host_table! {
     ) -> LONG;
     /// Closes a key that one of the two functions above opened.
     ClusterRegCloseKey: fn(key: HKEY) -> LONG;
-    /// Reads a value. 2 when missing, 234 with the size needed when the buffer is too small.
+    /// Reads a value. `ERROR_FILE_NOT_FOUND` if it is missing; `ERROR_MORE_DATA` with the required
+    /// size if the buffer is too small.
     ClusterRegQueryValue: fn(
         key: HKEY,
         name: LPCWSTR,
@@ -100,10 +102,10 @@ host_table! {
         data: *const u8,
         size: DWORD,
     ) -> DWORD;
-    /// Deletes a value. 2 when missing.
+    /// Deletes a value. `ERROR_FILE_NOT_FOUND` if it is missing.
     ClusterRegDeleteValue: fn(key: HKEY, name: LPCWSTR) -> DWORD;
-    /// Value by position. 259 after the last one; `name_units` counts characters, on return without
-    /// the NUL.
+    /// Reads the value at `index`; `ERROR_NO_MORE_ITEMS` after the last one. `name_units` counts
+    /// characters, on return without the NUL.
     ClusterRegEnumValue: fn(
         key: HKEY,
         index: DWORD,
@@ -113,7 +115,7 @@ host_table! {
         data: *mut u8,
         size: *mut DWORD,
     ) -> DWORD;
-    /// Key by position. 259 after the last one.
+    /// Reads the name of the subkey at `index`; `ERROR_NO_MORE_ITEMS` after the last one.
     ClusterRegEnumKey: fn(
         key: HKEY,
         index: DWORD,
@@ -146,7 +148,8 @@ host_table! {
     /// Clears this thread's worker mark.
     WorkerEnds: fn();
     /// A host key's path from the cluster registry root, so the cluster API library can use the key
-    /// passed to Open. 6 for an invalid handle; `units` as in `ClusterRegEnumKey`.
+    /// passed to Open. `ERROR_INVALID_HANDLE` for an invalid key; `units` as in
+    /// `ClusterRegEnumKey`.
     KeyPath: fn(key: HKEY, path: LPWSTR, units: *mut DWORD) -> LONG;
     /// Tells the host the property table behind the control call that runs on this thread, as
     /// encoded by [`Description::encode`](crate::property_list::Description::encode).
@@ -154,8 +157,8 @@ host_table! {
     /// For the trace ([`crate::call_trace`]): this thread has entered a function of the cluster
     /// API.
     CallBegins: fn(function: LPCWSTR) -> DWORD;
-    /// The innermost such function of this thread returns this Win32 code. Both texts are for
-    /// people, and may be empty.
+    /// For the trace: this thread's innermost cluster API call is returning this Win32 code. Both
+    /// strings are only displayed, and may be empty.
     CallEnds: fn(arguments: LPCWSTR, code: DWORD, result: LPCWSTR) -> DWORD;
     /// Deletes a subkey, which must not have subkeys.
     ClusterRegDeleteKey: fn(key: HKEY, sub_key: LPCWSTR) -> LONG;

@@ -94,8 +94,8 @@ pub trait Host: Send + Sync + 'static {
     }
     /// The calling thread has entered this function of the cluster API.
     fn call_begins(&self, _function: &str) {}
-    /// The innermost such function returns `code`. `result` describes its value; both texts may be
-    /// empty.
+    /// The thread's innermost cluster API call is returning `code`. `result` describes its value;
+    /// both strings may be empty.
     fn call_ends(&self, _arguments: &str, _code: u32, _result: &str) {}
 }
 
@@ -360,8 +360,8 @@ unsafe fn write_name(value: &str, name: LPWSTR, units: *mut DWORD) -> Result<(),
     Ok(())
 }
 
-/// Copies a value. Without a buffer only type and size are reported; a short buffer is 234 with the
-/// size needed.
+/// Copies a value. Without a buffer only type and size are reported; a short buffer gives
+/// `ERROR_MORE_DATA` with the size needed.
 ///
 /// # Safety
 /// Each pointer is NULL or writable; `data` has room for `*size` bytes.

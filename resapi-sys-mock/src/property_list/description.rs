@@ -22,9 +22,9 @@ pub const DESCRIBE_PROPERTY_TABLE: u32 = 0x020F_FFFD;
 /// One of the values that a property may have.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Choice {
-    /// The text itself, or what the number stands for.
+    /// For a string property, the value itself. For a numeric property, the name of `number`.
     pub name: String,
-    /// `None` for a text.
+    /// `None` for a string property.
     pub number: Option<u32>,
 }
 
@@ -34,7 +34,7 @@ pub struct Description {
     pub name: String,
     pub format: Format,
     pub is_read_only: bool,
-    /// It cannot be deleted.
+    /// The property cannot be deleted.
     pub is_required: bool,
     /// The limits of an unsigned number.
     pub range: Option<RangeInclusive<u64>>,
@@ -42,9 +42,9 @@ pub struct Description {
     pub default: Option<Value>,
     /// What the library reports now.
     pub value: Option<Value>,
-    /// Sets the unit of a number, such as `ms`.
+    /// The unit of a number, such as `ms`.
     pub unit: Option<String>,
-    /// What it is for, in a sentence or two.
+    /// The property's purpose, in a sentence or two.
     pub help: Option<String>,
     /// The allowed values, or empty if any value is allowed.
     pub choices: Vec<Choice>,
@@ -156,7 +156,7 @@ impl Description {
 
         let decode_one = |property: &Property<'_>| {
             let [
-                _,
+                _format,
                 is_read_only,
                 is_required,
                 minimum,

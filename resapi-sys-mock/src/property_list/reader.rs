@@ -36,7 +36,7 @@ impl ListError {
         ListError { offset, kind: ListErrorKind::Malformed, problem }
     }
 
-    /// The error code that a caller gets for a malformed list: 13.
+    /// The Win32 code that a caller gets for a malformed list.
     pub const fn win32(&self) -> u32 {
         ERROR_INVALID_DATA
     }

@@ -175,9 +175,8 @@ impl Value {
 
     /// Reads the bytes of a value. `None` when their length does not fit the format.
     ///
-    /// Text may lack its NUL and ends at the first one. A list value without bytes means "delete
-    /// this value" (reference 04.1); for text that reads as empty, so look at the length of the
-    /// entry first.
+    /// A string ends at its first NUL, which is optional. An entry without bytes means "delete this
+    /// value" (reference 04.1), but decodes as an empty string, so check the entry's length first.
     pub fn from_bytes(syntax: u32, data: &[u8]) -> Option<Self> {
         let is_list_value = syntax & 0xFFFF_0000 == syntax::LIST_VALUE;
         let format = if is_list_value { Format::from_number(syntax as u16) } else { None };
@@ -218,8 +217,8 @@ impl Value {
         (kind, self.bytes())
     }
 
-    /// The value under which a registry value is shown when no table knows its format (reference
-    /// 01.8, default processing). `None` when the bytes do not fit the registry type.
+    /// Converts a registry value whose format no table declares (reference 01.8, default
+    /// processing). `None` when the bytes do not fit the registry type.
     pub fn from_registry(kind: u32, data: &[u8]) -> Option<Self> {
         let format = match kind {
             REG_SZ => Format::Sz,

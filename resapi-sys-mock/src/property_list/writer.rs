@@ -13,6 +13,7 @@ pub fn build<N: AsRef<str>>(properties: impl IntoIterator<Item = (N, Value)>) ->
 pub fn build_lists<N: AsRef<str>>(
     properties: impl IntoIterator<Item = (N, Vec<Value>)>,
 ) -> Vec<u8> {
+    // The list starts with the count, which is filled in at the end.
     let mut list = vec![0; 4];
     let mut count = 0u32;
     for (name, values) in properties {

@@ -1,4 +1,4 @@
-//! Items of a table, copied out of C.
+//! Safe copies of a resource DLL's property table and its `RESUTIL_PROPERTY_ITEM` entries.
 
 use wolfden_api::codes::win32::{ERROR_BAD_ARGUMENTS, ERROR_INVALID_DATA};
 
@@ -22,9 +22,9 @@ pub enum DefaultValue {
     Text(Option<String>),
     /// Bytes as they are stored, or none.
     Bytes(Option<Vec<u8>>),
-    /// Signed 64-bit number with its range.
+    /// The default, minimum and maximum of a signed 64-bit number.
     Signed(i64, i64, i64),
-    /// 64-bit number with its range.
+    /// The default, minimum and maximum of an unsigned 64-bit number.
     Unsigned(u64, u64, u64),
 }
 

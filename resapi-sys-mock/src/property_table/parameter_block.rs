@@ -37,7 +37,8 @@ fn layout_of(format: Format) -> Layout {
     }
 }
 
-/// Reads an item's value; a NULL pointer yields an empty value and `false`.
+/// Returns an item's value and whether it is present. A NULL pointer yields an empty value and
+/// `false`.
 ///
 /// # Safety
 /// The block is as large as the table says, its pointers are NULL or valid for their formats.

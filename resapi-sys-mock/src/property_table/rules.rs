@@ -13,7 +13,8 @@ pub type StoredValue = (String, u32, Vec<u8>);
 /// A key of the cluster registry, with the values of a table in it and in its subkeys. Errors are
 /// Win32 codes.
 pub trait Store {
-    /// The value, or `None`.
+    /// The registry type and bytes of a value, or `None` if it is missing. `key_name` is the
+    /// subkey, or empty for the key itself.
     fn query(&self, key_name: &str, name: &str) -> Result<Option<(u32, Vec<u8>)>, u32>;
     /// Writes a value; creates the subkey if missing.
     fn set(&self, key_name: &str, name: &str, kind: u32, bytes: &[u8]) -> Result<(), u32>;
@@ -65,8 +66,9 @@ impl Table {
     /// Checks a property list against the table (reference 08.4). NULL lists arrive as `None`.
     ///
     /// # Errors
-    /// 13 for a list that is missing or malformed, or a value of the wrong format; 122 for one that
-    /// is cut short; 87 for an unknown property, a read-only one, or a value out of range.
+    /// - `ERROR_INVALID_DATA`: the list is missing or malformed, or a value has the wrong format.
+    /// - `ERROR_INSUFFICIENT_BUFFER`: the list is truncated.
+    /// - `ERROR_INVALID_PARAMETER`: a property is unknown or read-only, or a value is out of range.
     pub fn verify(
         &self,
         allow_unknown: bool,
@@ -175,18 +177,18 @@ pub(super) fn read_all_untyped(store: &dyn Store) -> Result<Vec<(String, Value)>
         .collect())
 }
 
-/// Bytes of the registry as a value of a format; `None` when the type or the length does not fit.
+/// Converts a registry value to `format`; `None` if its type or length does not fit.
 fn read_as(format: Format, kind: u32, bytes: &[u8]) -> Option<Value> {
-    let value = Value::from_bytes(format.list_value(), bytes);
     if format == Format::Word {
         // A WORD is stored as a DWORD.
         let number = u32::from_le_bytes(bytes.try_into().ok()?);
         return u16::try_from(number).ok().map(Value::Word);
     }
-    let value = value?;
-    let stored = value.to_registry().0;
+
+    let value = Value::from_bytes(format.list_value(), bytes)?;
+    let (expected_kind, _) = value.to_registry();
     let is_text = |kind: u32| kind == crate::abi::REG_SZ || kind == crate::abi::REG_EXPAND_SZ;
-    (stored == kind || (is_text(stored) && is_text(kind))).then_some(value)
+    (kind == expected_kind || (is_text(kind) && is_text(expected_kind))).then_some(value)
 }
 
 /// Whether a value of this syntax may be assigned to this format. String formats are

@@ -1,8 +1,8 @@
 //! The engine and the simulator inside a web page.
 //!
-//! Three functions and JSON in the module's own memory: no glue code is generated, and the page can
-//! copy the memory as a whole, which is how it goes back in time. Everything behind these functions
-//! runs natively too.
+//! The WebAssembly module exports three functions, which exchange JSON through the module's own
+//! memory, so no glue code is needed. The page rewinds a simulation by restoring a copy of that
+//! memory. Everything behind these functions also runs natively.
 
 mod node_votes;
 mod quorum;
@@ -26,7 +26,7 @@ struct ModuleState {
 }
 
 /// Allocates a request buffer of `length` bytes for the page to write into.
-// The name of an export is shared by everything in the module; nothing else is exported.
+// `no_mangle` is safe here, because no other symbol in the module has the names of these exports.
 #[allow(unsafe_code)]
 #[unsafe(no_mangle)]
 pub extern "C" fn allocate_request(length: usize) -> *mut u8 {

@@ -1,8 +1,8 @@
 //! Each simulated node's own situation: which votes it can reach, whether it has quorum, and what
 //! really runs on it.
 //!
-//! A snapshot is one node's view. The picture of a lesson shows both sides of a cut, so it needs
-//! every node's.
+//! A snapshot shows only one node's view. A lesson's diagram shows both sides of a partition, so it
+//! needs the view of every node.
 
 use serde::Serialize;
 use wolfden_api::NodeId;
@@ -21,7 +21,7 @@ pub(crate) struct NodeVotes {
     votes: Vec<Vote>,
     /// How many of them are a majority.
     needed: usize,
-    /// The groups of which a resource runs on it, without the cluster's own.
+    /// The groups that have a resource running on this node, excluding the core groups.
     groups: Vec<String>,
     /// The nodes to which its link is cut.
     cut_from: Vec<String>,

@@ -1,4 +1,4 @@
-//! A scenario that runs only as far as the user asks.
+//! An interactive scenario, which the page advances in small steps of virtual time.
 //!
 //! Every action, whatever its source, is a scenario line, so the text fully describes the run.
 
@@ -79,7 +79,7 @@ impl Session {
     /// The lines that cannot be parsed, or the setup steps that failed.
     pub fn from_scenario(text: &str) -> Result<Session, Vec<Failure>> {
         let script = scenario::parse_file(text)?;
-        let begin = script
+        let after_begin = script
             .steps
             .iter()
             .position(|step| step.kind == StepKind::Begin)
@@ -89,14 +89,15 @@ impl Session {
         runner.capture_notices();
         runner.record_history();
 
-        let setup = Script { steps: script.steps[..begin].to_vec(), ..Script::default() };
+        let setup = Script { steps: script.steps[..after_begin].to_vec(), ..Script::default() };
         let failures = scenario::run_script(&setup, &mut runner);
         if !failures.is_empty() {
             return Err(failures);
         }
 
-        let lines = scenario::golden::split(text).0.lines().map(str::to_owned).collect();
-        Ok(Session::new(runner, script, lines, begin))
+        let (script_text, _) = scenario::golden::split(text);
+        let lines = script_text.lines().map(str::to_owned).collect();
+        Ok(Session::new(runner, script, lines, after_begin))
     }
 
     /// Starts from a copy of a cluster; `scenario_text` has the lines to run on it.
@@ -275,6 +276,7 @@ impl Session {
         self.script.steps.truncate(self.next_step);
         self.step_deadline = None;
 
+        // Append the line with its time, so that the exported scenario replays this run.
         let now = self.now();
         for (text, kind) in [
             (format!("at {now}ms"), StepKind::Advance(Moment::At(Millis(now)))),

@@ -81,7 +81,7 @@ impl Session {
         });
 
         let broken = world.devices().iter().filter(|(_, device)| device.is_broken);
-        let name = |id| {
+        let resource_name = |id| {
             machines().find_map(|machine| {
                 Some(&world.state_of(machine.id)?.resources.get(id)?.config.name)
             })
@@ -90,7 +90,7 @@ impl Session {
         json!({
             "Nodes": machines().map(node).collect::<Vec<_>>(),
             "Links": links.collect::<Vec<_>>(),
-            "CutDevices": broken.filter_map(|(id, _)| name(id)).collect::<Vec<_>>(),
+            "CutDevices": broken.filter_map(|(id, _)| resource_name(id)).collect::<Vec<_>>(),
         })
     }
 

@@ -196,8 +196,8 @@ impl Service {
             return Err(last_error());
         }
 
-        // SAFETY: zero is a value of each field: no actions. A pointer that is not NULL beside the
-        // count 0 deletes them.
+        // SAFETY: zero is valid for every field. An action count of 0 with a non-NULL pointer
+        // deletes the failure actions.
         unsafe {
             let mut actions: SERVICE_FAILURE_ACTIONSW = std::mem::zeroed();
             let mut no_actions = std::mem::zeroed();

@@ -14,7 +14,7 @@ use wolfden_view::{ChangeView, SubjectView};
 const MAX_ARBITRATIONS: usize = 20;
 /// Calls of Arbitrate that follow a win within this time belong to the same arbitration.
 const AFTER_WIN_MS: u64 = 1_000;
-/// So do those that follow a failure within this time, up to [`MAX_ATTEMPTS`].
+/// Calls that follow a failure within this time also belong to it, up to [`MAX_ATTEMPTS`].
 const AFTER_FAILURE_MS: u64 = 12_000;
 const MAX_ATTEMPTS: usize = 8;
 /// The longest time that detecting a node failure can take. An older fault is not shown as the
@@ -29,7 +29,7 @@ const TAKES_FREE: &str = "takes the free reservation";
 const REPLACES_OWN: &str = "replaces its old reservation";
 const BREAKS_UNDEFENDED: &str = "breaks the undefended reservation";
 
-/// What is needed of a notice of the REST API.
+/// The fields of a REST API notice that the diagrams need.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(crate) struct TimedNotice {
@@ -64,41 +64,45 @@ pub(super) fn find(notices: &[TimedNotice], mut events: Vec<Event>, now: u64) ->
     let events = mark_unknown(mark_challenges_during_online(events));
     let episodes = episodes(&events);
 
-    let arbitration = |index: usize| {
-        let first = episodes[index][0];
-        let last = episodes[index][episodes[index].len() - 1];
-        let previous = index
-            .checked_sub(1)
-            .and_then(|before| episodes[before].last())
+    let mut arbitrations = Vec::new();
+    for (index, episode) in
+        episodes.iter().enumerate().skip(episodes.len().saturating_sub(MAX_ARBITRATIONS))
+    {
+        // These four are indices into `events`.
+        let first = episode[0];
+        let last = episode[episode.len() - 1];
+        let after_previous = episodes[..index]
+            .last()
+            .and_then(|previous| previous.last())
             .map_or(0, |last| last + 1);
         let next = episodes.get(index + 1).map_or(events.len(), |next| next[0]);
 
+        // The diagram runs from the arbitration's cause to its last consequence, or to the present
+        // if Arbitrate has not returned yet.
         let began = events[first].at_ms;
         let ended = events[last].at_ms;
-        let from = cause_time(&events, previous, first).unwrap_or(began);
+        let from = cause_time(&events, after_previous, first).unwrap_or(began);
         let aftermath = events[last..next].iter().filter(|event| {
             matches!(event.kind, EventKind::Note | EventKind::Lost | EventKind::Violation)
                 && event.at_ms - ended <= (ended - from).max(MIN_AFTERMATH_MS)
         });
-
-        let is_open = events[last].kind == EventKind::Arbitrate && next == events.len();
+        let is_in_progress = events[last].kind == EventKind::Arbitrate && next == events.len();
         let latest = aftermath.map(|event| event.at_ms).max().unwrap_or(ended);
-        let to = if is_open { now.clamp(latest, latest + MAX_LEAD_MS) } else { latest };
+        let to = if is_in_progress { now.clamp(latest, latest + MAX_LEAD_MS) } else { latest };
+
+        // The margin must not extend into the future, or into the next arbitration.
         let margin = ((to - from) / 8).max(MIN_MARGIN_MS);
         let before_next =
             events.get(next).map_or(u64::MAX, |next| next.at_ms.saturating_sub(1).max(to));
         let end = (to + margin).min(now.max(to)).min(before_next);
         let sequence = Sequence::new(&events, from.saturating_sub(margin)..=end, false);
 
-        let winner = episodes[index]
-            .iter()
-            .map(|index| &events[*index])
-            .rfind(|event| event.kind == EventKind::Won);
+        let winner =
+            episode.iter().map(|index| &events[*index]).rfind(|event| event.kind == EventKind::Won);
         let (title, text) = summarize(&sequence, winner);
-        Arbitration { began, title, text, sequence }
-    };
-
-    (episodes.len().saturating_sub(MAX_ARBITRATIONS)..episodes.len()).map(arbitration).collect()
+        arbitrations.push(Arbitration { began, title, text, sequence });
+    }
+    arbitrations
 }
 
 fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
@@ -139,8 +143,8 @@ fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
             }
         };
 
-        // The node's own notices end with its service, but the cluster remembers who hosts the
-        // witness.
+        // A node's local `Won` notice is lost when its service exits, but `Hosted` is replicated.
+        // So `Hosted` without a preceding win still proves that the node owns the device.
         if step == "Hosted" && winner.take() != Some(node) {
             events.push(event(EventKind::Owns, ""));
         } else if kind == EventKind::Won {
@@ -197,8 +201,8 @@ fn from_log_line(notice: &TimedNotice, node: &str) -> Event {
     }
 }
 
-/// A disk is reserved during its Online too. If that comes first, it is the node's arbitration, and
-/// Arbitrate only confirms it.
+/// Shows a reservation that was taken during Online as an arbitration. The node's later call of
+/// Arbitrate only confirms that reservation, so it becomes a note.
 fn mark_challenges_during_online(events: Vec<Event>) -> Vec<Event> {
     let mut marked: Vec<Event> = Vec::new();
     let mut arbitrating = BTreeSet::new();
@@ -248,20 +252,24 @@ fn mark_challenges_during_online(events: Vec<Event>) -> Vec<Event> {
 /// The index and the time of the first read of a challenge that succeeds at `at_ms`, after these
 /// events.
 fn first_poll(events: &[Event], node: &str, at_ms: u64) -> (usize, u64) {
-    let is_own = |event: &Event| {
+    let is_node_activity = |event: &Event| {
         event.node == node
             && !matches!(event.kind, EventKind::Log | EventKind::Note)
             && !event.kind.is_heartbeat()
     };
 
-    let mut first = (events.len(), at_ms);
-    for (index, event) in events.iter().enumerate().rev().filter(|(_, event)| is_own(event)) {
-        if event.kind != EventKind::Read || first.1 - event.at_ms > AFTER_FAILURE_MS {
+    let mut first_index = events.len();
+    let mut first_ms = at_ms;
+    for (index, event) in
+        events.iter().enumerate().rev().filter(|(_, event)| is_node_activity(event))
+    {
+        if event.kind != EventKind::Read || first_ms - event.at_ms > AFTER_FAILURE_MS {
             break;
         }
-        first = (index, event.at_ms);
+        first_index = index;
+        first_ms = event.at_ms;
     }
-    first
+    (first_index, first_ms)
 }
 
 /// If an owner is replaced without reporting that it lost the device, marks its state as unknown
@@ -270,9 +278,9 @@ fn mark_unknown(events: Vec<Event>) -> Vec<Event> {
     let is_claim = |event: &Event| matches!(event.kind, EventKind::Won | EventKind::Owns);
     let mut unknown_after: Vec<usize> = Vec::new();
     for (index, claim) in events.iter().enumerate().filter(|(_, event)| is_claim(event)) {
-        let own =
+        let owner_events =
             || events.iter().enumerate().skip(index).filter(|(_, event)| event.node == claim.node);
-        let next = own().skip(1).find(|(_, event)| {
+        let next = owner_events().skip(1).find(|(_, event)| {
             matches!(
                 event.kind,
                 EventKind::Lost | EventKind::Released | EventKind::Stopped | EventKind::Arbitrate
@@ -288,10 +296,10 @@ fn mark_unknown(events: Vec<Event>) -> Vec<Event> {
         let is_replaced =
             events[index..end].iter().any(|other| is_claim(other) && other.node != claim.node);
         if is_replaced || next.is_some_and(|(_, event)| event.kind == EventKind::Arbitrate) {
-            let signs = own().filter(|(at, event)| {
-                *at < end && event.kind != EventKind::Note && !event.kind.is_heartbeat()
+            let signs_of_life = owner_events().filter(|(position, event)| {
+                *position < end && event.kind != EventKind::Note && !event.kind.is_heartbeat()
             });
-            unknown_after.extend(signs.map(|(at, _)| at).max());
+            unknown_after.extend(signs_of_life.map(|(position, _)| position).max());
         }
     }
 
@@ -306,6 +314,7 @@ fn mark_unknown(events: Vec<Event>) -> Vec<Event> {
     marked
 }
 
+/// Groups the calls of Arbitrate and their results into one episode per contest for the device.
 fn episodes(events: &[Event]) -> Vec<Episode> {
     let mut episodes: Vec<Episode> = Vec::new();
     for (index, event) in events.iter().enumerate() {
@@ -332,40 +341,47 @@ fn episodes(events: &[Event]) -> Vec<Episode> {
     episodes
 }
 
-/// When the last owner first met a fault, gave up or was last heard, among the events from
-/// `previous` to the call at `first`.
-fn cause_time(events: &[Event], previous: usize, first: usize) -> Option<u64> {
-    let owner = events[..first]
+/// When the cause of the Arbitrate call at `call_index` occurred. This is the previous owner's
+/// first fault or its last heartbeat, whichever is earlier. Events before `start_index` belong to
+/// an earlier arbitration.
+fn cause_time(events: &[Event], start_index: usize, call_index: usize) -> Option<u64> {
+    let owner = events[..call_index]
         .iter()
         .rfind(|event| matches!(event.kind, EventKind::Won | EventKind::Owns))?;
-    let own = events[previous..first].iter().rev().filter(|event| event.node == owner.node);
-    let recent = own.take_while(|event| events[first].at_ms - event.at_ms <= MAX_LEAD_MS);
+    let before_call = &events[start_index..call_index];
+    let owner_events = before_call.iter().rev().filter(|event| event.node == owner.node);
+    let recent =
+        owner_events.take_while(|event| events[call_index].at_ms - event.at_ms <= MAX_LEAD_MS);
+
     let is_fault = |kind| {
         matches!(
             kind,
             EventKind::Stopped | EventKind::Paused(_) | EventKind::Lost | EventKind::Released
         )
     };
-    let heard = events[previous..first].iter().rfind(|event| event.kind == EventKind::Heartbeat);
-    recent.filter(|event| is_fault(event.kind)).chain(heard).map(|event| event.at_ms).min()
+    let last_heartbeat = before_call.iter().rfind(|event| event.kind == EventKind::Heartbeat);
+    recent.filter(|event| is_fault(event.kind)).chain(last_heartbeat).map(|event| event.at_ms).min()
 }
 
 /// The title, and a sentence on the time without an owner or with two.
 fn summarize(sequence: &Sequence, winner: Option<&Event>) -> (String, String) {
-    let at_end = |state: LaneState| {
+    let nodes_ending_in = |state: LaneState| {
         let lanes = sequence.lanes.iter();
         let ongoing = lanes.filter(|lane| {
             lane.spans.iter().any(|span| span.state == state && span.to == sequence.to)
         });
         ongoing.map(|lane| lane.node.as_str()).collect::<Vec<_>>().join(" and ")
     };
-    let title = match (winner, at_end(LaneState::Waiting), at_end(LaneState::Owner)) {
-        (Some(won), ..) => format!("{} won the quorum device", won.node),
-        (None, waiting, _) if !waiting.is_empty() => {
-            format!("Arbitrate has not returned on {waiting}")
-        }
-        (None, _, owner) if !owner.is_empty() => format!("{owner} kept the quorum device"),
-        (None, ..) => "No challenger won the quorum device".to_owned(),
+    let waiting = nodes_ending_in(LaneState::Waiting);
+    let owner = nodes_ending_in(LaneState::Owner);
+    let title = if let Some(won) = winner {
+        format!("{} won the quorum device", won.node)
+    } else if !waiting.is_empty() {
+        format!("Arbitrate has not returned on {waiting}")
+    } else if !owner.is_empty() {
+        format!("{owner} kept the quorum device")
+    } else {
+        "No challenger won the quorum device".to_owned()
     };
 
     let seconds = |ms: u64| format!("{:.2} s", ms as f64 / 1_000.0);

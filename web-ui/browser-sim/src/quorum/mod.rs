@@ -1,7 +1,7 @@
 //! The requests of the dashboard's quorum pages: arbitrations, advice, validation and studies.
 //!
 //! All but the first examine copies of the session's cluster as it is now. A validation or a study
-//! goes on by one step for each `Continue`, so that the page can show its progress and stop it.
+//! advances by one step for each `Continue`, so that the page can show its progress and stop it.
 
 mod arbitrations;
 
@@ -61,11 +61,11 @@ pub(crate) enum QuorumRequest {
     /// Begins a study of heartbeats, and returns `{ Design }`. An invalid one is answered with
     /// `{ Field, Problem }`.
     StudyHeartbeats { plan: Plan },
-    /// Begins what `cluster study` does; `vary` are its `NAME=VALUES`. The design is null; or
-    /// `{ Field, Problem }`.
+    /// Begins a study of a scenario, like `cluster study`. Each item of `vary` is `NAME=VALUES`.
+    /// Returns `{ Design: null }`, or `{ Field, Problem }` if the study is invalid.
     StudyScenario { text: String, vary: Vec<String>, runs: u64 },
-    /// Makes the next step, and returns `{ Done, Total }`, with the `Points` of a study. After the
-    /// last of a validation also `Report` and `Html`.
+    /// Runs the next step, and returns `{ Done, Total }`. A study adds `Points`. A validation adds
+    /// `Report` and `Html` after its last step.
     Continue,
     /// The study's results so far: `{ Plots, Conclusion }` of heartbeats,
     /// `{ Plots, Table, Failure }` of a scenario, or `{ Field, Problem }`. The plots are SVG, and
@@ -110,7 +110,8 @@ pub(crate) fn handle(request: QuorumRequest, session: Option<&Session>) -> Resul
             begin_study(job, scenario_study(&text, &vary, runs).map(|study| (study, None)))
         }
         (QuorumRequest::Continue, Some(Job::Validation(job))) => {
-            continue_validation(&job.0, &mut job.1)
+            let (source, validation) = &mut **job;
+            continue_validation(source, validation)
         }
         (QuorumRequest::Continue, Some(Job::Study(job))) => {
             let next = job.rows.len() as u64;
@@ -206,6 +207,8 @@ fn continue_validation(source: &Source, validation: &mut Validation) -> Result<J
     }))
 }
 
+/// Returns an invalid field as a response that the page shows in its form. Any other error is a
+/// refusal.
 fn field_problem(error: StudyError) -> Result<Json, Refusal> {
     let StudyError::InvalidField { field, message } = &error else { return Err(refuse(error)) };
     Ok(json!({ "Field": field, "Problem": message }))
