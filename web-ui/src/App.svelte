@@ -28,6 +28,9 @@
   const page = $derived(findPage(router.pathHref));
   const isLive = $derived(!sim.isActive);
   const hasCluster = $derived(sim.isActive || playground.isStandalone !== true);
+  const needsPlayer = $derived(
+    sim.isActive && !['Board', 'Learn', 'Quorum'].includes(page?.section ?? ''),
+  );
   const title = $derived.by(() => {
     const isQuorumLost =
       cluster.connection.kind === 'live' && cluster.quorumLost && !cluster.info?.InGrace;
@@ -64,8 +67,8 @@
     document.body.classList.toggle('simulated', sim.isActive);
   });
 
-  // A new page starts at its top. If the link that led to it is gone, the keyboard continues from
-  // there too.
+  // Scroll a new page to the top. If the link that led to the page no longer exists, also move the
+  // keyboard focus there.
   let previousAddress = router.pathHref;
   $effect(() => {
     if (router.pathHref === previousAddress) return;
@@ -132,8 +135,7 @@
   {/if}
 </main>
 <div class="bottom">
-  {#if sim.isActive && page?.section !== 'Board' && page?.section !== 'Learn' && page?.section !== 'Quorum'}<Player
-    />{/if}
+  {#if needsPlayer}<Player />{/if}
   {#if hasCluster && page?.section !== 'Learn'}<CommandBar />{/if}
 </div>
 <ConfirmDialog />

@@ -15,7 +15,7 @@ export interface Action {
   command: string;
   /** Sent sequentially. */
   requests: ApiRequest[];
-  /** What it does in a simulation, as lines of a scenario. Without them it cannot be simulated. */
+  /** The equivalent scenario lines. An action without them cannot be simulated. */
   lines?: string[];
   /** Tooltip that says what will happen. */
   hint: string;
@@ -24,7 +24,7 @@ export interface Action {
    * undone.
    */
   warning?: string;
-  /** What puts the change into effect, if the cluster answers that it is only stored. */
+  /** The action that applies the change, if the cluster replies that it has only stored it. */
   followUp?: FollowUp;
 }
 
@@ -49,7 +49,7 @@ const createAction = (
   requests,
 });
 
-/** An action that can be simulated: by this line of a scenario, or else by its own command. */
+/** Adds the scenario line that simulates an action. The default is the action's own command. */
 export const simulated = (action: Action, line = action.command): Action => ({
   ...action,
   lines: [line],
@@ -230,7 +230,7 @@ export const offlineGroup = (group: string): Action =>
     `offline ${quoteName(group)}`,
   );
 
-/** To `node`, or to the best one when none is given. */
+/** Moves a group to `node`, or to the best possible node if none is given. */
 export const moveGroup = (group: string, node?: string): Action =>
   simulated(
     createAction(

@@ -1,6 +1,6 @@
 /**
- * More actions, as in `actions.ts`: those of the lists, the pages of types and networks, and a
- * resource's trace.
+ * Button actions (see `actions.ts`) for the object lists, the resource type and network pages, and
+ * a resource's trace.
  */
 import { quote as shellQuote } from 'shlex';
 import { quoteName } from '../sim/scenario-lines';
@@ -67,7 +67,7 @@ export const evictNode = (node: string): Action =>
 
 // ---- group sets and affinity rules
 
-/** The word of the command line; the REST path is its plural. */
+/** The noun in the `cluster` command. The REST path uses its plural. */
 export type CollectionKind = 'group-set' | 'affinity-rule';
 
 export const createGroupSet = (name: string): Action =>

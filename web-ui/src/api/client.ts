@@ -104,13 +104,13 @@ export async function* streamEvents(
   }
 
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-  let text = '';
+  let incompleteEvent = '';
   while (true) {
     const { done, value } = await reader.read();
     if (done) return;
 
-    const events = (text + value).split('\n\n');
-    text = events.pop() ?? '';
+    const events = (incompleteEvent + value).split('\n\n');
+    incompleteEvent = events.pop() ?? '';
     for (const event of events) {
       const [, kind, data] = /^event: ?(.*)\ndata: ?(.*)$/m.exec(event) ?? [];
       if (kind !== undefined && data !== undefined) yield { kind, data: parseJson(data) };

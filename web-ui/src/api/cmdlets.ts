@@ -96,10 +96,10 @@ const GETTERS: Record<string, string> = {
   network: 'Get-ClusterNetwork',
 };
 
-/** PowerShell also ends a string at a typographic apostrophe. */
+/** Doubles each apostrophe, including typographic ones, which also end a PowerShell string. */
 const quote = (text: string) => `'${text.replace(/['‘’‚‛]/g, '$&$&')}'`;
-const literal = (text: string) => (/^(0|[1-9]\d*)$/.test(text) ? text : quote(text));
-const word = (text: string) => (/^[a-z-][\w-]*$/i.test(text) ? text : quote(text));
+const quoteUnlessNumber = (text: string) => (/^(0|[1-9]\d*)$/.test(text) ? text : quote(text));
+const quoteUnlessWord = (text: string) => (/^[a-z-][\w-]*$/i.test(text) ? text : quote(text));
 
 /**
  * Translates commands that are joined by `&&`. A command without a cmdlet, such as a lab's fault,
@@ -122,11 +122,12 @@ export function toPowerShell(line: string): string {
   const statements = commands.map((command) => {
     // Cmdlets wait by default.
     const args = command.slice(1).filter((argument) => argument !== '--wait');
-    return translate(args) ?? command.map(word).join(' ');
+    return translate(args) ?? command.map(quoteUnlessWord).join(' ');
   });
   return statements.join('; ');
 }
 
+/** Translates the arguments of one `cluster` command. Returns undefined if there is no cmdlet. */
 function translate(args: readonly string[]): string | undefined {
   const [noun = '', verb = '', name = '', ...values] = args;
   if (noun === 'properties') return setProperties('Get-Cluster', args.slice(1));
@@ -166,15 +167,15 @@ const takeOption = (args: readonly string[], option: string) => ({
 });
 
 /**
- * Undefined if a value is empty: that restores the default, which an assignment in PowerShell
- * cannot do.
+ * Converts each `Name=text` to `Name = 'text'`. Returns undefined if a value is empty: an empty
+ * value restores the default, which a PowerShell assignment cannot do.
  */
 function formatAssignments(assignments: readonly string[]): string[] | undefined {
   const formatted = [];
   for (const assignment of assignments) {
     const [, name, value] = /^([^=]+)=(.+)$/s.exec(assignment) ?? [];
     if (name === undefined || value === undefined) return undefined;
-    formatted.push(`${/^\w+$/.test(name) ? name : quote(name)} = ${literal(value)}`);
+    formatted.push(`${/^\w+$/.test(name) ? name : quote(name)} = ${quoteUnlessNumber(value)}`);
   }
   return formatted;
 }
@@ -197,7 +198,8 @@ function matchTemplate(template: string, args: readonly string[]): Map<string, s
   const rest = [...args];
   const tokens = template.split(' ');
 
-  // Options may appear anywhere.
+  // Options may appear anywhere, so match them first and remove them from both lists. The remaining
+  // words are matched by position.
   for (let i = 0; i < tokens.length; i++) {
     const word = tokens[i] ?? '';
     const option = word.replace(/[[\]]/g, '');

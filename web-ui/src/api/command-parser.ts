@@ -38,7 +38,7 @@ export function createdObject(line: string): { Kind: 'Group' | 'Resource'; Name:
 
 export interface TypedCommand {
   action: Action;
-  /** False for a short form such as "start order", which may be an ordinary search. */
+  /** False if the line may be an ordinary search, such as "start order". */
   isCertain: boolean;
 }
 
@@ -56,16 +56,17 @@ export function parseCommand(line: string, isLab: boolean): TypedCommand | null 
   const isShort =
     !hasProgram && args.length > 1 && args[0] !== 'add' && findCommand(withNoun) !== undefined;
   const words = isShort ? withNoun : args;
-  const known = findCommand(words);
+  const definition = findCommand(words);
 
   // Enter after a single word such as "stop" must not stop the cluster.
-  const isNamed =
-    known !== undefined && (hasProgram || words.length > 1 || words[0]?.includes('-') === true);
-  if (!isNamed && !(hasProgram && words.length > 0)) return null;
+  const isDeliberate = hasProgram || words.length > 1 || words[0]?.includes('-') === true;
+  const isKnownCommand = definition !== undefined && isDeliberate;
+  const isExplicitCommand = hasProgram && words.length > 0;
+  if (!isKnownCommand && !isExplicitCommand) return null;
 
   const needsArguments =
-    known?.Forms.every((form) => form.split(' ').length > known.Words.length) ?? false;
-  if (needsArguments && words.length === known?.Words.length) return null;
+    definition?.Forms.every((form) => form.split(' ').length > definition.Words.length) ?? false;
+  if (needsArguments && words.length === definition?.Words.length) return null;
 
   const label = words.map(shellQuote).join(' ');
   const command = `cluster ${label}`;
@@ -79,7 +80,7 @@ export function parseCommand(line: string, isLab: boolean): TypedCommand | null 
       requests: [{ method: 'POST', path, body: { Words: words }, timeoutMs }],
       lines: [isShort ? line.trim() : command],
     },
-    isCertain: known !== undefined && !isShort && (hasProgram || known.Words.length > 1),
+    isCertain: definition !== undefined && !isShort && (hasProgram || definition.Words.length > 1),
   };
 }
 

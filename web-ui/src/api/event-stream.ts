@@ -135,7 +135,8 @@ export class EventStream {
   }
 
   /**
-   * A lab adds these events itself, so they do not show that the node behind the stream is alive.
+   * Does not reset the silence timer: a lab adds history events itself, so they do not prove that
+   * the node behind the stream is alive.
    */
   #handleHistory(event: MessageEvent): void {
     const value = parseHistory(parseJson(event.data));

@@ -142,7 +142,7 @@ export interface Lab {
     /** Its store is damaged or lost and can be rebuilt from the other nodes. */
     NeedsRebuild?: boolean;
   }[];
-  /** Nodes that can join again. One is among `Nodes` only while it has processes. */
+  /** Evicted nodes, which can rejoin. They also appear in `Nodes` while they have processes. */
   EvictedNodes?: string[];
   /** The numbers of the networks that only some nodes are on. */
   Subnets?: number[];

@@ -43,20 +43,22 @@
   async function loadExtras(): Promise<void> {
     if (playground.isStandalone && cluster.simulated === null) return;
 
-    const fetched = (path: string) => get(path).catch(() => null);
+    const getOrNull = (path: string) => get(path).catch(() => null);
     const names = async (path: string) =>
-      (((await fetched(path)) ?? []) as { Name: string }[]).map(({ Name }) => Name);
-    const keys = async (path: string) => Object.keys((await fetched(`${path}/properties`)) ?? {});
-    const keysOfFirst = (path: string, [first]: readonly { Name: string }[]) =>
-      first === undefined ? [] : keys(`${path}/${encodeSegment(first.Name)}`);
+      (((await getOrNull(path)) ?? []) as { Name: string }[]).map(({ Name }) => Name);
+    const propertyNames = async (path: string) =>
+      Object.keys((await getOrNull(`${path}/properties`)) ?? {});
+    // All objects of a kind have the same common properties.
+    const propertyNamesOfFirst = (path: string, [first]: readonly { Name: string }[]) =>
+      first === undefined ? [] : propertyNames(`${path}/${encodeSegment(first.Name)}`);
 
     const [types, networks, Cluster, Node, Group, Resource] = await Promise.all([
       names('/resource-types'),
       names('/networks'),
-      keys('/cluster'),
-      keysOfFirst('/nodes', cluster.nodes),
-      keysOfFirst('/groups', cluster.groups),
-      keysOfFirst('/resources', cluster.resources),
+      propertyNames('/cluster'),
+      propertyNamesOfFirst('/nodes', cluster.nodes),
+      propertyNamesOfFirst('/groups', cluster.groups),
+      propertyNamesOfFirst('/resources', cluster.resources),
     ]);
     extras = { types, networks, properties: { Cluster, Node, Group, Resource } };
   }
@@ -81,14 +83,15 @@
     if (result.href !== undefined) router.go(result.href);
   }
 
-  const questionOf = (result: SearchResult | undefined) =>
+  /** The scenario lines for a result's "What if?", or null if the result cannot be forecast. */
+  const forecastLines = (result: SearchResult | undefined) =>
     result?.action === undefined || result.disabled !== undefined
       ? null
       : whatIfLines(result.action);
 
   /** Forecasts the result's action, and never carries it out. */
   function askWhatIf(result: SearchResult | undefined): void {
-    const lines = questionOf(result);
+    const lines = forecastLines(result);
     if (lines === null) return;
     text = '';
     field.blur();
@@ -171,8 +174,8 @@
                 <code>
                   {result.action === undefined ? '' : appearance.command(result.action.command)}
                 </code>
-                {#if questionOf(result) !== null}
-                  <!-- An option can hold no button; the keyboard has Shift+Enter. -->
+                {#if forecastLines(result) !== null}
+                  <!-- An option must not contain a button. Keyboard users press Shift+Enter. -->
                   <i
                     class="btn what-if compact"
                     aria-hidden="true"
@@ -192,7 +195,7 @@
         {/each}
       </div>
       <footer aria-live="polite">
-        {#if questionOf(results[activeIndex]) === null}
+        {#if forecastLines(results[activeIndex]) === null}
           Type a name, a property, an event ID, a command or a cmdlet.
         {:else}
           <kbd>Enter</kbd> runs the action. <kbd>Shift</kbd>+<kbd>Enter</kbd> forecasts its effect.

@@ -1,9 +1,9 @@
 /**
- * What can be done to each kind of object. The lists, the objects' pages and the search field offer
- * the same items.
+ * The menu items for each kind of object, shared by the lists, the objects' pages and the search
+ * field.
  *
- * An item is disabled only for a reason that the cluster has stated. Everything else is for the
- * cluster to refuse.
+ * An item is disabled only if the cluster's reported state rules it out. All other validation is
+ * left to the cluster.
  */
 import * as actions from '../api/actions';
 import { deleteGroup, deleteResource, evictNode, unregisterType } from '../api/admin-actions';
@@ -16,7 +16,7 @@ import { href } from '../ui/routes';
 import { nodeStatus, resourceStatus, roleStatus } from '../ui/status';
 
 const when = (condition: boolean, reason: string) => (condition ? reason : undefined);
-/** Resources beyond this number are failed from their own menus. */
+/** The most "Simulate Failure" items in a role's menu. Each resource's own menu also has one. */
 const MAX_FAIL_ITEMS = 3;
 
 export function roleMenu(group: Group): MenuItem[] {
@@ -235,8 +235,8 @@ function labItems(name: string): MenuItem[] {
 /** Cuts all the links of a lab node, or restores them if all are cut. */
 export function toggleConnection(node: string): actions.Action {
   const others = cluster.nodes.map(({ Name }) => Name).filter((name) => name !== node);
-  const cut = (cluster.lab?.Links ?? []).filter((link) => link.Cut && link.From === node);
-  const isConnected = others.some((other) => !cut.some((link) => link.To === other));
+  const cutLinks = (cluster.lab?.Links ?? []).filter((link) => link.Cut && link.From === node);
+  const isConnected = others.some((other) => !cutLinks.some((link) => link.To === other));
 
   const changes = others.map((other) => actions.setLink(node, other, isConnected));
   return isConnected
@@ -251,7 +251,7 @@ export function toggleConnection(node: string): actions.Action {
 export const toggleLink = (link: Link): actions.Action =>
   actions.setLink(link.from, link.to, link.cut === 'none');
 
-/** Cuts or repairs the lab's links among these nodes; with `end`, only those of that node. */
+/** Items that cut or restore the links among `nodes`. `end` limits them to one node's links. */
 export function linkMenu(nodes: readonly ClusterNode[], end?: string): MenuItem[] {
   if (cluster.lab === null) return [];
   return linkPairs(

@@ -22,7 +22,7 @@ export interface Page {
   section: Section;
   /** The component, or a function that loads it. It has no props, and reads the router. */
   content: { component: Component } | { load: Loader };
-  /** The page is of use without a cluster, live or simulated. */
+  /** The page works without a live or simulated cluster. */
   isStandalone?: boolean;
 }
 

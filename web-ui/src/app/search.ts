@@ -13,9 +13,9 @@ export interface SearchResult {
   text: string;
   note?: string;
   icon?: string;
-  /** Further words by which it is found. */
+  /** Additional words that match this result. */
   keywords?: string;
-  /** Where it leads; with an `action`, once that is accepted. */
+  /** The page to open. If there is an `action`, the page opens once the cluster accepts it. */
   href?: string;
   action?: Action;
   needsConfirmation?: boolean;
@@ -25,7 +25,7 @@ export interface SearchResult {
   completion?: string;
 }
 
-/** What snapshots do not include. */
+/** Searchable names that snapshots do not include, and that are fetched separately. */
 export interface SearchExtras {
   types: readonly string[];
   networks: readonly string[];
@@ -35,7 +35,7 @@ export interface SearchExtras {
 
 const MAX_RESULTS = 10;
 const MAX_SUGGESTIONS = 4;
-/** Actions are listed for this many objects of a kind, those that the query names first. */
+/** The most objects of each kind to list actions for. Objects named in the query come first. */
 const MAX_ACTION_OBJECTS = 12;
 
 const TASKS: SearchResult[] = [
@@ -177,6 +177,7 @@ export function search(query: string, extras: SearchExtras): SearchResult[] {
   const words = query.toLowerCase().split(/\s+/).filter(Boolean);
   const phrase = words.join(' ');
 
+  // Results are sorted by `tier`, and within a tier by `rank`. Lower numbers come first.
   const rank = (result: SearchResult) => {
     const { text, keywords, disabled } = result;
     const lower = text.toLowerCase();
@@ -195,13 +196,13 @@ export function search(query: string, extras: SearchExtras): SearchResult[] {
     return words.every((word) => lower.includes(word)) ? 2 : 3;
   };
 
-  // Places come before actions, so that Enter after a bare name changes nothing. But "drain n1"
-  // does not mean NodeDrainStatus.
+  // Links come before actions, so that Enter after a bare name changes nothing. The exception is a
+  // property that matches only in part: "drain n1" means the action, not NodeDrainStatus.
   const tier = ({ text, note, action }: SearchResult) => {
-    const isSpeltOut =
+    const matchesWholeWords =
       words.length > 1 && words.every((word) => text.toLowerCase().split(/:? /).includes(word));
-    if (action !== undefined) return isSpeltOut ? 1 : 3;
-    return note === 'property' && words.length > 1 && !isSpeltOut ? 2 : 0;
+    if (action !== undefined) return matchesWholeWords ? 1 : 3;
+    return note === 'property' && words.length > 1 && !matchesWholeWords ? 2 : 0;
   };
 
   const matches = candidates(words, extras)
@@ -240,6 +241,7 @@ export function search(query: string, extras: SearchExtras): SearchResult[] {
   ];
 }
 
+/** Lists the possible results, which `search` then filters and sorts. */
 function candidates(words: readonly string[], extras: SearchExtras): SearchResult[] {
   const namedFirst = <T extends { Name: string }>(objects: readonly T[]) => {
     const score = (object: T) =>
@@ -254,7 +256,7 @@ function candidates(words: readonly string[], extras: SearchExtras): SearchResul
     .map((node) => node.Name)
     .filter((name) => cluster.labNode(name)?.Process === 'running');
 
-  /** A property leads to the objects that have it. */
+  /** For each property that matches the query, a link to each object that has the property. */
   const withProperty = (
     kind: keyof SearchExtras['properties'],
     owners: [name: string, href: string][],

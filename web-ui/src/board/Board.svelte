@@ -51,6 +51,9 @@
       return classifyRole(lane, timeline.incident, timeline.at) === filter;
     }),
   );
+  const nodes = $derived(
+    timeline.nodes.filter((lane) => !timeline.hasManyNodes || ui.isSelected('Node', lane.Name)),
+  );
 
   const empty = $derived(roles.filter(isEmpty));
   const nonEmpty = $derived(roles.filter((lane) => !isEmpty(lane)));
@@ -80,7 +83,7 @@
   {#if hasMap}<GroupsByNodeGrid {filter} onFilter={(next) => (filter = next)} />{/if}
   <HistoryBoard view={timeline} {compact}>
     {#snippet nodeRows()}
-      {#each timeline.nodes.filter((lane) => !timeline.hasManyNodes || ui.isSelected('Node', lane.Name)) as lane (lane.Name)}
+      {#each nodes as lane (lane.Name)}
         {#if compact}<NodeLaneRow
             view={timeline}
             {lane}

@@ -1,6 +1,6 @@
 <!--
-  The first page: headline, board and what happened. The demo's client has a page of its own below
-  this address.
+  The first page: the headline, the board and the incidents. At `#/client`, it shows the demo
+  client's page instead.
 -->
 <script lang="ts">
   import BranchBar from '../sim/components/BranchBar.svelte';

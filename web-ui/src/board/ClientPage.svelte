@@ -1,4 +1,4 @@
-<!-- The demo's client: what it does, what it has counted, and each outage as it measured it. -->
+<!-- The page of the demo's client: a description, its counts and the outages that it measured. -->
 <script lang="ts">
   import { untrack } from 'svelte';
   import { sim } from '../sim/sim.svelte';
@@ -8,14 +8,24 @@
   import PageHeader from '../ui/PageHeader.svelte';
   import SubBar from '../ui/SubBar.svelte';
   import Board from './Board.svelte';
-  import { describeDamage } from './client-results';
+  import { describeDamage, type LabClient } from './client-results';
   import { labClient } from './lab-client.svelte';
 
   const client = $derived(sim.isActive ? null : labClient.results);
 
-  // The board polls, but it is drawn only once there are results.
+  // `Board` normally polls the client, but is not rendered until the first results have arrived.
   const isAwaited = $derived(client === null && !sim.isActive);
   $effect(() => (isAwaited ? untrack(() => labClient.start()) : undefined));
+
+  function headline(results: LabClient, isFailing: boolean) {
+    const damage = describeDamage(results);
+    if (damage !== null) return { tone: 'bad', title: damage } as const;
+    if (labClient.isStale)
+      return { tone: isFailing ? 'bad' : 'unknown', title: 'The lab is not responding' } as const;
+    if (isFailing)
+      return { tone: 'bad', title: `${results.Group} is not responding to the client` } as const;
+    return { tone: 'good', title: 'No lost or duplicated entries found' } as const;
+  }
 </script>
 
 <SubBar crumbs={[['Board', href([])], ['Client']]} />
@@ -26,17 +36,8 @@
       </code> starts a cluster with a small database and a client that writes to it continuously.{/if}
   </PageHeader>
 {:else}
-  {@const damage = describeDamage(client)}
   {@const isFailing = client.Outages.at(-1)?.To === null}
-  <PageHeader
-    tone={damage !== null || isFailing ? 'bad' : labClient.isStale ? 'unknown' : 'good'}
-    title={damage ??
-      (labClient.isStale
-        ? 'The lab is not responding'
-        : isFailing
-          ? `${client.Group} is not responding to the client`
-          : 'No lost or duplicated entries found')}
-  >
+  <PageHeader {...headline(client, isFailing)}>
     The client appends numbered entries to <NameLink kind="Group" name={client.Group} /> at
     <code>{client.Url}</code>. It retries each write until it is acknowledged, then reads the
     entries back. An entry is <b>lost</b> if it was acknowledged but is now missing, and

@@ -1,6 +1,6 @@
 <!--
-  The demo's client: its counts, and its requests on the board's axis. Acknowledged above the line,
-  failed below.
+  The board's row for the demo's client: its counts, and its requests on the time axis. Acknowledged
+  requests appear above the line, and failed requests below it.
 -->
 <script lang="ts">
   import { timeline } from '../stores/timeline.svelte';
@@ -14,6 +14,7 @@
   const width = $derived(timeline.width);
   const axis = $derived(timeline.axis);
   const positions = $derived(placeRequests(labClient.requests, axis, width));
+  /** An SVG path that repeats `shape` at each x position. */
   const path = (xs: number[], shape: string) =>
     xs.map((x) => `M${x.toFixed(1)} 0${shape}`).join('');
 
@@ -30,7 +31,7 @@
     }),
   );
 
-  /** The lab keeps only the latest requests. */
+  /** Where the requests begin on the axis (0 to 1). The lab keeps only the latest requests. */
   const keptFrom = $derived(
     client.Acknowledged + client.Failed > labClient.requests.length
       ? axis.x(labClient.requests[0]?.at ?? 0)

@@ -18,6 +18,7 @@
   const MAX_AUTO_EXPANDED = 16;
   const OVERSCAN_ROWS = 12;
 
+  /** Null until the user expands or collapses the row. */
   let expanded = $state<boolean | null>(null);
   const isFew = $derived(summary.members.length <= MAX_AUTO_EXPANDED);
   const isOpen = $derived(expanded ?? (isFew && summary.key !== 'others'));
@@ -34,7 +35,8 @@
 
   /** In pixels. */
   const rowHeight = $derived(1.375 * timeline.remPx);
-  const first = $derived.by(() => {
+  const firstVisible = $derived.by(() => {
+    // The list's position is not reactive, so recompute on every scroll.
     void scrollY;
     const above =
       list === null ? 0 : Math.floor(-list.getBoundingClientRect().top / rowHeight) - OVERSCAN_ROWS;
@@ -42,7 +44,10 @@
     return Math.max(0, Math.min(summary.members.length, above));
   });
   const visible = $derived(
-    summary.members.slice(first, first + Math.ceil(innerHeight / rowHeight) + 2 * OVERSCAN_ROWS),
+    summary.members.slice(
+      firstVisible,
+      firstVisible + Math.ceil(innerHeight / rowHeight) + 2 * OVERSCAN_ROWS,
+    ),
   );
 </script>
 
@@ -75,7 +80,7 @@
     bind:this={list}
     class="members"
     style:height="{summary.members.length * rowHeight}px"
-    style:padding-top="{first * rowHeight}px"
+    style:padding-top="{firstVisible * rowHeight}px"
   >
     {#each visible as member (member.name)}
       {@const span = spanAt(member.lane.Spans, timeline.at)}

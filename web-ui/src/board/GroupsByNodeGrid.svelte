@@ -39,7 +39,7 @@
     unaffected: '',
   };
   const count = (kind: RoleKind) => cells.filter((cell) => cell.kind === kind).length;
-  const filters = $derived<[Filter, string, number, string][]>([
+  const filters = $derived<[key: Filter, text: string, count: number, cellClass: string][]>([
     ['all', 'all roles', cells.length, ''],
     ['affected', 'recovered', count('affected'), CELL_CLASSES.affected],
     ['offline', 'offline', count('offline'), CELL_CLASSES.offline],
@@ -54,11 +54,8 @@
 
 <section class="map" class:dense={cells.length > 400} aria-label="Roles by node">
   {#each columns as [node, groups] (node)}
-    <div
-      class:down={!['Up', 'Paused'].includes(
-        spanAt(timeline.node(node)?.Spans, timeline.at)?.State ?? '',
-      )}
-    >
+    {@const nodeState = spanAt(timeline.node(node)?.Spans, timeline.at)?.State}
+    <div class:down={nodeState !== 'Up' && nodeState !== 'Paused'}>
       <b>
         <button
           type="button"

@@ -11,6 +11,8 @@
   const from = $derived(Math.min(...affected.map((member) => member.downAt ?? Infinity)));
   const step = $derived(100 / affected.length);
 
+  // Each group is a horizontal band, `step` high. `beforePath` fills the time before its outage,
+  // `afterPath` fills the time after it, and `curvePath` is the left edge of `afterPath`.
   const beforePath = $derived.by(() => {
     const stairs = affected.map(
       (member, i) => `H${x(member.downAt ?? 0).toFixed(2)} V${((i + 1) * step).toFixed(2)}`,
@@ -40,15 +42,12 @@
       return ms === null ? [] : [{ text, ms, top: 100 * fraction, left: x(from + ms) }];
     }),
   );
+  const description = $derived(
+    labels.map((label) => `${label.text} ${formatDuration(label.ms)}`).join(', '),
+  );
 </script>
 
-<div
-  class="lane"
-  role="img"
-  aria-label="{affected.length} roles were unavailable. {labels
-    .map((label) => `${label.text} ${formatDuration(label.ms)}`)
-    .join(', ')}"
->
+<div class="lane" role="img" aria-label="{affected.length} roles were unavailable. {description}">
   <svg viewBox="0 0 100 100" preserveAspectRatio="none" aria-hidden="true">
     <path d={beforePath} />
     <path d={afterPath} />

@@ -21,20 +21,19 @@
 
   const lanes = new Refreshed<ResourceLane[]>(() => `/history/roles/${encodeSegment(role)}`);
   $effect(() => {
+    // Refetch whenever the history or the simulated time changes.
     void [cluster.history, cluster.simulated?.at];
     untrack(() => void lanes.refresh());
   });
 
   /** A simulation reports the lanes only up to the time shown. */
-  const runsOn = $derived(cluster.simulated === null && lanes.problem === null);
+  const extendsToNow = $derived(cluster.simulated === null && lanes.problem === null);
 </script>
 
 {#each cluster.resourcesOf(role) as { Name: name, ResourceType: type, State, Failures } (name)}
   {@const lane = lanes.value?.find((lane) => lane.Name === name)}
-  {@const style =
-    ROLE_STYLES[
-      timeline.isUnknown ? 'Unknown' : (spanAt(lane?.Spans, timeline.at)?.State ?? 'Unknown')
-    ]}
+  {@const laneState = timeline.isUnknown ? 'Unknown' : spanAt(lane?.Spans, timeline.at)?.State}
+  {@const style = ROLE_STYLES[laneState ?? 'Unknown']}
   <div
     class="board-row slim selected resource-row"
     role="group"
@@ -56,7 +55,7 @@
     <div class="time">
       {#if lane !== undefined}<LaneTrack
           view={timeline}
-          shapes={resourceShapes(lane, runsOn)}
+          shapes={resourceShapes(lane, extendsToNow)}
           {name}
         />{/if}
     </div>

@@ -1,4 +1,4 @@
-<!-- The headline, what can be done about it, the vote meter and the link diagram. -->
+<!-- The top of the board: the headline, recovery buttons, vote meter and link diagram. -->
 <script lang="ts">
   import { onlineGroup, resumeNode } from '../api/actions';
   import { clearFaults } from '../api/admin-actions';
@@ -30,7 +30,7 @@
   );
   const faulty = $derived(faultyResources());
 
-  const unknown = (Title: string, Text: string): Headline => ({
+  const unknownHeadline = (Title: string, Text: string): Headline => ({
     From: 0,
     Severity: 'Unknown',
     Title,
@@ -42,15 +42,18 @@
    * respond, damage found by the client, and injected faults.
    */
   const headline = $derived.by((): Headline | undefined => {
-    if (sim.headline !== null) return unknown(sim.headline.title, sim.headline.text);
+    if (sim.headline !== null) return unknownHeadline(sim.headline.title, sim.headline.text);
     if (timeline.isUnknown) {
       const lastUpdate =
         cluster.history === null
           ? ''
           : `The last update was at ${formatTime(cluster.history.To)}. `;
-      return unknown('The cluster is not responding', `${lastUpdate}Reconnecting automatically.`);
+      return unknownHeadline(
+        'The cluster is not responding',
+        `${lastUpdate}Reconnecting automatically.`,
+      );
     }
-    if (cluster.history === null) return unknown('Connecting to the cluster', '');
+    if (cluster.history === null) return unknownHeadline('Connecting to the cluster', '');
 
     const damage = client === null ? null : describeDamage(client);
     const fromHistory = timeline.headline;
@@ -62,13 +65,14 @@
       };
     if (damage === null || fromHistory === undefined) return fromHistory;
 
-    const title =
+    // The damage becomes the title. If the history reports a problem, its title starts the text.
+    const formerTitle =
       fromHistory.Severity === 'Healthy' ? '' : `${fromHistory.Title.replace(/\.?$/, '.')} `;
     return {
       ...fromHistory,
       Severity: 'Alarm',
       Title: damage,
-      Text: [{ Text: title, Strong: true }, ...fromHistory.Text],
+      Text: [{ Text: formerTitle, Strong: true }, ...fromHistory.Text],
     };
   });
 

@@ -5,7 +5,9 @@ import { formatCount } from '../ui/format';
 
 /** `GET /lab/client`; the fields are described at `ClientView` in `wolfden-view`. */
 export type LabClient = Schemas['ClientView'];
-/** `node` acknowledged it; null if it failed. */
+/**
+ * One write by the client. `node` is the node that acknowledged it, or null if the write failed.
+ */
 export interface ClientRequest {
   at: number;
   node: string | null;
@@ -50,8 +52,8 @@ const STROKE_DISTANCE_PX = 4;
 const CROSS_DISTANCE_PX = 9;
 
 /**
- * The positions in pixels, by acknowledging node (null: failed). A request that would overprint the
- * last is left out.
+ * Returns the requests' x positions in pixels, grouped by the acknowledging node (null for failed
+ * requests). Skips a request that would overlap the previous one.
  */
 export function placeRequests(
   requests: readonly ClientRequest[],

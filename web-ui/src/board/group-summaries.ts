@@ -6,19 +6,18 @@ import { compareNames, formatCount, formatDuration, formatList } from '../ui/for
 export interface SummaryMember {
   name: string;
   lane: RoleLane;
-  /**
-   * Start and end of its outages in the incident (`downAt` is null without one). `isOpen`: it is
-   * not back yet.
-   */
+  /** When the role's first outage in the incident began, or null if it had no outage. */
   downAt: number | null;
+  /** When its last outage ended. */
   upAt: number;
+  /** The last outage has not ended yet. */
   isOpen: boolean;
 }
 export interface GroupSummary {
   key: 'failed' | 'moved' | 'restarted' | 'others';
-  /** `125 from n41 to n48`. */
+  /** For example, `125 from n41 to n48`. */
   title: string;
-  /** The current state, as a word with a sign. */
+  /** The label for the members' current state. */
   state: string;
   icon: string;
   note: string;

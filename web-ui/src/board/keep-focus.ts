@@ -5,7 +5,7 @@ import type { Attachment } from 'svelte/attachments';
 
 const FOCUSABLE = 'button:not(:disabled), a[href]';
 
-/** The focus goes to the first control in the nearest ancestor that is left. */
+/** Moves the focus to the first control in the removed element's nearest remaining ancestor. */
 export const keepFocus: Attachment<HTMLElement> = (root) => {
   /** The element that the keyboard focused last, and its ancestors. */
   let path: HTMLElement[] = [];
@@ -22,6 +22,7 @@ export const keepFocus: Attachment<HTMLElement> = (root) => {
     const controls = ancestors.flatMap((ancestor) => [
       ...ancestor.querySelectorAll<HTMLElement>(FOCUSABLE),
     ]);
+    // A hidden control cannot take the focus, so try each control until one does.
     for (const control of controls) {
       if (document.activeElement !== document.body) return;
       control.focus({ preventScroll: true });

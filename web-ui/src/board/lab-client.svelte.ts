@@ -6,7 +6,7 @@ import { get } from '../api/client';
 import type { ClientRequest, LabClient } from './client-results';
 
 const POLL_MS = 250;
-/** After a failure, and in a lab without a client. */
+/** The interval after a failed poll, and in a lab without a client. */
 const SLOW_POLL_MS = 3000;
 /** As many as the lab keeps. */
 const MAX_REQUESTS = 12_000;

@@ -6,8 +6,8 @@ import { spanAt } from '../timeline/history';
 import { NODE_STYLES } from '../timeline/lane-layout';
 
 /**
- * Every node has an item, so that none vanishes under the focus. `disabled` says why a move there
- * is impossible.
+ * Returns an item for every node, so that a focused item never disappears. `disabled` says why the
+ * role cannot move to that node.
  */
 export function moveTargets(
   group: Group,

@@ -13,7 +13,7 @@
   interface Props {
     lesson: Lesson;
     announced: Lesson['announced'];
-    /** What a click on a part offers. */
+    /** The actions that are offered when the student clicks a part of the picture. */
     actions: readonly TaskAction[];
     onact: (action: TaskAction) => void;
   }
@@ -44,6 +44,7 @@
   const holder = $derived(nodes.find((node) => node.HoldsWitness && node.Status !== 'Frozen'));
 
   $effect(() => {
+    // Refetch whenever the time shown or the run changes.
     void [sim.now, sim.timeline];
     sim.call<NodeVotes[] | null>('NodeVotes').then(
       (response) => (nodes = (response ?? []).filter((node) => names.includes(node.Name))),
@@ -64,6 +65,12 @@
   const line = (from: Point, to: Point) => `M${from.x} ${from.y}L${to.x} ${to.y}`;
   const position = ({ x, y }: Point) => `left: ${x}%; top: ${y}%`;
   const actionsAt = (target: Target | null) => actions.filter((action) => action.target === target);
+
+  /** The CSS class that places a node's roles: above a single row, or else on the outer side. */
+  function rolesPosition(node: NodeVotes): string {
+    if (right.length === 0) return 'above';
+    return left.includes(node.Name) ? 'before' : 'after';
+  }
 
   function witnessWireClass(node: NodeVotes): string {
     if (node.IsStorageCut) return 'broken';
@@ -131,12 +138,13 @@
       {#if summary !== null}
         {@const { Status, Votes, Needed } = summary.node}
         {@const reachable = Votes.filter((vote) => vote.IsReachable)}
+        {@const unreachable = Votes.filter((vote) => !vote.IsReachable)}
         <b class:error-text={Status === 'NoQuorum'}>
           {summary.names.join(', ')}: {STATUS_TEXTS[Status]}
         </b>
         {#if Votes.length > 0 && Status !== 'Frozen'}
           <span class="ballot" aria-hidden="true">
-            {#each [...reachable, ...Votes.filter((vote) => !vote.IsReachable)] as vote, n (vote.Node)}
+            {#each [...reachable, ...unreachable] as vote, n (vote.Node)}
               <i class:missing={!vote.IsReachable} class:majority={n + 1 === Needed}>
                 {vote.Node ?? lesson.witness}
               </i>
@@ -168,13 +176,7 @@
       <div class="spot" style="{position(place(node.Name))}; {nodeColour(names, node.Name)}">
         {@render part(node.Name, isOff ? 'node off' : 'node', node.Name)}
         {@render note(node.Name, nodeNote(node))}
-        <span
-          class="roles {right.length === 0
-            ? 'above'
-            : left.includes(node.Name)
-              ? 'before'
-              : 'after'}"
-        >
+        <span class="roles {rolesPosition(node)}">
           {#each node.Groups as group (group)}<span
               data-testid="picture-role-{group}"
               data-node={node.Name}

@@ -15,12 +15,14 @@
   const query = $derived(router.query.get('find') ?? '');
   const subjects = $derived.by(() => {
     // The scripts say "group" where the titles say "role".
-    const fold = (text: string) => text.toLowerCase().replaceAll('group', 'role');
-    const words = fold(query).split(/\s+/);
+    const normalize = (text: string) => text.toLowerCase().replaceAll('group', 'role');
+    const words = normalize(query).split(/\s+/);
     return SUBJECTS.map(({ title, scenarios }) => ({
       title,
       scenarios: scenarios.filter((scenario) => {
-        const text = fold(`${title} ${scenario.title} ${scenario.file} ${scenario.description}`);
+        const text = normalize(
+          `${title} ${scenario.title} ${scenario.file} ${scenario.description}`,
+        );
         return words.every((word) => text.includes(word));
       }),
     })).filter((subject) => subject.scenarios.length > 0);

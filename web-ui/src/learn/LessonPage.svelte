@@ -43,6 +43,7 @@
       lesson.task.actions.filter((action) => action.label === label),
     ),
   );
+  const canAct = $derived(current.attempt !== null && actions.length < MAX_TASK_ACTIONS);
   const script = $derived.by(() => {
     const source = scenarioText(lesson.scenario);
     if (current.answer === null) return questionScript(source);
@@ -52,14 +53,14 @@
   });
   const text = $derived(script.text);
 
-  /** The script that was last simulated, and the simulation's form of it. */
+  /** The script that was last simulated, as written and as the simulator normalized it. */
   let simulated = $state.raw<{ text: string; normalized: string } | null>(null);
   /** An action from the search field has changed the run, so goals cannot be judged by it. */
   const isChanged = $derived(simulated?.text === text && simulated.normalized !== sim.text);
   const isShown = $derived(simulated?.text === text && !isChanged);
 
   let problem = $state<string | null>(null);
-  /** The line from which the next script is played; null to show its end. */
+  /** Returns the line at which playback of the next script starts. If null, the end is shown. */
   let playFromLine: (() => number | undefined) | null = null;
   let heading: HTMLElement;
 
@@ -86,13 +87,14 @@
       if (wanted !== text) return;
 
       const from = sim.timeline?.steps.find((step) => step.Line === firstLine)?.From;
-      const plays = from !== undefined && !matchMedia('(prefers-reduced-motion: reduce)').matches;
-      await sim.seek(plays ? from - LEAD_MS : sim.end);
+      const shouldAnimate =
+        from !== undefined && !matchMedia('(prefers-reduced-motion: reduce)').matches;
+      await sim.seek(shouldAnimate ? from - LEAD_MS : sim.end);
       if (wanted !== text) return;
 
       simulated = { text: wanted, normalized: sim.text };
       problem = null;
-      if (plays) sim.play();
+      if (shouldAnimate) sim.play();
     } catch (error) {
       problem = errorText(error);
     }
@@ -198,9 +200,7 @@
       <ClusterPicture
         {lesson}
         announced={current.answer === null ? lesson.announced : {}}
-        actions={current.attempt !== null && actions.length < MAX_TASK_ACTIONS
-          ? lesson.task.actions
-          : []}
+        actions={canAct ? lesson.task.actions : []}
         onact={act}
       />
       <Board compact />

@@ -20,7 +20,7 @@
     script: LessonScript;
     /** The student's actions so far. */
     actions: readonly TaskAction[];
-    /** The simulation is that of `script`. */
+    /** The simulation on screen is the result of `script`. */
     isShown: boolean;
     onact: (action: TaskAction) => void;
     onfinish: () => void;

@@ -2,6 +2,7 @@
 <script lang="ts">
   let { text }: { text: string } = $props();
 
+  /** Splitting on a capture group puts plain text at even indexes, and markup at odd ones. */
   const parts = $derived(text.split(/(\*\*.+?\*\*|`.+?`)/));
 </script>
 

@@ -13,7 +13,7 @@
   const tabs = $derived(['Incidents', 'Log', ...(hasScript ? ['Script'] : [])]);
   let tab = $state('Incidents');
 
-  /** A line of the log begins with its time in seconds; its reasons follow, indented. */
+  /** The log up to the time shown. Each entry starts with `+SECONDS`; its reasons are indented. */
   const log = $derived.by(() => {
     const lines = sim.timeline?.log ?? [];
     const end = lines.findIndex(

@@ -28,17 +28,17 @@
 
   const original = $derived(scenario?.text ?? STARTER_SCRIPT);
   const title = $derived(scenario?.title ?? 'Custom scenario');
-  const code = $derived(router.query.get('script'));
+  const scriptParameter = $derived(router.query.get('script'));
 
   /** What the editor shows; null until the address is decoded. */
   let text = $state<string | null>(null);
-  /** The text that was last simulated, and the simulation's form of it. */
+  /** The script that was last simulated, as written and as the simulator normalized it. */
   let simulated = $state.raw<{ text: string; normalized: string } | null>(null);
   let errors = $state.raw<readonly ScriptProblem[]>([]);
   let problem = $state<string | null>(null);
 
-  /** The `script` parameter that encodes `text`; undefined at first. */
-  let ownCode: string | null | undefined;
+  /** The `script` parameter that this page last loaded or wrote, which needs no loading again. */
+  let syncedParameter: string | null | undefined;
   let timer: ReturnType<typeof setTimeout> | undefined;
   let runsInProgress = $state(0);
   let isLinkBroken = $state(false);
@@ -46,11 +46,11 @@
   let isMounted = true;
 
   $effect(() => {
-    const wanted = code;
-    if (wanted !== ownCode) untrack(() => void load(wanted));
+    const wanted = scriptParameter;
+    if (wanted !== syncedParameter) untrack(() => void load(wanted));
   });
 
-  // A click on the board has added a line.
+  // An action on the board adds a line to the simulation's script. Copy that script to the editor.
   $effect(() => {
     if (!sim.isActive || simulated === null || runsInProgress > 0) return;
     if (sim.text === simulated.normalized) return;
@@ -76,7 +76,7 @@
   });
 
   async function load(wanted: string | null): Promise<void> {
-    ownCode = wanted;
+    syncedParameter = wanted;
     const decoded = wanted === null ? original : await decodeLink(wanted).catch(() => null);
     text = decoded ?? original;
     simulated = null;
@@ -103,11 +103,11 @@
 
     runsInProgress += 1;
     try {
-      const found = await sim.call<ScriptProblem[]>({ Check: { text: wanted } });
+      const scriptErrors = await sim.call<ScriptProblem[]>({ Check: { text: wanted } });
       if (wanted !== text || !isMounted) return;
-      errors = found;
+      errors = scriptErrors;
       problem = null;
-      if (found.length > 0) return;
+      if (scriptErrors.length > 0) return;
 
       if (simulated === null) {
         await playground.open(wanted, title, wanted === original ? router.pathHref : null);
@@ -130,7 +130,7 @@
   async function storeInAddress(stored: string): Promise<void> {
     const script = stored === original ? null : await encodeLink(stored);
     if (stored !== text || !isMounted) return;
-    ownCode = script;
+    syncedParameter = script;
     router.setQuery({ script });
   }
 </script>

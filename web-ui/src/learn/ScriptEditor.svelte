@@ -18,7 +18,7 @@
     text: string;
     /** Why `text` cannot be run. */
     errors: readonly ScriptProblem[];
-    /** The simulation is that of `text`. */
+    /** The simulation on screen is the result of `text`. */
     isShown: boolean;
     onedit: (text: string) => void;
   }

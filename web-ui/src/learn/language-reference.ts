@@ -5,7 +5,7 @@
 import type { SimulatorSchemas } from '../api/types';
 import guide from '../../../docs/reference/scenario-language.md?raw';
 
-/** As the simulator answers `Keywords`. */
+/** An item in the simulator's response to `Keywords`. */
 export type Keyword = SimulatorSchemas['Keyword'];
 export interface ReferenceEntry {
   word: string;
@@ -22,6 +22,7 @@ const ROWS = guide.split(/^### /m).flatMap((part) =>
   [...part.matchAll(/^\| `(\w+)` \| (.+) \|$/gm)].map(([, word = '', text = '']) => ({
     word,
     section: part.slice(0, part.indexOf('\n')),
+    // Unescape pipes, and replace Markdown links with their text.
     description: text.replaceAll('\\|', '|').replace(/\[([^\]]+)\]\([^)]+\)/g, '$1'),
   })),
 );

@@ -1,5 +1,5 @@
 /**
- * What a lesson consists of, and the scenarios that are made of it.
+ * The types that define a lesson, and the functions that build a lesson's scenario scripts.
  *
  * Nothing here knows how a cluster behaves. Answers and goals are `expect` lines of the scenario
  * language, and the simulator says whether they hold. Texts may use `**bold**` and `` `code` ``.
@@ -29,7 +29,7 @@ export interface Lesson {
 /** A part of the picture: the name of a node, `witness` or `link`. */
 export type Target = string;
 
-/** A statement, and the conditions (as they follow `expect`) that all hold if it is true. */
+/** A statement that is true if all its conditions hold. Each condition becomes an `expect` line. */
 export interface Claim {
   text: string;
   conditions: readonly string[];
@@ -46,19 +46,19 @@ export interface Task {
   /** The lines that run before the student's actions. */
   before: readonly string[];
   actions: readonly TaskAction[];
-  /** The lines that run after them, and the goals, each at the moment at which it must hold. */
+  /** The lines that run after the student's actions, with each goal placed where it must hold. */
   after: readonly (string | Claim)[];
   /** The label of the button that runs `after`; null if it runs after every action. */
   finish: string | null;
   /** The labels of the actions of one solution. */
   solution: readonly string[];
-  /** Shown once it is solved. */
+  /** Shown once the task is solved. */
   explanation: string;
 }
 export interface TaskAction {
   label: string;
   lines: readonly string[];
-  /** Where in the picture it is offered, too. */
+  /** The part of the picture that also offers this action. */
   target: Target | null;
 }
 
@@ -85,7 +85,7 @@ export function questionScript(source: string): LessonScript {
   return buildScript(source, [], [], []);
 }
 
-/** What the question asks about; `claims` are checked at its end. */
+/** The script that runs the question's steps, and then checks `claims`. */
 export function answerScript(
   lesson: Lesson,
   source: string,
@@ -107,7 +107,7 @@ export function taskScript(
 export const goalsOf = (task: Task): Claim[] =>
   task.after.filter((part) => typeof part !== 'string');
 
-/** `source` is the scenario file; only its preparations are used. */
+/** `source` is the text of the scenario file. Only its setup, up to `begin`, is used. */
 function buildScript(
   source: string,
   before: readonly string[],

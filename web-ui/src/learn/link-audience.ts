@@ -1,5 +1,6 @@
 /**
- * For whom a link to this page works, as a sentence. `needsToken`: the page is served by a cluster.
+ * Returns a sentence that says who can open a link to this page. `needsToken` is true if a cluster
+ * serves the page.
  */
 export function describeAudience(url: URL, needsToken: boolean): string {
   const isLocal = /^(localhost|.*\.localhost|127\.\d+\.\d+\.\d+|\[::1\])$/.test(url.hostname);

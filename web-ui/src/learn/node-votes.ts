@@ -1,4 +1,4 @@
-/** The simulator's answer to `NodeVotes` (browser-sim/src/node_votes.rs), and its words. */
+/** One node in the simulator's response to `NodeVotes` (browser-sim/src/node_votes.rs). */
 export interface NodeVotes {
   Name: string;
   Status: keyof typeof STATUS_TEXTS;

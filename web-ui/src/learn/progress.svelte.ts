@@ -1,5 +1,5 @@
 /**
- * How far the student has come in each lesson. It is kept in the browser, where that is allowed.
+ * The student's progress in each lesson, saved in localStorage if the browser allows it.
  */
 import type { Lesson } from './lesson';
 

@@ -28,7 +28,7 @@ export interface LineMark {
 interface Options {
   parent: HTMLElement;
   text: string;
-  /** The words that may follow the beginning of a script. */
+  /** Returns the words that may follow `before`, the script up to the word being typed. */
   complete: (before: string) => Promise<string[]>;
   onEdit: (text: string) => void;
   /** The text of the line that the cursor is in. */
@@ -40,9 +40,11 @@ const external = Annotation.define<boolean>();
 const setMarks = StateEffect.define<DecorationSet>();
 const marks = StateField.define<DecorationSet>({
   create: () => Decoration.none,
-  update: (old, change) =>
-    change.effects.find((effect) => effect.is(setMarks))?.value ??
-    (change.docChanged ? Decoration.none : old),
+  update: (current, transaction) => {
+    const replacement = transaction.effects.find((effect) => effect.is(setMarks));
+    if (replacement !== undefined) return replacement.value;
+    return transaction.docChanged ? Decoration.none : current;
+  },
   provide: (field) => EditorView.decorations.from(field),
 });
 
@@ -76,9 +78,10 @@ export class ScriptView {
 
   constructor({ parent, text, complete, onEdit, onLine }: Options) {
     const completions = async (context: CompletionContext): Promise<CompletionResult | null> => {
+      // The start of the word or quoted name before the cursor.
       const from = context.matchBefore(/"[^"]*|[^\s"]+/)?.from ?? context.pos;
-      // Enter must start a new line after a finished word, so nothing is offered unasked on an
-      // empty line.
+      // Enter accepts a suggestion. So that it can still start a new line, suggest nothing on an
+      // empty line (unless asked to) or after a complete word.
       if (!context.explicit && context.state.doc.lineAt(from).text.trim() === '') return null;
 
       const words = await complete(context.state.sliceDoc(0, from));

@@ -5,7 +5,7 @@
   import HeadlineText from '../timeline/HeadlineText.svelte';
   import PageHeader from '../ui/PageHeader.svelte';
 
-  /** `fallback` is the title while the present is not known. */
+  /** `fallback` is the title while the cluster's current state is unknown. */
   let { fallback, children }: { fallback: string; children: Snippet } = $props();
 </script>
 

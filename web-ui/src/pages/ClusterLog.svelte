@@ -14,10 +14,11 @@
 
   let { span }: { span: { from: number; to: number } | null } = $props();
 
-  /** Lines fetched, of all chosen nodes together. */
+  /** The total number of lines to fetch, divided among the chosen nodes. */
   const FETCHED_LINES = 10_000;
   const PAGE_SIZE = 200;
 
+  /** Each node's lines, or the error message if its log could not be loaded. */
   let logs = $state.raw<Record<string, LogLine[] | string>>({});
   let limit = $state(PAGE_SIZE);
 

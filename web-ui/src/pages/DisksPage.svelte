@@ -16,6 +16,7 @@
 
   const isLive = $derived(cluster.simulated === null);
   const disks = new Refreshed<Disk[]>(() => (isLive ? '/disks' : null), POLL_MS);
+  const rows = $derived(isLive ? (disks.value ?? []) : []);
 </script>
 
 <SubBar crumbs={[['Nodes']]} tabs={NODE_TABS} />
@@ -31,7 +32,7 @@
         <tr><th>Number</th><th>Disk</th><th class="optional">ID</th><th>Resource</th></tr>
       </thead>
       <tbody>
-        {#each (isLive && disks.value) || [] as disk (disk.Path)}
+        {#each rows as disk (disk.Path)}
           <tr data-testid="disk-{disk.Name}">
             <td>{disk.Number ?? ''}</td>
             <th scope="row" class="wrap" title={disk.Path}>{disk.Name}</th>

@@ -12,19 +12,18 @@
 
 <ul class="findings">
   {#each findings as finding, i (i)}
+    {@const ofCall = finding.Call && ` of ${finding.Call}`}
+    {@const inEntryPoint = finding.EntryPoint ? ` in ${finding.EntryPoint}` : ''}
+    {@const lastTime = formatTime(Date.parse(finding.Last))}
     <li>
       <Icon name="warning" />
       <div>
         <b>
-          {humanize(finding.Kind)}{finding.Call && ` of ${finding.Call}`}{finding.EntryPoint
-            ? ` in ${finding.EntryPoint}`
-            : ''}.
+          {humanize(finding.Kind)}{ofCall}{inEntryPoint}.
         </b>
         {finding.Text}
         <p class="faint">
-          {formatCount(finding.Count, 'time')} on {finding.Node}, most recently at {formatTime(
-            Date.parse(finding.Last),
-          )}.
+          {formatCount(finding.Count, 'time')} on {finding.Node}, most recently at {lastTime}.
           {#if finding.Resource}<a href={href(['resources', finding.Resource, 'trace'])}>
               View the trace for {finding.Resource}
             </a>{/if}

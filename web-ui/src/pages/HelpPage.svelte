@@ -1,4 +1,4 @@
-<!-- The page's keys, its words, and the commands that the search field takes. -->
+<!-- Keyboard shortcuts, a glossary, and the commands that the search field accepts. -->
 <script lang="ts">
   import { COMMAND_LINES } from '../api/command-parser';
   import PageHeader from '../ui/PageHeader.svelte';

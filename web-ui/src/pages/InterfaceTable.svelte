@@ -15,7 +15,8 @@
   );
   const shown = $derived(
     (interfaces.value ?? []).filter(
-      ({ Node, Network }) => Node === (node ?? Node) && Network === (network ?? Network),
+      ({ Node, Network }) =>
+        (node === undefined || Node === node) && (network === undefined || Network === network),
     ),
   );
 </script>

@@ -37,6 +37,10 @@
     return from === 0 && to === Infinity ? null : { from, to };
   });
 
+  const title = $derived.by(() => {
+    if (incident !== undefined) return `Incident ${incident.Number}: ${incident.Title}`;
+    return isClusterLog ? 'Cluster log' : 'Events';
+  });
   const tabs = $derived([
     { label: 'Events', href: href(['log'], range) },
     { label: 'Cluster log', href: href(['log', 'cluster'], range) },
@@ -44,21 +48,14 @@
 </script>
 
 <SubBar crumbs={[['Log']]} {tabs} />
-<PageHeader
-  icon="lines"
-  title={incident
-    ? `Incident ${incident.Number}: ${incident.Title}`
-    : isClusterLog
-      ? 'Cluster log'
-      : 'Events'}
->
+<PageHeader icon="lines" {title}>
   {isClusterLog
     ? 'This page shows the cluster.log entries written by the nodes and their resources.'
     : 'This page lists cluster events and explains the decisions that the cluster made.'}
   {#if span !== null}
-    Time range: {span.from === 0 ? 'the beginning' : formatTime(span.from)} to {span.to === Infinity
-      ? 'now'
-      : formatTime(span.to)}.
+    {@const start = span.from === 0 ? 'the beginning' : formatTime(span.from)}
+    {@const end = span.to === Infinity ? 'now' : formatTime(span.to)}
+    Time range: {start} to {end}.
   {:else if range.incident !== null && cluster.history !== null}
     <b>Incident {range.incident} does not exist or has expired, so the whole log is shown.</b>
   {/if}

@@ -36,7 +36,7 @@
     old: unknown;
   } | null>(null);
   let problem = $state<string | null>(null);
-  let values = $state<HTMLElement>();
+  let valuesPanel = $state<HTMLElement>();
 
   $effect(() => {
     void keyPath;
@@ -44,6 +44,10 @@
   });
 
   const owner = $derived(objectAt(segments.slice(0, 2)));
+  const title = $derived.by(() => {
+    if (key.isUnsupported) return 'There is no such key';
+    return objectAt(segments)?.name ?? segments.at(-1) ?? 'Cluster registry';
+  });
 
   const setValue = (name: string, type: string, value: unknown): Action => ({
     label: 'Set',
@@ -79,7 +83,7 @@
     const testid = draft?.isNew ? 'new-value' : `value-${draft?.name}`;
     draft = null;
     await tick();
-    values?.querySelector<HTMLElement>(`[data-testid="${CSS.escape(testid)}"]`)?.focus();
+    valuesPanel?.querySelector<HTMLElement>(`[data-testid="${CSS.escape(testid)}"]`)?.focus();
   }
 
   async function save(event: SubmitEvent): Promise<void> {
@@ -124,13 +128,7 @@
 {/snippet}
 
 <SubBar crumbs={[['Registry']]} tabs={REGISTRY_TABS} />
-<PageHeader
-  tone={key.isUnsupported ? 'unknown' : 'neutral'}
-  icon="lines"
-  title={key.isUnsupported
-    ? 'There is no such key'
-    : (objectAt(segments)?.name ?? segments.at(-1) ?? 'Cluster registry')}
->
+<PageHeader tone={key.isUnsupported ? 'unknown' : 'neutral'} icon="lines" {title}>
   <a href="#/registry">HKEY_LOCAL_MACHINE \ Cluster</a>{#each segments as segment, i (i)}{' \\ '}<a
       href={keyHref(segments.slice(0, i + 1))}
     >
@@ -147,7 +145,7 @@
       <RegistryTree path={[]} selected={segments} />
     </nav>
     {#if key.value !== null && !key.isUnsupported}
-      <section class="panel" bind:this={values}>
+      <section class="panel" bind:this={valuesPanel}>
         <header>
           <h2>Values</h2>
           {#if !sim.isActive}

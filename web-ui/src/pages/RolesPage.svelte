@@ -4,6 +4,7 @@
 <script lang="ts">
   import { cluster } from '../stores/cluster.svelte';
   import { router } from '../stores/router.svelte';
+  import type { Outage } from '../timeline/history';
   import ActionMenu from '../ui/ActionMenu.svelte';
   import { href } from '../ui/routes';
   import {
@@ -28,7 +29,7 @@
 
   let limit = $state(PAGE_SIZE);
   const filter = $derived(router.query.get('filter') ?? '');
-  /** Separated by line breaks, which no name has. */
+  /** The expanded roles. The URL separates them with line breaks, which no name contains. */
   const opened = $derived((router.query.get('open') ?? '').split('\n').filter(Boolean));
 
   const groups = $derived.by(() => {
@@ -43,6 +44,17 @@
       })
       .sort((a, b) => compareNames(a.Name, b.Name));
   });
+
+  const emptyText = $derived.by(() => {
+    if (cluster.snapshot === null) return 'Loading…';
+    return filter === '' ? 'No roles are configured.' : 'No roles match the filter.';
+  });
+
+  function describeOutage({ From, To, IsExact }: Outage): string {
+    const start = formatTime(From).slice(0, 8);
+    if (To == null) return `since ${start}`;
+    return `${IsExact ? '' : 'at most '}${formatDuration(To - From)}, at ${start}`;
+  }
 
   function toggle(name: string): void {
     const names = opened.includes(name)
@@ -129,10 +141,7 @@
                   class="name-link"
                   href={outage.Incident == null ? '#/' : href(['incidents', outage.Incident])}
                 >
-                  {outage.To == null
-                    ? 'since'
-                    : `${outage.IsExact ? '' : 'at most '}${formatDuration(outage.To - outage.From)}, at`}
-                  {formatTime(outage.From).slice(0, 8)}
+                  {describeOutage(outage)}
                 </a>
               {/if}
             </td>
@@ -163,11 +172,7 @@
         {:else}
           <tr>
             <td colspan="9" class="faint">
-              {cluster.snapshot === null
-                ? 'Loading…'
-                : filter === ''
-                  ? 'No roles are configured.'
-                  : 'No roles match the filter.'}
+              {emptyText}
             </td>
           </tr>
         {/each}

@@ -23,12 +23,11 @@
       </thead>
       <tbody>
         {#each volumes as { disk, volume } (disk)}
+          {@const note = volume.MaintenanceMode ? ' (maintenance mode)' : ''}
           <tr data-testid="volume-{volume.Name}">
             <th scope="row" class="wrap"><NameLink kind="Group" name={volume.Name} /></th>
             <td class="wrap">
-              <NameLink kind="Resource" name={disk} />{volume.MaintenanceMode
-                ? ' (maintenance mode)'
-                : ''}
+              <NameLink kind="Resource" name={disk} />{note}
             </td>
             <td><NameLink kind="Node" name={volume.Coordinator} /></td>
             <td>

@@ -37,6 +37,7 @@
 </PageHeader>
 <div class="page-body">
   {#each KINDS as [kind, heading, explanation] (kind)}
+    {@const typesOfKind = (types.value ?? []).filter((type) => type.Implementation === kind)}
     <section class="panel" data-testid="types-{kind}">
       <header>
         <h2>{heading}</h2>
@@ -44,7 +45,7 @@
       </header>
       <table class="table" aria-label={heading}>
         <tbody>
-          {#each (types.value ?? []).filter((type) => type.Implementation === kind) as type (type.Name)}
+          {#each typesOfKind as type (type.Name)}
             {@const findings = sim.isActive ? 0 : libraryFindings.ofType(type).length}
             <tr>
               <th scope="row">

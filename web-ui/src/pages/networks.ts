@@ -5,11 +5,12 @@ import { objectHref } from '../ui/routes';
 import type { MenuItem } from '../ui/menu-items';
 
 /**
- * A network's state follows from heartbeats, and changes without a change of the cluster's state.
+ * Networks are polled because their state comes from heartbeats, and can change while the
+ * replicated state does not.
  */
 export const NETWORK_POLL_MS = 2000;
 
-/** By the value of the property `Role`. */
+/** Indexed by the network's `Role` property. */
 const USES = ['None', 'Cluster Only', 'Client Only', 'Cluster and Client'];
 export const networkUse = (network: Network): string =>
   USES[network.Role] ?? `role ${network.Role}`;

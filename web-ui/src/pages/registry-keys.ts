@@ -6,7 +6,7 @@ export const keyHref = (path: readonly string[]): string => href(['registry', 'k
 export const keyApiPath = (path: readonly string[]): string =>
   `/registry?key=${encodeURIComponent(path.join('\\'))}`;
 
-/** The keys of objects are named by id, below a key for their kind. */
+/** The group, resource or node whose key is at `path`, such as `['Groups', id]`. */
 export function objectAt(path: readonly string[]): { name: string; href: string } | undefined {
   const kinds = {
     groups: ['Group', cluster.groups],

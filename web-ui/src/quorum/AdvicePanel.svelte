@@ -31,7 +31,7 @@
 
   let { source }: { source: () => Promise<ClusterSource> } = $props();
 
-  /** The current configuration is shown beside this many of the best. */
+  /** How many of the best candidates are shown at first, in addition to the current one. */
   const SHOWN_CANDIDATES = 4;
   const COLUMNS = [
     ['Single', 'Single failure'],

@@ -11,19 +11,24 @@
   import { formatCount, formatList } from '../ui/format';
   import { linkMenu, toggleLink } from '../app/object-menus';
   import { findPartitions } from './partitions';
-  import { linkPairs, ringPositions, type Link } from './ring-layout';
+  import { linkPairs, ringPositions } from './ring-layout';
   import { sim } from '../sim/sim.svelte';
   import LinkMatrix from './LinkMatrix.svelte';
+  import { witnessLabel } from './votes';
 
   const MAX_RING_NODES = 6;
-  /** With more, the links of a node are on its page. */
+  /** With more nodes, the menu is hidden. Each node's page has a menu of its own links. */
   const MAX_MENU_NODES = 16;
 
   const names = $derived(cluster.nodes.map((node) => node.Name));
   const witness = $derived(cluster.quorum?.Witness ?? null);
-  const positions = $derived(
-    ringPositions(names, 62, names.length === 3 ? 64 : 56, names.length === 1 ? 0 : 42),
-  );
+  const positions = $derived.by(() => {
+    const centreX = 62;
+    // A triangle extends further above its centre than below it.
+    const centreY = names.length === 3 ? 64 : 56;
+    const radius = names.length === 1 ? 0 : 42;
+    return ringPositions(names, centreX, centreY, radius);
+  });
   const links = $derived(linkPairs(names, cluster.lab?.Links ?? []));
   const positionOf = (name: string) =>
     positions.find((position) => position.name === name) ?? { name, x: 0, y: 0 };
@@ -49,7 +54,16 @@
   const toggleStorage = (name: string) =>
     cutWitness === undefined ? setStorage(name, !isStorageCut(name)) : restoreWitness(cutWitness);
 
-  const linkLabel = (link: Link) => ({ none: 'intact', both: 'cut', one: 'cut one way' })[link.cut];
+  const LINK_STATUS = {
+    none: 'intact. Click to cut.',
+    both: 'cut. Click to restore.',
+    one: 'cut one way. Click to restore.',
+  };
+
+  function storageStatus(name: string, isHost: boolean): string {
+    if (isStorageCut(name)) return 'cut. Click to restore.';
+    return `${isHost ? 'the witness votes there' : 'intact'}. Click to cut.`;
+  }
 
   function preview(action: Action | null): void {
     if (action === null) ui.commandPreview = null;
@@ -86,11 +100,7 @@
           onfocus={() => preview(toggleLink(link))}
           onblur={() => preview(null)}
         >
-          <title>
-            Link {link.from} to {link.to}: {linkLabel(link)}. Click to {link.cut === 'none'
-              ? 'cut'
-              : 'restore'}.
-          </title>
+          <title>Link {link.from} to {link.to}: {LINK_STATUS[link.cut]}</title>
           <line class="reach" x1={a.x} y1={a.y} x2={b.x} y2={b.y} />
           <line
             class="wire"
@@ -119,13 +129,7 @@
             onfocus={() => preview(toggleStorage(name))}
             onblur={() => preview(null)}
           >
-            <title>
-              Storage path of {name}: {isStorageCut(name)
-                ? 'cut'
-                : isHost
-                  ? 'the witness votes there'
-                  : 'intact'}. Click to {isStorageCut(name) ? 'restore' : 'cut'}.
-            </title>
+            <title>Storage path of {name}: {storageStatus(name, isHost)}</title>
             <line
               class="reach"
               x1={positionOf(name).x}
@@ -154,7 +158,7 @@
           class:unavailable={!witness.Healthy}
         />
         <text x={WITNESS_POSITION.x} y={WITNESS_POSITION.y} class="small-text">
-          {witness.Kind === 'Cloud' ? 'cloud' : witness.Kind === 'FileShare' ? 'share' : 'disk'}
+          {witnessLabel(witness)}
         </text>
       {/if}
       {#each positions as position (position.name)}

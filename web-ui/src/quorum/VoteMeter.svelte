@@ -1,12 +1,12 @@
 <!--
-  A block per vote, present ones on the left, with a line at the number needed. It leads to the
-  quorum's page.
+  The vote meter: one block per vote, with the present votes on the left and a line at the number
+  needed for quorum.
 -->
 <script lang="ts">
   import type { Quorum } from '../api/types';
   import { cluster } from '../stores/cluster.svelte';
   import { href } from '../ui/routes';
-  import { voteTokens, type VoteToken } from './votes';
+  import { voteTokens, witnessLabel, type VoteToken } from './votes';
 
   let { quorum, hasLink = true }: { quorum: Quorum; hasLink?: boolean } = $props();
 
@@ -25,16 +25,17 @@
   const tokens = $derived(voteTokens(quorum).sort((a, b) => voteState(a) - voteState(b)));
   const present = $derived(cluster.isUnreachable ? 0 : quorum.Present);
   const spare = $derived(present - quorum.Needed);
+  const hasQuorum = $derived(!cluster.quorumLost && !cluster.isUnreachable);
 
   const spareText = $derived.by(() => {
     if (spare < 0) return `${-spare} more ${spare === -1 ? 'is' : 'are'} needed.`;
     return spare === 0 ? 'None to spare.' : `${spare} to spare.`;
   });
 
-  function tokenLabel(token: VoteToken): string {
-    if (token.kind !== 'witness') return token.name;
-    if (quorum.Witness?.Kind === 'Cloud') return 'cloud';
-    return quorum.Witness?.Kind === 'FileShare' ? 'share' : 'disk';
+  function tooltip({ name, counts, isPresent, note }: VoteToken): string {
+    let status = 'no vote';
+    if (counts) status = isPresent ? 'its vote counts' : 'its vote is missing';
+    return note === '' ? `${name}: ${status}` : `${name}: ${status}. ${note}`;
   }
 </script>
 
@@ -48,21 +49,17 @@
   {#if tokens.length <= MAX_BLOCKS}
     <ul class="row" aria-label="Votes">
       {#each tokens as token (token.kind + token.name)}
+        {@const isMissing = voteState(token) === MISSING}
         <li
           class="vote-block"
-          class:no={voteState(token) === NOT_COUNTED ||
-            (voteState(token) === MISSING && (cluster.quorumLost || cluster.isUnreachable))}
-          class:lost={voteState(token) === MISSING && !cluster.quorumLost && !cluster.isUnreachable}
+          class:no={!token.counts || (isMissing && !hasQuorum)}
+          class:lost={isMissing && hasQuorum}
           data-testid="vote-{token.name}"
           data-vote={token.counts ? 1 : 0}
           data-present={token.isPresent}
-          title="{token.name}: {token.counts
-            ? token.isPresent
-              ? 'its vote counts'
-              : 'its vote is missing'
-            : 'no vote'}{token.note === '' ? '' : `. ${token.note}`}"
+          title={tooltip(token)}
         >
-          {tokenLabel(token)}
+          {token.kind === 'witness' ? witnessLabel(quorum.Witness) : token.name}
         </li>
       {/each}
       <li

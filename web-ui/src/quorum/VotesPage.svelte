@@ -1,6 +1,7 @@
-<!-- Who votes and why, the quorum model, and the configurations that would survive more. -->
+<!-- The Votes tab: the quorum model, each voter's status, and advice on other configurations. -->
 <script lang="ts">
   import { QUORUM_MODELS, setClusterProperty, type QuorumModel } from '../api/actions';
+  import type { Quorum, Voter, Witness } from '../api/types';
   import { simulator } from '../sim/simulator-availability.svelte';
   import { cluster } from '../stores/cluster.svelte';
   import { timeline } from '../stores/timeline.svelte';
@@ -42,7 +43,26 @@
     return isDegraded ? 'warn' : 'good';
   }
 
-  function describeAbsence(name: string, hasVote: boolean): string {
+  function headerTitle({ Present, Votes, Needed }: Quorum): string {
+    if (!isKnown) return 'No node is responding';
+    return `${Present} of ${Votes} ${Votes === 1 ? 'vote' : 'votes'} present, ${Needed} needed`;
+  }
+
+  function modelName({ QuorumType, Witness }: Quorum): string | undefined {
+    if (Witness?.Kind === 'Cloud') return 'Node Majority with a cloud witness';
+    return QUORUM_MODELS[QuorumType as QuorumModel]?.[0];
+  }
+
+  function describeHolder({ HostNode, Healthy }: Witness): string {
+    if (!HostNode) return 'No node holds it';
+    return `${Healthy && isKnown ? 'Held' : 'Last held'} by ${HostNode}`;
+  }
+
+  /** Why a node is not voting. Empty if the node is voting, or if its state is unknown. */
+  function describeAbsence({ Node: name, Up, Vote }: Voter): string {
+    const hasVote = Vote > 0;
+    if (!isKnown || (Up && hasVote)) return '';
+
     const node = cluster.node(name);
     if (node === undefined) return '';
 
@@ -56,7 +76,7 @@
 {#if quorum === null}
   <PageHeader tone="unknown" title="Waiting for the cluster">No node has responded yet.</PageHeader>
 {:else}
-  {@const { Present, Votes, Needed, Witness: witness } = quorum}
+  {@const { Present, Votes, Witness: witness } = quorum}
   <div
     data-testid="quorum-board"
     data-model={quorum.QuorumType}
@@ -64,13 +84,9 @@
   >
     <PageHeader
       tone={headerTone(Present < Votes || quorum.FixQuorum === 1)}
-      title={isKnown
-        ? `${Present} of ${Votes} ${Votes === 1 ? 'vote' : 'votes'} present, ${Needed} needed`
-        : 'No node is responding'}
+      title={headerTitle(quorum)}
     >
-      {witness?.Kind === 'Cloud'
-        ? 'Node Majority with a cloud witness'
-        : QUORUM_MODELS[quorum.QuorumType as QuorumModel]?.[0]}{#if quorum.FixQuorum === 1}, <b>
+      {modelName(quorum)}{#if quorum.FixQuorum === 1}, <b>
           forced on {quorum.ForcedBy}
         </b>{/if}.
       {#if isKnown && cluster.quorumLost}<b>
@@ -109,10 +125,7 @@
                     {voteText(voter.Vote > 0, voter.Up)}
                   </td>
                   <td class="wrap">
-                    {voter.Why ??
-                      (isKnown && (!voter.Up || voter.Vote === 0)
-                        ? describeAbsence(voter.Node, voter.Vote > 0)
-                        : '')}
+                    {voter.Why ?? describeAbsence(voter)}
                   </td>
                 </tr>
               {/each}
@@ -127,9 +140,7 @@
                   <td class="wrap">
                     {witness.Why ? `${witness.Why}.` : ''}
                     <a href="#/quorum/arbitration">
-                      {witness.HostNode
-                        ? `${witness.Healthy && isKnown ? 'Held' : 'Last held'} by ${witness.HostNode}`
-                        : 'No node holds it'}
+                      {describeHolder(witness)}
                     </a>
                   </td>
                 </tr>

@@ -1,6 +1,5 @@
 /**
- * The simulator as the quorum pages use it: a worker of their own, which holds a copy of the
- * cluster that they examine.
+ * A separate simulator worker for the quorum pages. It holds a copy of the cluster being analysed.
  */
 import { copyFields, fetchCopy } from '../sim/cluster-copy';
 import { EngineWorker } from '../sim/engine-worker';

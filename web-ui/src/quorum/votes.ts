@@ -3,7 +3,7 @@
  * it reports.
  */
 
-import type { Quorum } from '../api/types';
+import type { Quorum, Voter, Witness } from '../api/types';
 import { spanAt, type History } from '../timeline/history';
 
 /** The vote of a node or of the witness. */
@@ -18,6 +18,17 @@ export interface VoteToken {
   note: string;
 }
 
+/** The kind of witness, as one word for a diagram. */
+export function witnessLabel(witness: Witness | null): string {
+  if (witness?.Kind === 'Cloud') return 'cloud';
+  return witness?.Kind === 'FileShare' ? 'share' : 'disk';
+}
+
+function voterNote(voter: Voter): string {
+  if (voter.Vote > 0) return voter.Up ? '' : 'missing';
+  return voter.Why ?? 'no vote';
+}
+
 /** The vote of each node, and of the witness. */
 export function voteTokens(quorum: Quorum): VoteToken[] {
   const nodes = quorum.Voters.map((voter): VoteToken => ({
@@ -25,7 +36,7 @@ export function voteTokens(quorum: Quorum): VoteToken[] {
     kind: 'node',
     counts: voter.Vote > 0,
     isPresent: voter.Up,
-    note: voter.Vote > 0 ? (voter.Up ? '' : 'missing') : (voter.Why ?? 'no vote'),
+    note: voterNote(voter),
   }));
 
   const witness = quorum.Witness;
@@ -52,8 +63,8 @@ export function voteTokens(quorum: Quorum): VoteToken[] {
 const WITNESS = 'witness';
 
 /**
- * The answering node's report, with the votes taken from the history, which has the view of all
- * nodes. The node's reasons and explanation stay only as far as they are about those votes.
+ * Corrects one node's quorum report with the votes in the history, which combines the views of all
+ * nodes. Drops the node's reasons and explanation where they no longer match the votes.
  */
 export function votesAt(reported: Quorum, history: History, time: number): Quorum {
   const span = spanAt(history.Quorum, time);
@@ -68,8 +79,10 @@ export function votesAt(reported: Quorum, history: History, time: number): Quoru
 
   // A node that has quorum learns of a loss a moment late, and a frozen node never does. A node
   // with forced quorum does not know about the other partition.
-  const isMistaken = ({ Node, Vote, Up }: Quorum['Voters'][number]) =>
-    Up ? Vote > 0 && !span.Present.includes(Node) : span.State === 'Forced' && isUp(Node);
+  const isMistaken = ({ Node, Vote, Up: isReportedUp }: Voter) => {
+    if (isReportedUp) return Vote > 0 && !span.Present.includes(Node);
+    return span.State === 'Forced' && isUp(Node);
+  };
   const isOutdated =
     reported.Quorate && (span.State === 'Lost' || reported.Voters.some(isMistaken));
 

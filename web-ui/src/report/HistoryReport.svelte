@@ -32,6 +32,11 @@
       )
       .sort((a, b) => b.ms - a.ms)[0],
   );
+  const outageSummary = $derived.by(() => {
+    if (longest === undefined) return 'These logs show no outage.';
+    const bound = longest.IsExact ? '' : 'at most ';
+    return `${longest.Name} had the longest outage: ${bound}${formatDuration(longest.ms)}.`;
+  });
 
   const lines = $derived.by(() => {
     if (view.incident === undefined) return [];
@@ -45,9 +50,7 @@
   <p class="log-summary" data-testid="log-summary">
     {formatUtc(data.History.From)} to {formatUtc(data.History.To)}.
     <b>
-      {longest === undefined
-        ? 'These logs show no outage.'
-        : `${longest.Name} had the longest outage: ${longest.IsExact ? '' : 'at most '}${formatDuration(longest.ms)}.`}
+      {outageSummary}
     </b>
     {data.LeftOut ? `${formatCount(data.LeftOut, 'older line')} omitted.` : ''}
   </p>

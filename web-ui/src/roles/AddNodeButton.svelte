@@ -1,5 +1,6 @@
 <!--
-  In a simulation: adds a node. A live cluster needs a machine for that, so there it draws nothing.
+  A button that adds a node to a simulation. It is hidden for a live cluster, where a new node needs
+  a machine.
 -->
 <script lang="ts">
   import { sim } from '../sim/sim.svelte';

@@ -1,6 +1,6 @@
 <!--
-  The dependencies, in start order. With `onchange`, a line is dragged from a provider's dot to the
-  resource that needs it.
+  A role's dependency graph, in start order. If `onchange` is given, the user can add a dependency
+  by dragging from a provider's dot to the resource that needs it.
 -->
 <script lang="ts">
   import { humanize, stateTone, TONE_ICONS } from '../ui/format';
@@ -35,12 +35,12 @@
     to: Point;
     over: { dependent: string; set?: number } | null;
   } | null>(null);
-  /** Why the last line was not drawn, and in which structure. */
+  /** Why the last dragged dependency was refused. It is shown until `structure` changes. */
   let refusal = $state<{ text: string; structure: string } | null>(null);
 
   const obstacleOf = (id: string) =>
     drag === null ? null : connectionObstacle(resources, drag.provider, id);
-  const dragText = $derived.by(() => {
+  const dragProblem = $derived.by(() => {
     if (drag?.over == null) return '';
 
     const provider = find(drag.provider)?.Name;
@@ -77,7 +77,7 @@
   }
 
   function drop(): void {
-    refusal = { text: dragText, structure };
+    refusal = { text: dragProblem, structure };
     if (drag?.over != null && obstacleOf(drag.over.dependent) === null) {
       const { dependent, set } = drag.over;
       onchange?.(dependent, withProvider(find(dependent)?.DependsOn ?? [], drag.provider, set));
@@ -85,6 +85,7 @@
     drag = null;
   }
 
+  /** Switching an "and" merges all sets into one. Switching an "or" splits its set into singles. */
   function switchGate({ word, dependent, set }: Gate): void {
     const sets = find(dependent)?.DependsOn ?? [];
     const split = sets.flatMap((providers, i) =>
@@ -119,7 +120,7 @@
         {@const from = graph.boxes.get(drag.provider) ?? drag.to}
         <path
           class="line dragged"
-          class:refused={dragText !== ''}
+          class:refused={dragProblem !== ''}
           d={curveThrough([{ x: from.x + BOX.width / 2, y: from.y }, drag.to])}
         />
       {/if}
@@ -192,7 +193,7 @@
 </div>
 {#if onchange !== undefined}
   <p class="refusal error-text" role="status" data-testid="graph-refusal">
-    {refusal?.structure === structure ? refusal.text : dragText}
+    {refusal?.structure === structure ? refusal.text : dragProblem}
   </p>
 {/if}
 

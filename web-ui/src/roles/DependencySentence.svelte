@@ -1,4 +1,4 @@
-<!-- What one resource needs, as a sentence: everything that the graph does, for the keyboard. -->
+<!-- One resource's dependencies as an editable sentence: the keyboard alternative to the graph. -->
 <script lang="ts">
   import Icon from '../ui/Icon.svelte';
   import { connectionObstacle, withOperatorSwitched, withoutProvider, withProvider } from './draft';
@@ -42,6 +42,10 @@
     select.value = '';
   }
 
+  function replace(oldId: string, newId: string): void {
+    onchange(sets.map((set) => set.map((id) => (id === oldId ? newId : id))));
+  }
+
   function remove(id: string): void {
     onchange(withoutProvider(sets, id));
     adder?.focus();
@@ -75,8 +79,7 @@
       <select
         aria-label="Dependency {i + 1}"
         value={id}
-        onchange={({ currentTarget: { value } }) =>
-          onchange(sets.map((set) => set.map((each) => (each === id ? value : each))))}
+        onchange={(event) => replace(id, event.currentTarget.value)}
       >
         <option value={id}>{nameOf(id)}</option>{@render options()}
       </select>

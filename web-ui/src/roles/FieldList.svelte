@@ -42,14 +42,16 @@
   );
   const all = $derived([...fields, ...undeclared]);
 
+  const hasCustomValue = (field: Field) =>
+    ![undefined, '', field.Default].includes(values[keyOf(field.Name)]);
   const isShown = (field: Field, i: number) =>
     i < shownAtFirst ||
     field.Required ||
     touched.has(field.Name) ||
     problemsOf(keyOf(field.Name)).length > 0 ||
-    (field.Type !== 'REG_BINARY' &&
-      ![undefined, '', field.Default].includes(values[keyOf(field.Name)]));
+    (field.Type !== 'REG_BINARY' && hasCustomValue(field));
   const hiddenCount = $derived(all.length - all.filter(isShown).length);
+  const expandLabel = $derived(hiddenCount > 0 ? `Show ${hiddenCount} more` : 'Add property');
 
   function change(name: string, value: string): void {
     touched.add(name);
@@ -73,7 +75,7 @@
       aria-expanded={isExpanded}
       onclick={() => (isExpanded = !isExpanded)}
     >
-      {isExpanded ? 'Show fewer' : hiddenCount > 0 ? `Show ${hiddenCount} more` : 'Add property'}
+      {isExpanded ? 'Show fewer' : expandLabel}
     </button>
   {/if}
 </div>

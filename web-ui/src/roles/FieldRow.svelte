@@ -15,7 +15,7 @@
   let { field, value, onchange, problems = [] }: Props = $props();
   const id = $props.id();
 
-  /** A message of more characters also takes the room under the label. */
+  /** A message with more characters than this extends under the label. */
   const LONG_MESSAGE = 70;
 
   function accept(suggestion: string): void {

@@ -13,6 +13,13 @@
   }
   let { role, onplace }: Props = $props();
 
+  const CHOICE_TEXTS: Record<OwnerChoice, string> = {
+    first: '',
+    prefer: 'a preferred owner',
+    allow: 'a possible owner',
+    never: 'excluded',
+  };
+
   let sentence: HTMLElement;
   let dragged = $state<string | null>(null);
 
@@ -73,12 +80,7 @@
             onchange={(event) => choose(node, event.currentTarget)}
           >
             <option value="">
-              {node} is {{
-                first: '',
-                prefer: 'a preferred owner',
-                allow: 'a possible owner',
-                never: 'excluded',
-              }[choice]}
+              {node} is {CHOICE_TEXTS[choice]}
             </option>
             <option value="first">Make first preferred owner</option>
             <option value="prefer">Make last preferred owner</option>
@@ -97,12 +99,8 @@
   Preferred Owners: {@render place(preferred, 'prefer', ' then ', 'drag a node here')}<br />
   {preferred.length > 0 ? 'Other Possible Owners:' : 'Possible Owners:'}
   {@render place(allowed, 'allow', ' ', 'none')}
-  {#if role.Resources.length > 0}<br />Excluded: {@render place(
-      excluded,
-      'never',
-      ' ',
-      'drag a node here',
-    )}{/if}
+  {#if role.Resources.length > 0}<br />Excluded:
+    {@render place(excluded, 'never', ' ', 'drag a node here')}{/if}
 </p>
 
 <style>

@@ -15,17 +15,16 @@
   let showsDocument = $state(false);
 
   const plan = $derived(editor.plan);
-  const lines = $derived(
-    showsDocument
-      ? (plan?.Document ?? '')
-          .trimEnd()
-          .split('\n')
-          .map((text) => ({ text, resource: null }))
-      : (plan?.Steps ?? []).map((step) => ({
-          text: appearance.command(step.Command),
-          resource: step.Resource,
-        })),
-  );
+  const lines = $derived.by(() => {
+    if (showsDocument) {
+      const toml = (plan?.Document ?? '').trimEnd();
+      return toml.split('\n').map((text) => ({ text, resource: null }));
+    }
+    return (plan?.Steps ?? []).map((step) => ({
+      text: appearance.command(step.Command),
+      resource: step.Resource,
+    }));
+  });
 </script>
 
 <section class="panel" aria-busy={!editor.isPlanCurrent} data-testid="plan">

@@ -32,13 +32,16 @@
   const groupFields = $derived(editor.form?.Properties ?? []);
   const resourceFields = $derived(Object.values(editor.tables)[0]?.Properties ?? []);
 
-  const isOfResources = (name: string) => (RESTART_PROPERTIES as readonly string[]).includes(name);
+  const isResourceProperty = (name: string) =>
+    (RESTART_PROPERTIES as readonly string[]).includes(name);
   const fieldOf = (name: string) =>
-    (isOfResources(name) ? resourceFields : groupFields).find((field) => field.Name === name);
+    (isResourceProperty(name) ? resourceFields : groupFields).find((field) => field.Name === name);
   const valueOf = (name: string) =>
-    isOfResources(name) ? sharedProperty(role, name) : (role.Properties[name] ?? '');
+    isResourceProperty(name) ? sharedProperty(role, name) : (role.Properties[name] ?? '');
   const effective = (name: string) =>
     valueOf(name) === '' ? fieldOf(name)?.Default : valueOf(name);
+  const allowsRestart = $derived(effective('RestartAction') !== '0');
+  const allowsFailback = $derived(effective('AutoFailbackType') === '1');
 
   const problemsOf = (names: readonly string[]) =>
     editor.problems.filter(
@@ -50,7 +53,7 @@
 
   function change(name: string, value: string): void {
     edit((draft) => {
-      const targets = isOfResources(name) ? draft.Resources : [draft];
+      const targets = isResourceProperty(name) ? draft.Resources : [draft];
       for (const target of targets) target.Properties[name] = value;
     });
   }
@@ -103,23 +106,22 @@
     {#if role.Resources.length > 0 && resourceFields.length > 0}
       <p class="prose">
         Response to resource failure: {@render input('RestartAction')}
-        {#if effective('RestartAction') !== '0' || problemsOf(RESTART_PROPERTIES).length > 0}
-          <br />Maximum restarts in the specified period: {@render input('RestartThreshold')} in {@render input(
-            'RestartPeriod',
-          )} <br />Delay between restarts: {@render input('RestartDelay')}
+        {#if allowsRestart || problemsOf(RESTART_PROPERTIES).length > 0}
+          <br />Maximum restarts in the specified period:
+          {@render input('RestartThreshold')} in {@render input('RestartPeriod')}
+          <br />Delay between restarts: {@render input('RestartDelay')}
         {/if}
       </p>
       <Problems problems={problemsOf(RESTART_PROPERTIES)} />
     {/if}
     <p class="prose">
-      Maximum failures in the specified period: {@render input('FailoverThreshold')} in {@render input(
-        'FailoverPeriod',
-      )}
+      Maximum failures in the specified period:
+      {@render input('FailoverThreshold')} in {@render input('FailoverPeriod')}
     </p>
     <Problems problems={problemsOf(FAILOVER)} />
     <p class="prose">
       Failback: {@render input('AutoFailbackType')}
-      {#if effective('AutoFailbackType') === '1' || problemsOf(FAILBACK).length > 0}
+      {#if allowsFailback || problemsOf(FAILBACK).length > 0}
         between {@render input('FailbackWindowStart')} and {@render input('FailbackWindowEnd')}
       {/if}
     </p>

@@ -107,10 +107,11 @@
           );
       }
 
+      // Restore the original order. New resources come last.
+      const originalIds = editor.base?.Resources.map(({ Id }) => Id) ?? [];
       const position = ({ Id }: ResourceDraft) =>
-        editor.base?.Resources.findIndex((each) => each.Id === Id) ?? -1;
-      // `>>> 0` turns -1 into the largest position, so that new resources come last.
-      draft.Resources.sort((a, b) => (position(a) >>> 0) - (position(b) >>> 0));
+        originalIds.includes(Id) ? originalIds.indexOf(Id) : originalIds.length;
+      draft.Resources.sort((a, b) => position(a) - position(b));
     });
 
     onselect(original.Id);

@@ -30,8 +30,8 @@
 
   const editor = untrack(() => new RoleEditor(name, storageKey));
   const opened = editor.open();
-  let isShown = true;
-  onDestroy(() => (isShown = false));
+  let isMounted = true;
+  onDestroy(() => (isMounted = false));
 
   const role = $derived(editor.draft);
   const group = $derived(cluster.groups.find((each) => each.Id === role?.Id));
@@ -60,7 +60,7 @@
   const title = $derived(name === null ? 'Configure Role' : (editor.base?.Name ?? name));
 
   /** The cluster state that appears in the form or affects the plan. */
-  const clusterText = $derived(
+  const clusterFingerprint = $derived(
     JSON.stringify([
       [
         cluster.groups.length,
@@ -81,16 +81,21 @@
     ]),
   );
 
-  const later = (run: () => Promise<void>) => {
+  /** Calls `run` after a delay. An effect returns the result, so that a rerun cancels the call. */
+  const debounce = (run: () => Promise<void>) => {
     const timer = setTimeout(() => void run(), PLAN_DELAY_MS);
     return () => clearTimeout(timer);
   };
 
   $effect(() => editor.save());
-  $effect(() =>
-    editor.isPlanCurrent || editor.changeText === '' ? undefined : later(() => editor.replan()),
-  );
-  $effect(() => (clusterText === '' ? undefined : later(() => editor.refresh())));
+  $effect(() => {
+    if (editor.isPlanCurrent || editor.changeText === '') return;
+    return debounce(() => editor.replan());
+  });
+  $effect(() => {
+    void clusterFingerprint;
+    return debounce(() => editor.refresh());
+  });
 
   // Menus elsewhere link to a part of the editor.
   void opened.then(tick).then(() => {
@@ -120,7 +125,7 @@
     if (!canApply || role === null) return;
     const newName = role.Name;
     const isComplete = await editor.apply();
-    if (!isShown) return;
+    if (!isMounted) return;
     if (!isComplete) await showFirstProblem();
     else if (newName === name) await editor.refresh();
     else router.replace(objectHref('Group', newName));
@@ -133,9 +138,10 @@
   }
 
   async function tryInSimulation(): Promise<void> {
-    // The request that follows an edit may overtake this one.
+    // The delayed request after an edit can supersede this one, so repeat until the plan is
+    // current.
     do await editor.replan();
-    while (!editor.isPlanCurrent && !editor.isApplying && isShown);
+    while (!editor.isPlanCurrent && !editor.isApplying && isMounted);
     if ((editor.plan?.Problems.length ?? 0) > 0) await showFirstProblem();
     else router.setQuery({ simulation: 1 }, 'push');
   }
@@ -211,10 +217,8 @@
           <b>{editor.interruption.done} of {editor.interruption.total} commands completed.</b> Apply the
           draft again to make the remaining changes.
         {:else if editor.isEdited}
-          Nothing changes in the {sim.isActive ? 'simulation' : 'cluster'} until you {editor.base ===
-          null
-            ? 'create the role'
-            : 'apply the draft'}.
+          {@const nextStep = editor.base === null ? 'create the role' : 'apply the draft'}
+          Nothing changes in the {sim.isActive ? 'simulation' : 'cluster'} until you {nextStep}.
         {:else}
           Your changes are kept as a draft until you apply them.
         {/if}

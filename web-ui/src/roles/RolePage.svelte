@@ -1,4 +1,4 @@
-<!-- A role, new or existing. Each has a draft of its own, and another in a simulation. -->
+<!-- The page of a new or existing role. Drafts are stored per role, and per simulation. -->
 <script lang="ts">
   import { sim } from '../sim/sim.svelte';
   import { router } from '../stores/router.svelte';

@@ -31,6 +31,7 @@
   }
   let { editor, role, verb, onleave }: Props = $props();
 
+  /** The startup times that the user has entered, in milliseconds, by resource name. */
   let guesses = $state.raw<Record<string, number>>({});
   let result = $state.raw<{
     copy: ClusterCopy;
@@ -42,43 +43,52 @@
    * The forecast for applying the draft, and a forecast for each of the trial's faults. A string is
    * an error message.
    */
-  let ofApplying = $state.raw<Forecast | string | null>(null);
-  let ofFaults = $state.raw<(Forecast | string)[]>([]);
+  let applyForecast = $state.raw<Forecast | string | null>(null);
+  let faultForecasts = $state.raw<(Forecast | string)[]>([]);
   let problem = $state<string | null>(null);
 
   const trial = $derived(result?.trial ?? null);
   const isDone = $derived(
     problem !== null ||
-      (trial !== null && ofApplying !== null && ofFaults.length === trial.Faults.length),
+      (trial !== null && applyForecast !== null && faultForecasts.length === trial.Faults.length),
   );
 
-  const forecasts = $derived(ofFaults.filter((each) => typeof each !== 'string'));
-  const ownPart = (forecast: Forecast) => forecast.Groups.find((group) => group.Name === role.Name);
+  const forecasts = $derived(faultForecasts.filter((each) => typeof each !== 'string'));
+  const effectOnRole = (forecast: Forecast) =>
+    forecast.Groups.find((group) => group.Name === role.Name);
   const staysDown = (forecast: Forecast) =>
-    ownPart(forecast)?.To.some((destination) => destination.Node === null) ?? false;
+    effectOnRole(forecast)?.To.some((destination) => destination.Node === null) ?? false;
   /** The first fault is the loss of the role's node. */
-  const death = $derived(typeof ofFaults[0] === 'object' ? ofFaults[0] : null);
+  const nodeLoss = $derived(typeof faultForecasts[0] === 'object' ? faultForecasts[0] : null);
 
   const title = $derived.by(() => {
     if (problem !== null) return `${role.Name} could not be simulated`;
     if (trial === null) return `Simulating ${role.Name}…`;
     if (trial.TotalMs === null) return `${role.Name} would not come online`;
     const start = `${role.Name} would start in ${formatDuration(trial.TotalMs)}`;
-    return death === null
-      ? start
-      : `${start}${staysDown(death) ? ' but would not' : ' and'} survive the loss of its node`;
+    if (nodeLoss === null) return start;
+    return `${start}${staysDown(nodeLoss) ? ' but would not' : ' and'} survive the loss of its node`;
   });
 
+  // Each axis extends a little beyond its largest value.
   const startMaxMs = $derived(
     1.25 *
       Math.max(1, ...(trial?.Resources.map((each) => each.OnlineMs ?? each.CalledMs ?? 0) ?? [])),
   );
   const outageMaxMs = $derived(
-    1.15 * Math.max(1000, ...forecasts.map((each) => ownPart(each)?.Outage?.MaxMs ?? 0)),
+    1.15 * Math.max(1000, ...forecasts.map((each) => effectOnRole(each)?.Outage?.MaxMs ?? 0)),
   );
-  const slowest = $derived(trial?.Resources.toSorted((a, b) => b.TakesMs - a.TakesMs));
+  /** The name of the resource that takes longest to start. Null for a tie or a single resource. */
+  const slowestName = $derived.by(() => {
+    const [first, second] = trial?.Resources.toSorted((a, b) => b.TakesMs - a.TakesMs) ?? [];
+    return first && second && first.TakesMs > second.TakesMs ? first.Name : null;
+  });
   const withSource = (source: string) =>
     trial?.Resources.filter((each) => each.Source === source) ?? [];
+  const measuredNames = $derived(withSource('Measured').map(({ Name }) => Name));
+  const borrowedTypes = $derived([
+    ...new Set(withSource('SameType').map(({ ResourceType }) => ResourceType)),
+  ]);
   const percent = (ms: number, maxMs = startMaxMs) => `${(100 * ms) / maxMs}%`;
 
   /** Round times, at most six, that leave room for their labels. */
@@ -95,8 +105,8 @@
     void simulator.status;
     const worker = new EngineWorker();
     const abort = new AbortController();
-    const used = guesses;
-    untrack(() => run(worker, used, abort.signal)).catch((error) => {
+    const currentGuesses = guesses;
+    untrack(() => run(worker, currentGuesses, abort.signal)).catch((error) => {
       if (!abort.signal.aborted) problem = errorText(error);
     });
 
@@ -112,8 +122,8 @@
     signal: AbortSignal,
   ): Promise<void> {
     problem = null;
-    ofApplying = null;
-    ofFaults = [];
+    applyForecast = null;
+    faultForecasts = [];
 
     const change = { ...(JSON.parse(editor.changeText) as RoleChange), Start: true };
     const [plan, copy] = await Promise.all([planRole(change, editor.tables), fetchCopy()]);
@@ -137,10 +147,10 @@
           call: { Forecast: { state: copy.State, conditions: trial.Conditions, ...question } },
         })
         .catch(errorText);
-    ofApplying = setup.length === 0 ? '' : await forecast({ lines: setup, runs: 3 });
+    applyForecast = setup.length === 0 ? '' : await forecast({ lines: setup, runs: 3 });
     for (const { Lines: lines } of trial.Faults) {
       const answer = await forecast({ setup, lines });
-      ofFaults = [...ofFaults, answer];
+      faultForecasts = [...faultForecasts, answer];
     }
   }
 
@@ -177,8 +187,9 @@
 
 <PageHeader tone="simulated" icon="question" {title}>
   {#if problem !== null}{problem}
-  {:else if death !== null}If {trial?.Faults[0]?.Title}: {ownPart(death)?.Text ??
-      `${death.Summary}.`}
+  {:else if nodeLoss !== null}
+    {@const outcome = effectOnRole(nodeLoss)?.Text ?? `${nodeLoss.Summary}.`}
+    If {trial?.Faults[0]?.Title}: {outcome}
   {/if}
   {#if result !== null && result.warnings.length > 0}
     There {result.warnings.length === 1 ? 'is' : 'are'}
@@ -212,11 +223,12 @@
         {@render axis(startMaxMs)}
       </header>
       <ol class="rows">
-        {#each trial.Resources as { Name: name, ResourceType: type, Text: text, CalledMs: called, OnlineMs: online } (name)}
+        {#each trial.Resources as resource (resource.Name)}
+          {@const { CalledMs: called, OnlineMs: online } = resource}
           <li>
-            <span><b>{name}</b> <small>{type}</small></span>
+            <span><b>{resource.Name}</b> <small>{resource.ResourceType}</small></span>
             <span class="note" class:error-text={online === null}>
-              {text}{#if slowest?.[0]?.Name === name && slowest[0].TakesMs > (slowest[1]?.TakesMs ?? Infinity)};
+              {resource.Text}{#if resource.Name === slowestName};
                 <b> the slowest </b>{/if}
             </span>
             <span class="track">
@@ -247,26 +259,26 @@
         </header>
         <ol class="rows">
           {#each trial.Faults as fault, i (fault.Title)}
-            {@const answer = ofFaults[i]}
+            {@const answer = faultForecasts[i]}
             <li>
               <b>{fault.Title}</b>
               {#if typeof answer === 'object'}
-                {@const own = ownPart(answer)}
+                {@const impact = effectOnRole(answer)}
+                {@const verdict = impact?.Text ?? `${role.Name} stays online.`}
                 <span class="note verdict" class:error-text={staysDown(answer)}>
-                  <Icon name={staysDown(answer) ? 'cross' : 'check'} />{own?.Text ??
-                    `${role.Name} stays online.`}
+                  <Icon name={staysDown(answer) ? 'cross' : 'check'} />{verdict}
                   {#if answer.Quorum === 'Lost'}Quorum is lost.{/if}
                 </span>
                 <span class="track">
-                  {#if own === undefined}<small>no outage</small>
+                  {#if impact === undefined}<small>no outage</small>
                   {:else}
-                    {#if own.Outage !== null}
-                      <span class="span" style:width={percent(own.Outage.MinMs, outageMaxMs)}
+                    {#if impact.Outage !== null}
+                      <span class="span" style:width={percent(impact.Outage.MinMs, outageMaxMs)}
                       ></span>
                     {:else if staysDown(answer)}<span class="span endless">
                         <b>until repaired</b>
                       </span>{/if}
-                    {#each own.Samples as { LengthMs: ms }, run (run)}
+                    {#each impact.Samples as { LengthMs: ms }, run (run)}
                       {#if ms !== null}<i class="sample" style:left={percent(ms, outageMaxMs)}
                         ></i>{/if}
                     {/each}
@@ -292,11 +304,11 @@
               </button>
             </li>
           {:else}<li><Icon name="check" /><span>There are no warnings.</span></li>{/each}
-          {#if typeof ofApplying === 'string' && ofApplying !== ''}<li>
-              <Icon name="question" /><span>{ofApplying}</span>
+          {#if typeof applyForecast === 'string' && applyForecast !== ''}<li>
+              <Icon name="question" /><span>{applyForecast}</span>
             </li>{/if}
-          {#if typeof ofApplying === 'object' && ofApplying !== null}
-            {#each ofApplying.Groups.filter((group) => group.From !== null) as group (group.Name)}
+          {#if typeof applyForecast === 'object' && applyForecast !== null}
+            {#each applyForecast.Groups.filter((group) => group.From !== null) as group (group.Name)}
               <li><Icon name="warning" /><span>When you apply the draft: {group.Text}</span></li>
             {:else}<li>
                 <Icon name="check" /><span>Applying the draft does not interrupt any role.</span>
@@ -310,16 +322,14 @@
           <span>a copy of {cluster.info?.Name ?? 'the cluster'}, plus your draft</span>
         </header>
         <dl class="definitions">
-          {#if withSource('Measured').length + withSource('SameType').length > 0}
+          {#if measuredNames.length + borrowedTypes.length > 0}
             <dt>Measured</dt>
             <dd>
-              {#if withSource('Measured').length > 0}Startup times were measured for {listOf(
-                  withSource('Measured').map((each) => each.Name),
-                )}.{/if}
-              {#if withSource('SameType').length > 0}
-                Startup times were taken from other resources of type {listOf([
-                  ...new Set(withSource('SameType').map((each) => each.ResourceType)),
-                ])}.
+              {#if measuredNames.length > 0}
+                Startup times were measured for {listOf(measuredNames)}.
+              {/if}
+              {#if borrowedTypes.length > 0}
+                Startup times were taken from other resources of type {listOf(borrowedTypes)}.
               {/if}
             </dd>
           {/if}
@@ -346,7 +356,7 @@
           {#if trial.Assumed.length > 0}<dt>Assumed</dt>
             <dd>{trial.Assumed.join(' ')}</dd>{/if}
           <dt>Not simulated</dt>
-          <dd>The simulation does not run resource library code. {death?.LeftOut.join(' ')}</dd>
+          <dd>The simulation does not run resource library code. {nodeLoss?.LeftOut.join(' ')}</dd>
         </dl>
       </section>
     </div>

@@ -1,4 +1,9 @@
-/** Edits of a role's draft. The cluster validates the result. */
+/**
+ * Functions that edit a role's draft. The cluster validates the result.
+ *
+ * A provider is a resource that another resource depends on. `DependsOn` is a list of sets of
+ * provider ids: `[[a, b], [c]]` means "(a or b) and c".
+ */
 import type { ResourceDraft, RoleDraft } from './types';
 
 /** The common properties that the policy sentences set on all resources at once. */
@@ -16,10 +21,11 @@ export function newId(): string {
   const digits = [...crypto.getRandomValues(new Uint8Array(16))].map((byte) =>
     byte.toString(16).padStart(2, '0'),
   );
+  // Insert the dashes, and set the version (4) and variant (8) digits.
   return digits.join('').replace(/^(.{8})(.{4}).(.{3}).(.{3})/, '$1-$2-4$3-8$4-');
 }
 
-/** `name`, or with the lowest number after it that makes it unused. */
+/** The first of `name`, `name 2`, `name 3` and so on that is not in `used`, ignoring case. */
 export function unusedName(name: string, used: readonly string[]): string {
   const taken = new Set(used.map((each) => each.toLowerCase()));
   let candidate = name;
@@ -121,12 +127,12 @@ export function connectionObstacle(
   return reached.has(dependent) ? 'cycle' : null;
 }
 
-/** What a role does with a node. */
+/** A node's place among a role's owners: first preferred, preferred, possible or excluded. */
 export type OwnerChoice = 'first' | 'prefer' | 'allow' | 'never';
 
 /**
- * `before`: the preferred node in front of which this one goes. `nodes` are all nodes, in the
- * cluster's order.
+ * Updates the preferred and possible owners for one node. With `prefer`, the node is inserted ahead
+ * of `before`, or else last. `nodes` lists all nodes in the cluster's order.
  */
 export function placeOwner(
   role: RoleDraft,
@@ -161,7 +167,7 @@ export function setPossibleOwner(
   );
 }
 
-/** A text that is equal for drafts that mean the same: an empty value counts as none. */
+/** A string for comparing drafts. It ignores empty properties and the order of properties. */
 export function fingerprint(role: RoleDraft): string {
   return JSON.stringify(role, (key, value: unknown) =>
     key === 'Properties' || key === 'Parameters'

@@ -57,9 +57,10 @@ export function layoutGraph(
 
   for (const id of ids) graph.setNode(id, { ...BOX });
   for (const { Id: dependent, DependsOn: sets } of resources) {
-    const all = sets.length > 1 ? addGate({ word: 'and', dependent }, dependent) : dependent;
+    const andTarget = sets.length > 1 ? addGate({ word: 'and', dependent }, dependent) : dependent;
     for (const [set, providers] of sets.entries()) {
-      const target = providers.length > 1 ? addGate({ word: 'or', dependent, set }, all) : all;
+      const target =
+        providers.length > 1 ? addGate({ word: 'or', dependent, set }, andTarget) : andTarget;
       for (const provider of providers) if (ids.has(provider)) graph.setEdge(provider, target, {});
     }
   }
@@ -74,14 +75,14 @@ export function layoutGraph(
     x: nodeAt(key).x + (direction * nodeAt(key).width) / 2,
   });
 
-  const lines = graph.edges().map(({ v, w }): Line => {
-    const points = (graph.edge(v, w) as { points: Point[] }).points;
-    const start = side(v, 1);
-    const end = side(w, -1);
-    const gate = gates.get(w);
+  const lines = graph.edges().map(({ v: from, w: to }): Line => {
+    const points = (graph.edge(from, to) as { points: Point[] }).points;
+    const start = side(from, 1);
+    const end = side(to, -1);
+    const gate = gates.get(to);
     return {
-      provider: ids.has(v) ? v : null,
-      dependent: gate?.dependent ?? w,
+      provider: ids.has(from) ? from : null,
+      dependent: gate?.dependent ?? to,
       isAlternative: gate?.word === 'or',
       path: route(start, points.slice(1, -1), end),
       tip: gate === undefined ? end : null,
@@ -99,8 +100,8 @@ export function layoutGraph(
 }
 
 /**
- * The bends alternate between gaps and columns. A line stays level within a column, where it could
- * meet a box.
+ * Returns the SVG path of a line. Dagre's bend points alternate between the gaps and the columns of
+ * boxes. The path stays horizontal across each column, so that it does not cross a box.
  */
 function route(start: Point, bends: readonly Point[], end: Point): string {
   const half = SPACING.ranksep / 2;

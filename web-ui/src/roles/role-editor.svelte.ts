@@ -1,6 +1,6 @@
 /**
- * The state of the role editor: the draft, what the cluster says of it, and its copy in the tab's
- * session storage.
+ * The state of the role editor: the draft, and the cluster's plan for applying it (commands,
+ * problems and warnings). The draft is saved in the tab's session storage.
  */
 import { restartForNewProperties } from '../api/actions';
 import { errorText } from '../api/error-text';
@@ -51,9 +51,11 @@ export class RoleEditor {
   interruption = $state.raw<Interruption | null>(null);
 
   #refusals = $state.raw<LateRefusal[]>([]);
+  /** The value of `start` before the user changed it. */
   #baseStart = $state(true);
+  /** The `changeText` for which `plan` was made. */
   #plannedText = $state('');
-  #latestPlan = 0;
+  #latestPlanRequest = 0;
   #wantsSuggestions = false;
   #lastName = '';
   #requestedTables = new Map<string, Promise<void>>();
@@ -121,7 +123,7 @@ export class RoleEditor {
 
   /** Asks the cluster what it would do with the draft. */
   async replan(): Promise<void> {
-    const request = ++this.#latestPlan;
+    const request = ++this.#latestPlanRequest;
     const text = this.changeText;
     if (this.draft === null || this.isApplying) return;
 
@@ -130,14 +132,14 @@ export class RoleEditor {
         this.draft.Resources.map((resource) => this.#loadTable(resource.ResourceType)),
       );
       const plan = await planRole(JSON.parse(text) as RoleChange, this.tables);
-      if (request !== this.#latestPlan) return;
+      if (request !== this.#latestPlanRequest) return;
       if (this.#acceptSuggestions(plan)) return await this.replan();
 
       this.plan = plan;
       this.#plannedText = text;
       this.error = null;
     } catch (error) {
-      if (request !== this.#latestPlan) return;
+      if (request !== this.#latestPlanRequest) return;
       this.plan = null;
       this.#plannedText = text;
       this.error = errorText(error);
@@ -174,7 +176,7 @@ export class RoleEditor {
     const id = this.draft.Id;
     this.isApplying = true;
     // Ignore the response to any plan request that is still pending.
-    this.#latestPlan++;
+    this.#latestPlanRequest++;
     let isComplete = false;
 
     try {
@@ -264,6 +266,7 @@ export class RoleEditor {
     );
   }
 
+  /** The property value that a finding is about, or else its whole resource or role as JSON. */
   #valueAt({ Resource: id, Part: part, Property: property }: Finding): string {
     const resource = this.draft?.Resources.find((each) => each.Id === id);
     if (resource === undefined || property == null) return JSON.stringify(resource ?? this.draft);
@@ -294,7 +297,7 @@ export class RoleEditor {
       this.#requestedTables.get(type) ??
       readTable(type).then(
         (table) => void (this.tables = { ...this.tables, [type]: table }),
-        // The next plan tries again; this one says whether there is such a type.
+        // Retry with the next plan. If the type does not exist, the plan itself reports that.
         () => void this.#requestedTables.delete(type),
       );
     this.#requestedTables.set(type, request);

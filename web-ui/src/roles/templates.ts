@@ -1,11 +1,11 @@
-/** Roles to start from, and the names in them that follow the name of the role. */
+/** Templates for new roles, and the resource names and properties derived from a role's name. */
 import { addResource } from './draft';
 import type { RoleDraft } from './types';
 
 export interface Template {
   title: string;
   roleName: string;
-  /** `needs` are positions in this list. */
+  /** `needs` has the indexes, in this list, of the resources that a resource depends on. */
   resources: { suffix: string; type: string; needs?: number[] }[];
 }
 
@@ -61,8 +61,8 @@ export function applyTemplate(role: RoleDraft, template: Template): void {
 }
 
 /**
- * Carries a new name of the role over to those resources that are not yet created and still have
- * the old one.
+ * After a role is renamed, updates the names and properties derived from its old name. Resources
+ * that already exist in the cluster are not changed.
  */
 export function followRename(
   role: RoleDraft,

@@ -5,7 +5,7 @@ import { API, parseJson } from '../api/client';
 export interface ClusterCopy {
   /** The replicated state, as base64. */
   State: string;
-  /** The faults in force and the times of resources; an imported cluster has none. */
+  /** The active faults and the measured resource timings. An imported cluster has none. */
   Conditions?: Conditions;
   /** Differs between two copies if anything that matters to a forecast does. */
   Fingerprint?: string;
@@ -13,7 +13,7 @@ export interface ClusterCopy {
 
 export type Conditions = Partial<SimulatorSchemas['Conditions']>;
 
-/** The fields with which the simulator's requests name a copy. */
+/** A copy as the fields of a simulator request. */
 export const copyFields = (copy: ClusterCopy) => ({
   state: copy.State,
   conditions: copy.Conditions,

@@ -1,6 +1,5 @@
 /**
- * What the simulator answers to a question about a cluster (`wolfden_analysis::forecast`). The page
- * only draws it.
+ * The types of the simulator's forecasts (`wolfden_analysis::forecast`).
  */
 import type { SimulatorSchemas } from '../api/types';
 
@@ -14,7 +13,7 @@ export type GroupForecast = SimulatorSchemas['GroupForecast'];
  */
 export type OutageSample = SimulatorSchemas['OutageSample'];
 
-/** A forecast against the incident that it was about. */
+/** The result of comparing a forecast with the incident that it predicted. */
 export type Verdict = SimulatorSchemas['Verdict'];
 
 /** Whether the cluster survives the death of each member. */

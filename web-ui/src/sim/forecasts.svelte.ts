@@ -1,9 +1,10 @@
 /**
- * Forecasts for the live cluster: those that were asked for, whether they held, and whether any
- * node may fail.
+ * Forecasts for the live cluster. The store keeps the forecasts that the user asked for, their
+ * verdicts (whether they came true), and the cluster's tolerance (whether it would survive the loss
+ * of any one node).
  *
- * All of it is computed by the simulator, in a worker of its own. This store only notices when to
- * ask again.
+ * The simulator computes all of these in a separate worker. This store decides when to recompute
+ * them.
  */
 import { untrack } from 'svelte';
 import { parseJson } from '../api/client';
@@ -34,6 +35,7 @@ export interface SavedForecast {
   /** When the cluster was first seen to differ from that copy. */
   changedAt: number | null;
   verdict: Verdict | null;
+  /** The verdict can no longer change. */
   isFinal: boolean;
 }
 
@@ -51,7 +53,8 @@ class ForecastStore {
   #isJudging = false;
 
   /**
-   * What the page sees of the live cluster's health. A result for another situation is not shown.
+   * A fingerprint of the live cluster's health, or empty while disconnected. A tolerance result is
+   * shown only while the fingerprint matches.
    */
   #situation = $derived.by(() => {
     const live = cluster.live;
@@ -76,9 +79,9 @@ class ForecastStore {
   );
   /** The resources that had an injected fault when the cluster was last copied. */
   faultyResources = $derived(
-    Object.entries(this.#latestCopy?.Conditions?.Resources ?? {}).flatMap(([name, { Faults }]) =>
-      Faults?.length ? name : [],
-    ),
+    Object.entries(this.#latestCopy?.Conditions?.Resources ?? {})
+      .filter(([, { Faults }]) => Faults?.length)
+      .map(([name]) => name),
   );
 
   /** Requests a new copy of the cluster, after a change that no snapshot shows. */
@@ -149,6 +152,9 @@ class ForecastStore {
     });
   }
 
+  /**
+   * Copies the cluster, marks the forecasts made on a different state, and updates the tolerance.
+   */
   async #refresh(situation: string): Promise<void> {
     const isSmall = (cluster.live?.Resources.length ?? 0) <= MAX_WATCHED_RESOURCES;
     if (!isSmall && this.kept.every((kept) => kept.isFinal)) {
@@ -180,7 +186,7 @@ class ForecastStore {
     if (this.#isJudging || this.#isSimulating || cluster.history === null || this.kept.length === 0)
       return;
 
-    // Nothing has changed since the history's last record.
+    // If the history is current, nothing has changed since its last record, so extend it to now.
     const history = cluster.isHistoryOutdated
       ? cluster.history
       : { ...cluster.history, To: Math.max(cluster.history.To, Math.round(cluster.now)) };
@@ -220,6 +226,7 @@ class ForecastStore {
     this.#isJudging = false;
   }
 
+  /** Saves the forecasts, except for those that became final without a verdict. */
   #store(kept: readonly SavedForecast[]): void {
     this.kept = kept
       .filter(({ verdict, isFinal }) => verdict !== null || !isFinal)

@@ -1,6 +1,6 @@
 /**
- * The playground: simulations that an address opens, and the addresses that share them. It needs no
- * service.
+ * The playground: opens simulations from links, and creates the links that share them. It works
+ * without a Cluster service.
  */
 import { untrack } from 'svelte';
 import { API } from '../api/client';
@@ -13,6 +13,7 @@ import { simulator } from './simulator-availability.svelte';
 export const BROKEN_LINK =
   'This link is damaged, probably because it was truncated. Ask the sender to save the link in a file and send you that file.';
 
+/** The `history.state` of a browser history entry that showed a simulation. */
 const SIMULATED_ENTRY = 'simulated';
 
 export interface ShareLink {
@@ -28,12 +29,12 @@ class PlaygroundStore {
   isStandalone = $state<boolean | null>(null);
   /** Why the last shared link could not be opened. */
   linkProblem = $state<string | null>(null);
-  /** A short address that opens the simulation, as long as its text is this one. */
+  /** The short address of the open scenario. It is valid while the script still equals `text`. */
   #origin: { text: string; address: string } | null = null;
 
   /**
-   * Opens what the address shares, now and whenever it changes. With nothing to show, the first
-   * page is Learn.
+   * Opens the shared simulation in the URL, now and whenever the URL changes. If there is neither a
+   * cluster nor a simulation, redirects the first page to Learn.
    */
   async start(): Promise<void> {
     this.isStandalone = await isServiceAbsent();
@@ -44,9 +45,9 @@ class PlaygroundStore {
   }
 
   /**
-   * Ends a lesson or a scenario when a bookmark, or Back, leads to an address of the live cluster.
-   * Its own address opens it again. The browser's history notes which of its entries showed a
-   * simulation. Lasts as long as the calling component.
+   * Closes a lesson or a scenario when a bookmark or the Back button leads to a page of the live
+   * cluster. To recognize those pages, marks each browser history entry that shows a simulation.
+   * Runs until the calling component is destroyed.
    */
   watchAddress(): void {
     const wasSimulated = () => history.state === SIMULATED_ENTRY;
@@ -66,7 +67,7 @@ class PlaygroundStore {
     });
   }
 
-  /** Simulates a scenario. `address` opens the same one; null if only its text can. */
+  /** Simulates a scenario. `address` is its short address for sharing, or null if it has none. */
   async open(
     text: string,
     title: string,
@@ -77,7 +78,7 @@ class PlaygroundStore {
     this.#origin = address === null ? null : { text: sim.text, address };
   }
 
-  /** Opens a link to any Wolfden here: only its fragment matters. */
+  /** Opens a link that was shared from any dashboard. Only the link's fragment is used. */
   async openPastedLink(link: string): Promise<void> {
     const fragment = /#.*/.exec(link.replace(/\s/g, ''))?.[0] ?? '';
     if (await this.#openShared(fragment)) return;
@@ -114,6 +115,8 @@ class PlaygroundStore {
       fragment: `#copy=${await encodeCopyLink(sim.copy, sim.text)}`,
       note: 'The link contains the entire cluster configuration, including the registry.',
     };
+
+    // A what-if link has no timing, so it can describe only actions that happen at the same time.
     const [first] = sim.actions;
     if (!sim.isLiveCopy || first === undefined || sim.actions.some(({ at }) => at !== first.at))
       return [exact];
@@ -127,8 +130,8 @@ class PlaygroundStore {
   }
 
   /**
-   * `#copy=` is a copy of a cluster, `#what-if=` a question to the live one. Returns false for
-   * other fragments.
+   * Opens `#copy=` (a cluster copy), `#what-if=` (actions to forecast on the live cluster) or
+   * `#play=` (a script). Returns false for any other fragment.
    */
   async #openShared(fragment: string): Promise<boolean> {
     const [, kind, code = ''] = /^#(copy|what-if|play)(?:=(.*))?$/s.exec(fragment) ?? [];
@@ -158,6 +161,7 @@ class PlaygroundStore {
     return null;
   }
 
+  /** Repeats a shared what-if on the live cluster. Returns an error message, or null. */
   async #askAgain(code: string): Promise<string | null> {
     if (this.isStandalone)
       return 'This link requires a live cluster. Ask the sender for the “This exact run” link instead.';

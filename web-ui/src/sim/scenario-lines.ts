@@ -11,7 +11,7 @@ export function dangerousLines(lines: string[] = []): string[] | null {
   return lines.length > 0 && lines.every((line) => DANGEROUS.test(line)) ? lines : null;
 }
 
-/** Whether a line configures the cluster, so that it is no fault to forecast. */
+/** Whether a line changes the cluster's configuration, as opposed to being a fault to forecast. */
 export const isConfiguration = (line: string): boolean =>
   /^(cluster|join|set|depend|rule) /.test(line) &&
   !/^cluster (node (pause|drain|evict|stop|start)|(group|role) move|lab (?!add)\w+) /.test(line);

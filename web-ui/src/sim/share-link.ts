@@ -20,14 +20,14 @@ export const encodeCopyLink = (copy: ClusterCopy, script: string): Promise<strin
 
 export async function decodeCopyLink(code: string): Promise<{ copy: ClusterCopy; script: string }> {
   const bytes = await decompress(code);
-  const first = bytes.indexOf(0);
-  const second = bytes.indexOf(0, first + 1);
+  const scriptEnd = bytes.indexOf(0);
+  const conditionsEnd = bytes.indexOf(0, scriptEnd + 1);
   const text = (from: number, to: number) => new TextDecoder().decode(bytes.subarray(from, to));
   const copy = {
-    State: toBase64(bytes.subarray(second + 1)),
-    Conditions: JSON.parse(text(first + 1, second)),
+    State: toBase64(bytes.subarray(conditionsEnd + 1)),
+    Conditions: JSON.parse(text(scriptEnd + 1, conditionsEnd)),
   };
-  return { copy, script: text(0, first) };
+  return { copy, script: text(0, scriptEnd) };
 }
 
 async function decompress(code: string): Promise<Uint8Array> {
@@ -40,6 +40,7 @@ const fromBase64 = (code: string) => Uint8Array.from(atob(code), (ch) => ch.char
 
 export function toBase64(bytes: Uint8Array): string {
   let text = '';
+  // Convert in chunks, because the number of arguments in a call is limited.
   for (let offset = 0; offset < bytes.length; offset += 32_768)
     text += String.fromCharCode(...bytes.subarray(offset, offset + 32_768));
   return btoa(text);

@@ -24,6 +24,9 @@ const FRAME_MS = 50;
 const LEAD_MS = 1000;
 /** Above this, only the requested fault is forecast, not the other suggestions. */
 const LARGE_CLUSTER_GROUPS = 150;
+/** The indexes of the worker that runs the simulation on screen, and the one that reads files. */
+const SIMULATION_WORKER = 0;
+const IMPORT_WORKER = 1;
 
 /** The engine's response to reading a real cluster's files. */
 export interface ImportResult {
@@ -59,7 +62,8 @@ class SimStore {
   /** The questions offered for the copy as it was at the start. */
   suggestedFaults = $state.raw<readonly string[][]>([]);
   /**
-   * By `questionKey`: the forecasts on this copy, or why there is none; null while one is computed.
+   * The forecasts on this copy, by `questionKey`. A string is an error message, and null means that
+   * the forecast is still being computed.
    */
   #answers = $state.raw<Readonly<Record<string, Forecast | string | null>>>({});
 
@@ -73,28 +77,32 @@ class SimStore {
   /** The actions performed, oldest first. */
   actions = $derived.by<SimAction[]>(() => {
     const startedAt = this.timeline?.startedAt ?? 0;
-    const actions = this.#history
+    const actions = this.#notices
       .filter((entry) => entry.Node === LAB_SOURCE)
       .map((entry) => ({ at: entry.at - startedAt, text: entry.Text }));
     const refused =
       this.#refused?.lines.map((text) => ({ at: this.#refused?.at ?? 0, text })) ?? [];
-    return (actions.length > 0 ? actions.reverse() : refused).filter(
-      (action, i, list) => list[i - 1]?.text !== action.text || list[i - 1]?.at !== action.at,
-    );
+    const oldestFirst = actions.length > 0 ? actions.reverse() : refused;
+    return oldestFirst.filter((action, i) => {
+      const previous = oldestFirst[i - 1];
+      const isRepeat = previous?.text === action.text && previous.at === action.at;
+      return !isRepeat;
+    });
   });
 
   /** The lines that have changed the copy's configuration. Each new what-if starts from them. */
   #configuration = $derived(this.actions.filter((action) => isConfiguration(action.text)));
 
   /**
-   * The latest fault up to now (or else the first), with those just before it. The headline
-   * describes it. `setup` has the lines that lead there.
+   * The fault that the headline describes: the latest one up to now, or else the first. `setup` has
+   * the scenario lines for everything that happened before it.
    */
   currentFault = $derived.by(() => {
     const faults = this.actions.filter((action) => !isConfiguration(action.text));
     const lastAt = faults.findLast((action) => action.at <= this.now)?.at ?? faults[0]?.at;
     if (lastAt === undefined) return null;
 
+    // Actions at most `JOIN_MS` apart count as one fault, so drop those before the last longer gap.
     const related = faults.filter((action) => action.at <= lastAt);
     while (related.some((action, i) => action.at - (related[i - 1]?.at ?? action.at) > JOIN_MS))
       related.shift();
@@ -131,7 +139,7 @@ class SimStore {
     return { title: `${question}…`, text };
   });
 
-  #history = $state.raw<readonly HistoryEntry[]>([]);
+  #notices = $state.raw<readonly HistoryEntry[]>([]);
   #snapshot: Snapshot | null = null;
   #workers: EngineWorker[] = [];
   #nextId = 1;
@@ -148,16 +156,15 @@ class SimStore {
   }
 
   /**
-   * Sends the simulator a request about the moment that is shown, which changes nothing
-   * (browser-sim/src/request.rs).
+   * Sends the simulator a read-only request about the moment shown (browser-sim/src/request.rs).
    */
   call<T>(request: unknown): Promise<T> {
-    return this.#engine(0).call<T>({ call: request });
+    return this.#engine(SIMULATION_WORKER).call<T>({ call: request });
   }
 
   /** Parses the files of a real cluster. */
   readFiles(files: File[]): Promise<ImportResult> {
-    return this.#engine(1).call<ImportResult>({ read: files });
+    return this.#engine(IMPORT_WORKER).call<ImportResult>({ read: files });
   }
 
   /** Starts a simulation from a copy of a cluster, or from its state alone (base64). */
@@ -178,19 +185,19 @@ class SimStore {
     if (this.isBusy) return;
 
     this.isBusy = true;
-    const shown = this.isActive ? this.copy : null;
+    const openCopy = this.isActive ? this.copy : null;
     try {
-      const copy = shown ?? (await fetchCopy());
+      const copy = openCopy ?? (await fetchCopy());
       // Keep the previous what-if as a branch, for comparison.
-      const previous = shown !== null && this.actions.length > 0 ? this.#currentBranch() : null;
+      const previous = openCopy !== null && this.actions.length > 0 ? this.#currentBranch() : null;
       const branches = this.branches;
-      const configuration = shown === null ? [] : this.#configuration;
+      const configuration = openCopy === null ? [] : this.#configuration;
 
       await this.load(
         copy,
-        shown === null ? 'A copy of your cluster in its current state' : this.title,
+        openCopy === null ? 'A copy of your cluster in its current state' : this.title,
       );
-      await this.#repeat(configuration);
+      await this.#reapplyConfiguration(configuration);
       if (lines.length === 0) return;
 
       if (router.path.length > 0) router.go('#/');
@@ -231,8 +238,8 @@ class SimStore {
       .compute(copy, question.lines, { setup: question.setup })
       .catch(errorText);
 
-    if (typeof answer !== 'string' && copy.Fingerprint !== undefined && question.setup.length === 0)
-      forecasts.keep(answer, copy);
+    const isAboutLiveCluster = copy.Fingerprint !== undefined && question.setup.length === 0;
+    if (typeof answer !== 'string' && isAboutLiveCluster) forecasts.keep(answer, copy);
     if (copy === this.copy) this.#answers = { ...this.#answers, [key]: answer };
   }
 
@@ -269,7 +276,7 @@ class SimStore {
   }
 
   async seek(to: number): Promise<void> {
-    const response = await this.#engine(0).call<unknown>({
+    const response = await this.#engine(SIMULATION_WORKER).call<unknown>({
       seek: Math.max(0, Math.min(to, this.end)),
     });
     this.now = Math.max(0, Math.min(to, this.end));
@@ -312,7 +319,7 @@ class SimStore {
     this.pause();
 
     const startedAt = this.timeline?.startedAt ?? 0;
-    const eventTimes = this.#history
+    const eventTimes = this.#notices
       .filter((entry) => entry.Level !== 'Debug')
       .map((entry) => entry.at - startedAt);
     const times = [...new Set([0, ...eventTimes, this.end])].sort((a, b) => a - b);
@@ -333,7 +340,7 @@ class SimStore {
         : { Open: { text } };
 
     try {
-      this.#setTimeline(await this.#engine(0).call<SimTimeline>({ open: request }));
+      this.#setTimeline(await this.#engine(SIMULATION_WORKER).call<SimTimeline>({ open: request }));
       this.problem = null;
       await this.seek(Math.min(at, this.end));
     } catch (error) {
@@ -383,7 +390,10 @@ class SimStore {
     endsWithScript = false,
   ): Promise<void> {
     this.pause();
-    const timeline = await this.#engine(0).call<SimTimeline>({ open: request, endsWithScript });
+    const timeline = await this.#engine(SIMULATION_WORKER).call<SimTimeline>({
+      open: request,
+      endsWithScript,
+    });
 
     this.#openRequest = request;
     this.title = title;
@@ -409,7 +419,7 @@ class SimStore {
 
   #setTimeline(timeline: SimTimeline): void {
     this.timeline = timeline;
-    this.#history = mergeNotices([], parseNotices(timeline.notices), Infinity);
+    this.#notices = mergeNotices([], parseNotices(timeline.notices), Infinity);
   }
 
   #publish(): void {
@@ -421,19 +431,19 @@ class SimStore {
       startedAt,
       snapshot: this.#snapshot,
       history: this.timeline.history,
-      notices: this.#history,
+      notices: this.#notices,
       comparison: this.comparedBranch?.timeline.history ?? null,
     };
   }
 
-  /** Runs lines that configure the cluster, all or none, and goes on to where it has settled. */
+  /** Runs configuration lines atomically, then seeks to the time when the cluster has settled. */
   async configure(lines: string[]): Promise<void> {
     await this.#perform(lines);
     await this.seek(this.end);
   }
 
   /** Reapplies configuration changes, and gives each new node time to join. */
-  async #repeat(configuration: readonly SimAction[]): Promise<void> {
+  async #reapplyConfiguration(configuration: readonly SimAction[]): Promise<void> {
     const pending: string[] = [];
     for (const [i, { text }] of configuration.entries()) {
       pending.push(text);
@@ -443,7 +453,8 @@ class SimStore {
 
   /** Handles an API request in place of the service. */
   async #handleRequest(request: ApiRequest): Promise<unknown> {
-    if (request.method === 'GET') return this.#engine(0).call({ get: request.path });
+    if (request.method === 'GET')
+      return this.#engine(SIMULATION_WORKER).call({ get: request.path });
     throw new Refusal(
       501,
       null,
@@ -471,16 +482,17 @@ class SimStore {
     const startedAt = this.timeline?.startedAt ?? 0;
     const isFork =
       this.actions.length > 0 &&
-      this.#history.some((entry) => entry.Level !== 'Debug' && entry.at - startedAt > this.now);
+      this.#notices.some((entry) => entry.Level !== 'Debug' && entry.at - startedAt > this.now);
     const previous = isFork ? this.#currentBranch() : null;
 
-    this.#setTimeline(await this.#engine(0).call<SimTimeline>({ perform: actions }));
+    this.#setTimeline(
+      await this.#engine(SIMULATION_WORKER).call<SimTimeline>({ perform: actions }),
+    );
     await this.seek(this.now);
     if (previous !== null) this.#keepBranch(previous, this.branches);
   }
 
-  /** Worker 0 runs the simulation being shown; worker 1 reads files. */
-  #engine(index: 0 | 1): EngineWorker {
+  #engine(index: number): EngineWorker {
     return (this.#workers[index] ??= new EngineWorker());
   }
 }
@@ -493,7 +505,7 @@ interface Question {
 const questionKey = ({ setup, lines }: Question) => JSON.stringify([setup, lines]);
 
 const isJoin = (line: string) => line.startsWith('join ');
-/** Changes of the configuration as scenario lines, whenever they were made. */
+/** Configuration changes as scenario lines, without the time that passed between them. */
 const setupLines = (actions: readonly SimAction[]) =>
   actions.flatMap(({ text }) => (isJoin(text) ? [text, 'until settled'] : [text]));
 

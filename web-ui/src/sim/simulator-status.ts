@@ -6,8 +6,8 @@
 export type SimulatorStatus = 'ready' | 'compiling' | 'failed' | 'missing';
 
 /**
- * What each status of a request for engine.wasm means. The body of a 202 or 424 response is the
- * build's output.
+ * What each HTTP status of a request for engine.wasm means. The body of a 202 or 424 response is
+ * the build's output.
  */
 const STATUSES: Record<number, SimulatorStatus> = {
   200: 'ready',

@@ -12,7 +12,10 @@ export function runningNodes(snapshot: Snapshot | null): string[] {
   return (snapshot?.Nodes ?? []).filter((node) => node.State !== 'Down').map((node) => node.Name);
 }
 
-/** The death of each node, of two together, and a split. `all` has the nodes that are down too. */
+/**
+ * Suggests killing each node, killing two together, and isolating one. `all` also includes the
+ * nodes that are down.
+ */
 export function suggestFaults(running: readonly string[], all: readonly string[]): string[][] {
   const kills = running.slice(0, MAX_KILL_SUGGESTIONS).map((node) => [`kill ${quoteName(node)}`]);
   const [first, second, third] = running.map(quoteName);
@@ -20,15 +23,17 @@ export function suggestFaults(running: readonly string[], all: readonly string[]
   if (third === undefined) return [...kills, [`cut ${first} ${second}`]];
 
   const others = all.map(quoteName).filter((node) => node !== first);
-  // A partition would also repair the links within a side.
+  // Cut each link, because a `partition` line would also restore the cut links within each side.
   return [...kills, [`kill ${first} ${second}`], others.map((node) => `cut ${first} ${node}`)];
 }
 
 /** `n1 dies`; the cuts of all links of one node are named as one fault. */
 export function describeFault(lines: readonly string[]): string {
-  const ends = lines.map((line) => /^cut (?!storage |site |network )(\S+) \S+$/.exec(line)?.[1]);
-  if (lines.length > 1 && ends.every((node) => node !== undefined && node === ends[0]))
-    return `${ends[0]?.replaceAll('"', '')} is cut off`;
+  const cutNodes = lines.map(
+    (line) => /^cut (?!storage |site |network )(\S+) \S+$/.exec(line)?.[1],
+  );
+  if (lines.length > 1 && cutNodes.every((node) => node !== undefined && node === cutNodes[0]))
+    return `${cutNodes[0]?.replaceAll('"', '')} is cut off`;
   // A running node is killed first, so that it can start with forced quorum.
   if (lines.length === 2 && lines[0]?.replace(/^kill /, 'force ') === lines[1])
     return describeAction(lines[1] ?? '');

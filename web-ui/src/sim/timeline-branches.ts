@@ -20,7 +20,7 @@ export interface Branch {
 export const JOIN_MS = 2500;
 export const MAX_BRANCHES = 6;
 
-/** When two action lists diverge, and the actions of `own` from there on. */
+/** Returns the time at which two action lists diverge, and the remaining actions of `own`. */
 export function divergence(
   own: readonly SimAction[],
   other: readonly SimAction[],
@@ -55,7 +55,7 @@ export function describeActions({
 }
 
 /**
- * The outages that the timeline's history has from `since` on (ms after its start), in a few words.
+ * Describes in a few words the outages that began at or after `since` (ms since the start).
  */
 export function summarizeTimeline({ history, startedAt }: SimTimeline, since: number): string {
   if (history == null) return '';

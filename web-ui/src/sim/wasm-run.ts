@@ -56,6 +56,7 @@ interface MemorySnapshot {
 }
 
 const WASM_PAGE_BYTES = 65_536;
+/** The unit in which snapshots compare and share memory. */
 const PAGE_BYTES = 4096;
 /** Minimum virtual time between two memory snapshots. */
 const SNAPSHOT_INTERVAL_MS = 500;
@@ -148,6 +149,7 @@ export class SimRun {
   /** Moves to any time, earlier or later, and returns the cluster snapshot there. */
   seek(to: number): unknown {
     const snapshot = this.#snapshots.findLast((snapshot) => snapshot.at <= to);
+    // Restore to go back in time, or to skip ahead if a snapshot is closer than the current time.
     if (to < this.now || (snapshot !== undefined && snapshot.at > this.now))
       this.#restore(snapshot);
     this.now = this.call<Progress>({ Run: { to: Math.round(to) } }).Now;

@@ -1,12 +1,12 @@
-/** Which actions have a what-if beside them. */
+/** Decides which actions get a "What if?" button. */
 import type { Action } from '../api/actions';
 import { dangerousLines } from './scenario-lines';
 import { sim } from './sim.svelte';
 import { simulator } from './simulator-availability.svelte';
 
 /**
- * The question for a dangerous action; null for any other, without a simulator, and in a
- * simulation.
+ * Returns the scenario lines to forecast for a dangerous action. Returns null if the action is
+ * harmless, the simulator is unavailable, or a simulation is already shown.
  */
 export const whatIfLines = (action: Action): string[] | null =>
   simulator.isAvailable && !sim.isActive ? dangerousLines(action.lines) : null;

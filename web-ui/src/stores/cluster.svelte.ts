@@ -36,11 +36,9 @@ const LARGE_CLUSTER_BATCH_MS = 500;
 const LARGE_CLUSTER_GROUPS = 150;
 /** How often the lab is polled when snapshots do not include it. */
 const LAB_POLL_MS = 1500;
-/**
- * How often the history is polled while the stream does not bring it, and after how long a silence
- * of the stream.
- */
+/** How often the history is polled while the stream does not deliver it. */
 const HISTORY_POLL_MS = 500;
+/** Polling starts if the stream has delivered no history for this long. */
 const HISTORY_SILENCE_MS = 5000;
 /** How often countdowns are updated. */
 const CLOCK_MS = 200;
@@ -280,6 +278,7 @@ class ClusterStore {
     const history = parseHistory(await get('/history').catch(() => null));
     this.#isPollingHistory = false;
 
+    // Discard the response if the stream delivered a history during the request.
     if (streamedAt !== this.#historyStreamedAt) return;
     this.isHistoryOutdated = history === null;
     this.#liveHistory = history ?? this.#liveHistory;
@@ -324,8 +323,8 @@ function noNodeRuns(lab: Lab | null): boolean {
 }
 
 /**
- * All nodes sorted by name, including lab nodes that have not joined yet. An evicted one may still
- * have a process.
+ * All nodes sorted by name, including lab nodes that have not joined yet. Evicted nodes are left
+ * out, even if they still have a process.
  */
 function withLabNodes(nodes: ClusterNode[], lab: Lab | null): ClusterNode[] {
   const known = new Set([...nodes.map((node) => node.Name), ...(lab?.EvictedNodes ?? [])]);

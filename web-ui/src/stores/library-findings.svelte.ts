@@ -14,7 +14,7 @@ class LibraryFindings {
     return () => clearInterval(timer);
   });
 
-  /** They are polled while something on the page reads this. */
+  /** The findings are polled for as long as an effect or a component reads this property. */
   get all(): readonly LibraryFinding[] {
     this.#subscribe();
     return this.#findings;
@@ -34,7 +34,7 @@ class LibraryFindings {
   }
 
   async #load(): Promise<void> {
-    // Without an answer the last findings stay: they are of the past, and remain true.
+    // If the request fails, keep the last findings. They describe past events, so they remain true.
     const findings = await get('/dll/findings').catch(() => null);
     if (Array.isArray(findings)) this.#findings = findings as LibraryFinding[];
   }

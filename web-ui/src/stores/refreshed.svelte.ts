@@ -12,6 +12,7 @@ export class Refreshed<T> extends Fetched<T> {
   #path: () => string | null;
   /** The path of the request in progress. */
   #loading: string | null = null;
+  /** Another refresh was requested during the request in progress. */
   #isOutdated = false;
 
   constructor(path: () => string | null, intervalMs?: number) {
@@ -52,7 +53,7 @@ export class Refreshed<T> extends Fetched<T> {
   }
 
   /**
-   * What to show in place of an empty list: the error, that the answer is awaited, or `whenEmpty`.
+   * The text to show in place of an empty list: the error, "Loading…" or `whenEmpty`.
    */
   placeholder(whenEmpty: string): string {
     return this.problem ?? (this.value === null ? 'Loading…' : whenEmpty);

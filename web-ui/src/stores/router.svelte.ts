@@ -16,7 +16,9 @@ class Router {
   path = $derived<readonly string[]>(parseAddress(this.pathHref).path);
   /** To be read only; `setQuery` changes it. */
   query = $derived(parseAddress(this.fragment).query);
-  /** The page itself has led to this address, and not a bookmark, the address bar or Back. */
+  /**
+   * The last navigation came from within the page, not from a bookmark, the address bar or Back.
+   */
   isFromPage = false;
 
   /** Follows the browser's address from now on. */
@@ -44,7 +46,7 @@ class Router {
     this.isFromPage = true;
   }
 
-  /** Goes to an address without leaving a step for Back. */
+  /** Goes to an address without adding a browser history entry. */
   replace(address: string): void {
     history.replaceState(history.state, '', address);
     this.fragment = location.hash;
@@ -52,8 +54,8 @@ class Router {
   }
 
   /**
-   * Sets query parameters and keeps the others; null removes one. Only `push` leaves a step for
-   * Back.
+   * Sets query parameters and keeps the others; null removes a parameter. Only `push` adds a
+   * browser history entry.
    */
   setQuery(changes: Query, mode: 'replace' | 'push' = 'replace'): void {
     const { path, query } = parseAddress(location.hash);

@@ -1,6 +1,6 @@
 /**
- * The view of the history that the board draws: the live cluster's or a simulation's. Its choices
- * are in the address.
+ * The board's view of the live or simulated cluster's history. The selected incident and time range
+ * are stored in the URL.
  */
 import { sim } from '../sim/sim.svelte';
 import {

@@ -37,7 +37,7 @@ export interface Toast {
   text: string;
   facts: [string, string][];
   command: string;
-  /** What remains to be done. A toast with one stays until that is done, or it is dismissed. */
+  /** An action that is still needed. The toast stays until it is done or the toast is dismissed. */
   followUp?: FollowUp;
 }
 

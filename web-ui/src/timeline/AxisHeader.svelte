@@ -1,6 +1,6 @@
 <!--
-  Above the lanes: a numbered mark for each step of the selected incident, a flag for each other,
-  the lengths of folds.
+  The labels above the lanes: a numbered mark for each step of the selected incident, an icon for
+  each other incident, and the duration of each fold (a quiet period that the axis collapses).
 -->
 <script lang="ts">
   import { formatDuration } from '../ui/format';
@@ -15,6 +15,7 @@
   const MIN_LABELLED_FOLD_MS = 1000;
 
   const badgeWidth = $derived(1.25 * view.remPx);
+  /** The latest marks that fit on the axis. `step` is 0 for the mark of a whole incident. */
   const marks = $derived(
     view.history.Incidents.flatMap((incident) => {
       if (incident === view.incident)

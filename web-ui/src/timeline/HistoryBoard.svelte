@@ -22,7 +22,11 @@
   let { view, compact = false, nodeRows, roleRows, afterRolesTitle }: Props = $props();
 
   const hasColumns = $derived(!compact && !view.hasManyNodes);
-  const lines = $derived(
+  const widthInColumns = $derived.by(() => {
+    if (compact) return 1.3;
+    return hasColumns ? Math.max(view.nodes.length, 3) : 3;
+  });
+  const visibleSteps = $derived(
     (view.incident?.Steps ?? []).filter(({ At }) => At >= view.axis.from && At <= view.axis.to),
   );
   const x = (time: number) => 100 * view.axis.x(time);
@@ -46,7 +50,7 @@
   class="board"
   class:compact
   style:--nodes={hasColumns ? Math.max(view.nodes.length, 1) : 1}
-  style:--columns={compact ? 1.3 : hasColumns ? Math.max(view.nodes.length, 3) : 3}
+  style:--columns={widthInColumns}
   data-testid="board"
 >
   <div class="board-row head-row">
@@ -93,7 +97,7 @@
   -->
   {#if !view.hasManyNodes}<QuorumRows {view} />{/if}
   <div class="marker-overlay" aria-hidden="true">
-    {#each lines as step, i (i)}<i
+    {#each visibleSteps as step, i (i)}<i
         class="mark"
         class:dot={step.Phase !== 'Cause'}
         data-at={step.At}

@@ -22,7 +22,7 @@
     return all
       .filter((shape) => (shape.to ?? Infinity) >= axis.from && shape.from <= axis.to)
       .map((shape) => {
-        // A scenario begins with a cluster that has been running.
+        // A scenario's cluster was already running, so extend its first bar to the left edge.
         const isInitial =
           view.source.began !== null && shape.from <= view.history.From && shape === shapes.bars[0];
         const left = isInitial ? 0 : x(shape.from);
@@ -32,21 +32,22 @@
 
   const bars = $derived(place(shapes.bars).filter((bar) => bar.width > 0));
   const gaps = $derived(place(shapes.gaps));
+  /** The first label that fits into `percent` of the lane's width, or an empty string. */
   const fitting = (labels: string[], percent: number) =>
     labels.find((label) => view.labelWidth(label) <= (percent * view.width) / 100) ?? '';
 
-  function gapLabels({ from, to, word, isExact }: Gap): [string, string] {
+  function gapLabels({ from, to, word, isExact }: Gap): [long: string, short: string] {
     const length = formatDuration((to ?? view.knownUntil) - from);
     return isExact ? [`${word} ${length}`, length] : [`${word} at most ${length}`, `≤ ${length}`];
   }
 
   const description = $derived(
     [
-      ...bars.map((bar) => [bar.from, bar.labels[0]] as const),
-      ...gaps.map((gap) => [gap.from, gapLabels(gap)[0]] as const),
+      ...bars.map((bar) => ({ from: bar.from, text: bar.labels[0] })),
+      ...gaps.map((gap) => ({ from: gap.from, text: gapLabels(gap)[0] })),
     ]
-      .sort((a, b) => a[0] - b[0])
-      .map(([, text]) => text)
+      .sort((a, b) => a.from - b.from)
+      .map(({ text }) => text)
       .join(', then '),
   );
 </script>

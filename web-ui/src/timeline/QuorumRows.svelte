@@ -1,4 +1,4 @@
-<!-- The rows for what is cut, for the votes and for the witness. -->
+<!-- The board's Connections, Quorum and Witness rows. -->
 <script lang="ts">
   import { formatCount } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
@@ -27,19 +27,21 @@
       ['Lost', 'Forced', 'Unknown'].includes(quorum?.State ?? ''),
   );
 
-  const isCutAt = (to: number, time: number) => to > time || to >= history.To;
+  /** A cut that lasts until the end of the history is still ongoing. */
+  const lastsBeyond = (cut: { To: number }, time: number) => cut.To > time || cut.To >= history.To;
   const hasCuts = $derived(
-    history.Cuts.some((cut) => isCutAt(cut.To, view.axis.from) && cut.From < view.axis.to),
+    history.Cuts.some((cut) => lastsBeyond(cut, view.axis.from) && cut.From < view.axis.to),
   );
+
+  function describeConnections(): string {
+    if (view.isUnknown) return 'Unknown';
+    const cut = spanAt(history.Cuts, view.at);
+    return cut !== undefined && lastsBeyond(cut, view.at) ? cut.Text : 'All connected';
+  }
 </script>
 
 {#if hasCuts}
-  {@const cut = spanAt(history.Cuts, view.at)}
-  {@const text = view.isUnknown
-    ? 'Unknown'
-    : cut !== undefined && isCutAt(cut.To, view.at)
-      ? cut.Text
-      : 'All connected'}
+  {@const text = describeConnections()}
   <div class="board-row quorum-row" role="group" aria-label="Connections" data-testid="cuts-row">
     <div class="name"><span>Connections</span></div>
     <div class="facts"><span class="sentence" title={text}>{text}</span></div>

@@ -17,7 +17,7 @@
     lane: RoleLane;
     afterName?: Snippet;
     aboveLane?: Snippet;
-    /** With it, the token can be dragged to the column of one of `targets`. */
+    /** If set, the token can be dragged to the column of one of `targets`. */
     drag?: { targets: () => string[]; onDrop: (node: string) => void };
   }
   let { view, lane, afterName, aboveLane, drag, children, ...rest }: Props = $props();
@@ -69,6 +69,8 @@
   </div>
   <div class="place" class:single={view.hasManyNodes || column < 0}>
     {#if previousColumn >= 0}
+      {@const leftColumn = Math.min(previousColumn, column)}
+      {@const rightColumn = Math.max(previousColumn, column)}
       <span
         class="group-token ghost"
         style:--at={previousColumn}
@@ -77,19 +79,15 @@
       <span
         class="trail"
         class:leftward={previousColumn > column}
-        style="--a: {Math.min(previousColumn, column)}; --b: {Math.max(
-          previousColumn,
-          column,
-        )}; {view.colour(node)}"
+        style="--a: {leftColumn}; --b: {rightColumn}; {view.colour(node)}"
       ></span>
     {/if}
     {#each nodes as name, i (i)}
+      {@const colour = style.token === 'unavailable' ? '' : view.colour(name)}
       <span
         class="group-token {style.token}"
         class:extra={i > 0}
-        style="--at: {view.nodeNames.indexOf(name)}; {style.token === 'unavailable'
-          ? ''
-          : view.colour(name)}"
+        style="--at: {view.nodeNames.indexOf(name)}; {colour}"
         data-testid={i === 0 ? `token-${lane.Name}` : undefined}
         data-node={name}
         role="none"

@@ -29,16 +29,18 @@
       : { left: x - radius, right: x + radius + width, textCentre: x + radius + width / 2 };
   });
 
-  const ticks = $derived(
-    (view.incident === undefined
-      ? []
-      : view.axis.ticks(view.incident.From, (6 * view.remPx) / view.width)
-    )
+  /** The ticks of the scale, except for those that the handle would cover. */
+  const ticks = $derived.by(() => {
+    if (view.incident === undefined) return [];
+
+    const minDistance = (6 * view.remPx) / view.width;
+    return view.axis
+      .ticks(view.incident.From, minDistance)
       .map(({ x, ms }) => ({ left: x * view.width, text: ms === 0 ? '0' : formatOffset(ms) }))
       .filter(
         ({ left, text }) => left > handle.right || left + view.labelWidth(text) < handle.left,
-      ),
-  );
+      );
+  });
 
   function handleInput({ currentTarget }: { currentTarget: HTMLInputElement }): void {
     view.showTime(view.axis.timeAt(currentTarget.valueAsNumber / POSITIONS) + 0.5);

@@ -75,7 +75,7 @@ export function filterEntries(
   );
 }
 
-/** The notice names this object as its subject, or is a local one of this node. */
+/** Whether the object is the notice's subject, or is the node that logged the notice. */
 export function isAbout(notice: Notice, subject: { Kind: ObjectKind; Name: string }): boolean {
   const equalsIgnoreCase = (a: string, b: string) => a.toLowerCase() === b.toLowerCase();
   if (

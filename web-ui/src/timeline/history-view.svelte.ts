@@ -81,7 +81,7 @@ export class HistoryView {
   at = $derived(this.source.time ?? Infinity);
   shownAt = $derived(Math.min(this.at, this.end));
   isPast = $derived(this.at < this.end);
-  /** The present is shown, and it is not known. */
+  /** The time shown is after the end of an outdated history, so no state is known. */
   isUnknown = $derived(this.source.isOutdated && this.at > this.history.To);
 
   headline = $derived(spanAt(this.history.Headlines, this.at));
@@ -137,8 +137,8 @@ export class HistoryView {
   });
 
   /**
-   * The incident whose steps are shown: the selected one, or else the latest. On a longer axis it
-   * follows the time.
+   * The incident whose steps are shown. If none is selected, it is the latest incident or, in the
+   * longer ranges, the incident at the time shown.
    */
   incident = $derived.by((): Incident | undefined => {
     const { incidentNumber, range } = this.source;
@@ -149,8 +149,8 @@ export class HistoryView {
   });
 
   /**
-   * When the roles of a new cluster had come online. The axis of its first incident, or of none,
-   * begins there.
+   * When the roles of a new cluster had come online. The axis begins here, skipping the startup, if
+   * it shows the first incident or there are no incidents.
    */
   #startedAt = $derived.by(() => {
     const { From, Roles, Incidents } = this.history;
@@ -185,7 +185,9 @@ export class HistoryView {
     );
   });
 
-  /** One incident is shown with the quiet time up to its neighbours. */
+  /**
+   * The period that the axis covers. For one incident, it extends to the neighbouring incidents.
+   */
   #period(): Period {
     const { From: from, Incidents: incidents } = this.history;
     if (this.source.range === 'all') return { from, to: this.end };
@@ -220,7 +222,7 @@ export class HistoryView {
     return (0.46 * text.length + 0.75) * this.remPx;
   }
 
-  /** Shows a time; from the end on, the present. */
+  /** Shows a time. Any time at or after the end returns the view to the present. */
   showTime(time: number): void {
     this.source.showTime(time >= this.end ? null : Math.max(this.history.From, Math.round(time)));
   }

@@ -37,15 +37,15 @@ export function spanAt<Span extends { From: number }>(
   return spans?.findLast((span) => span.From <= time);
 }
 
-/** The outage that lasts at `time`. */
+/** The outage in progress at `time`. */
 export function outageAt(lane: RoleLane, time: number): Outage | undefined {
   const outage = spanAt(lane.Outages, time);
   return outage !== undefined && (outage.To == null || outage.To > time) ? outage : undefined;
 }
 
 /**
- * The steps that earlier incidents had from the beginning of `incident` to that of the next, oldest
- * first.
+ * The steps of earlier incidents that occurred after `incident` began and before the next incident
+ * began, oldest first.
  */
 export function concurrentSteps(incidents: readonly Incident[], incident: Incident) {
   const until = incidents.find((other) => other.Number > incident.Number)?.From ?? Infinity;

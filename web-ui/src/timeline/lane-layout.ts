@@ -143,8 +143,7 @@ export const nodeShapes = (lane: NodeLane): LaneShapes =>
   toShapes(lane.Spans, NODE_STYLES, (_, word) => ({ node: lane.Name, labels: [word] }));
 
 /**
- * An outage is one gap from its start to its end. Of the states within it only starting is drawn,
- * under the gap.
+ * Draws each outage as one gap. Within an outage, only the bars for starting and stopping are kept.
  */
 export function roleShapes(lane: Pick<RoleLane, 'Spans' | 'Outages'>): LaneShapes {
   const gaps = lane.Outages.map(({ From, To, IsExact }) => ({
@@ -154,8 +153,8 @@ export function roleShapes(lane: Pick<RoleLane, 'Spans' | 'Outages'>): LaneShape
     isExact: IsExact,
   }));
 
-  // A first span has no length if the fault comes in a scenario's first instant; it lies before
-  // that outage.
+  // If a fault occurs in a scenario's first instant, the first span has zero length. The first
+  // comparison keeps that span out of the outage.
   const isInOutage = (bar: Bar) =>
     gaps.some(
       (gap) =>
@@ -166,11 +165,13 @@ export function roleShapes(lane: Pick<RoleLane, 'Spans' | 'Outages'>): LaneShape
   return { bars: bars.filter((bar) => bar.style === 'starting' || !isInOutage(bar)), gaps };
 }
 
-/** Without `runsOn`, the lane ends with its last span. */
-export function resourceShapes({ Spans }: ResourceLane, runsOn: boolean): LaneShapes {
+/** The last bar is ongoing if `extendsToNow` is set, and otherwise ends where its span ends. */
+export function resourceShapes({ Spans }: ResourceLane, extendsToNow: boolean): LaneShapes {
   const { bars } = toShapes(Spans, ROLE_STYLES, describeRoleBar);
   return {
-    bars: runsOn ? bars : bars.map((bar) => ({ ...bar, to: bar.to ?? Spans.at(-1)?.To ?? null })),
+    bars: extendsToNow
+      ? bars
+      : bars.map((bar) => ({ ...bar, to: bar.to ?? Spans.at(-1)?.To ?? null })),
     gaps: [],
   };
 }

@@ -24,6 +24,7 @@ export function placeMarks(
   width: number,
 ): MarkPlacement[] {
   const radius = badgeWidth / 2;
+  // Push overlapping badges to the right, then push back those that passed the right edge.
   const centres: number[] = [];
   for (const mark of marks)
     centres.push(Math.max(mark.x, (centres.at(-1) ?? -radius) + badgeWidth));

@@ -84,8 +84,8 @@ export class TimeAxis {
 }
 
 /**
- * The padded busy periods of one incident, given the times of its events. `now` is given while it
- * goes on.
+ * The padded busy periods of one incident, given the times of its events. `now` is null unless the
+ * incident is ongoing.
  */
 export function busyPeriods(times: readonly number[], now: number | null): Period[] {
   const periods: Period[] = [];

@@ -118,6 +118,15 @@
     result = null;
   }
 
+  function toggleFaultForm(): void {
+    if (canInject) toggle('fault');
+    else
+      result = {
+        text: 'Faults can only be injected in a lab. Run `cluster up` to start one.',
+        isBad: true,
+      };
+  }
+
   const focusFirst = (element: HTMLElement) =>
     element.querySelector<HTMLElement>('.input')?.focus();
 </script>
@@ -158,14 +167,7 @@
   class="btn danger"
   aria-expanded={form === 'fault'}
   data-testid="inject-open"
-  onclick={() => {
-    if (canInject) toggle('fault');
-    else
-      result = {
-        text: 'Faults can only be injected in a lab. Run `cluster up` to start one.',
-        isBad: true,
-      };
-  }}
+  onclick={toggleFaultForm}
 >
   <Icon name="bolt" size={12} />Inject a fault…
 </button>

@@ -20,6 +20,7 @@
   const ofType = (all: Versions | null) =>
     (all?.Libraries ?? []).filter(({ ResourceType }) => ResourceType === type);
   const libraries = $derived(ofType(versions.value));
+  /** One library for each distinct digest. */
   const builds = $derived([
     ...new Map(libraries.map((library) => [library.Digest, library])).values(),
   ]);
@@ -41,8 +42,8 @@
   }
 
   /**
-   * As `cluster restype reload` does it: nothing is interrupted unless the new build loads where
-   * the library is idle.
+   * Follows the steps of `cluster restype reload`: first reloads the library where it is idle, and
+   * only if that works, moves the roles that still use the old build.
    */
   async function loadNewBuild(): Promise<NonNullable<typeof outcome>> {
     const first = await ui.attempt(reloadType(type));

@@ -57,7 +57,8 @@
 
   const failure = $derived(trace.failure);
   /**
-   * A fault of the cluster, during which the resource may have failed through no fault of its own.
+   * The cluster incident, such as a node crash, that was in progress when the resource failed and
+   * may have caused the failure.
    */
   const incident = $derived.by(() => {
     const at = (failure?.at ?? 0) / 1000;
@@ -67,13 +68,16 @@
   });
 
   const status = $derived(resourceStatus(resource));
-  const present = $derived(describeStatus(name, status));
-  const presentText = $derived(
-    `${present.title}${status.state === 'Offline' ? '' : ` on ${resource.OwnerNode}`}`,
+  const statusHead = $derived(describeStatus(name, status));
+  const statusText = $derived(
+    `${statusHead.title}${status.state === 'Offline' ? '' : ` on ${resource.OwnerNode}`}`,
+  );
+  const waitingText = $derived(
+    resource.Waiting.map((reason) => reason.replace(/\.$/, '')).join('; '),
   );
 
   const head = $derived.by(() => {
-    if (failure === null) return { ...present, title: presentText };
+    if (failure === null) return { ...statusHead, title: statusText };
 
     const { cause, event } = failure;
     const where = cause?.Node ? ` on ${cause.Node}` : '';
@@ -127,7 +131,7 @@
     {#if failure.logLine}The resource logged <b>
         “{failure.logLine.Detail}”
       </b>.{:else if failure.cause === undefined}{failure.event?.Detail}{/if}
-    {status.isLastKnown ? '' : 'Now '}{presentText}.
+    {status.isLastKnown ? '' : 'Now '}{statusText}.
   {:else}
     This is a resource of {type?.Implementation === 'StandIn' ? 'stand-in ' : ''}type
     <NameLink kind="ResourceType" name={resource.ResourceType} /> in the role <NameLink
@@ -135,9 +139,7 @@
       name={resource.OwnerGroup}
     />.
   {/if}
-  {#if resource.Waiting.length > 0}Reason for waiting: {resource.Waiting.map((reason) =>
-      reason.replace(/\.$/, ''),
-    ).join('; ')}.{/if}
+  {#if resource.Waiting.length > 0}Reason for waiting: {waitingText}.{/if}
   {#if trace.findings.length > 0}
     The trace contains <a href={tabHref('findings')}>
       <b>{formatCount(trace.findings.length, 'finding')}</b>

@@ -1,4 +1,4 @@
-<!-- What the guard, the verifier and the monitor have to say about a resource's code. -->
+<!-- The problems that the call guard, the verifier and the monitor found in a resource's code. -->
 <script lang="ts">
   import type { Resource } from '../api/types';
   import { href, objectHref } from '../ui/routes';
@@ -22,6 +22,7 @@
   </header>
   <ul class="findings" data-testid="trace-findings">
     {#each trace.findings as { record, count } (record.Id)}
+      {@const lastTime = formatTime(record.StartUs / 1000)}
       <li class:failed={isError(record)} data-kind={record.Kind}>
         <Icon name="warning" />
         <div>
@@ -29,9 +30,7 @@
           {record.Detail}
           <p class="faint">
             {#if record.Location}<code>{record.Location}</code> ·{/if}
-            {formatCount(count, 'time')}, most recently on {record.Node} at {formatTime(
-              record.StartUs / 1000,
-            )} ·
+            {formatCount(count, 'time')}, most recently on {record.Node} at {lastTime} ·
             <a
               href={href(['resources', resource.Name, 'trace'], { range: 'all', call: record.Id })}
             >

@@ -21,8 +21,10 @@
   >
     <ol class="listing">
       {#each Lines as text, i (i)}
-        {@const isMeant = FirstLine + i === Line}
-        <li class:selected={isMeant} aria-current={isMeant}><span>{FirstLine + i}</span>{text}</li>
+        {@const isTarget = FirstLine + i === Line}
+        <li class:selected={isTarget} aria-current={isTarget}>
+          <span>{FirstLine + i}</span>{text}
+        </li>
       {/each}
     </ol>
     <figcaption>

@@ -19,7 +19,8 @@
   let { records, axis, failedAt, hasNames }: Props = $props();
 
   /**
-   * Of successful calls closer to each other than this fraction of the width, only one is drawn.
+   * If successful calls are closer together than this fraction of the width, only the first is
+   * drawn.
    */
   const MIN_DISTANCE = 0.008;
   /** The fraction of the width that a letter of a name needs. */
@@ -27,15 +28,21 @@
 
   const percent = (fraction: number) => `${(100 * fraction).toFixed(2)}%`;
   const shapes = $derived.by(() => {
-    let previous = -Infinity;
+    let lastCallLeft = -Infinity;
     return records.flatMap((record) => {
       const left = axis.x(record.StartUs);
       const width = (isInProgress(record) ? 1 : axis.x(endOf(record))) - left;
-      if (isCall(record) && !isError(record) && left + width - previous < MIN_DISTANCE) return [];
-      if (isCall(record)) previous = left;
+      if (isCall(record) && !isError(record) && left + width - lastCallLeft < MIN_DISTANCE)
+        return [];
+      if (isCall(record)) lastCallLeft = left;
       return [{ record, left, width }];
     });
   });
+
+  function shapeClass(record: TraceRecord): string {
+    if (isCall(record)) return 'call';
+    return record.Kind === 'Status' ? 'report' : 'point';
+  }
 </script>
 
 <div class="trace-lane" aria-hidden="true">
@@ -48,7 +55,7 @@
     ></i>{/if}
   {#each shapes as { record, left, width }, i (record.Id)}
     <i
-      class={isCall(record) ? 'call' : record.Kind === 'Status' ? 'report' : 'point'}
+      class={shapeClass(record)}
       class:inner={record.Kind === 'ApiCall'}
       class:brief={width < MIN_DISTANCE}
       class:failed={isError(record)}
@@ -59,7 +66,8 @@
     ></i>
     {@const nameWidth = LETTER_WIDTH * (record.Name.length + 0.5)}
     {@const nameLeft = width > nameWidth ? left : left + width}
-    {#if hasNames && record.Kind === 'EntryPoint' && (shapes[i + 1]?.left ?? 1) - nameLeft > nameWidth}
+    {@const nameFits = (shapes[i + 1]?.left ?? 1) - nameLeft > nameWidth}
+    {#if hasNames && record.Kind === 'EntryPoint' && nameFits}
       <i class="name" class:error-text={isError(record)} style:left={percent(nameLeft)}>
         {record.Name}
       </i>

@@ -44,7 +44,7 @@
   const range = $derived(router.query.get('range') ?? (failure === null ? 'all' : 'failure'));
 
   let limit = $state(PAGE_SIZE);
-  /** The user's choices, by the key of the row. */
+  /** Whether the user has expanded or collapsed a row, by the row's key. */
   let expanded = $state<Record<string, boolean>>({});
 
   /** In whole seconds, so that the drawing changes once a second at most. */
@@ -53,7 +53,7 @@
     if (range === '5min') return now - FIVE_MINUTES_US;
     if (range !== 'failure' || failure === null) return 0;
 
-    // From the start that ended in the failure.
+    // Begin at the last Online call before the failure.
     const start = trace.records.findLast(
       ({ Kind, Name, StartUs }) =>
         Kind === 'EntryPoint' && Name === 'Online' && StartUs <= failure.at,
@@ -70,6 +70,12 @@
   const records = $derived(roots.flatMap((root) => [root.record, ...descendants(root)]));
   const axis = $derived(
     buildAxis({ from: roots[0]?.record.StartUs ?? now, to: now }, activePeriods(roots, now)),
+  );
+  /** A fold is labelled with its duration. Other segments show a time, which needs more room. */
+  const labelledSegments = $derived(
+    axis.segments.filter(
+      ({ left, right, isFold }) => right - left >= MIN_LABELLED * (isFold ? 1 : 2),
+    ),
   );
 
   const threads = $derived(
@@ -126,17 +132,34 @@
       .map((record) => toRow({ record, children: [] }));
   });
 
+  const isNotable = (record: TraceRecord) =>
+    record.Id === selected ||
+    isFinding(record) ||
+    record.Kind === 'Fault' ||
+    (!isCall(record) && isError(record));
+
   /** A call starts out expanded if it failed or contains a notable record. */
   const isOpen = (row: TraceRow) =>
-    expanded[row.key] ??
-    (isError(row.record) ||
-      descendants(row).some(
-        (inner) =>
-          inner.Id === selected ||
-          isFinding(inner) ||
-          inner.Kind === 'Fault' ||
-          (!isCall(inner) && isError(inner)),
-      ));
+    expanded[row.key] ?? (isError(row.record) || descendants(row).some(isNotable));
+
+  function callDetail({ record, calls }: TraceRow): string {
+    if (calls.length <= 1) return record.Detail;
+    return [record.Detail, `${calls.length} times`].filter(Boolean).join(', ');
+  }
+
+  const reportedState = ({ Name, Checkpoint }: TraceRecord) =>
+    Name.endsWith('Pending') ? `${Name}, checkpoint ${Checkpoint}` : Name;
+
+  function timeAndPlace(record: TraceRecord): string {
+    const { StartUs, DurationUs, Node, ProcessId, ThreadId } = record;
+    let text = formatTime(StartUs / 1000, 3);
+    if (DurationUs != null) text += `, until ${formatTime(endOf(record) / 1000, 3)}`;
+    if (Node) text += `, on ${Node}, in process ${ProcessId ?? ''}, thread ${ThreadId ?? ''}`;
+    return text;
+  }
+
+  const availableChoices = (options: Record<string, string>) =>
+    Object.entries(options).filter(([value]) => value !== 'failure' || failure !== null);
 
   const scrollIntoView = (element: HTMLElement) => element.scrollIntoView({ block: 'nearest' });
 </script>
@@ -148,7 +171,7 @@
   current: string,
 )}
   <span class="segmented" role="group" aria-label={label}>
-    {#each Object.entries(options).filter(([value]) => value !== 'failure' || failure !== null) as [value, text] (value)}
+    {#each availableChoices(options) as [value, text] (value)}
       <button
         type="button"
         aria-pressed={value === current}
@@ -208,15 +231,11 @@
           {#if isCall(record)}
             <span class:entry-point={record.Kind === 'EntryPoint'}>{record.Name}</span>
             <small>
-              {record.Detail}{calls.length > 1
-                ? `${record.Detail && ', '}${calls.length} times`
-                : ''}
+              {callDetail(row)}
             </small>
           {:else if record.Kind === 'Status'}
             SetResourceStatus <small class:error-text={record.Name === 'Failed'}>
-              {record.Name}{record.Name.endsWith('Pending')
-                ? `, checkpoint ${record.Checkpoint}`
-                : ''}
+              {reportedState(record)}
               {record.Detail}
             </small>
           {:else if record.Kind === 'Log'}
@@ -246,14 +265,12 @@
       <td></td>
       <td class="wrap soft" colspan="4">
         {calls.length > 1 ? `The last of ${calls.length} calls was at` : 'Recorded at'}
-        {formatTime(record.StartUs / 1000, 3)}{#if record.DurationUs != null}, until {formatTime(
-            endOf(record) / 1000,
-            3,
-          )}{/if}{#if record.Node}, on {record.Node}, in process {record.ProcessId}, thread {record.ThreadId}{/if}.
-        {#if record.Kind === 'Event' && record.Name}Event {record.Name}.{:else if isFinding(record) && record.Name}Rule:
-          <b>
-            {record.Name}
-          </b>.{/if}
+        {timeAndPlace(record)}.
+        {#if record.Kind === 'Event' && record.Name}
+          Event {record.Name}.
+        {:else if isFinding(record) && record.Name}
+          Rule: <b>{record.Name}</b>.
+        {/if}
         {#if record.Result}Result: <b>{record.Result}</b>.{/if}
         {#if record.Location}Location: <code>{record.Location}</code>.{/if}
         {#if SOURCE_LINE.test(record.Location ?? '')}
@@ -273,10 +290,9 @@
       </td>
     </tr>
   {/if}
-  {#each isExpanded ? children : [] as child (child.record.Id)}{@render line(
-      toRow(child),
-      depth + 1,
-    )}{/each}
+  {#each isExpanded ? children : [] as child (child.record.Id)}
+    {@render line(toRow(child), depth + 1)}
+  {/each}
 {/snippet}
 
 {#if trace.problem !== null}<p class="error-text" role="status">
@@ -299,7 +315,7 @@
         </td>
         <td class="drawing">
           <div class="labels">
-            {#each axis.segments.filter(({ left, right, isFold }) => right - left >= MIN_LABELLED * (isFold ? 1 : 2)) as segment, i (i)}
+            {#each labelledSegments as segment, i (i)}
               <span
                 style:left="{100 * segment.left}%"
                 style:width="{100 * (segment.right - segment.left)}%"

@@ -54,7 +54,8 @@ export const isInProgress = (record: TraceRecord): boolean =>
 export const endOf = (record: TraceRecord): number => record.StartUs + (record.DurationUs ?? 0);
 
 /**
- * A record that comes again replaces its earlier version. The oldest beyond `limit` are dropped.
+ * Merges new records into the known ones, keeping the latest `limit`. A record with a known id
+ * replaces its earlier version.
  */
 export function mergeRecords(
   known: readonly TraceRecord[],
@@ -71,8 +72,8 @@ export function mergeRecords(
 }
 
 /**
- * The monitor's log line about a finding, and the steps of the cluster's state machine. The log has
- * both.
+ * Whether a record is the monitor's log line about a verifier finding, or a step of the cluster's
+ * state machine. Both are hidden, because they are already in the cluster log.
  */
 const isRedundant = ({ Kind, Detail }: TraceRecord) =>
   (Kind === 'Monitor' && Detail.startsWith('verifier: ')) ||
@@ -84,8 +85,11 @@ export function buildTree(records: readonly TraceRecord[]): TraceNode[] {
     records.map((record): [string, TraceNode] => [record.Id, { record, children: [] }]),
   );
   const roots: TraceNode[] = [];
-  for (const node of nodes.values())
-    (nodes.get(node.record.Parent ?? '')?.children ?? roots).push(node);
+  for (const node of nodes.values()) {
+    const parent = nodes.get(node.record.Parent ?? '');
+    if (parent === undefined) roots.push(node);
+    else parent.children.push(node);
+  }
   return roots;
 }
 
@@ -149,28 +153,31 @@ export function latestFailure(roots: readonly TraceNode[]): Failure | null {
 
   // Pair the latest failed call with the latest failure event only if the call can have caused the
   // event. Otherwise keep whichever came last.
-  let found = failed.at(-1);
+  let cause = failed.at(-1);
   let event = events.at(-1);
-  if (event !== undefined && (found === undefined || endOf(found.record) <= event.StartUs)) {
+  if (cause !== undefined && event !== undefined) {
     const earliest = Math.max(event.StartUs - MAX_CAUSE_AGE_US, events.at(-2)?.StartUs ?? 0);
-    if (found !== undefined && endOf(found.record) < earliest) found = undefined;
-  } else event = undefined;
-  const at = found === undefined ? event?.StartUs : endOf(found.record);
+    if (endOf(cause.record) > event.StartUs) event = undefined;
+    else if (endOf(cause.record) < earliest) cause = undefined;
+  }
+  const at = cause === undefined ? event?.StartUs : endOf(cause.record);
   if (at === undefined) return null;
 
-  const inside = found === undefined ? [] : descendants(found.root);
+  const inside = cause === undefined ? [] : descendants(cause.root);
   const logLines = inside.filter(({ Kind }) => Kind === 'Log');
   const logLine = logLines.findLast(isError) ?? logLines.at(-1);
   return {
     at,
-    cause: found?.record,
+    cause: cause?.record,
     event,
     logLine,
     isInjected: inside.some(({ Kind }) => Kind === 'Fault'),
   };
 }
 
-/** A refused control code is an answer, not a failure; one that never returned is. */
+/**
+ * A ResourceControl call counts as failed only if it never returned, not if it returned an error.
+ */
 function hasFailed(record: TraceRecord): boolean {
   if (record.Kind === 'Status') return record.Name === 'Failed';
   return (
@@ -215,7 +222,7 @@ export function activePeriods(
   });
 }
 
-/** The findings, those that repeat counted as one, the latest first. */
+/** Groups the findings that differ only in their numbers, the latest first. */
 export function groupFindings(
   records: readonly TraceRecord[],
 ): { record: TraceRecord; count: number }[] {

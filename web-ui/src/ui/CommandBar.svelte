@@ -22,6 +22,10 @@
   const line = $derived(
     ui.commandPreview ?? (sim.isActive ? sim.actions.at(-1)?.text : last?.command) ?? null,
   );
+  const prompt = $derived.by(() => {
+    if (sim.isActive) return '>';
+    return appearance.usesPowerShell ? 'PS>' : '$';
+  });
 
   async function copy(command: string): Promise<void> {
     try {
@@ -52,7 +56,7 @@
   {/if}
   <div class="line">
     <span class="prompt mono" aria-hidden="true">
-      {sim.isActive ? '>' : appearance.usesPowerShell ? 'PS>' : '$'}
+      {prompt}
     </span>
     {#if line === null}
       <span class="hint">Hover over a button to see the equivalent command.</span>

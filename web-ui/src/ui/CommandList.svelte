@@ -20,13 +20,14 @@
 
 <ul class="command-list">
   {#each actions as { action, icon, text, danger, disabled } (action.command)}
+    {@const words = appearance.command(action.command).split(' ')}
     <li>
       <ActionButton {action} {icon} {text} {danger} {disabled} /><code class="mono">
-        {#if disabled !== undefined}{disabled}{:else}{#each appearance
-            .command(action.command)
-            .split(' ') as word, i (i)}<span>
-              {word}
-            </span>{' '}{/each}{/if}
+        {#if disabled !== undefined}
+          {disabled}
+        {:else}
+          {#each words as word, i (i)}<span>{word}</span>{' '}{/each}
+        {/if}
       </code>
       {#if disabled === undefined}<WhatIfButton {action} />{/if}
     </li>

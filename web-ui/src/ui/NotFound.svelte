@@ -1,5 +1,5 @@
 <!--
-  The page for a name that the cluster does not have: the names that it does have, the most similar
+  The page for an object that does not exist. It suggests the existing names, the most similar
   first.
 -->
 <script lang="ts">
@@ -10,7 +10,7 @@
   import { bySimilarity } from './similar-names';
 
   interface Props {
-    /** What the page calls such a thing: `role`. */
+    /** The noun for the object, such as `role`. */
     kind: string;
     name: string;
     known: readonly string[];

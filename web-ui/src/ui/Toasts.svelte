@@ -1,4 +1,4 @@
-<!-- Refusals, with the cluster's message and code, and its notes on what it has accepted. -->
+<!-- Pop-up messages: failed actions, and the cluster's notes about accepted actions. -->
 <script lang="ts">
   import { untrack } from 'svelte';
   import { fly } from 'svelte/transition';
@@ -16,8 +16,8 @@
   /** When each toast was first shown, by the service's clock. */
   const shownAt = new WeakMap<Toast, number>();
 
-  // A resource that has changed its state since has stopped or started, and needs no restart for
-  // its new properties.
+  // Dismiss a restart reminder if the resource has changed state since the toast appeared. The
+  // resource has stopped or started, so its new properties no longer need a restart.
   $effect(() => {
     for (const toast of ui.toasts) {
       if (toast.followUp === undefined || sim.isActive) continue;
@@ -29,6 +29,11 @@
     }
   });
 
+  function iconOf(toast: Toast): string {
+    if (toast.isError) return 'cross';
+    return toast.followUp === undefined ? 'check' : 'warning';
+  }
+
   const firstFacts = (facts: [string, string][]) => facts.slice(0, 6);
 </script>
 
@@ -39,10 +44,7 @@
       data-testid="toast"
       transition:fly={{ x: 30, duration: animationMs(180) }}
     >
-      <Icon
-        name={toast.isError ? 'cross' : toast.followUp === undefined ? 'check' : 'warning'}
-        size={16}
-      />
+      <Icon name={iconOf(toast)} size={16} />
       <div>
         <p>
           <strong>{toast.title}</strong>{#if toast.code}<span class="mono code">

@@ -3,7 +3,7 @@ import type { RoleSpan } from '../timeline/history';
 
 export interface Start {
   from: number;
-  /** Null while it lasts. */
+  /** Null while the start is in progress. */
   to: number | null;
   node: string | null;
 }

@@ -64,7 +64,7 @@ export function resourceStatus(resource: Resource): Status {
   };
 }
 
-/** The latest outage that has begun by the time shown, without an end that lies after it. */
+/** The latest outage as of the time shown. `To` is null if the outage had not ended by then. */
 export function lastOutage(group: Group): Outage | undefined {
   const outage = spanAt(timeline.role(group.Name)?.Outages, timeline.at);
   return outage?.To != null && outage.To > timeline.at ? { ...outage, To: null } : outage;
@@ -76,7 +76,7 @@ export function lastStartMs(group: Group): number | undefined {
   return start?.to == null ? undefined : start.to - start.from;
 }
 
-/** The nodes and the roles that are in trouble, each with the word for it. */
+/** The names of the unhealthy nodes or roles, each with its state as a lowercase word. */
 export const unhealthyNodes = () => filterUnhealthy(cluster.nodes, nodeStatus);
 export const unhealthyRoles = () => filterUnhealthy(cluster.groups, roleStatus);
 

@@ -19,6 +19,20 @@
   const resources = $derived(cluster.resourcesOf(name));
   const hasDependencies = $derived(resources.some((resource) => resource.DependsOn.length > 0));
 
+  const actions = $derived([
+    ...moveTargets(group, cluster.nodes).map((target) => ({
+      ...target,
+      icon: 'arrow',
+      text: `Move to ${target.key}`,
+    })),
+    ...(group.State === 'Online'
+      ? []
+      : [{ action: onlineGroup(name), icon: 'play', text: 'Start Role' }]),
+    ...(group.State === 'Offline'
+      ? []
+      : [{ action: offlineGroup(name), icon: 'minus', text: 'Stop Role' }]),
+  ]);
+
   let showProperties = $state(false);
 </script>
 
@@ -57,21 +71,7 @@
 </div>
 <div>
   <h3>Actions</h3>
-  <CommandList
-    actions={[
-      ...moveTargets(group, cluster.nodes).map((target) => ({
-        ...target,
-        icon: 'arrow',
-        text: `Move to ${target.key}`,
-      })),
-      ...(group.State === 'Online'
-        ? []
-        : [{ action: onlineGroup(name), icon: 'play', text: 'Start Role' }]),
-      ...(group.State === 'Offline'
-        ? []
-        : [{ action: offlineGroup(name), icon: 'minus', text: 'Stop Role' }]),
-    ]}
-  />
+  <CommandList {actions} />
   <button
     type="button"
     class="link"

@@ -1,4 +1,4 @@
-<!-- Where a failover would put a group now, and what speaks for or against each node. -->
+<!-- The node that a group would fail over to now, and the verdict on each candidate node. -->
 <script lang="ts">
   import { encodeSegment } from '../../api/client';
   import type { Placement } from '../../api/types';

@@ -34,7 +34,7 @@
   const STEPS_LIMIT = 2000;
 
   let arbitrations = $state.raw<Arbitration[] | null>(null);
-  let silent = $state.raw<string[]>([]);
+  let silentNodes = $state.raw<string[]>([]);
   let problem = $state<string | null>(null);
   let time = $state<number | null>(null);
 
@@ -47,12 +47,17 @@
   const shownBegan = $derived(shown?.Began);
   const origin = $derived(shown?.Sequence.Steps[0]?.At ?? 0);
   const host = $derived(cluster.quorum?.Witness?.HostNode);
+  const tone = $derived.by(() => {
+    if (shown?.Sequence.Steps.some((step) => step.IsViolation)) return 'bad';
+    return sim.isActive ? 'simulated' : 'neutral';
+  });
 
   const clock = (at: number) =>
     cluster.simulated === null
       ? formatTime(at)
       : `${formatOffset(at - cluster.simulated.startedAt)} s`;
 
+  // Reset the diagram's player when another arbitration is shown.
   $effect(() => {
     void shownBegan;
     time = null;
@@ -69,6 +74,7 @@
     async function refresh(): Promise<void> {
       const now = Math.round(cluster.shownAt);
       if (sim.isActive) {
+        // A simulation changes only if its time or its script does.
         if (lastInput === `${now} ${sim.text}`) return;
         lastInput = `${now} ${sim.text}`;
       } else {
@@ -77,7 +83,7 @@
           () => null,
         );
         steps = mergeNotices(steps, response?.Steps ?? []);
-        silent = response?.Silent ?? silent;
+        silentNodes = response?.Silent ?? silentNodes;
       }
 
       const events = sim.isActive ? await get('/quorum/device-events') : [];
@@ -123,17 +129,11 @@
 {/snippet}
 
 {#if shown !== undefined}
-  <PageHeader
-    tone={shown.Sequence.Steps.some((step) => step.IsViolation)
-      ? 'bad'
-      : sim.isActive
-        ? 'simulated'
-        : 'neutral'}
-    title={shown.Title}
-    actions={skip}
-  >
+  <PageHeader {tone} title={shown.Title} actions={skip}>
     {shown.Text}
-    {#if silent.length > 0}Some steps may be missing because {silent.join(', ')} did not respond.{/if}
+    {#if silentNodes.length > 0}
+      Some steps may be missing because {silentNodes.join(', ')} did not respond.
+    {/if}
     {problem ?? ''}
   </PageHeader>
 {:else if arbitrations === null}
@@ -197,14 +197,14 @@
           </header>
           <table class="table">
             <tbody>
-              {#each arbitrations.toReversed() as one, i (i)}
-                <tr class:selected={one.Began === shownBegan} data-testid="arbitration">
+              {#each arbitrations.toReversed() as { Began, Title }, i (i)}
+                <tr class:selected={Began === shownBegan} data-testid="arbitration">
                   <td>
-                    <a href={href(['quorum', 'arbitration'], { at: one.Began })}>
-                      {clock(one.Began)}
+                    <a href={href(['quorum', 'arbitration'], { at: Began })}>
+                      {clock(Began)}
                     </a>
                   </td>
-                  <td class="wrap">{one.Title}</td>
+                  <td class="wrap">{Title}</td>
                 </tr>
               {/each}
             </tbody>

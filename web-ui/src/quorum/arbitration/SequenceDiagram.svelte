@@ -30,7 +30,7 @@
     nodes: readonly string[];
     /** The time that is shown as zero. */
     origin: number;
-    /** How far the player has come; null at the end. */
+    /** The playback position, or null to show the whole diagram. */
     time: number | null;
   }
   let { sequence, title, nodes, origin, time = $bindable() }: Props = $props();
@@ -47,6 +47,7 @@
   const width = $derived(Math.max(1, widthPx / (remPx || 16)));
   const scale = $derived(timeScale(sequence, width));
 
+  /** The device's lane is in the middle, with half of the nodes on each side. */
   const deviceRow = $derived(Math.ceil(sequence.Lanes.length / 2));
   const lanes = $derived(
     sequence.Lanes.map((lane, i) => ({
@@ -74,19 +75,20 @@
   const position = $derived(time === null ? width : scale.x(time));
 
   const colour = (node: string | undefined) => nodeColour(nodes, node ?? null);
-  const length = (span: Interval) => scale.x(span.To) - scale.x(span.From);
-  const place = (span: Interval) => `left: ${scale.x(span.From)}rem; width: ${length(span)}rem;`;
+  const spanWidth = (span: Interval) => scale.x(span.To) - scale.x(span.From);
+  const place = (span: Interval) => `left: ${scale.x(span.From)}rem; width: ${spanWidth(span)}rem;`;
   const centre = (row: number) => (row + 0.5) * ROW;
 
   /** The first of these texts that fits into the span. */
   const fitting = (span: Interval, texts: string[]) =>
-    texts.find((text) => textWidth(text) <= length(span)) ?? '';
+    texts.find((text) => textWidth(text) <= spanWidth(span)) ?? '';
 
   function duration(span: Interval): string {
     const isClipped = (span.From === sequence.From && span.From > 0) || span.To === sequence.To;
     return `${isClipped ? 'at least ' : ''}${formatSpan(span.To - span.From)}`;
   }
 
+  /** The possible labels for a span, longest first. */
   function spanTexts(span: Interval & { State: LaneState }): string[] {
     return {
       Waiting: [`in Arbitrate for ${duration(span)}`, 'waiting'],
@@ -113,7 +115,13 @@
     return [`${count} for ${duration(span)}`, count];
   }
 
+  function ownerState(span: Owners): string {
+    if (span.Nodes.length === 1) return 'Owner';
+    return span.IsUncertain && span.Nodes.length === 0 ? 'Unknown' : 'Gap';
+  }
+
   let frame = $state<number | null>(null);
+  const isPlaying = $derived(frame !== null);
 
   function pause(): void {
     if (frame !== null) cancelAnimationFrame(frame);
@@ -172,15 +180,9 @@
           <i class="band overlap" style={place(span)}></i>
         {/each}
         {#each scale.stretched as span (span.From)}
-          <i
-            class="band stretched"
-            style={place(span)}
-            title="{formatSpan(span.To - span.From)}, stretched"
-          >
-            {fitting(span, [
-              `${formatSpan(span.To - span.From)}, stretched`,
-              formatSpan(span.To - span.From),
-            ])}
+          {@const spanText = formatSpan(span.To - span.From)}
+          <i class="band stretched" style={place(span)} title="{spanText}, stretched">
+            {fitting(span, [`${spanText}, stretched`, spanText])}
           </i>
         {/each}
         {#each lanes as lane (lane.Node)}
@@ -189,13 +191,12 @@
           <div style={colour(lane.Node)} data-testid="sequence-lane-{lane.Node}">
             <i class="lifeline" style:top="{centre(lane.row)}rem"></i>
             {#each lane.Heartbeats as { At, Sender, IsMissed }, i (i)}
+              {@const outcome = IsMissed ? 'missed' : 'received'}
               <i
                 class="heartbeat"
                 class:missed={IsMissed}
                 data-heartbeat={IsMissed ? 'missed' : 'arrived'}
-                title="{formatOffset(At - origin)} heartbeat from {Sender} {IsMissed
-                  ? 'missed'
-                  : 'received'}"
+                title="{formatOffset(At - origin)} heartbeat from {Sender} {outcome}"
                 style="{colour(Sender)}; left: {scale.x(At)}rem; top: {centre(lane.row)}rem"
               ></i>
             {/each}
@@ -208,15 +209,15 @@
               </span>
             {/if}
             {#each lane.arrows as { call, x, label }, i (i)}
+              {@const location = call.Location ? ` (${call.Location})` : ''}
+              <!-- A write points from the node to the device, and a read points back. -->
               <div
                 class="arrow"
                 class:read={!call.IsWrite}
                 class:up={isAbove !== call.IsWrite}
                 class:routine={call.IsRoutine}
                 data-call={call.IsWrite ? 'write' : 'read'}
-                title="{formatOffset(call.At - origin)} {call.Node} {call.Text}{call.Location
-                  ? ` (${call.Location})`
-                  : ''}"
+                title="{formatOffset(call.At - origin)} {call.Node} {call.Text}{location}"
                 style:left="{x}rem"
                 style:top="{centre(Math.min(lane.row, deviceRow)) + BAR / 2}rem"
                 style:height="{Math.abs(lane.row - deviceRow) * ROW - BAR}rem"
@@ -247,14 +248,14 @@
         {/each}
         <i class="lifeline" style:top="{centre(deviceRow)}rem"></i>
         {#each sequence.Device as content, i (i)}
+          {@const hasRoom =
+            spanWidth(content) >= Math.min(TICK_WIDTH * 1.5, textWidth(content.Text))}
           <span
             class="span content"
             title={content.Text}
             style="{colour(content.Node)}; {place(content)} top: {centre(deviceRow)}rem"
           >
-            {length(content) >= Math.min(TICK_WIDTH * 1.5, textWidth(content.Text))
-              ? content.Text
-              : ''}
+            {hasRoom ? content.Text : ''}
           </span>
         {/each}
         <div class="owners">
@@ -263,11 +264,7 @@
             <span
               class="span"
               class:violation={span.IsViolation}
-              data-state={span.Nodes.length === 1
-                ? 'Owner'
-                : span.IsUncertain && span.Nodes.length === 0
-                  ? 'Unknown'
-                  : 'Gap'}
+              data-state={ownerState(span)}
               data-testid="owners"
               data-count={span.Nodes.length}
               data-ms={span.To - span.From}
@@ -292,10 +289,8 @@
       <button type="button" class="btn bare" aria-label="Previous step" onclick={() => step(-1)}>
         <Icon name="left" size={14} />
       </button>
-      <button type="button" class="btn" onclick={() => (frame === null ? play() : pause())}>
-        <Icon name={frame === null ? 'play' : 'pause'} size={12} />{frame === null
-          ? 'Play'
-          : 'Pause'}
+      <button type="button" class="btn" onclick={() => (isPlaying ? pause() : play())}>
+        <Icon name={isPlaying ? 'pause' : 'play'} size={12} />{isPlaying ? 'Pause' : 'Play'}
       </button>
       <button type="button" class="btn bare" aria-label="Next step" onclick={() => step(1)}>
         <Icon name="right" size={14} />

@@ -1,6 +1,6 @@
 <!--
-  The numbered steps of a sequence diagram as sentences. A step's time moves the diagram's player
-  there.
+  The numbered steps of a sequence diagram as sentences. Clicking a step's time moves the diagram's
+  player to that step.
 -->
 <script lang="ts">
   import { formatOffset, type Step } from './sequence';

@@ -24,16 +24,20 @@
   const DEFAULT_SEEDS = 1000;
   const NODES = ['n1', 'n2', 'n3'];
   /** By invariant: the title of its column, and what its violation means. */
-  const INVARIANTS: Record<string, readonly [column: string, symptom: string]> = {
-    one_owner: ['One owner', 'the device can have two owners'],
-    owner_keeps: ['Stable owner', 'a healthy owner can lose the device'],
-    device_is_won: ['Device acquired', 'it can leave the device without an owner'],
-    no_panic: ['No panic', 'it can panic'],
+  const INVARIANTS: Record<string, { column: string; symptom: string }> = {
+    one_owner: { column: 'One owner', symptom: 'the device can have two owners' },
+    owner_keeps: { column: 'Stable owner', symptom: 'a healthy owner can lose the device' },
+    device_is_won: {
+      column: 'Device acquired',
+      symptom: 'it can leave the device without an owner',
+    },
+    no_panic: { column: 'No panic', symptom: 'it can panic' },
   };
 
   const parameter = (name: string) => router.query.get(name) ?? '';
   const wholeNumber = (name: string) =>
     /^\d{1,15}$/.test(parameter(name)) ? Number(parameter(name)) : undefined;
+  /** The name of a query parameter that should be a whole number, but is not. */
   const invalid = $derived(
     ['seed', 'seeds'].find((name) => parameter(name) !== '' && wholeNumber(name) === undefined),
   );
@@ -54,6 +58,7 @@
   const comparable = $derived(
     typeTests.results.filter(({ request }) => request.Seeds === seeds && !request.TrustArbitrate),
   );
+  /** The first two invariants always have a column. The others have one only if violated. */
   const columns = $derived(
     Object.keys(INVARIANTS).filter(
       (name, i) => i < 2 || comparable.some(({ report }) => report.Broken[name]),
@@ -131,7 +136,7 @@
     {@const { Invariant: invariant } = finding.Violation}
     <PageHeader
       tone="bad"
-      title="{type} is unsafe: {INVARIANTS[invariant]?.[1] ?? invariant}"
+      title="{type} is unsafe: {INVARIANTS[invariant]?.symptom ?? invariant}"
       {actions}
     >
       {#if seed === undefined}
@@ -279,7 +284,7 @@
               <thead>
                 <tr>
                   <th>Algorithm</th>
-                  {#each columns as name (name)}<th>{INVARIANTS[name]?.[0]}</th>{/each}
+                  {#each columns as name (name)}<th>{INVARIANTS[name]?.column}</th>{/each}
                   <th class="right">Takeover</th><th class="right">Worst case</th>
                 </tr>
               </thead>
@@ -302,11 +307,10 @@
                     </th>
                     {#each columns as name (name)}
                       {@const count = result.Broken[name] ?? 0}
+                      {@const outcome = count > 0 ? runs(count) : 'passed'}
                       <td>
                         <span class="state-label" class:error-text={count > 0}>
-                          <Icon name={count > 0 ? 'cross' : 'check'} size={13} />{count > 0
-                            ? runs(count)
-                            : 'passed'}
+                          <Icon name={count > 0 ? 'cross' : 'check'} size={13} />{outcome}
                         </span>
                       </td>
                     {/each}

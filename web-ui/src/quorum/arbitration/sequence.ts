@@ -45,8 +45,8 @@ export function timeScale(sequence: Sequence, width: number): TimeScale {
   const length = (gap: Interval) => gap.To - gap.From;
   const minGap = Math.min(MIN_GAP, (MAX_STRETCHED_SHARE * width) / gaps.length);
 
-  // From the shortest on, a gap is stretched as long as the scale of the others would make it too
-  // narrow.
+  // Find the width and time left for the linear scale. Stretching a gap to `minGap` shrinks the
+  // scale of the remaining gaps, so go from the shortest gap up until one is wide enough.
   let freeWidth = width;
   let freeTime = gaps.reduce((sum, gap) => sum + length(gap), 0);
   for (const gap of gaps.toSorted((a, b) => length(a) - length(b))) {
@@ -73,8 +73,10 @@ export function timeScale(sequence: Sequence, width: number): TimeScale {
   };
 }
 
+/** Maps `value` piecewise linearly from the ascending `inputs` to `outputs`. */
 function interpolate(inputs: number[], outputs: number[], value: number): number {
   const index = inputs.findIndex((input) => input >= value);
+  // Outside the range, return the first output (index 0) or the last (index -1).
   if (index <= 0) return outputs.at(index) ?? 0;
 
   const [from = 0, to = 1] = inputs.slice(index - 1);
@@ -104,11 +106,11 @@ export function placeArrows(calls: readonly Call[], scale: TimeScale, width: num
   const labelled = arrows.filter(({ call }, i) => !call.IsRoutine || (i === 0 && call.IsWrite));
   let occupiedUntil = 0;
   for (const [i, arrow] of labelled.entries()) {
-    const wanted = textWidth(arrow.call.Text);
-    const left = arrow.x - occupiedUntil;
-    const right = (labelled[i + 1]?.x ?? width) - arrow.x;
-    const side = right >= wanted || right >= left ? 'right' : 'left';
-    const room = Math.min(wanted, side === 'right' ? right : left);
+    const needed = textWidth(arrow.call.Text);
+    const roomLeft = arrow.x - occupiedUntil;
+    const roomRight = (labelled[i + 1]?.x ?? width) - arrow.x;
+    const side = roomRight >= needed || roomRight >= roomLeft ? 'right' : 'left';
+    const room = Math.min(needed, side === 'right' ? roomRight : roomLeft);
     if (room >= MIN_LABEL_WIDTH) arrow.label = { side, width: room };
     occupiedUntil = arrow.x + (arrow.label?.side === 'right' ? room : 0);
   }

@@ -1,6 +1,5 @@
 /**
- * Runs of `cluster arbitration test`, which a lab makes in a process of its own. Their reports last
- * as long as the page.
+ * Asks the lab to run `cluster arbitration test`, and keeps the reports until the page is reloaded.
  */
 import { errorText } from '../../api/error-text';
 import { parseJson, Refusal, streamEvents } from '../../api/client';

@@ -1,4 +1,4 @@
-<!-- The points of a study, the best first. -->
+<!-- A table of the configurations that a study has simulated, the best first. -->
 <script lang="ts">
   import Icon from '../../ui/Icon.svelte';
   import ScrollRegion from '../ScrollRegion.svelte';
@@ -8,9 +8,14 @@
   let { design, conclusion, run }: { design: Design; conclusion: Conclusion; run: StudyRun } =
     $props();
 
-  /** The current values are shown beside this many of the best. */
+  /** How many of the best configurations are shown at first, in addition to the current one. */
   const SHOWN_ANSWERS = 4;
   let showsAll = $state(false);
+
+  /** The confidence interval of a rate. A rate of 0 has only an upper bound. */
+  function formatInterval(rate: number, [low, high]: [number, number]): string {
+    return rate > 0 ? `${formatRate(low)} to ${formatRate(high)}` : `below ${formatRate(high)}`;
+  }
 </script>
 
 {#snippet excess(isAccepted: boolean)}
@@ -83,9 +88,7 @@
                   {value > 0 ? formatRate(value) : 'none seen'}
                   {#if interval !== null}
                     <small>
-                      ({value > 0
-                        ? interval.map(formatRate).join(' to ')
-                        : `below ${formatRate(interval[1])}`})
+                      ({formatInterval(value, interval)})
                     </small>
                   {/if}
                 </span>

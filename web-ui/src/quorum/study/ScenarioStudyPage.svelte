@@ -20,13 +20,15 @@
   const text = $derived(sim.isActive && !sim.isClusterCopy ? sim.text : '');
   const vary = $derived(router.query.get('vary') ?? DEFAULTS.vary);
   const runs = $derived(router.query.get('runs') ?? DEFAULTS.runs);
-  const parameters = $derived(vary.split(';').flatMap((part) => part.trim() || []));
-
-  const command = $derived(
-    ['cluster study FILE', ...parameters.map((one) => `--vary '${one}'`), `--runs ${runs}`].join(
-      ' ',
-    ),
+  const parameters = $derived(
+    vary
+      .split(';')
+      .map((part) => part.trim())
+      .filter(Boolean),
   );
+
+  const varyOptions = $derived(parameters.map((parameter) => `--vary '${parameter}'`));
+  const command = $derived(['cluster study FILE', ...varyOptions, `--runs ${runs}`].join(' '));
   const [head = [], ...rows] = $derived(run.results?.Table ?? []);
 
   function start(): void {

@@ -1,4 +1,4 @@
-<!-- What can be studied, and the button that stops or repeats the present study. -->
+<!-- Links to the available studies, and the button that stops or repeats the current study. -->
 <script lang="ts">
   import { href } from '../../ui/routes';
   import { EXAMPLES } from './examples';
@@ -21,12 +21,12 @@
       This cluster
     </a>
   {/if}
-  {#each [...EXAMPLES, { name: 'scenario', title: 'Current scenario' }] as one (one.name)}
+  {#each [...EXAMPLES, { name: 'scenario', title: 'Current scenario' }] as study (study.name)}
     <a
-      href={href(['quorum', 'studies', one.name])}
-      aria-current={one.name === name ? 'true' : undefined}
+      href={href(['quorum', 'studies', study.name])}
+      aria-current={study.name === name ? 'true' : undefined}
     >
-      {one.title}
+      {study.title}
     </a>
   {/each}
 </nav>

@@ -16,7 +16,7 @@
     Runs: 'runs',
   };
   export const LIMITS = { OutageS: 'outage', FalseFailoversPerYear: 'false' };
-  const NAMES = ['Property', 'Subject'];
+  const TEXT_FIELDS = ['Property', 'Subject'];
   const WHOLE_NUMBERS = ['From', 'To', 'Runs'];
 
   /**
@@ -29,7 +29,7 @@
       const text = query.get(name);
       if (text === null) continue;
       const pattern = WHOLE_NUMBERS.includes(field) ? /^\d{1,9}$/ : /^\d{0,12}\.?\d{1,9}$/;
-      if (NAMES.includes(field)) values[field] = text;
+      if (TEXT_FIELDS.includes(field)) values[field] = text;
       else values[field] = pattern.test(text) ? Number(text) : 0;
     }
     return values;
@@ -56,7 +56,7 @@
 {#snippet number(
   field: keyof typeof PARAMETERS,
   label: string,
-  usual: number | undefined,
+  defaultValue: number | undefined,
   unit = '',
 )}
   {@const isInvalid = problem?.Field === field}
@@ -66,7 +66,7 @@
       aria-invalid={isInvalid}
       aria-describedby={isInvalid ? id : undefined}
       inputmode="decimal"
-      value={router.query.get(PARAMETERS[field]) ?? usual ?? ''}
+      value={router.query.get(PARAMETERS[field]) ?? defaultValue ?? ''}
       onchange={(event) => set(field, event.currentTarget.value)}
     />{#if unit !== ''}<span>{unit}</span>{/if}
   </span>

@@ -84,6 +84,7 @@
       [PLAN.MeanDropoutS]: design?.MeanDropoutS ?? null,
       [LIMITS.OutageS]: conclusion?.OutageLimitS ?? null,
     });
+    // Otherwise the query has just changed `plan`, which restarts the study.
     if (isPlanKept) start();
   }
 
@@ -134,14 +135,13 @@
   </PageHeader>
 {:else}
   {@const hasAdvice = isConcluded && conclusion !== null && conclusion.Answers.length > 0}
+  {@const titleWithoutAdvice = run.isRunning
+    ? 'How long should the cluster wait for heartbeats?'
+    : 'No recommendation is available'}
   <PageHeader
     tone={hasAdvice || run.isRunning ? 'simulated' : 'unknown'}
     icon="question"
-    title={hasAdvice
-      ? conclusion.Title
-      : run.isRunning
-        ? 'How long should the cluster wait for heartbeats?'
-        : 'No recommendation is available'}
+    title={hasAdvice ? conclusion.Title : titleWithoutAdvice}
     {actions}
     below={change !== null || design?.AreSubjectsSites ? changes : undefined}
   >

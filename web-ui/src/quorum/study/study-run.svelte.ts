@@ -26,6 +26,7 @@ export type Values = Record<string, string | number>;
 interface Progress {
   Done: number;
   Total: number;
+  /** The number of configurations that the study compares. */
   Points: number;
 }
 
@@ -70,7 +71,8 @@ export class StudyRun {
   async #runAll(engine: QuorumEngine): Promise<void> {
     while (this.isRunning && !this.isComplete) {
       const progress = await engine.call<Progress>('Continue');
-      if (!this.isRunning || progress.Done % progress.Points === 0) await this.#fetchResults();
+      const isRoundComplete = progress.Done % progress.Points === 0;
+      if (!this.isRunning || isRoundComplete) await this.#fetchResults();
       this.progress = progress;
     }
   }

@@ -57,7 +57,8 @@
           {#if Lines !== undefined}
             <button type="button" class="link" onclick={() => onWatch(Lines)}>Simulate</button>
           {:else if page !== undefined}
-            <a href={page[1]}>{page[0]}</a>
+            {@const [label, href] = page}
+            <a {href}>{label}</a>
           {/if}
         </li>
       {/each}

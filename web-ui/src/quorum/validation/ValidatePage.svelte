@@ -20,6 +20,20 @@
   const failed = $derived(run.findings('Failed').length);
   const warnings = $derived(run.findings('Warning').length);
 
+  function verdict(clusterName: string) {
+    const warningText = formatCount(warnings, 'warning');
+    if (failed > 0) {
+      const counts = `${formatCount(failed, 'failure')}, ${warningText}`;
+      return { tone: 'bad', title: `${clusterName} failed validation: ${counts}` } as const;
+    }
+    if (warnings > 0)
+      return {
+        tone: 'warn',
+        title: `${clusterName} passed validation with ${warningText}`,
+      } as const;
+    return { tone: 'good', title: `${clusterName} passed validation` } as const;
+  }
+
   $effect(() => {
     if (isKnown) untrack(start);
     return () => run.stop();
@@ -56,13 +70,7 @@
     {/if}
   </PageHeader>
 {:else}
-  <PageHeader
-    tone={failed > 0 ? 'bad' : warnings > 0 ? 'warn' : 'good'}
-    title={failed > 0
-      ? `${run.report.Cluster} failed validation: ${formatCount(failed, 'failure')}, ${formatCount(warnings, 'warning')}`
-      : `${run.report.Cluster} passed validation${warnings > 0 ? ` with ${formatCount(warnings, 'warning')}` : ''}`}
-    {actions}
-  >
+  <PageHeader {...verdict(run.report.Cluster)} {actions}>
     {run.progress?.Scope}
   </PageHeader>
   <div class="page-body">

@@ -1,4 +1,4 @@
-/** What a validation needs of the cluster that the page shows, beside its copy. */
+/** Connects a validation to the cluster on screen: reads its states, and simulates its faults. */
 import { sim } from '../../sim/sim.svelte';
 import { cluster } from '../../stores/cluster.svelte';
 import { router } from '../../stores/router.svelte';

@@ -32,7 +32,7 @@ export class ValidationRun {
   /** The findings with this outcome, each with the name of its test. */
   findings(outcome: Outcome): (Finding & { test: string })[] {
     const all = (this.report?.Tests ?? []).flatMap((test) =>
-      test.Findings.map((one) => ({ ...one, test: test.Name })),
+      test.Findings.map((finding) => ({ ...finding, test: test.Name })),
     );
     return all.filter((finding) => finding.Outcome === outcome);
   }

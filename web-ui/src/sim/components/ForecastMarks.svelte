@@ -13,7 +13,7 @@
   const LETTER_PX = 6.6;
   const PADDING_PX = 24;
 
-  /** The forecast for what the axis shows, and when its fault came. */
+  /** The forecast for the fault on the axis, and the time of that fault. */
   const shown = $derived.by(() => {
     if (sim.isActive) {
       const at = (sim.timeline?.startedAt ?? 0) + (sim.currentFault?.at ?? 0);
@@ -37,7 +37,7 @@
     (percent * width) / 100 > text.length * LETTER_PX + PADDING_PX;
   const label = $derived(`forecast ${range}`);
   /** The label is drawn on the line if it fits there, and otherwise after the strokes. */
-  const isInside = $derived(
+  const isLabelOnLine = $derived(
     fits(label, right - left) || !fits(label, 100 - Math.max(right, ...ends)),
   );
 </script>
@@ -51,12 +51,14 @@
     data-testid="forecast-{group}"
   >
     <span class="line" style:left="{left}%" style:width="{right - left}%">
-      {#if isInside && fits(range, right - left)}<span class="range">
+      {#if isLabelOnLine && fits(range, right - left)}<span class="range">
           {fits(label, right - left) ? label : range}
         </span>{/if}
     </span>
     {#each ends as end, i (i)}<i style:left="{end}%"></i>{/each}
-    {#if !isInside}<span class="range after" style:left="{Math.max(...ends)}%">{label}</span>{/if}
+    {#if !isLabelOnLine}<span class="range after" style:left="{Math.max(...ends)}%">
+        {label}
+      </span>{/if}
   </div>
 {/if}
 

@@ -6,8 +6,8 @@
 
   const range = $derived(group.Outage?.Text ?? '');
   const at = $derived(range === '' ? -1 : group.Text.lastIndexOf(range));
+  const before = $derived(group.Text.slice(0, at));
+  const after = $derived(group.Text.slice(at + range.length));
 </script>
 
-{#if at < 0}{group.Text}{:else}{group.Text.slice(0, at)}<b>{range}</b>{group.Text.slice(
-    at + range.length,
-  )}{/if}
+{#if at < 0}{group.Text}{:else}{before}<b>{range}</b>{after}{/if}

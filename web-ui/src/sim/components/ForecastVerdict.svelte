@@ -1,6 +1,6 @@
 <!--
-  A forecast with its assumptions. In a simulation it is the answer; beside a real incident it has
-  its verdict.
+  A forecast with its assumptions. Beside a real incident, the panel also shows the verdict: whether
+  the forecast came true.
 -->
 <script lang="ts">
   import { timeline } from '../../stores/timeline.svelte';
@@ -24,6 +24,9 @@
   const judged = $derived(sim.isActive ? null : forecasts.forIncident(timeline.incident?.Number));
   const forecast = $derived(sim.isActive ? sim.forecast : (judged?.forecast ?? null));
   const verdict = $derived(judged?.verdict ?? null);
+  const title = $derived(verdict?.Title ?? 'Forecast');
+
+  /** Capitalizes only known words, because a summary may begin with an object's name. */
   const capitalize = (text: string) =>
     /^(quorum|there|the|no) /.test(text) ? text[0]?.toUpperCase() + text.slice(1) : text;
 </script>
@@ -40,8 +43,7 @@
   >
     <header>
       <h2 class:wrong={verdict?.Kind === 'Wrong'}>
-        {#if verdict !== null}<Icon name={ICONS[verdict.Kind]} size={14} />{/if}{verdict?.Title ??
-          'Forecast'}
+        {#if verdict !== null}<Icon name={ICONS[verdict.Kind]} size={14} />{/if}{title}
       </h2>
       <span class="soft">
         {forecast.Time > 0 ? `made at ${formatTime(forecast.Time)}, ` : ''}from {forecast.Runs}

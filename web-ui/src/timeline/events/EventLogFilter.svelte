@@ -25,6 +25,7 @@
   const selected = $derived(
     filter.subject === null ? '' : `${filter.subject.Kind}:${filter.subject.Name}`,
   );
+  const resumeLabel = $derived(newCount > 0 ? `Resume (${newCount} new)` : 'Resume');
 
   function parseSubject(value: string): EventFilter['subject'] {
     const separator = value.indexOf(':');
@@ -79,11 +80,7 @@
     data-testid="hold"
     onclick={onTogglePause}
   >
-    <Icon name={isPaused ? 'play' : 'pause'} size={12} />{isPaused
-      ? newCount > 0
-        ? `Resume (${newCount} new)`
-        : 'Resume'
-      : 'Pause'}
+    <Icon name={isPaused ? 'play' : 'pause'} size={12} />{isPaused ? resumeLabel : 'Pause'}
   </button>
 </div>
 
