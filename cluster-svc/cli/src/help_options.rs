@@ -42,6 +42,7 @@ const WAITING: &[&str] = &[
     "quorum set",
     "disk",
     "node pause",
+    "node drain",
     "node resume",
     "node start",
     "node stop",
@@ -137,6 +138,7 @@ mod tests {
         assert_eq!(listed_options("demo"), ["--json"]);
         assert_eq!(listed_options("group list"), ["--cluster", "--consistent", "--json"]);
         assert_eq!(listed_options("group move"), ["--cluster", "--json", "--wait"]);
+        assert_eq!(listed_options("node drain"), ["--cluster", "--json", "--wait"]);
     }
 
     #[test]
