@@ -24,9 +24,10 @@ pub fn wrap(program: &str, name: &str, original: &str) -> String {
 pub fn parse_wrapped(command: &str) -> Option<(&str, &str)> {
     let (program, rest) = command.split_once(&format!(" {SERVICE_AS_OPTION} "))?;
     // The option must directly follow the program, which may be quoted.
-    let is_program = program
-        .strip_prefix('"')
-        .map_or(!program.contains(' '), |rest| rest.find('"') == Some(rest.len() - 1));
+    let is_program = match program.strip_prefix('"') {
+        Some(quoted) => quoted.strip_suffix('"').is_some_and(|path| !path.contains('"')),
+        None => !program.contains(' '),
+    };
     rest.split_once(SEPARATOR)
         .filter(|(name, original)| is_program && !name.contains(' ') && !original.is_empty())
 }
@@ -47,6 +48,7 @@ mod tests {
             "",
             r#""C:\a b.exe" x --service-as WEB -- y"#,
             "x --service-as WEB",
+            "\" --service-as WEB -- y",
             "x --service-as WEB -- ",
         ] {
             assert_eq!(parse_wrapped(other), None, "{other}");
