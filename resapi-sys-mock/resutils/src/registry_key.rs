@@ -1,7 +1,7 @@
 //! A cluster registry key accessed through libclusapi: the store behind property tables, and value
 //! helpers.
 
-use resapi_sys_mock::abi::{HKEY, KEY_ALL_ACCESS, KEY_READ};
+use resapi_sys_mock::abi::{HKEY, KEY_ALL_ACCESS, KEY_READ, KEY_WRITE, REGSAM};
 use resapi_sys_mock::property_table::{Store, StoredValue};
 use resapi_sys_mock::wide;
 use wolfden_api::codes::win32::*;
@@ -34,10 +34,14 @@ pub(crate) fn check_status(code: u32) -> Result<(), u32> {
 impl Key {
     /// Opens a subkey for reading.
     pub(crate) fn open(self, path: &str) -> Result<OwnedKey, u32> {
+        self.open_with(path, KEY_READ)
+    }
+
+    fn open_with(self, path: &str, access: REGSAM) -> Result<OwnedKey, u32> {
         let path = wide::to_units(path);
         let mut result = std::ptr::null_mut();
         // SAFETY: the text is NUL-terminated, `result` is ours; libclusapi checks the handle.
-        let status = unsafe { ClusterRegOpenKey(self.0, path.as_ptr(), KEY_READ, &mut result) };
+        let status = unsafe { ClusterRegOpenKey(self.0, path.as_ptr(), access, &mut result) };
         check_status(status as u32)?;
         Ok(OwnedKey(Key(result)))
     }
@@ -144,25 +148,13 @@ impl Key {
             }
         }
     }
-
-    /// Opens the subkey that holds a table item's value; `None` if it does not exist.
-    fn open_if_exists(self, key_name: &str) -> Result<Option<OwnedKey>, u32> {
-        match self.open(key_name) {
-            Ok(key) => Ok(Some(key)),
-            Err(ERROR_FILE_NOT_FOUND) => Ok(None),
-            Err(code) => Err(code),
-        }
-    }
 }
 
 impl Store for Key {
     fn query(&self, key_name: &str, name: &str) -> Result<Option<(u32, Vec<u8>)>, u32> {
         let result = match key_name {
             "" => self.read(name),
-            sub => match self.open_if_exists(sub)? {
-                Some(key) => key.0.read(name),
-                None => return Ok(None),
-            },
+            sub => self.open(sub).and_then(|key| key.0.read(name)),
         };
         match result {
             Err(ERROR_FILE_NOT_FOUND) => Ok(None),
@@ -180,10 +172,7 @@ impl Store for Key {
     fn delete(&self, key_name: &str, name: &str) -> Result<(), u32> {
         let deleted = match key_name {
             "" => self.remove(name),
-            sub => match self.open_if_exists(sub)? {
-                Some(key) => key.0.remove(name),
-                None => return Ok(()),
-            },
+            sub => self.open_with(sub, KEY_WRITE).and_then(|key| key.0.remove(name)),
         };
         match deleted {
             Err(ERROR_FILE_NOT_FOUND) => Ok(()),
