@@ -376,6 +376,8 @@ impl ClusterState {
                     let Some(group) = self.groups.get(&group_id) else { continue };
                     if group.owner != id
                         && group.moving.is_none()
+                        && !group.config.locked_from_moving
+                        && self.locked_resource_in(group_id).is_none()
                         && self.cannot_take_reason(group, id).is_none()
                     {
                         let reasons = vec![format!(
