@@ -538,12 +538,14 @@ impl ClusterState {
             vote.dynamic = vote.weight;
         }
 
-        let total = votes.total().max(votes.nodes.len());
+        // With Disk Only, no node has a vote, so a majority of the nodes ends the forced state.
+        let has_node_votes = self.quorum.model.has_node_votes();
+        let total = if has_node_votes { votes.total() } else { votes.nodes.len() };
         let up = self.up_nodes();
         let present = votes
             .nodes
             .iter()
-            .filter(|(id, v)| (v.weight || !self.quorum.model.has_node_votes()) && up.contains(id))
+            .filter(|(id, v)| (v.weight || !has_node_votes) && up.contains(id))
             .count();
 
         if present > total / 2 {
