@@ -3,6 +3,8 @@
 //! A flat list is compact (a key carries its own name and depth, not its path), identical for equal
 //! hives, and reading it needs no recursion, so that no input can exhaust the stack. Input is
 //! validated like any change: names, limits, duplicates.
+//!
+//! A hive is the registry's whole tree of keys and values.
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -60,6 +62,7 @@ enum KeyListError {
     Refused(#[from] crate::Error),
 }
 
+/// Rebuilds the tree from the flat list, validating each key and adding up the hive's size.
 fn hive_from_keys(keys: Vec<KeyIn>) -> Result<Hive, KeyListError> {
     // The stack of keys from the root to the last one read. A key is complete when one of the same
     // or a lower depth follows.
@@ -101,6 +104,7 @@ fn hive_from_keys(keys: Vec<KeyIn>) -> Result<Hive, KeyListError> {
         stack.push(node);
     }
 
+    // Attach all remaining keys, which leaves only the root on the stack.
     attach_keys_down_to_depth(&mut stack, 1, &mut path);
     Ok(Hive::from_root(stack.pop(), bytes)?)
 }

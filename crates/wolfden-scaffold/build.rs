@@ -1,9 +1,9 @@
 //! Embeds the SDK: a workspace with the crates that a resource type is built and tested with, and
 //! nothing else.
 //!
-//! Its version is ours with a digest of the files as build metadata. That names the folder into
-//! which it is unpacked, and makes cargo rebuild a project whose link has moved to another SDK,
-//! whatever the times of the files.
+//! The SDK's version is Wolfden's version with a digest of the files as build metadata. The version
+//! names the folder into which the SDK is unpacked. It also makes cargo rebuild a project whose
+//! link has moved to another SDK, regardless of the files' modification times.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
@@ -35,6 +35,8 @@ struct Bundle {
     files: BTreeMap<String, String>,
 }
 
+/// Sets `SDK_VERSION` and packs the SDK into `sdk.bz2` in `OUT_DIR`. Each file is stored as its
+/// path, a newline, its text and a NUL byte.
 fn main() {
     // Read at run time, not with `env!`: a clone that was moved keeps its compiled build script.
     let package = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo sets it"));

@@ -6,6 +6,9 @@
 //! [`LOG_LINE_MAX_CHARS`]. The sink runs on the thread of the DLL that logs.
 //!
 //! As in FormatMessage, floating point inserts are not supported.
+//!
+//! The shim is the C function in `shim/log_event.c`, which collects the variadic arguments into an
+//! array for the Rust code.
 
 use std::sync::{Once, PoisonError, RwLock};
 
@@ -261,6 +264,8 @@ impl Spec {
         })
     }
 
+    /// Formats and pads one insert. For `s` and `S`, `insert` is the address of a string, which
+    /// `read_text` reads; for the other conversions, `insert` is the value itself.
     fn apply(&self, insert: usize, read_text: &dyn Fn(usize, TextWidth) -> String) -> String {
         let unsigned = match self.bits {
             16 => insert as u16 as u64,

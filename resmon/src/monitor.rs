@@ -3,6 +3,10 @@
 //! Threads: the main thread reads messages, one writes them, one schedules. The jobs of all
 //! resources share a pool; Terminate and calls on behalf of a type get a thread for as long as they
 //! take. All have small stacks ([`STACK_BYTES`]).
+//!
+//! An instance is the state machine of one resource. The lease is the time for which resources may
+//! run without contact with the service. A probe is a control call that tests how a library handles
+//! an output buffer of an exact size.
 #![forbid(unsafe_code)]
 
 pub(crate) mod connection;
@@ -303,6 +307,9 @@ impl Monitor {
         call
     }
 
+    /// Loads the resource type if necessary, runs the control call, and returns the response for
+    /// the service. If the library returns ERROR_INVALID_FUNCTION, the monitor's default processing
+    /// answers instead, unless the call is a probe.
     fn type_control(&self, call: &TypeCall) -> FromMonitor {
         let request = call.request;
         let response =
@@ -488,6 +495,7 @@ impl Monitor {
         let _ = self.socket.shutdown(Shutdown::Both);
     }
 
+    /// Returns false if `timeout` passes before `condition` holds.
     fn wait_until(&self, timeout: Duration, condition: impl Fn() -> bool) -> bool {
         let (counter, changed) = &self.changed;
         let deadline = Instant::now() + timeout;

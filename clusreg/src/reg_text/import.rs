@@ -126,6 +126,8 @@ impl<'a> Reader<'a> {
         Ok(Command::SetValue { name, value })
     }
 
+    /// Reads the data after a value's `=`: a quoted string, `dword:` with a number, or `hex:` or
+    /// `hex(TYPE):` with a list of bytes. All numbers are hexadecimal.
     fn read_data(&mut self) -> Result<Value, RegTextError> {
         if self.peek() == Some('"') {
             let line = self.line;

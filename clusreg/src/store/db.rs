@@ -274,6 +274,8 @@ impl Db {
         written.map_err(io_error("writing", &self.inner.folder.join(FLUSH_COUNT_FILE)))
     }
 
+    /// Applies `ops` as one atomic sled batch, without flushing it. The same batch stores `count`,
+    /// the number of writes including this one, and removes chunks that are no longer needed.
     fn write_batch(
         &self,
         ops: &BTreeMap<(&String, &Vec<u8>), Option<&[u8]>>,

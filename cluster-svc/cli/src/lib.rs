@@ -102,7 +102,7 @@ pub fn main(arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
 /// cmdlet switches.
 fn to_current_syntax(arguments: Vec<OsString>) -> Result<Vec<OsString>> {
     let arguments = help_sections::expand_help_command(arguments);
-    // What follows belongs to PowerShell.
+    // The arguments after `pwsh` belong to PowerShell, so they are not translated.
     if arguments.first().is_some_and(|word| word == "pwsh") {
         return Ok(arguments);
     }
@@ -357,6 +357,8 @@ async fn with_session<T>(
     }
 }
 
+/// Dispatches a command that needs a cluster to its handler. A query in cluster.exe syntax is
+/// printed in cluster.exe's output format if it has one, unless `--json` is given.
 async fn execute(session: &Session, command: Command) -> Result<()> {
     if session.is_legacy
         && !session.json

@@ -77,7 +77,7 @@ struct RealMonitors {
     symbols: Arc<Mutex<Symbols>>,
     elapsed: Duration,
     events: VecDeque<(u32, MonitorEvent)>,
-    /// Last, so that it is removed after the monitors have exited.
+    /// This field is declared last, so that the folder is removed after the monitors have exited.
     _folder: ScratchDir,
 }
 
@@ -99,6 +99,8 @@ enum Hold {
 }
 
 impl RealMonitors {
+    /// Creates the folders and the registry of one run, with one resource that has `properties`. No
+    /// monitor runs until `start` is called for a node.
     fn new(
         library: &TypeSpec,
         hosting: &Hosting,

@@ -1,5 +1,8 @@
 //! Control codes: short buffers, private property round trips, malformed lists (reference 01.8, 04,
 //! 05).
+//!
+//! A probe sends a control code straight to the library, without the monitor's default processing.
+//! In the messages, 1 is `ERROR_INVALID_FUNCTION` and 234 is `ERROR_MORE_DATA`.
 
 use anyhow::{Context, Result, anyhow, bail};
 use resapi_sys_mock::property_list::{self, Value};
@@ -103,6 +106,8 @@ pub(super) fn code_label(code: u32) -> String {
     )
 }
 
+/// Checks that `CLUSCTL_RESOURCE_UNKNOWN` succeeds, and that the library returns
+/// `ERROR_INVALID_FUNCTION` for an undefined code and for codes that it must leave to the monitor.
 fn check_unknown_codes(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_new_resource()?;
     let response = harness.probe(id, CLUSCTL_RESOURCE_UNKNOWN, &[], 0)?;
@@ -217,6 +222,8 @@ pub(super) fn read_private_properties(harness: &mut Harness, id: u128) -> Result
     Ok(list)
 }
 
+/// Checks that every private property is enumerated, and that validating and setting the current
+/// values succeeds and changes nothing.
 fn property_round_trip(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_new_resource()?;
     let before = read_private_properties(&mut harness, id)?;
@@ -298,6 +305,8 @@ fn parse_format_names(call: &str, (code, list): (u32, Vec<u8>)) -> Result<Option
     }
 }
 
+/// Checks how the type answers unknown codes. If both the type and the resource report property
+/// formats, they must name the same properties in the same order.
 fn check_type_codes(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_new_resource()?;
     let resource_type = &fixture.library;
@@ -377,6 +386,8 @@ fn malformed_lists(valid: &[u8]) -> Vec<(String, Vec<u8>)> {
     lists
 }
 
+/// Sends corrupted copies of the resource's property list, or of a sample list if the resource has
+/// no properties. VALIDATE and SET must refuse each copy and leave the properties unchanged.
 fn malformed_lists_are_refused(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_new_resource()?;
     let before = read_private_properties(&mut harness, id)?;
@@ -402,8 +413,8 @@ fn malformed_lists_are_refused(fixture: &mut CaseFixture) -> CaseResult {
         }
     }
 
-    // Well-formed lists with values that are too short for their formats, or lack their NUL. Either
-    // answer will do.
+    // Also send well-formed lists with values that are too short for their formats, or lack their
+    // NUL. The library may accept or refuse these lists, but must not crash.
     for property in property_list::parse(&valid)?.iter().take(MAX_DAMAGED_VALUES) {
         let Some(entry) = property.values.first() else { continue };
         for data in [Vec::new(), vec![b'x'], vec![b'x', 0], b"x\0y\0".repeat(4)] {

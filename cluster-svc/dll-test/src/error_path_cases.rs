@@ -1,5 +1,8 @@
 //! Test cases that make each of the library's system and API calls fail in turn. The library must
 //! report its real state, leave nothing behind, and work on the next attempt.
+//!
+//! A point is a recorded call at which a fault can be injected. A footprint is what the resource
+//! consists of while it is online, as learned from an undisturbed run.
 
 use std::time::Duration;
 
@@ -92,6 +95,8 @@ fn in_open(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("{tried} calls"))
 }
 
+/// Makes the calls of Online fail one at a time. A resource that is reported online anyway must
+/// really work, Terminate must stop everything, and the next Online must succeed.
 fn in_online(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let footprint = Footprint::learn(&mut harness, id)?;
@@ -126,6 +131,8 @@ fn in_online(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("{tried} calls"))
 }
 
+/// Makes calls fail outside Open and Online: first in control codes, then in the health checks and
+/// Offline, and finally in the threads of an online resource.
 fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let list = read_private_properties(&mut harness, id)?;

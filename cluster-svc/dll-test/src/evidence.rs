@@ -1,4 +1,9 @@
 //! The findings, warnings and log lines from the monitors of one case.
+//!
+//! A case can provoke the library in two ways, and each is recorded with the findings. An
+//! *injection* is a fault at one of the library's own calls, such as a failing `malloc`. *Damage*
+//! is done from outside to the application that the library manages, such as killing its process or
+//! deleting a file.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -26,20 +31,24 @@ pub(super) struct Evidence {
     pub(super) findings: Vec<(Finding, Option<Injection>)>,
     /// The fault that is being injected now.
     pub(super) injection: Option<Injection>,
-    /// The damage in progress, as a prefix for findings: "when the application hangs".
+    /// Describes the damage in progress, as a prefix for findings: "when the application hangs".
     pub(super) circumstance: Option<String>,
     /// Log lines of a monitor itself at warning level or above.
     pub(super) warnings: BTreeSet<String>,
-    /// The test is causing failures, so a monitor's warnings say nothing about the library.
+    /// The test is causing failures of any kind: an injection, damage or invalid input. A monitor's
+    /// warnings are then expected and are discarded. Findings are still recorded.
     pub(super) is_injecting_faults: bool,
     /// The library's most recent log lines.
     pub(super) log_tail: VecDeque<String>,
     /// The activity of the first monitor that was dropped without a graceful shutdown.
     pub(super) last_activity: Option<Activity>,
+    /// The library has called OpenCluster. If the case ran without a cluster, it is repeated with
+    /// one.
     pub(super) opens_cluster: bool,
-    /// The library or its monitor has asked what the resource depends on.
+    /// The library or its monitor has asked for the resource's *providers*, which are the resources
+    /// that it depends on.
     pub(super) asks_for_providers: bool,
-    /// A resource has come online, so it lacks no provider.
+    /// A resource has come online, so a missing dependency cannot be why the case failed.
     pub(super) has_been_online: bool,
     /// A pending call will never end.
     pub(super) is_abandoned: bool,

@@ -1,4 +1,7 @@
 //! A finding as the user reads it: with source lines, its rule, and the command that repeats it.
+//!
+//! A finding is an error or warning about a rule that the library under test has broken. The rule's
+//! consequence describes what breaking it does to a real cluster.
 
 use serde_json::{Value, json};
 use wolfden_verifier::protocol::Finding;
@@ -15,17 +18,19 @@ pub(super) struct LocatedFinding {
     pub(super) rule: Rule,
     pub(super) severity: Severity,
     text: String,
-    /// Innermost first.
+    /// The call stack, with the innermost frame first.
     stack: Vec<Location>,
     entry_point: String,
     related: Vec<(String, Location)>,
-    /// The case under which it is reported.
+    /// The test case under which the finding is reported.
     pub(super) case: String,
-    /// The command line that finds it again.
+    /// The command line that reproduces the finding.
     repeat: String,
 }
 
 impl LocatedFinding {
+    /// Resolves the finding's stacks to source locations. `injection` is the fault that the test
+    /// was injecting at the time, and becomes one of the related locations.
     pub(super) fn new(
         symbols: &mut Symbols,
         finding: Finding,

@@ -48,6 +48,9 @@ pub(super) const ALL: &[Case] = &[
     Case { name: "unusual names", rule: "a resource may have any name (01.3)", run: unusual_names },
 ];
 
+/// Checks that Startup refuses unknown type names and chooses a version within the offered range,
+/// or else fails, normally with `ERROR_REVISION_MISMATCH` (1306). A type that claims to be
+/// quorum-capable must also have Arbitrate and Release.
 fn startup(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let place = harness
@@ -128,12 +131,15 @@ fn codes() -> Vec<u32> {
     codes
 }
 
+/// Finds the codes that the library handles, and sends each with a range of inputs and output
+/// buffer sizes. The library's custom codes are sent again while online, and checked for leaks.
 fn all_control_codes(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     // This case provokes refusals, so the warnings that are logged for them must not count.
     fixture.evidence.lock().is_injecting_faults = true;
 
     let send = |harness: &mut Harness, code: u32, input: &[u8], size: u32| {
+        // Object 2 is a resource type.
         let is_type_code = control::object(code) == 2;
         let result = if is_type_code {
             harness.probe_type_with(fixture.library.clone(), code, input, size)
@@ -230,6 +236,9 @@ fn all_control_codes(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("{} codes, of which the library handles {}", codes.len(), handled.len()))
 }
 
+/// Checks the response to the control `code`, which was sent with an output buffer of `size` bytes.
+/// The reported length must agree with the Win32 code, and a few well-known codes must return
+/// output of the right form.
 fn check_result(code: u32, size: u32, result: &ProbeResult) -> Result<()> {
     let ProbeResult { returned, output, .. } = result;
     let expected_size = match code {
@@ -268,6 +277,8 @@ fn check_result(code: u32, size: u32, result: &ProbeResult) -> Result<()> {
     }
 }
 
+/// Opens and starts the resource under names that are very long or contain format specifiers or
+/// non-ASCII characters. Open and Online may fail, but must not crash or hang.
 fn unusual_names(fixture: &mut CaseFixture) -> CaseResult {
     let id = fixture.create_resource()?;
     let mut harness = fixture.start_monitor()?;

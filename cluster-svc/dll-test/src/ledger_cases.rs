@@ -1,5 +1,8 @@
 //! Test cases that use the verifier's ledger, its record of what a library has acquired and
 //! started. Nothing may leak, and nothing may run unless the resource is online.
+//!
+//! The verifier watches the library's calls from inside the Resource Monitor. A footprint is what
+//! the resource consists of while it is online, as learned from an undisturbed run.
 
 use std::time::Duration;
 
@@ -65,6 +68,8 @@ pub(super) const ALL: &[Case] = &[
     },
 ];
 
+/// Checks that Open leaves nothing running, that Offline and Terminate clean up the same things,
+/// and that Close stops an online resource even without a preceding Terminate.
 fn nothing_left_running(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     harness.expect_stopped("Open has returned")?;
@@ -176,6 +181,8 @@ fn stop_and_compare(
     Ok(Stop { entry_point, online, after: harness.activity()? })
 }
 
+/// Polls a healthy resource, and reports temporary files that accumulate, a LooksAlive that always
+/// fails, and a thread that spins.
 fn idle(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     harness.online(id)?;
@@ -287,6 +294,8 @@ pub(super) fn expect_no_leak(
     expect_no_growth(harness, work, ROUNDS, |harness, _| round(harness))
 }
 
+/// Repeats state changes, control codes, health checks and whole life cycles, and reports the call
+/// sites that hold more after every round.
 fn leaks(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let harness_ref = &mut harness;
@@ -364,6 +373,9 @@ fn send_control_codes(
     harness.probe(id, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES, &wrong, 0).map(drop)
 }
 
+/// Kills the monitor of an online resource and, if processes survive, starts the resource in a new
+/// monitor on the same node. Surviving processes are a warning if the library then stops or adopts
+/// them, and an error otherwise.
 fn monitor_killed(fixture: &mut CaseFixture) -> CaseResult {
     if fixture.hosting.wine.is_some() {
         return Err(Skipped("under Wine, processes cannot be tracked without their monitor").into());

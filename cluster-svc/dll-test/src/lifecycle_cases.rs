@@ -340,6 +340,8 @@ fn close_while_online(fixture: &mut CaseFixture) -> CaseResult {
     Ok("closed while online".into())
 }
 
+/// Brings several resources online at once in one monitor, and checks that terminating the first
+/// does not affect the others.
 fn concurrent_resources(fixture: &mut CaseFixture) -> CaseResult {
     if !fixture.can_run_several() {
         return Err(NEEDS_PLACEHOLDER.into());

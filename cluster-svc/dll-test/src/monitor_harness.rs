@@ -1,5 +1,9 @@
 //! An in-memory Cluster service for one monitor: starts and admits it, grants its lease, serves its
 //! registry calls and records its messages. All waits are bounded.
+//!
+//! The verifier watches the library's calls from inside the monitor, and `Instrumentation` is the
+//! connection to the verifier. The evidence is the findings, warnings and log lines that a test
+//! case has collected.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::TcpListener;
@@ -574,7 +578,7 @@ impl Harness {
         }
     }
 
-    /// Waits for one message and handles it. Returns it if it is the response to a request.
+    /// Waits for one message and handles it. Returns the message if it responds to a request.
     fn receive_one(&mut self) -> Result<Option<FromMonitor>> {
         let deadline = Instant::now() + RESPONSE_TIMEOUT;
         while Instant::now() < deadline {
@@ -605,6 +609,8 @@ impl Harness {
         anyhow!(text)
     }
 
+    /// Records what a message reports, or returns the message if it is a response that a caller
+    /// waits for. Fails if the monitor reports a deadlock.
     fn handle_message(&mut self, message: FromMonitor) -> Result<Option<FromMonitor>> {
         // The verifier reports slow and forbidden calls itself, with their places, and excludes its
         // own overhead.
@@ -704,7 +710,7 @@ impl Drop for Harness {
 
         let output = self.process.end();
         let text = output.text();
-        // Returns when the last finding has been read.
+        // The reply is not needed, but it arrives only after the last finding has been read.
         if let Some(instrumentation) = &self.instrumentation {
             instrumentation.ask(&Command::Progress);
         }
@@ -743,7 +749,7 @@ impl Service for CaseService {
     }
 
     fn intercept(&self, message: FromMonitor) -> Option<FromMonitor> {
-        // These are not queued, because a library may flood the log.
+        // The library's log lines are not queued, because a library may flood the log.
         let FromMonitor::Log { component: LogComponent::Res, text, .. } = message else {
             return Some(message);
         };

@@ -1,5 +1,9 @@
 //! Test cases for private properties: a new value must be stored for all nodes and take effect, and
 //! an invalid value must change nothing.
+//!
+//! The verifier watches the library from inside the Resource Monitor, and its recording lists the
+//! calls that the library made and the texts that it used. A footprint is what the resource
+//! consists of while it is online.
 
 use std::time::Duration;
 
@@ -38,7 +42,7 @@ const LONG_TEXTS: [usize; 3] = [300, 5_000, 40_000];
 /// Smaller numbers appear in recordings by chance, so they do not prove that a value is used.
 const SMALLEST_DISTINCT_NUMBER: u32 = 100;
 
-/// These need no verifier.
+/// The cases that check how values are stored. They do not need the verifier.
 pub(super) const STORED: &[Case] = &[
     Case {
         name: "changed properties",
@@ -250,6 +254,8 @@ fn validate_and_set(
     Ok(is_accepted(set))
 }
 
+/// Gives writable properties new values, and checks that each accepted value is visible on both
+/// nodes and survives a restart of the monitor.
 fn changed(fixture: &mut CaseFixture) -> CaseResult {
     let (mut first, id) = fixture.open_quiet_resource()?;
     let mut second = fixture.open_on(2, id)?;
@@ -266,7 +272,7 @@ fn changed(fixture: &mut CaseFixture) -> CaseResult {
             }
 
             let now = read(&mut first, id, name)?;
-            // A secret is not shown.
+            // A library may hide a secret by returning no value or empty text.
             let is_shown = now.is_some() && now.as_ref().and_then(text_of) != Some("");
             if is_shown && now == property.value {
                 bail!(
@@ -307,6 +313,8 @@ fn checks_properties(harness: &mut Harness, id: u128) -> Result<bool> {
     Ok(harness.probe(id, SET, &list, 0)?.code != ERROR_INVALID_FUNCTION)
 }
 
+/// Sends values that have the wrong format or are out of range, both alone and after a valid change
+/// in the same list. Then checks that read-only properties cannot be changed.
 fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     fixture.evidence.lock().is_injecting_faults = true;
@@ -393,6 +401,8 @@ fn wrong_values(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("{count} wrong values"))
 }
 
+/// Opens a resource that has no stored properties, and then sets the `--property` values one at a
+/// time. Online is tried in between only if none of those values is text.
 fn no_properties(fixture: &mut CaseFixture) -> CaseResult {
     let given = std::mem::take(&mut fixture.properties);
     let id = fixture.create_resource()?;
@@ -479,6 +489,8 @@ fn observe_online(harness: &mut Harness, id: u128, value: &Value) -> Result<Obse
     Ok(Observation { outcome, is_value_used })
 }
 
+/// Checks that Online uses a value that was set on another node, and that a change while online
+/// returns a code that matches its effect. Also detects numbers that are truncated to 16 bits.
 fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let footprint = Footprint::learn(&mut harness, id)?;
@@ -618,6 +630,8 @@ fn change_while_online(
     harness.terminate(id)
 }
 
+/// Tries extreme numbers, and text that is empty, long, non-ASCII or full of format specifiers. The
+/// library may refuse a value, but must not truncate text that it accepts, crash or hang.
 fn unusual_values(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let stored = fixture.registry.parameters(id);

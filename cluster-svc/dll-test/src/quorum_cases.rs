@@ -1,6 +1,8 @@
 //! Calls Arbitrate and Release without faults, so that the verifier sees their leaks, hangs and
 //! forbidden calls (reference 01.3). Whether the algorithm is safe is a question for
 //! `cluster arbitration test`.
+//!
+//! The verifier is the instrumentation that watches the library from inside a Resource Monitor.
 
 use std::time::Duration;
 
@@ -66,6 +68,9 @@ fn expect_success(
     }
 }
 
+/// Opens one resource on nodes 1 and 2, and checks that node 2 can win the quorum device only after
+/// node 1 has released it. If the verifier is present, a leak check of Arbitrate and Release runs
+/// first.
 fn exclusive_ownership(fixture: &mut CaseFixture) -> CaseResult {
     let id = fixture.create_resource()?;
     let mut owner = open_for_arbitration(fixture, 1, id)?;

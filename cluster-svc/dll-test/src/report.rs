@@ -1,4 +1,6 @@
 //! Library test results as text, JSON and JUnit XML.
+//!
+//! A *finding* is an error or warning about a rule that the library under test has broken.
 
 use std::io;
 
@@ -152,6 +154,8 @@ impl Report {
         String::from_utf8(writer.into_inner()).map(|text| text + "\n").map_err(io::Error::other)
     }
 
+    /// Writes one `testcase` element. Its location is the first source line found in the case's
+    /// findings, or else the library's file.
     fn write_junit_case(&self, writer: &mut Writer<Vec<u8>>, case: &CaseReport) -> io::Result<()> {
         let findings: Vec<&LocatedFinding> =
             self.findings.iter().filter(|finding| finding.case == case.name).collect();

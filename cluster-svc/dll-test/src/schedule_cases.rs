@@ -1,5 +1,11 @@
 //! Test cases that provoke races. In each *schedule*, the verifier holds (blocks) a thread of the
 //! library at one *point*, a recorded system or API call, while another entry point runs.
+//!
+//! A *worker* is a thread that the library has started. A resource's *footprint* is the processes,
+//! listening sockets and files that it has while online. A *quiet* resource is polled only when the
+//! test case requests it.
+//!
+//! `Fault::Outside` injects nothing, so these cases arm it to release a held thread.
 
 use std::time::Duration;
 
@@ -148,6 +154,9 @@ fn expect_gone(harness: &mut Harness, footprint: &Footprint, when: &str) -> Resu
     harness.stop_fault_injection()
 }
 
+/// Interrupts Online with Terminate at each chosen point, and checks that nothing is left running
+/// or leaked. If a worker is held after its point and Terminate returns without waiting for the
+/// worker, Close is called too.
 fn during_online(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let footprint = Footprint::learn(&mut harness, id)?;
@@ -178,7 +187,8 @@ fn during_online(fixture: &mut CaseFixture) -> CaseResult {
         if closes {
             fixture.open_with(harness, id, quiet_timing())?;
         } else if !point.is_on_worker {
-            // A call that Terminate has overtaken cannot know of it; the monitor terminates again.
+            // An Online call that Terminate has overtaken cannot know that it was terminated, so
+            // the monitor calls Terminate again.
             harness.terminate(id)?;
         }
 
@@ -213,6 +223,8 @@ fn during_online(fixture: &mut CaseFixture) -> CaseResult {
     Ok(format!("{tried} schedules"))
 }
 
+/// Overlaps IsAlive, LooksAlive and the private property controls with Terminate, and then runs the
+/// schedules of `against_offline`. Each call first runs undisturbed, to record its points.
 fn while_online(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     let footprint = Footprint::learn(&mut harness, id)?;
@@ -309,6 +321,8 @@ fn against_offline(
     Ok(tried)
 }
 
+/// Holds one resource's Online at each chosen point while a second resource comes online in the
+/// same monitor. The first resource must stay alive when the second goes offline or is closed.
 fn with_two_resources(fixture: &mut CaseFixture) -> CaseResult {
     if !fixture.can_run_several() {
         return Err(super::NEEDS_PLACEHOLDER.into());

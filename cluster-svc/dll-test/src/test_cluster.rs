@@ -3,6 +3,8 @@
 //! It has the type and the resources under test, so that the Cluster API finds them and their
 //! properties. It does not run them: the type is registered without its library, and the test's own
 //! monitors make the calls.
+//!
+//! The cluster is a *lab*, which runs each node as a separate process on this computer.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -51,6 +53,8 @@ struct LabThread {
 }
 
 impl TestCluster {
+    /// Starts the lab on a free port, and creates an empty group and the resource type. A
+    /// background thread runs the lab until the result is dropped.
     pub(super) fn start(type_name: &str) -> Result<TestCluster> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         // With a lab's usual timing, the cluster would lose quorum if the machine stalled for a

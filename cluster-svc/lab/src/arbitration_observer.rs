@@ -10,6 +10,8 @@
 //! - `owner_keeps`: nobody wins the device from an owner that runs and reaches it.
 //! - `device_is_won`: once its owner has been dead for QuorumArbitrationTimeMax, a healthy
 //!   challenger wins.
+//!
+//! A *challenger* is a node whose Arbitrate call is in progress.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -116,13 +118,13 @@ struct Device {
     name: String,
     /// QuorumArbitrationTimeMax.
     limit_ms: u64,
-    /// The nodes that own it, and since when.
+    /// The nodes that own the device, and since when.
     owners: BTreeMap<String, u64>,
     /// The calls of Arbitrate in progress, by node.
     challenges: BTreeMap<String, Challenge>,
     /// The owner that died, and when. Cleared when a node wins or a violation is reported.
     dead_owner: Option<(String, u64)>,
-    /// Since when two running nodes have owned it.
+    /// Since when two running nodes have owned the device.
     overlap_since_ms: Option<u64>,
 }
 
@@ -135,6 +137,9 @@ struct Challenge {
 }
 
 impl Observer {
+    /// Applies one record and adds any violations to `findings`. The owners are checked before the
+    /// record as well as after it, because a thawed owner's recovery time may have run out since
+    /// the previous record.
     fn observe(&mut self, record: ArbitrationRecord) {
         let ArbitrationRecord { at_ms, node, event } = record;
         self.check_owners(at_ms);

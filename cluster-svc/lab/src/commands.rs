@@ -23,6 +23,7 @@ use wolfden_view::request::RunCommand;
 use super::faults;
 use super::lab_state::LabState;
 
+/// Parses the command line in the request, and carries it out by calling the lab's own REST API.
 pub(super) async fn run(
     State(lab): State<Arc<LabState>>,
     body: Bytes,
@@ -60,7 +61,7 @@ pub(super) async fn run(
                 }
             }
         }
-        // The query only tells the proxy how long the response may take.
+        // The `wait` query parameter only tells the lab's proxy how long the response may take.
         _ => respond(client.run_command(&body).wait(commands::MAX_WAIT_S).await),
     }
 }

@@ -4,6 +4,8 @@
 //! When the node is unavailable, another one takes over and the client notices nothing; missed
 //! notices are fetched by the id of the last notice. When no node answers, the last snapshot is
 //! resent, marked stale, so that the lab's buttons stay useful.
+//!
+//! A *snapshot* is the cluster's state as JSON, and a *notice* is one entry of the event history.
 
 use std::collections::VecDeque;
 use std::convert::Infallible;
@@ -45,6 +47,8 @@ struct StreamClient {
     queue: VecDeque<Event>,
 }
 
+/// Opens a client's stream. The `Last-Event-ID` header resumes the cluster's notices, but the lab's
+/// own events are sent only from now on.
 pub(super) async fn subscribe(
     State(lab): State<Arc<LabState>>,
     QueryParams(query): QueryParams<StreamQuery>,
@@ -78,6 +82,8 @@ pub(super) async fn subscribe(
 }
 
 impl StreamClient {
+    /// Waits for the next event to send, connecting to another node whenever necessary. Queued
+    /// events are returned before any more are read from the node.
     async fn next_event(&mut self) -> Event {
         loop {
             if let Some(event) = self.queue.pop_front() {

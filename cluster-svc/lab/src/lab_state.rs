@@ -33,7 +33,7 @@ use super::spare_disks;
 
 /// How many events of the lab are remembered.
 const MAX_EVENTS: usize = 1000;
-/// How long an idle connection stays in the pool; shorter than a node keeps it.
+/// How long an idle connection stays in the pool. This is shorter than a node's idle timeout.
 const POOL_IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// Timeout of one small request to a node.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
@@ -162,6 +162,8 @@ impl MutableState {
 }
 
 impl LabState {
+    /// Loads or creates the node list, network layout, token and spare disks in `folder`, and
+    /// starts the lab's clock, but no node. `url` is the address of the lab's own server.
     pub(super) fn new(
         options: LabOptions,
         folder: LabDir,
@@ -314,7 +316,8 @@ impl LabState {
         self.emit(Level::Information, text.to_owned(), None, Some(Change::LinksRestored));
     }
 
-    /// Records a finding of the observer of arbitrations about a quorum resource.
+    /// Records an event from the arbitration observer about a quorum resource. `broken` names the
+    /// violated invariant, and is `None` when a violation has ended.
     pub(super) fn emit_about_arbitration(
         &self,
         level: Level,
@@ -343,8 +346,8 @@ impl LabState {
             ..Notice::new(self.clock.wall_time(), level, Component::Cs, format!("Lab: {text}"))
         };
 
-        // Every cut and repair emits an event before the nodes learn of it, so this records them
-        // all.
+        // Every cut and repair emits an event before the nodes are notified, so this call records
+        // every change to the cuts in the history.
         self.record_cuts();
         let view = Arc::new(NoticeView::new(&notice, "lab"));
         {

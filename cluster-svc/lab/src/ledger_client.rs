@@ -1,6 +1,8 @@
 //! The client of a demo. It appends entries to the sample ledger without pause, sends each until it
 //! is acknowledged, and reads the ledger back. It knows nothing of the cluster, so its outages are
 //! a measurement from outside.
+//!
+//! The *ledger* is a sample application that stores a list of entries on a shared disk.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -168,6 +170,9 @@ impl LedgerClient {
         }
     }
 
+    /// Sends one entry per tick, and periodically reads the ledger back to count lost and
+    /// duplicated entries. Whenever a new server process responds, reading restarts at the first
+    /// entry.
     async fn run(self: Arc<Self>, http: reqwest::Client, lab: Weak<LabState>) {
         let clock = Clock::start();
         // The start time serves as this client's id in the ledger.

@@ -151,6 +151,9 @@ pub fn run(options: LabOptions) -> ExitCode {
     }
 }
 
+/// Starts a lab and runs it until a signal or `POST /lab/end` arrives, or its folder disappears.
+/// The nodes are stopped gracefully only if startup has completed and the folder still exists;
+/// otherwise they are killed.
 async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
     if options.is_detached {
         detach::leave_session()?;
@@ -170,6 +173,7 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
     };
 
     let mut end_request = lab.state.end_request.subscribe();
+    // `Ok(false)` means that a signal interrupted the startup.
     let ready = tokio::select! {
         started = lab.start() => started,
         () = lab.state.folder.wait_until_gone() => {
@@ -333,6 +337,7 @@ impl RunningLab {
         let port = listeners[0].local_addr().map_err(LabError::Listen)?.port();
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
         let url = format!("http://{address}");
+        // `false` records that the lab is not stopping.
         folder.write_holder(&url, false)?;
 
         let state = Arc::new(LabState::new(options, folder, url.clone())?);
@@ -378,7 +383,7 @@ impl RunningLab {
             PlainHttp::LoopbackOnly
         };
         for listener in listeners {
-            // It serves until the process ends: shutdown is never signalled.
+            // The server runs until the process exits, because shutdown is never signalled.
             let serving = http::serve_with_tls(
                 listener,
                 Some(tls.clone()),
@@ -443,7 +448,8 @@ impl RunningLab {
     /// Stops the cluster gracefully, kills whatever does not exit, and removes a temporary
     /// directory.
     pub async fn stop(&self) {
-        // A lab that starts in this folder meanwhile waits instead of being refused.
+        // Mark this lab as stopping, so that another lab that starts in this folder waits instead
+        // of being refused.
         if let Err(error) = self.state.folder.write_holder(&self.url, true) {
             tracing::warn!("{error}");
         }

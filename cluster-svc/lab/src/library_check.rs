@@ -31,7 +31,7 @@ use wolfden_view::request::{ArbitrationTest, LibraryCheck, PREFIX};
 use super::lab_state::LabState;
 use super::node_process::to_pid;
 
-/// Timeout of a whole check. Its longest test case waits for a minute.
+/// Timeout of a whole check. The longest test case waits for a minute.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(600);
 /// Short, so that a disconnected client is noticed soon.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(1);
@@ -116,6 +116,9 @@ struct CheckRun {
 }
 
 impl CheckRun {
+    /// Runs the lab's own executable with `args` in a new process group, unless another check is
+    /// running. The process writes its progress to standard error and its report to standard
+    /// output.
     fn start(
         lab: &Arc<LabState>,
         resource_type: &str,

@@ -100,6 +100,8 @@ impl LabState {
         }
     }
 
+    /// Adds a node to the lab's node list, and then joins it to the cluster. If the join fails
+    /// before the node's folder holds a member's data, the node is removed from the lab again.
     async fn add_new_node(
         self: &Arc<LabState>,
         others: &[NodeRecord],
@@ -199,8 +201,8 @@ impl LabState {
         let _guard = self.membership_change.lock().await;
         self.require_state(&name, "known", |_| true)?;
 
-        // Its store may be the only one that has the latest changes, unless the cluster confirms
-        // that it has gone.
+        // Require the cluster to confirm the eviction, because a member's store may be the only one
+        // that has the latest changes.
         if self.require_current_members().await?.iter().any(|member| names::same(member, &name)) {
             return Err(invalid_state(
                 &name,
@@ -352,6 +354,8 @@ impl LabState {
         None
     }
 
+    /// The names of the cluster's nodes according to the node at `api`. With `is_consistent`, that
+    /// node must confirm that its state is current.
     async fn members_known_at(&self, api: &str, is_consistent: bool) -> Option<Vec<String>> {
         let nodes =
             self.get_json(api, &format!("/api/v1/nodes?consistent={is_consistent}")).await?;

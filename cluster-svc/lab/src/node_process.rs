@@ -4,6 +4,10 @@
 //! "all processes of the node" means the service's group plus those in the PID files. One task per
 //! service holds its standard input open (EOF tells the service that the lab is gone) and waits for
 //! it to exit.
+//!
+//! A *guard* is the parent process that kills an application if its Resource Monitor exits. The
+//! *ready line* is the line of JSON, with the node's id and addresses, that a service prints once
+//! it has started.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::os::unix::process::ExitStatusExt;
@@ -118,8 +122,8 @@ impl LabNode {
         }
     }
 
-    /// Whether it has never been a member. The history leaves it out, since it may be refused and
-    /// forgotten.
+    /// Whether the node has never been a member. The history omits such a node, because its join
+    /// may be refused and the node deleted.
     pub(super) fn has_never_joined(&self) -> bool {
         self.is_evicted && !has_node(&self.dir)
     }
@@ -325,12 +329,14 @@ pub(super) async fn start(lab: &Arc<LabState>, name: &str) -> Result<(), NodeFai
     started
 }
 
+/// Spawns the service and its supervising task, and waits for the ready line. If the line is late
+/// or invalid, this returns an error but leaves the process running.
 async fn try_start(lab: &Arc<LabState>, name: &str) -> Result<(), NodeFailure> {
     let mut child = spawn_service(lab, name)?;
     let process_id = child.id().ok_or(NodeFailure::ExitedAtOnce)?;
     let stdout = child.stdout.take().ok_or(NodeFailure::NoStdout)?;
 
-    // From here on its exit is observed, whatever happens below.
+    // From here on, the service's exit is observed even if this function returns early.
     let (exit_tx, exit_rx) = oneshot::channel();
     tokio::spawn(supervise(Arc::clone(lab), name.to_owned(), child, process_id, exit_tx));
     lab.notify_watchers();
@@ -387,6 +393,9 @@ async fn read_ready_lines(
     }
 }
 
+/// Spawns a stopped node's service in a new process group, marks the node as starting, and clears
+/// its one-time start switches. The state stays locked throughout, so two callers cannot both start
+/// the node.
 fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
     let mut state = lab.state();
     if state.is_stopping {
@@ -484,7 +493,7 @@ fn service_args(lab: &LabState, state: &MutableState, name: &str) -> Vec<String>
                 args.extend(["--secret-file".into(), file.display().to_string()]);
             }
             if !switches.rebuild {
-                // It may be a member whose folder was removed.
+                // This node may be a member whose folder was removed.
                 args.push("--rebuild".into());
             }
             args.push("--join".into());
@@ -619,7 +628,7 @@ async fn supervise(
         member.restarts += 1;
     }
 
-    // A frozen leftover process would block the new incarnation.
+    // A frozen leftover process would block the restarted service.
     process_files::node_processes(&run_dir).resume();
     match start_boxed(&lab, &name).await {
         Ok(()) => {

@@ -68,6 +68,8 @@ fn resolve_sides(
 }
 
 impl LabState {
+    /// Replaces all existing link cuts with cuts between `sides`, and notifies the nodes. With
+    /// fewer than two sides, this restores all links and also plugs in all cables.
     async fn apply_partition(&self, sides: &[Vec<String>]) -> Result<(), Refusal> {
         if sides.len() <= 1 {
             self.plug_all_cables()?;

@@ -176,6 +176,8 @@ pub(super) async fn forward(State(lab): State<Arc<LabState>>, request: Request) 
 }
 
 impl ForwardedRequest<'_> {
+    /// Sends the request to the node at `api`. The response to a read is streamed, whereas the
+    /// response to a change is received in full before it is returned.
     async fn send_to(&self, lab: &LabState, api: &str) -> ForwardOutcome {
         let mut request = lab
             .client

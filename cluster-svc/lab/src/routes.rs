@@ -353,6 +353,8 @@ pub(super) fn to_response(lab: &LabState, result: Result<(), Refusal>) -> Respon
 }
 
 impl LabState {
+    /// Cuts or restores the link between two nodes, and notifies them. Restoring a link on one
+    /// network does not undo a cut of the whole link.
     async fn set_link(&self, change: &LinkChange) -> Result<(), Refusal> {
         let resolve_name = |name: &String| {
             self.names().into_iter().find(|candidate| wolfden_api::names::same(candidate, name))

@@ -28,7 +28,8 @@ use super::node_process::{LabNode, ServiceProcess};
 use super::options::MAX_NODES;
 use super::routes::to_response;
 
-/// Nodes by name; the only device is the lab's storage.
+/// The lab's topology. Nodes are identified by name, and `()` identifies the only device, which is
+/// the lab's storage.
 pub(super) type Sites = Topology<String, ()>;
 
 /// A site for each node, and as many without nodes.
@@ -106,6 +107,8 @@ impl LabState {
         }
     }
 
+    /// Reads the nodes' current sites from the cluster, and then applies `action`. Only `Place` can
+    /// create a site; the other actions require an existing one.
     async fn change_site(
         self: &Arc<LabState>,
         site: &str,
@@ -148,6 +151,9 @@ impl LabState {
         }
     }
 
+    /// Moves `nodes` to a site by setting their fault domain in the cluster, and creates the site
+    /// if necessary. If `witness` is true, all of the lab's storage, including the witness, moves
+    /// there too.
     async fn place_at_site(
         &self,
         site: &str,

@@ -209,6 +209,8 @@ impl Acceptor {
         Ok(response)
     }
 
+    /// Builds the CHALLENGE message (MS-NLMP 2.2.1.2) with the negotiated `flags`. The computer and
+    /// domain names in the message are fixed.
     fn challenge_message(&self, flags: u32) -> Vec<u8> {
         let name = utf16_le("WOLFDEN");
         let mut info = Vec::new();
@@ -222,6 +224,7 @@ impl Acceptor {
             info.extend(u16_le(value.len()));
             info.extend(value);
         }
+        // The list ends with `AV_EOL` and a length of zero.
         info.extend([0; 4]);
 
         // The header refers to a payload field by its length, maximum length and 32-bit offset.
@@ -233,6 +236,7 @@ impl Acceptor {
         message.extend(field(name.len(), offset::CHALLENGE_PAYLOAD));
         message.extend(flags.to_le_bytes());
         message.extend(self.challenge);
+        // These eight bytes are reserved.
         message.extend([0; 8]);
         message.extend(field(info.len(), offset::CHALLENGE_PAYLOAD + name.len()));
         // The Windows version that the server claims: 10.0, build 17763, three reserved bytes, NTLM
@@ -461,6 +465,7 @@ impl Sealer {
 
     /// Verifies a fragment that is not, or no longer, encrypted.
     pub fn verify(&mut self, pdu: &[u8], trailer: usize) -> bool {
+        // The signature follows the 8-byte security trailer.
         let (message, signature) = pdu.split_at(trailer + 8);
         self.incoming.signature(message, self.has_key_exchange) == signature
     }

@@ -3,6 +3,9 @@
 //!
 //! The caller reads [`HEADER_BYTES`], gets the length of the complete PDU from [`pdu_length`], and
 //! passes the PDU to [`Connection::receive`]. Bytes to send are appended to a buffer.
+//!
+//! A *stub* is the encoded parameters or results of a call. To *seal* a PDU is to encrypt its stub
+//! and sign the PDU.
 
 use std::collections::BTreeMap;
 
@@ -270,6 +273,9 @@ impl Connection {
         Ok(None)
     }
 
+    /// Verifies and decrypts one request fragment as needed, and returns the request after its last
+    /// fragment. Returns `None` if more fragments follow, or if the call was refused with a fault
+    /// PDU in `out`.
     fn handle_request(
         &mut self,
         pdu: &mut [u8],
@@ -339,6 +345,9 @@ impl Connection {
         }))
     }
 
+    /// Handles a `BIND` or `ALTER` PDU: accepts or rejects each proposed presentation context,
+    /// processes any authentication token, and appends the acknowledgement to `out`. Only a `BIND`
+    /// sets the fragment size and the association group.
     fn handle_bind(
         &mut self,
         pdu: &[u8],
@@ -353,6 +362,7 @@ impl Connection {
         let [context_count, ..] = reader.array::<4>()?;
         if kind == BIND {
             self.max_fragment = client_max_receive.clamp(MIN_FRAGMENT_BYTES, MAX_FRAGMENT_BYTES);
+            // A client sends 0 to ask for a new association group.
             if group != 0 {
                 self.group = group;
             }

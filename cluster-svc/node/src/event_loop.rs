@@ -8,6 +8,10 @@
 //!
 //! The monitors' reports about resources have an inbox of their own. They can arrive by the
 //! thousand, and heartbeats and requests for a lease must not wait behind them.
+//!
+//! The *engine* is the cluster's state machine, and an *effect* is an action that it asks this task
+//! to perform. An *incarnation* is one run of a service or monitor process. A store's *lineage*
+//! changes each time quorum is forced.
 
 mod apply_thread;
 mod client_requests;
@@ -217,6 +221,7 @@ pub(super) struct Node {
 }
 
 impl Node {
+    /// Creates the node, and starts connecting to the peer addresses saved in its identity.
     pub(super) fn new(mut parts: NodeParts) -> Node {
         for (node, address) in &parts.identity.peers {
             parts.peers.add_address(*node, address);
@@ -234,8 +239,9 @@ impl Node {
             clock_readings: ClockReadings { engine: started_at, wall: started_at },
             step_due_at: None,
             clients: PendingRequests::default(),
-            // From its first step on, the engine lets no witness vote that the nodes have not
-            // confirmed.
+            // Until its first `WitnessReach` event, the engine assumes that all nodes reach the
+            // witness. This empty report keeps the witness from voting until the nodes confirm
+            // access.
             follow_ups: VecDeque::from([Event::WitnessReach { reports: Default::default() }]),
             batch: Vec::new(),
             online_queue: OnlineQueue::new(),
@@ -292,6 +298,9 @@ impl Node {
         }
     }
 
+    /// Runs until shutdown is complete or a fatal error occurs. Each turn steps the engine if work
+    /// is due, reports completed writes, advances any shutdown, and then waits for an input or a
+    /// timer.
     async fn event_loop(
         &mut self,
         inbox: &mut mpsc::Receiver<Input>,
@@ -496,7 +505,7 @@ impl Node {
             Input::Wine(WineEvent::Exited) => self.parts.monitors.on_wine_exited(),
             Input::Stop => self.stop(NodeExit::Stopped),
             Input::Restart(mode) => self.stop(NodeExit::Restart(mode)),
-            // No timeout here: each resource has its own.
+            // Stopping the cluster needs no timeout, because each resource has its own timeout.
             Input::StopCluster => {
                 self.parts.log.info("CS", "The cluster is to stop...".into());
                 self.step(Event::StopCluster);
@@ -582,6 +591,8 @@ impl Node {
         }
     }
 
+    /// Starts the action that the engine requested, without waiting for its result. If a call
+    /// cannot be sent to a monitor, the failure is queued in `follow_ups` for the engine.
     fn execute_effect(&mut self, effect: Effect) {
         match effect {
             Effect::Persist { n, writes } => self.parts.store.persist(n, writes),

@@ -4,6 +4,10 @@
 //! A [`MonitorKey`] is the monitor that the engine asks for, and a [`MonitorHost`] is one of the
 //! processes that serve that key. This code runs in the node's task, so nothing here waits for a
 //! monitor.
+//!
+//! An *incarnation* number distinguishes a monitor process from the processes that it replaced. The
+//! *watchdog* is a separate process that kills the monitors at the *fence deadline*, when the node
+//! is no longer allowed to run resources.
 
 pub(crate) mod change_notifications;
 pub(crate) mod checkpoint_changes;
@@ -157,6 +161,8 @@ pub(super) enum MonitorStartError {
 }
 
 impl Monitors {
+    /// Starts the watchdog, but no monitor until one is needed. Monitors send their lease requests
+    /// to `inbox` and their other events to `report_inbox`.
     pub(super) fn new(
         config: MonitorConfig,
         service_lock: ServiceLock,
@@ -409,8 +415,8 @@ impl Monitors {
         });
     }
 
-    /// Asks the library of a resource that is open here for its characteristics. False: it is not
-    /// open here.
+    /// Asks a resource's library for its characteristics. Returns false if the resource is not open
+    /// on this node.
     pub(super) fn request_characteristics(&mut self, resource: Guid) -> bool {
         let Some(host) = self.host_of(resource) else { return false };
         let code = CLUSCTL_RESOURCE_GET_CHARACTERISTICS;
@@ -488,6 +494,9 @@ impl Monitors {
         });
     }
 
+    /// Sends a control call, starting the monitor if necessary, and keeps `requester` until the
+    /// response arrives. The call is refused at once if the monitor cannot start, or if a client
+    /// calls while too many calls are waiting.
     fn send_request(
         &mut self,
         host: MonitorHost,
@@ -709,6 +718,8 @@ impl Monitors {
         }
     }
 
+    /// Returns the process for `host`, starting one if necessary. A new process is asked to start
+    /// tracing and is sent all injected faults before any call.
     fn get_or_start(&mut self, host: MonitorHost) -> Result<&MonitorProcess, MonitorStartError> {
         if !self.running.contains_key(&host) {
             let incarnation = self.next_incarnation;

@@ -2,6 +2,10 @@
 //!
 //! Members' messages go to the node's task through its bounded inbox, so a slow node only puts
 //! backpressure on its peers' sockets.
+//!
+//! A *sponsor* is the member that a joining node asks to admit it. An *incarnation* is one run of a
+//! node's Cluster service. A *voter id* identifies a member's store, and a store's *lineage*
+//! changes each time quorum is forced.
 
 use std::io;
 use std::time::Duration;
@@ -95,6 +99,9 @@ async fn serve(
     }
 }
 
+/// Accepts or refuses a member's hello, and then forwards its messages to the node's task, applying
+/// any link faults that a lab has injected. Returns when the connection closes, its secret is
+/// revoked, or this node stops.
 async fn serve_member(
     stream: Connection,
     hello: Hello,

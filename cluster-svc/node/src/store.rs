@@ -7,6 +7,9 @@
 //!
 //! A journal is permanently bound to one voter id and records it. One that was swapped or emptied
 //! externally has lost acknowledged writes and is refused.
+//!
+//! The *hard state* is Raft's term, vote and commit index. A *voter id* identifies one store as a
+//! participant in Raft.
 
 pub mod backup;
 pub mod copy_detection;
@@ -61,7 +64,7 @@ pub enum NodeStoreError {
     Damaged { folder: PathBuf, error: StoredStateError },
     #[error("the store in {folder} {format}")]
     OtherFormat { folder: PathBuf, format: OtherFormat },
-    /// It belongs to somebody else, or was emptied.
+    /// The store belongs to another voter, or is missing or empty.
     #[error("the store in {folder} {found}, but this node's store is {expected}")]
     WrongOwner {
         folder: PathBuf,
@@ -294,6 +297,8 @@ impl Store {
     }
 }
 
+/// Runs the store's thread until the queue closes. Each round writes the waiting batches, flushes
+/// once, and only then reports progress and exports the newest registry state.
 fn run_writer(
     mut file: StoreFile,
     queue: &Receiver<Job>,

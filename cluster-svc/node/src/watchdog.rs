@@ -84,9 +84,13 @@ pub fn main(mut arguments: impl Iterator<Item = OsString>) -> ExitCode {
     }
 }
 
+/// Reads deadlines from standard input and kills each process tree whose deadline has passed.
+/// Returns once the service has closed the input and no watched process is left.
 fn run(run_dir: &Path) -> io::Result<()> {
     let clock = lab_clock::inherited()
         .map_err(|error| io::Error::other(format!("cannot read the lab clock: {error}")))?;
+    // The processes of a lab share a clock. Keep that clock running even if the lab's own process
+    // is suspended or killed.
     if let Some(clock) = clock {
         std::thread::Builder::new()
             .name("lab-clock".into())

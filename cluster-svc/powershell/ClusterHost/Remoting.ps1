@@ -35,6 +35,8 @@ function Invoke-Command {
         $InputObject
     )
 
+    # Input comes either from a pipeline (ExpectingInput), whose items PowerShell collects in
+    # $input, or as a single -InputObject argument. Both bind InputObject, so $hasInput covers both.
     $piped = @($input)
     $hasInput = $PSBoundParameters.ContainsKey('InputObject')
     if (-not $MyInvocation.ExpectingInput) {
@@ -102,6 +104,9 @@ function Invoke-Command {
         try {
             Set-CurrentNode -Name $session.Node
             $command = [scriptblock]::Create($text)
+
+            # $session.Scope is a module. `. $module $command` runs the command directly in that
+            # module's scope, so the variables that it sets remain for the session's next command.
             $run = {
                 if ($hasInput) {
                     $piped | . $session.Scope $command @ArgumentList

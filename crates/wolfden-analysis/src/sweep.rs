@@ -3,6 +3,8 @@
 //! Each case is a separate world, built from a [`Source`]. It settles, the faults are injected, and
 //! it settles again. The outcome is what is online where, whether there is quorum, and how long
 //! each group was unavailable. The source cluster is not affected.
+//!
+//! A world is a simulated copy of the cluster, and has settled when no operation is in progress.
 
 use std::collections::VecDeque;
 
@@ -354,6 +356,8 @@ pub(crate) fn has_quorum(world: &World) -> bool {
     world.machines().values().any(|machine| machine.is_quorate(world.now()))
 }
 
+/// Reports each group's state as the nodes with quorum see it, and the node on which its resources
+/// really run. Without quorum every group is `Offline`, even one that still runs on a node.
 pub(crate) fn cluster_status(world: &World) -> ClusterStatus {
     let members: Vec<&wolfden_sim::machine::Machine> =
         world.machines().values().filter(|m| m.is_quorate(world.now())).collect();
@@ -408,6 +412,7 @@ impl Case {
             question.lines.push(fault.clone());
         }
 
+        // A case does not report the incident's cause, so `finds_cause` is false.
         let result = forecast::run::run_question(world, &Conditions::default(), &question, false)?;
         Ok(Case {
             faults,

@@ -31,8 +31,8 @@ use crate::text::{align_columns, two_digits};
 const MIN_DETECTION_MS: u64 = 5_000;
 /// Losses that remove a healthy node more often than this, per day, get a warning: once a year.
 const MAX_FALSE_REMOVALS_PER_DAY: f64 = 1.0 / 365.0;
-/// A cluster with more single faults is copied for each case: building it line by line would take
-/// far longer.
+/// A cluster with more single faults than this is copied from a snapshot for each case, because
+/// building the cluster again from its scenario would take far longer.
 const MAX_FAULTS_FOR_NEW_WORLDS: usize = 100;
 /// For how long the effect of packet loss is measured, unless that takes more steps than
 /// `MAX_LOSS_STEPS`.
@@ -246,7 +246,7 @@ impl Validation {
     /// # Errors
     /// If the fault does not apply to that copy.
     pub fn run_next(&mut self, world: World) -> Result<(), SweepError> {
-        // This comes first, so the validation cannot finish without it.
+        // Packet loss is measured first, because `is_finished` considers only the sweeps.
         if std::mem::take(&mut self.is_loss_pending) {
             add_finding(&mut self.tests, HEARTBEATS, measure_packet_loss(world));
             return Ok(());
@@ -463,6 +463,8 @@ pub const UNKNOWN_WITNESS_SITE: &str = "The witness is assumed to be at a separa
     nodes. If it is not, specify its site on the command line: `cluster validate --witness-site \
     SITE`.";
 
+/// Warns of settings that keep a resource from failing over or a group from failing back. The
+/// resource checks skip the quorum resource, and do not apply to a single-node cluster.
 fn failover_settings(state: &ClusterState) -> Vec<Finding> {
     let mut findings = Vec::new();
     for resource in state

@@ -38,9 +38,10 @@ pub fn folder_name(resource_name: &str) -> String {
 /// Who sends a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Initiator {
-    /// The name of the node. A reservation belongs to it, and outlives its processes.
+    /// The name of the node. A reservation belongs to the node, and outlives the node's processes.
     pub node: String,
-    /// Different for each time that a resource is opened. A lock and a lease belong to it.
+    /// A number that differs each time a resource is opened. Locks and leases belong to the
+    /// connection.
     pub connection: u64,
 }
 
@@ -182,6 +183,8 @@ impl DeviceState {
         self.lease.as_ref().filter(|lease| now_ms < lease.expires_ms).map(|lease| &lease.holder)
     }
 
+    /// Writes a record, unless another initiator has the reservation, the lock or the lease. With
+    /// `expected` the write is a compare-and-swap, and an empty `text` deletes the record.
     fn write(
         &mut self,
         sender: &Initiator,

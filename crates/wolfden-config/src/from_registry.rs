@@ -2,6 +2,9 @@
 //!
 //! Both have the same keys (reference 06.2). Undocumented or system-dependent data is read in every
 //! plausible way, and the findings say so.
+//!
+//! A document describes a cluster's configuration by names instead of ids. Findings are notes for
+//! the user about data that was, for example, guessed or left out.
 
 mod dependencies;
 
@@ -238,6 +241,8 @@ impl HiveReader<'_> {
         rules
     }
 
+    /// Reads the groups with their resources. A resource belongs to the first group that lists it,
+    /// and is reported as left out if no group does.
     fn read_groups(&mut self) -> Vec<Group> {
         let mut ungrouped: BTreeMap<Guid, Key<'_>> = subkeys(self.hive, "Resources")
             .filter_map(|key| Some((key.name().parse().ok()?, key)))
@@ -292,6 +297,8 @@ impl HiveReader<'_> {
         groups
     }
 
+    /// Reads a resource, or adds a finding and returns `None` if its name or type is missing.
+    /// `separate_dependencies` holds the expressions from a Windows cluster's `Dependencies` key.
     fn read_resource(
         &mut self,
         key: &Key<'_>,

@@ -4,6 +4,9 @@
 //! a person could type, so that resource libraries check their properties and each refusal belongs
 //! to one field. Each command is tried on a copy of the state. A plan holds only what is still
 //! missing, so a draft that was applied in part can be applied again.
+//!
+//! A draft is a group and its resources as the user wants them. The base is the role as it was when
+//! editing began, and shows which fields the user has changed.
 
 mod checks;
 mod relations;
@@ -32,7 +35,7 @@ pub const MAX_DRAFT_RESOURCES: usize = 1000;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RolePlan {
     pub steps: Vec<RoleStep>,
-    /// The plan must not be carried out while there is one.
+    /// The plan must not be carried out while it has any problem.
     pub problems: Vec<RoleFinding>,
     pub warnings: Vec<RoleFinding>,
     /// The role afterwards, as TOML; empty if there are problems.
@@ -43,7 +46,7 @@ pub struct RolePlan {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RoleStep {
     pub command: CommandLine,
-    /// The group or resource that it concerns or creates.
+    /// The group or resource that the command concerns or creates.
     pub id: Guid,
     /// The draft's id of that resource; `None` for the group.
     pub resource: Option<String>,
@@ -209,6 +212,8 @@ type Assignments = Vec<(String, String)>;
 type Subject<'a> = Option<&'a str>;
 
 impl<'a> Planner<'a> {
+    /// Plans the creation or renaming of the role's group, and then the edits to its preferred
+    /// owners and common properties.
     fn change_group(&mut self) {
         let RoleChange { draft, base, .. } = self.change;
         let exists = self.scratch.state.groups.contains_key(&self.group);
@@ -272,6 +277,8 @@ impl<'a> Planner<'a> {
         }
     }
 
+    /// Plans the creation of a resource, or the edits to an existing resource's name and
+    /// properties. Possible owners and dependencies are planned later, once all resources exist.
     fn change_resource(&mut self, draft: &'a ResourceDraft) {
         let subject = Some(draft.id.as_str());
         let current = self.current(&draft.id);

@@ -171,6 +171,8 @@ impl Validator {
         }
     }
 
+    /// Checks the names and values of an object's common properties. `subject` describes the object
+    /// in any problem that is reported.
     fn check_properties(&mut self, kind: Kind, subject: &str, properties: &Settings) {
         let mut seen = BTreeSet::new();
         for (name, setting) in properties {
@@ -188,6 +190,8 @@ impl Validator {
                     continue;
                 }
             };
+            // A document has a node's name here, and only the target cluster can resolve it to an
+            // id.
             if NODE_ID_PROPERTIES.contains(&definition.name) {
                 continue;
             }

@@ -7,6 +7,11 @@
 //! The engine owns the components and decides in which order they run. Each keeps its fields to
 //! itself and is given what it needs: the [`Context`], other components by reference, and the
 //! [`Outbox`].
+//!
+//! A replica is a Raft participant: each node has its own, and the node that hosts the witness also
+//! runs the witness's replica. The arbiter contends for the quorum device, and the executor starts
+//! and stops this node's resources. Grace is a period in which resources may keep running without a
+//! lease. A lineage distinguishes a cluster whose quorum was forced from the original cluster.
 
 use std::sync::Arc;
 
@@ -433,6 +438,8 @@ impl Engine {
 // ---- the event ----
 
 impl Engine {
+    /// Passes an event to the component that handles it. A tick needs no handling here, because
+    /// `step` runs the timers after every event.
     fn dispatch(&mut self, event: Event) {
         match event {
             Event::Tick => {}
@@ -548,6 +555,8 @@ impl Engine {
         }
     }
 
+    /// Handles one part of a peer message that membership has already admitted. `voter` is the
+    /// sending node's Raft identity.
     fn on_peer_body(&mut self, from: NodeId, voter: VoterId, body: PeerBody) {
         let cx = &self.cx;
         let out = &mut self.out;
@@ -662,6 +671,9 @@ impl Engine {
 // ---- the rest of a step ----
 
 impl Engine {
+    /// Does the work that has become due: Raft ticks, heartbeats, witness checks, pending resource
+    /// reports and request timeouts. The Raft ticks come first, because they can make a membership
+    /// heartbeat due.
     fn run_timers(&mut self) {
         let TickOutcome { has_ticked, has_raft_heartbeat } =
             self.ticker.run(&self.cx, self.consensus.replicas_mut());
@@ -819,6 +831,8 @@ impl Engine {
 // ---- the replicas' output ----
 
 impl Engine {
+    /// Handles the output of this node's own replica in order, such as writes, messages and
+    /// committed entries. Then requests a snapshot if one is due.
     fn drain_replica(&mut self) {
         for output in self.consensus.replicas_mut().drain_own(&self.cx) {
             let replicas = self.consensus.replicas();
@@ -860,6 +874,8 @@ impl Engine {
         self.snapshots.request_if_due(&self.cx, self.consensus.replicas(), &mut self.out);
     }
 
+    /// Handles the output of the witness's replica, if this node hosts it. Messages leave as
+    /// `Effect::WitnessSend`, so that ownership of the device is checked before each is sent.
     fn drain_witness(&mut self) {
         let Some(hosted) = self.consensus.replicas_mut().witness_mut() else { return };
         let epoch = hosted.epoch();
@@ -899,6 +915,9 @@ impl Engine {
         }
     }
 
+    /// Applies a committed log entry, reports the changes to the other components, and completes
+    /// the requests in the entry. The entry is ignored if this node has no state yet, and stops the
+    /// service if it cannot be read.
     fn on_committed(&mut self, index: u64, term: u64, payload: Payload) {
         if !self.has_state() {
             return;
@@ -960,6 +979,7 @@ impl Engine {
         }
         self.trace_state();
 
+        // `None` means that any group may have changed.
         self.executor.on_state_changed(None);
         self.membership.on_snapshot_restored(&self.cx);
         self.requests.on_snapshot_restored(&self.cx, &mut self.out);
@@ -987,6 +1007,7 @@ impl Engine {
         self.out.push(Effect::Stopped);
     }
 
+    /// Handles a change of the replica's Raft role, which is unrelated to clustered roles.
     fn on_role_changed(&mut self, term: u64, leader: Option<VoterId>, is_leader: bool) {
         self.membership.enter_term(&self.consensus);
         if !is_leader {

@@ -1,5 +1,8 @@
-//! Where the code of a resource type comes from. The test's own process calls it only for
-//! [`crate::arbitration`].
+//! The resource type under test, which is either linked into the test program or loaded from a
+//! library file.
+//!
+//! The type's code normally runs in separate monitor processes. Only [`crate::arbitration`] runs it
+//! in the test's own process.
 
 use std::path::{Path, PathBuf};
 
@@ -15,7 +18,8 @@ use crate::monitor_process::{self, entry};
 pub struct Library {
     pub(crate) spec: TypeSpec,
     pub(crate) source: Source,
-    /// Runs a linked type in virtual time.
+    /// Runs a linked type in virtual time. The function takes an encoded command from the
+    /// arbitration simulator and returns the type's encoded reports. `None` for a library file.
     #[serde(skip)]
     pub(crate) simulate: Option<fn(&str) -> String>,
 }

@@ -1,9 +1,9 @@
 //! Hosts the real resources: stands between the simulated nodes' engines and one monitor process
 //! per resource and node.
 //!
-//! The simulation gives it a turn after every event. A turn ends when no resource code needs real
-//! time: it has returned, is sleeping in `Worker::sleep`, is waiting for the cluster registry, or
-//! has timed out. Resources run one at a time, so a test always produces the same log.
+//! The simulation gives the host a turn after every event. A turn ends when no resource code needs
+//! real time: the code has returned, is sleeping in `Worker::sleep`, is waiting for the cluster
+//! registry, or has timed out. Resources run one at a time, so a test always produces the same log.
 
 mod reports;
 
@@ -70,17 +70,17 @@ struct Key {
 
 /// A resource on a node.
 struct HostedResource {
-    /// Distinguishes its reports from those of an earlier process.
+    /// Distinguishes the reports of `process` from those of an earlier process.
     serial: u64,
     spec: Arc<OpenSpec>,
     process: MonitorProcess,
-    /// The monitor that the engine believes it to be in; `None` once its reports no longer reach
-    /// the engine.
+    /// The monitor that hosts the resource in the engine's view; `None` once the resource's reports
+    /// no longer reach the engine.
     monitor_key: Option<MonitorKey>,
-    /// Close has been requested: the simulation no longer lists it, though it has yet to report
-    /// that it is closed.
+    /// Close has been requested. The simulation no longer lists the resource, which has yet to
+    /// report that it is closed.
     is_closing: bool,
-    /// Close has returned, or Open has failed. It gets no more calls.
+    /// Close has returned, or Open has failed. The resource gets no more calls.
     is_closed: bool,
     has_lost_lease: bool,
 }
@@ -294,6 +294,9 @@ impl ResourceHost {
             .map(|at| Time(at.max(soon)))
     }
 
+    /// Queues an engine's call for the resource's monitor process. Open instead starts a new
+    /// process, replacing any earlier one, or hands the resource back to the simulator if its type
+    /// has no registered library.
     fn dispatch_call(&mut self, world: &mut World, call: HostedCall) {
         let HostedCall { node, resource, monitor, generation, entry, arguments } = call;
         let EntryPoint::Open(spec) = entry else {
@@ -366,8 +369,8 @@ impl ResourceHost {
             while self.hosted.values().any(|hosted| hosted.process.is_running) {
                 self.receive(world);
 
-                // Its code may be waiting for a thread of another resource, which in turn waits for
-                // the registry.
+                // This resource's code may be waiting for a thread of another resource, which in
+                // turn waits for the registry.
                 if self.hosted.get(&key).is_some_and(|hosted| hosted.process.is_running) {
                     for other in self.hosted.values_mut() {
                         if other.process.has_work && !other.process.is_running {

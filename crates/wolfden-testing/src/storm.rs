@@ -25,12 +25,13 @@ const ACTIONS: u32 = 24;
 /// Half of the pauses are at most this long, so that a fault overlaps the effects of the previous
 /// fault.
 const MAX_SHORT_PAUSE_MS: u64 = 1_500;
-/// The other pauses: long enough to lose a node and to win its disk.
+/// The limit of the other pauses, which is long enough for the cluster to declare a node down and
+/// take over its disk.
 const MAX_LONG_PAUSE_MS: u64 = 30_000;
 /// How often a resource is asked to come online afterwards: the storm may have used up its
 /// restarts.
 const ONLINE_ATTEMPTS: u32 = 3;
-/// How long it must then stay online: two rounds of IsAlive, at the default interval.
+/// How long a recovered resource must stay online: two rounds of IsAlive, at the default interval.
 const OBSERVATION: Duration = Duration::from_secs(125);
 /// The event "Cluster resource failed".
 const RESOURCE_FAILED: u32 = 1069;
@@ -82,6 +83,9 @@ struct Storm<'a> {
     script: Vec<String>,
 }
 
+/// Runs one storm: injects faults, restores everything and checks that the resources recover,
+/// calling `check` after every action and at the end. An error during the storm includes the seed
+/// and the scenario lines so far.
 pub(crate) fn run(
     cluster: &mut Cluster,
     seed: u64,
@@ -123,8 +127,8 @@ pub(crate) fn run(
 }
 
 impl Storm<'_> {
-    /// Brings the groups under test online if none of their code is. Returns the resources that
-    /// must survive.
+    /// Brings the groups under test online if no resource under test is online. Returns the
+    /// resources that must be online again after the storm.
     fn begin(&mut self) -> Result<Vec<String>, StepError> {
         self.settle()?;
         if !self.is_any_target_online() {
@@ -209,6 +213,7 @@ impl Storm<'_> {
             (12, Some((resource, _))) => format!("kill monitor of {resource:?}"),
             (13, Some((resource, _))) => {
                 let entry = self.pick(&["Online", "Offline", "IsAlive"].map(str::to_owned));
+                // Win32 error 31 is ERROR_GEN_FAILURE.
                 format!("fault {resource:?} {entry} fail 31 once")
             }
             (14, Some((resource, _))) => format!("fail {resource:?} on request"),
@@ -263,6 +268,8 @@ impl Storm<'_> {
         Ok(())
     }
 
+    /// Brings `resources` back online in up to `ONLINE_ATTEMPTS` attempts, and then requires that
+    /// no resource fails for the duration of `OBSERVATION`.
     fn check_recovery(&mut self, resources: &[String]) -> Result<(), StepError> {
         for _ in 0..ONLINE_ATTEMPTS {
             if self.first_not_online(resources).is_none() {

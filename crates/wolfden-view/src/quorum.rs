@@ -3,6 +3,9 @@
 //! The votes are those of the log at the last change that the answering node has applied, and the
 //! sentences are computed by running each failure through the engine's own arithmetic
 //! ([`wolfden_engine::quorum::explain`]).
+//!
+//! The witness's host is the node on which the witness votes. Another node confirms the witness by
+//! seeing the host's heartbeat change on the device, which shows that both reach the same device.
 
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
@@ -251,6 +254,8 @@ pub(crate) fn is_witness_being_confirmed(context: ViewContext<'_>) -> bool {
     }
 }
 
+/// Describes a node's vote, with the reason if the vote is inactive. `up` is the result of
+/// `nodes_up`, which may differ from the replicated node states when there is no quorum.
 fn voter_view(
     context: ViewContext<'_>,
     votes: &Votes,
@@ -286,6 +291,8 @@ fn voter_view(
     }
 }
 
+/// Describes the witness's vote, with the reason if the vote is inactive. `healthy` means that the
+/// responding node's partition can use the witness, whether or not the witness has a vote.
 fn witness_view(
     context: ViewContext<'_>,
     votes: &Votes,
@@ -328,6 +335,8 @@ fn witness_view(
     }
 }
 
+/// Explains the votes in sentences, followed by any witness problems, forced quorum, and this
+/// node's lack of quorum. `healthy` means that the witness can be used.
 fn explanation(
     context: ViewContext<'_>,
     votes: &Votes,

@@ -1,9 +1,11 @@
-//! A blob store's lease. It expires by the device's own clock, and until then the device refuses
-//! writes from other nodes. So a dead owner is replaced within the lease, and there are never two
-//! writers, whatever the nodes believe.
+//! A blob store's lease. The *device* is the shared storage that the nodes compete for, here a
+//! blob. The lease expires by the device's own clock, and until then the device refuses writes from
+//! other nodes. So a dead owner is replaced within the lease, and there are never two writers,
+//! whatever the nodes believe.
 //!
-//! The flawed twin gives up only when the device refuses a renewal. An owner whose storage path is
-//! cut therefore never learns that it has lost the lease.
+//! The *flawed twin* is a deliberately buggy variant for `cluster arbitration test` to catch. It
+//! gives up only when the device refuses a renewal. An owner whose storage path is cut therefore
+//! never learns that it has lost the lease.
 
 use std::time::Duration;
 
@@ -33,17 +35,18 @@ impl<const IS_FLAWED: bool> Algorithm for BlobLease<IS_FLAWED> {
     fn acquire(settings: Self::Properties, context: &Context) -> Result {
         let clock = context.clock();
         let device = context.device();
-        let granted = settings.lease;
+        let lease_time = settings.lease;
 
         for _ in 0..=POLLS_PER_LEASE {
             let since = clock.now();
-            if device.acquire_lease(granted)? {
-                let interval = granted / RENEWALS_PER_LEASE;
-                // Half an interval earlier than the device, whose clock may be faster.
-                let duration = if IS_FLAWED { Duration::MAX } else { granted - interval / 2 };
+            if device.acquire_lease(lease_time)? {
+                let interval = lease_time / RENEWALS_PER_LEASE;
+                // Give up half an interval earlier than the device, whose clock may be faster.
+                let duration = if IS_FLAWED { Duration::MAX } else { lease_time - interval / 2 };
+                // `defend` starts a thread that renews the lease, and returns immediately.
                 return Lease { since, interval, duration }.defend(context, renew);
             }
-            clock.sleep(granted / POLLS_PER_LEASE)?;
+            clock.sleep(lease_time / POLLS_PER_LEASE)?;
         }
 
         Err(owned_by_another())

@@ -1,8 +1,9 @@
 //! The Physical Disk and the File Share Witness of Wolfden: the state machine that those types and
 //! the simulator run ([`wolfden_api::reservation`]), here with its record on the device.
 //!
-//! The disk's flawed twin ignores the holder's defence counter, so it assumes that an unchanged
-//! holder is dead. The share's flawed twin is [`crate::tag_share`].
+//! A *flawed twin* is a deliberately buggy variant for `cluster arbitration test` to catch. The
+//! disk's flawed twin ignores the holder's defence counter, so it assumes that an unchanged holder
+//! is dead. The share's flawed twin is [`crate::tag_share`].
 
 use std::time::Duration;
 

@@ -5,7 +5,8 @@
 //! reserves, which then wins against a healthy owner. So the owner also writes a record with each
 //! renewal, and a challenger wins only if the record is unchanged.
 //!
-//! The flawed twin waits 2 s, so a third of its challenges fall between two renewals.
+//! The *flawed twin* is a deliberately buggy variant for `cluster arbitration test` to catch. It
+//! waits 2 s, so a third of its challenges fall between two renewals.
 
 use std::time::Duration;
 

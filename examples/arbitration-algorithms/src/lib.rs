@@ -1,5 +1,6 @@
 //! Classic arbitration algorithms on the clock, the device and the defender of `resapi`, each with
-//! a flawed twin that `cluster arbitration test` catches. README.md compares them.
+//! a *flawed twin*: a deliberately buggy variant that `cluster arbitration test` catches. README.md
+//! compares them.
 //!
 //! An algorithm says how its device is won, defended and given up (`Algorithm`); `Witness` makes a
 //! resource type of it.

@@ -4,7 +4,8 @@
 //!
 //! So an owner loses, although it is alive, if it notices the split more than ArbitrationDelay
 //! after the other side. On Windows, the tag then prevents the owner's side from continuing. Judged
-//! by Arbitrate alone, this algorithm is the flawed twin of the built-in share.
+//! by Arbitrate alone, this algorithm is the *flawed twin* of the built-in share: the faulty
+//! variant that `cluster arbitration test` is expected to catch.
 
 use std::time::Duration;
 

@@ -5,8 +5,9 @@
 //! for `L / (1 - d)` and the challenger waits for `W / (1 + d)`. So they do not overlap while
 //! `(1 + d) / (1 - d) < W / L`.
 //!
-//! The flawed twin reads and then writes, without compare-and-swap. A node that is paused between
-//! the two steps overwrites the winner's claim.
+//! The *flawed twin* is a deliberately buggy variant for `cluster arbitration test` to catch. It
+//! reads and then writes, without compare-and-swap. A node that is paused between the two steps
+//! overwrites the winner's claim.
 
 use std::time::Duration;
 

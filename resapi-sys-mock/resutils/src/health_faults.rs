@@ -56,6 +56,8 @@ const EMPTY_FAULT: CLUSTER_HEALTH_FAULT = CLUSTER_HEALTH_FAULT {
     Reserved: 0,
 };
 
+/// Reads all faults below the cluster's root key; a missing value becomes 0 or an empty string.
+/// Each fault's strings are newly allocated, and must be released with `free_fault`.
 fn read_faults(root: &OwnedKey) -> Result<Vec<CLUSTER_HEALTH_FAULT>, u32> {
     let faults_key = match root.0.open(FAULTS_KEY) {
         Ok(faults_key) => faults_key,
@@ -65,7 +67,7 @@ fn read_faults(root: &OwnedKey) -> Result<Vec<CLUSTER_HEALTH_FAULT>, u32> {
 
     let mut faults = Vec::new();
     for id in faults_key.0.subkeys()? {
-        // Removed meanwhile.
+        // The fault may have been removed since the keys were listed.
         let Ok(key) = faults_key.0.open(&id) else { continue };
         let string_value = |name: &str| {
             key.0.read(name).ok().and_then(|(_, bytes)| wide::decode(&bytes)).unwrap_or_default()

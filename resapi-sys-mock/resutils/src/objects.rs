@@ -1,4 +1,7 @@
 //! Resources, groups and nodes: enumeration, comparison, core resources, roles (reference 08.4).
+//!
+//! A `desired` parameter is the access with which resources are opened; 0 keeps the access of the
+//! cluster handle.
 
 use core::ffi::c_void;
 
@@ -81,7 +84,7 @@ fn for_each_resource(
     for name in handles::list_names(cluster, CLUSTER_ENUM_RESOURCE)? {
         let resource = match handles::open_resource(cluster, &name, desired) {
             Ok(resource) => resource,
-            // Deleted meanwhile.
+            // The resource has been deleted since the names were listed.
             Err(ERROR_RESOURCE_NOT_FOUND) => continue,
             Err(code) => return Err(code),
         };
@@ -110,6 +113,8 @@ fn is_of_type(resource: HRESOURCE, type_name: &str) -> bool {
     actual.is_ok_and(|actual| wolfden_api::names::same(&actual, type_name))
 }
 
+/// Calls `visit` for each group except `caller`, filtered by `group_type` if there is one. `visit`
+/// returns a Win32 code, and any code other than `ERROR_SUCCESS` ends the enumeration.
 fn for_each_group(
     cluster: HCLUSTER,
     caller: HGROUP,
@@ -445,6 +450,7 @@ unsafe fn get_core_resources(
     if !address.is_null()
         && let Some(name) = core_name(cluster, desired)?
     {
+        // `false` limits the search to the name resource's direct dependencies.
         let find =
             |type_name| find_provider_by_type(cluster, name.0, type_name, false, desired).ok();
         opened_address = ["IP Address", "IPv6 Address"].into_iter().find_map(find).map(Resource);

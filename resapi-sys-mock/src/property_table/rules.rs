@@ -82,6 +82,9 @@ impl Table {
         properties.iter().map(|property| self.check(property, allow_unknown)).collect()
     }
 
+    /// Validates one property for `verify`; `allow_unknown` accepts names that the table does not
+    /// declare. Empty data requests deletion if the property is undeclared or has a deletable
+    /// format.
     fn check(
         &self,
         property: &property_list::Property<'_>,

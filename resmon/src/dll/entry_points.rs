@@ -7,6 +7,9 @@
 //!
 //! Not here: which calls may overlap (see [`instance`](crate::instance)) and how long they may take
 //! (see the watchdog).
+//!
+//! A probe is a control call with an output buffer of an exact size, which tests the library's
+//! buffer handling.
 
 use std::cell::RefCell;
 use std::ffi::c_void;
@@ -81,7 +84,7 @@ pub(crate) struct LoadedType {
     pub(crate) dll: Arc<str>,
     /// The version of the library, when it was loaded from a file.
     pub(crate) version: Option<LibraryVersion>,
-    /// Its calls pass through the verifier.
+    /// Whether calls of this type pass through the verifier, which checks the library's behaviour.
     pub(crate) is_verified: bool,
     entry_points: EntryPoints,
     /// Ensures that the two startup phase notifications are sent once.
@@ -353,6 +356,8 @@ impl LoadedType {
         )
     }
 
+    /// Makes one ResourceControl call with the given buffers, and returns its Win32 code. From
+    /// version 3 on, calls BeginResourceControl instead and waits for the operation to complete.
     fn control_into(&self, resid: &Resid, code: u32, buffers: &ControlBuffers) -> u32 {
         match self.entry_points.control {
             // The page on CLRES_V1_FUNCTIONS allows NULL. The monitor's default processing then
@@ -469,6 +474,7 @@ impl LoadedType {
         )
     }
 
+    /// Like `control_into`, for ResourceTypeControl and BeginResourceTypeControl.
     fn type_control_into(&self, code: u32, buffers: &ControlBuffers) -> u32 {
         let name = wide::to_units(&self.type_name);
         match self.entry_points.type_control {

@@ -6,9 +6,12 @@
 //! do. Deliberately absent: polling intervals (the poller), per-call timeouts (the watchdog), and
 //! all policy, which belongs to the Cluster service.
 //!
-//! A race it must handle: (1) Online is called and starts a worker thread in the library; (2) the
-//! worker reports Online before the call has returned; (3) the call returns 997. The report of step
-//! 2 is kept and applied after step 3.
+//! The state machine must handle this race: (1) Online is called and starts a worker thread in the
+//! library; (2) the worker reports Online before the call has returned; (3) the call returns
+//! ERROR_IO_PENDING (997). The report of step 2 is kept and applied after step 3.
+//!
+//! A generation is the number that the Cluster service attaches to a request; statuses echo it, so
+//! that the service can recognize stale ones.
 #![forbid(unsafe_code)]
 
 mod step_builders;
@@ -397,8 +400,8 @@ impl InstanceState {
     pub(crate) fn terminate_if_stopped(&mut self) -> Vec<Step> {
         match self.phase {
             Phase::Offline | Phase::Failed => self.terminate_silently(),
-            // An active resource is stopped by its lease; in the other phases there is nothing to
-            // stop.
+            // An active resource is stopped when the monitor's lease expires; in the other phases
+            // there is nothing to stop.
             Phase::NotOpen
             | Phase::OnlineCalled
             | Phase::OnlinePending
@@ -545,6 +548,9 @@ impl InstanceState {
         (ExitState::Continue, Vec::new())
     }
 
+    /// Handles a report that arrives after `call` (Online or Offline) has returned
+    /// ERROR_IO_PENDING. The `ExitState` is the result of SetResourceStatus, which tells the
+    /// library's worker whether to continue.
     fn on_status_while_pending(
         &mut self,
         now: u64,
@@ -671,8 +677,8 @@ impl InstanceState {
             "the status report {:?} (CheckPoint {}) does not fit the phase {:?} and is dropped",
             report.state, report.checkpoint, self.phase
         );
-        // A library's worker may not know of Terminate until it has returned, nor may a preempted
-        // call, so their reports are expected.
+        // A library's worker or a preempted call may not learn of Terminate until Terminate has
+        // returned, so their reports are expected.
         let is_expected = self.phase == Phase::Terminating || self.is_preempted;
         let level = if is_expected { Level::Information } else { Level::Warning };
         log_step(level, text)

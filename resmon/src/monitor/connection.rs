@@ -80,6 +80,8 @@ pub(crate) fn run(address: SocketAddr, token: String, built_in: Vec<BuiltIn>) ->
     if shutdown_requested { ExitCode::SUCCESS } else { ExitCode::from(EXIT_SERVICE_LOST) }
 }
 
+/// Performs the handshake, sets up the process-wide callbacks for libraries, and starts the writer
+/// and scheduler threads. The caller reads the service's messages from the returned socket.
 fn connect(
     address: SocketAddr,
     token: String,

@@ -2,6 +2,11 @@
 //!
 //! Each has three steps: ask the instance whether the call may begin, call the library without
 //! holding the lock, then pass the result to the instance.
+//!
+//! The instance is the resource's state machine, and the driver carries out its outputs. Jobs run
+//! one at a time, whereas a concurrent call, such as Terminate, may overlap a job. A generation is
+//! the number that the Cluster service attaches to a request; statuses echo it, so that the service
+//! can recognize stale ones.
 
 use std::sync::{Arc, Weak};
 
@@ -189,7 +194,7 @@ impl Resource {
                 loaded_type.open(&self.spec.name, key, handle, self.spec.flags)
             })
         };
-        // Only the library can make a RESID, so no substitute succeeds.
+        // Only the library can make a RESID, so Open always fails if the driver skips the call.
         match self.call_entry_point("Open", open, |result| Err(win32_code(result))) {
             Ok(resid) => Ok(OpenResource { loaded_type, resid, handle }),
             Err(code) => {
@@ -261,6 +266,9 @@ impl Resource {
         self.log_diagnostic(Level::Information, text);
     }
 
+    /// Reloads the library if it has changed, checks the required dependencies, restores the
+    /// registry checkpoints, and then calls Online. The call is skipped if the resource is
+    /// terminated during these preparations.
     fn online(&self, generation: u64, arguments: &Arguments) {
         if !self.reload_if_changed() {
             return;
@@ -299,8 +307,8 @@ impl Resource {
             |result| (win32_code(result), 0),
         );
 
-        // Watch the event before handling the result, so that LooksAlive is never polled and an
-        // earlier signal counts.
+        // Watch the failure event (0 if Online returned none) before handling the result, so that
+        // LooksAlive is never polled and an earlier signal counts.
         let is_accepted = code == ERROR_SUCCESS || code == ERROR_IO_PENDING;
         let receiver: Option<Arc<dyn ResourceCallbacks>> =
             self.weak_self.upgrade().map(|this| this as Arc<dyn ResourceCallbacks>);
@@ -316,7 +324,8 @@ impl Resource {
         });
     }
 
-    /// Asks the resource what it requires, and its type if the resource does not know the code.
+    /// Returns a message if a required dependency is missing. Asks the resource for its
+    /// requirements, and asks the resource type if that control call fails.
     fn find_missing_dependencies(&self, opened: &OpenResource) -> Option<String> {
         let query = |resource: &str, code: u32| {
             let call = RegistryCall::QueryCluster {
@@ -419,6 +428,7 @@ impl Resource {
             || opened.loaded_type.arbitrate(&opened.resid),
             win32_code,
         );
+        // True means that Arbitrate has won although it was aborted, so the device is given back.
         if self.update(|instance| instance.on_arbitrate_returned(code)) {
             self.call_release(&opened);
             code = ERROR_OPERATION_ABORTED;

@@ -1,4 +1,5 @@
-/* StdRegProv, the registry through WMI. Wine cannot give a script the out parameters of a method.
+/* StdRegProv, the registry through WMI. Wine cannot give a script the out parameters of a method,
+ * so the script host implements this class itself, on top of the registry API.
  * Each method takes a root, a key and usually a value name, and returns a Win32 code. */
 #include "scripthost.h"
 
@@ -10,6 +11,7 @@ enum { GET_TEXT, GET_DWORD, SET_TEXT, SET_DWORD, CREATE_KEY, DELETE_KEY, DELETE_
 static LONG read_value(Call *out, HKEY root, const WCHAR *path, const WCHAR *name, DWORD types) {
     DWORD size = 0;
     LONG error = RegGetValueW(root, path, name, types, NULL, NULL, &size);
+    /* The zeroed padding makes the buffer safe to read as a LONG or a string, whatever `size`. */
     void *data = allocate(size + sizeof(LONG));
     if (error == 0) {
         error = RegGetValueW(root, path, name, types, NULL, data, &size);
@@ -30,17 +32,23 @@ static LONG list_keys(Call *out, HKEY key) {
     ULONG count = 0;
     while (RegEnumKeyW(key, count, name, KEY_NAME_LIMIT) == 0 &&
            SUCCEEDED(SafeArrayRedim(array, &(SAFEARRAYBOUND){count + 1, 0}))) {
-        return_text(&(Call){.result = (VARIANT *)array->pvData + count++}, name);
+        VARIANT *element = (VARIANT *)array->pvData + count;
+        V_VT(element) = VT_BSTR;
+        V_BSTR(element) = SysAllocString(name);
+        count++;
     }
 
     if (count == 0) {
-        return SafeArrayDestroy(array);
+        /* A key without subkeys yields Null instead of an empty array. */
+        SafeArrayDestroy(array);
+        return 0;
     }
     V_VT(out->result) = VT_ARRAY | VT_VARIANT;
     V_ARRAY(out->result) = array;
     return 0;
 }
 
+/* Implements every method in `registry_members`; `call->tag` selects the operation. */
 static HRESULT registry_method(Call *call) {
     const WCHAR *path;
     const WCHAR *name = L"";

@@ -36,9 +36,10 @@ enum Status {
     Stopped,
     Frozen,
     HasQuorum,
-    /// It cannot reach a majority, but its lease has not run out yet.
+    /// The node cannot reach a majority, but its lease has not run out yet.
     NotNoticed,
-    /// It keeps its resources and starts nothing (docs/internals/membership.md).
+    /// The node has no quorum, but for now keeps its resources running and starts nothing new
+    /// (docs/internals/membership.md).
     InGrace,
     NoQuorum,
 }
@@ -57,6 +58,8 @@ pub(crate) fn all_nodes(world: &World) -> Vec<NodeVotes> {
     world.machines().values().map(|machine| node_votes(world, machine)).collect()
 }
 
+/// Combines the votes that a node believes to be in force with the simulator's knowledge of which
+/// voters it can really reach. This reveals a lost majority before the node itself notices.
 fn node_votes(world: &World, machine: &Machine) -> NodeVotes {
     let state = world.state_of(machine.id);
     let votes = state.map_or_else(Vec::new, |state| reachable_votes(world, machine.id, state));

@@ -1,4 +1,6 @@
 //! The page's JSON requests, and refusals in the format of the REST API.
+//!
+//! A session is the interactive simulation that the page has opened.
 
 use std::collections::BTreeMap;
 
@@ -122,6 +124,8 @@ pub fn handle_request(request: &[u8], session: &mut Option<Session>) -> Vec<u8> 
     serde_json::to_vec(&response).expect("JSON can be written")
 }
 
+/// Executes a request. `slot` holds the current session, which `Open` and `OpenState` replace only
+/// if they succeed.
 fn dispatch(request: SimulatorRequest, slot: &mut Option<Session>) -> Result<Json, Refusal> {
     match request {
         SimulatorRequest::Open { text } => {
@@ -218,6 +222,8 @@ fn require_session(slot: &mut Option<Session>) -> Result<&mut Session, Refusal> 
     slot.as_mut().ok_or_else(|| invalid_parameter("No simulation is running.".to_owned()))
 }
 
+/// Reads a Wolfden configuration or the exports of a real cluster. With `rename`, names are
+/// replaced by pseudonyms.
 fn import_files(files: &[UploadedFile], rename: bool) -> Result<Imported, Refusal> {
     let mut contents = Vec::new();
     for file in files {

@@ -1,4 +1,7 @@
 //! The simulated cluster as a client of one of its nodes sees it, in REST API types.
+//!
+//! A lab is a cluster of real processes on one computer, into which faults can be injected. The
+//! simulation presents itself to the page as a lab.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -58,6 +61,8 @@ impl Session {
         snapshot
     }
 
+    /// The snapshot's `Lab` part: the state of each node's process, each link in both directions,
+    /// and the disconnected devices. Returns null if the scenario has not created a cluster yet.
     fn lab_view(&self) -> Json {
         let Some(world) = self.runner.world_ref() else { return Json::Null };
         let process = |machine: &Machine| match (&machine.engine, machine.frozen) {
@@ -108,6 +113,7 @@ impl Session {
         let no_node = || {
             Refusal::new(win32::ERROR_CLUSTER_NO_QUORUM, "No node is running. Start a node first.")
         };
+        // This is a dry run, so 0 steps of the plan have been done.
         Ok(plan.ok_or_else(no_node)??.into_view(0))
     }
 

@@ -186,8 +186,17 @@ pub(super) fn render_table(properties: &[Property<'_>]) -> String {
          use wolfden_api::WindowsVersion;\nuse wolfden_api::registry::ValueType;\n\
          use wolfden_api::rpc::Kind;\n\n\
          use super::{Property, row};\n\n\
-         /// Name, type, default, least and greatest value, and whether the service alone sets it; \
-         in the order of the lists.\n\
+         /// The common properties, in the order in which they appear in an object's property\n\
+         /// list.\n\
+         ///\n\
+         /// The arguments of `row` are the kind of object, name, type, default, minimum,\n\
+         /// maximum, and whether the property is read-only. `listed_in` names the Windows\n\
+         /// versions that list the property, if not all do. `earlier_defaults` gives the\n\
+         /// defaults that differ in older versions. `file_time` marks a QWORD as a FILETIME.\n\
+         /// `or_unset` also allows 0xFFFFFFFF, which then means the same as no value.\n\
+         ///\n\
+         /// As a maximum, 0xFFFFFFFF is simply the largest DWORD. As a default, it is a sentinel\n\
+         /// whose meaning depends on the property, such as no node or an inherited setting.\n\
          #[rustfmt::skip]\npub const TABLE: &[Property] = &[\n",
     );
 

@@ -1,5 +1,10 @@
 //! `cluster arbitration test`: runs the test of [`wolfden_sim::arbitration`] on several threads,
 //! prints the report and saves any counterexample as a scenario.
+//!
+//! Wolfden normally blocks the writes of a witness's previous owner with epoch numbers, even if the
+//! algorithm is faulty. With `--trust-arbitrate`, the command also looks for a violation's
+//! *consequence*: what goes wrong in a cluster that trusts the Arbitrate entry point alone. The
+//! consequence is saved as a second scenario, `NAME.trusted.scenario`.
 
 pub(crate) mod library;
 mod text;
@@ -71,7 +76,8 @@ pub(super) fn run(arguments: &ArbitrationTest, is_json: bool, out: &mut dyn Writ
     }
 
     let load = if arguments.real { library::load_real } else { library::load };
-    let mut algorithm = load(Path::new(""), &arguments.library, arguments.type_name.as_deref())
+    let current_folder = Path::new("");
+    let mut algorithm = load(current_folder, &arguments.library, arguments.type_name.as_deref())
         .map_err(into_usage_error)?;
     for (name, value) in &arguments.properties {
         algorithm = algorithm.set(name, value);
@@ -172,7 +178,10 @@ fn test_in_parallel(
     let finished = AtomicU64::new(0);
     let is_over = AtomicBool::new(false);
     let total = options.seeds.end - options.seeds.start;
-    let progress = if arguments.progress { ProgressBar::hidden() } else { ProgressBar::new(total) };
+
+    // `--progress` replaces the progress bar with lines that another program can read.
+    let prints_lines = arguments.progress;
+    let bar = if prints_lines { ProgressBar::hidden() } else { ProgressBar::new(total) };
 
     let work = &|index: usize| {
         // The threads of a simulated run take turns, and a handover is much faster on one core than
@@ -195,11 +204,9 @@ fn test_in_parallel(
             is_over.fetch_or(should_stop, Ordering::Relaxed);
             results.push(result);
 
-            progress.inc(1);
+            bar.inc(1);
             let count = finished.fetch_add(1, Ordering::Relaxed) + 1;
-            if arguments.progress
-                && (count.is_multiple_of(RUNS_PER_PROGRESS_LINE) || count == total)
-            {
+            if prints_lines && (count.is_multiple_of(RUNS_PER_PROGRESS_LINE) || count == total) {
                 // The reader may have closed the pipe.
                 let _ = writeln!(std::io::stderr(), "{count} of {total} runs");
             }
@@ -214,7 +221,7 @@ fn test_in_parallel(
             .map(|worker| worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
         joined.flatten().collect::<Result<Vec<_>, Error>>()
     });
-    progress.finish_and_clear();
+    bar.finish_and_clear();
 
     algorithm.summarize(calibration, options, results?)
 }

@@ -1,4 +1,8 @@
 //! The report of `cluster arbitration test` as text.
+//!
+//! A finding is a violated invariant together with its counterexample. Its consequence is a
+//! scenario that shows what goes wrong in a cluster that trusts the type's Arbitrate. An overlap is
+//! a time with two owners, and is excused during a stall of the old owner and shortly afterwards.
 
 use std::path::Path;
 
@@ -64,6 +68,8 @@ pub(super) fn lines(summary: &Summary, arguments: &ArbitrationTest) -> Vec<Strin
     lines
 }
 
+/// The report of a test that found a violation: the verdict and the counterexample, followed by the
+/// saved regression test and the consequence, if there are any.
 fn finding_lines(summary: &Summary, finding: &Finding, arguments: &ArbitrationTest) -> Vec<String> {
     let report = &summary.report;
     let invariant = finding.violation.invariant;
@@ -117,6 +123,8 @@ fn limit_lines(limits: &Limits) -> [String; 2] {
     ]
 }
 
+/// Lists what the runs exercised, and then what the test does not cover, which differs between
+/// virtual and real time.
 fn coverage_lines(coverage: &Coverage, arguments: &ArbitrationTest) -> Vec<String> {
     let mut lines = vec![format!(
         "Covered: runs of up to {} nodes, {} steps and {}, with",

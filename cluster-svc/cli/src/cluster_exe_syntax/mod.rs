@@ -7,6 +7,9 @@
 //!
 //! The word after the noun selects the syntax: a current verb means the current syntax, anything
 //! else the old one. An object named like a verb requires the current syntax.
+//!
+//! A noun is the kind of object that a command acts on, such as `group`, and a verb is the action,
+//! such as `move`.
 
 use std::ffi::OsString;
 
@@ -229,11 +232,13 @@ struct LegacyCommand<'a> {
     wait: Option<&'a str>,
     /// `/usedefault`: reset the named properties to their defaults.
     use_default: bool,
-    /// `/?`
+    /// Whether `/?` or `/help` was given.
     wants_help: bool,
 }
 
 impl<'a> LegacyCommand<'a> {
+    /// Records one `/option:value` argument, where `option` has no leading slash. Only one option
+    /// on a command line may select the action.
     fn add_option(&mut self, option: &str, value: Option<&'a str>) -> Result<()> {
         let is_option = |name| wolfden_api::names::same(option, name);
         if is_option("?") || is_option("help") {

@@ -1,4 +1,7 @@
 //! `cluster events --why`: prints the incidents in the cluster's history.
+//!
+//! An incident is a sequence of related events, called steps, such as a failure and the recovery
+//! from it. A headline summarizes the cluster's state at one time.
 
 use std::collections::BTreeSet;
 
@@ -12,6 +15,8 @@ use crate::args::Events;
 use crate::error::is_no_response;
 use crate::session::{RECONNECT_DELAY, Session};
 
+/// Prints the latest incidents and, except with `--json`, the current headline. With `--follow`, it
+/// then prints new steps as they occur, and reconnects whenever the connection is lost.
 pub(super) async fn run(session: &Session, options: &Events) -> Result<()> {
     let history = session.client.history().await?;
     let subject = match &options.subject {
@@ -32,6 +37,7 @@ pub(super) async fn run(session: &Session, options: &Events) -> Result<()> {
         return session.print(&latest, String::new);
     }
 
+    // Mark the incidents beyond the limit as printed, so that `--follow` does not show them later.
     printer.printed.extend(older.iter().flat_map(|incident| step_keys(incident)));
     printer.print_new_steps(latest)?;
     if !session.json {
@@ -173,6 +179,7 @@ fn format_heading(incident: &Incident) -> String {
 
 fn format_step(incident: &Incident, index: usize) -> String {
     let step = &incident.steps[index];
+    // The time since the incident began, rounded from milliseconds to tenths of a second.
     let tenths = (step.at.saturating_sub(incident.from) + 50) / 100;
     format!(
         "{:>3}. {:>10}  {}\n",

@@ -25,6 +25,8 @@ const LOG_POLL_LINES: u32 = 2_000;
 /// long.
 const NODE_TIMEOUT: Duration = Duration::from_secs(15);
 
+/// Fetches the logs of all nodes, or of the node given with `--node`, and prints or saves them. A
+/// log that cannot be fetched fails the command only if no other log can be fetched either.
 pub(crate) async fn run(session: &Session, options: &Log) -> Result<()> {
     // A lab serves logs even when no node is running, and also has the logs of evicted nodes.
     let lab = session.client.lab().await.ok();
@@ -56,6 +58,7 @@ pub(crate) async fn run(session: &Session, options: &Log) -> Result<()> {
         };
     }
 
+    // Timestamps are compared as text, so the empty default selects every line.
     let since = options.span.map(timestamp_minutes_ago).unwrap_or_default();
     match &options.destination {
         Some(folder) => write_files(session, &nodes, logs, &since, folder),
@@ -117,7 +120,8 @@ async fn print_logs(
             }
         }
 
-        // Stable: the lines of one millisecond stay in order. A single log is not reordered at all.
+        // The sort is stable, so lines with the same timestamp stay in order. A single log is not
+        // reordered at all.
         if nodes.len() > 1 {
             lines.sort_by_key(|(time, _)| *time);
         }

@@ -81,6 +81,8 @@ async fn pause(session: &Session, name: &str, request: &Pause) -> Result<()> {
     Err(state_not_reached(ERROR_HOST_NODE_NOT_AVAILABLE, message))
 }
 
+/// Evicts the node. On a multi-machine cluster, also reminds the user that the evicted machine
+/// still has the cluster secret.
 async fn evict(session: &Session, name: &str) -> Result<()> {
     // Only a multi-machine cluster needs the warning about the secret below. In a lab, the evicted
     // node's folder stays with the lab's owner.
@@ -92,6 +94,7 @@ async fn evict(session: &Session, name: &str) -> Result<()> {
 
     let accepted =
         session.send_and_wait(session.client.delete(Kind::Node, name), session.wait).await?;
+    // If the request has finished and the node still exists, the node was not evicted.
     if !accepted.pending && accepted.node.is_some() {
         let message = format!(
             "cannot evict '{name}' because it is the only node that is up. Start another node first"

@@ -1,5 +1,8 @@
 //! `cluster repair`: shows the journals of stopped nodes, and rebuilds their cluster from one of
 //! them.
+//!
+//! A salvage is the usable part of a node's journal, and its damage is the reason why that part
+//! ends before the journal does. The source is the salvage from which the cluster is rebuilt.
 
 use std::fmt::Write as _;
 use std::io::Write;
@@ -18,6 +21,8 @@ use crate::output::{self, escape};
 /// A node's folder, and the result of reading the journal in that folder.
 type NodeJournal = (PathBuf, Result<Salvage, RepairError>);
 
+/// Reads every node's journal, chooses the source, prints a report and returns the exit code. The
+/// cluster is rebuilt only with `--write`.
 pub(crate) fn run(options: &Repair, is_json: bool, out: &mut dyn Write) -> Result<u8> {
     if wolfden_lab::is_running(&options.dir) {
         bail!(

@@ -12,6 +12,8 @@ use wolfden_api::codes::win32::ERROR_RESOURCE_NOT_AVAILABLE;
 use crate::error::state_not_reached;
 use crate::session::Session;
 
+/// Prints the gdb command without running it. The command starts with `sudo` if this computer
+/// restricts debugging and the user is not root.
 pub(super) async fn debug(session: &Session, name: &str) -> Result<()> {
     let resource = session.client.resource(name).await?;
     let Some(pid) = resource.monitor_process_id else {

@@ -115,6 +115,8 @@ fn sort_key(name: &str) -> (String, usize, String) {
     (wolfden_api::names::fold(stem), digit_count, name.to_owned())
 }
 
+/// The groups sorted by name, each followed by its resources. `state` formats a state's name, so
+/// that the caller can mark states that may be out of date.
 fn groups_table(
     groups: &[GroupView],
     resources: &[ResourceView],

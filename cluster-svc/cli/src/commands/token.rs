@@ -24,6 +24,8 @@ use crate::session::Session;
 /// How long a node may take to show its certificate.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Creates, lists or revokes read-only tokens. Without a `verb`, prints the token in use, as a curl
+/// configuration if `is_for_curl` is set.
 pub(crate) async fn run(session: &Session, is_for_curl: bool, verb: Option<Token>) -> Result<()> {
     match verb {
         Some(_) if is_for_curl => Err(usage_error(
@@ -57,6 +59,7 @@ pub(crate) async fn run(session: &Session, is_for_curl: bool, verb: Option<Token
                     "there is no token '{name}'; see `cluster token list`"
                 )));
             }
+            // This deletes a single value; `false` means that no subkeys are deleted.
             session.client.delete_from_registry(READ_ONLY_TOKENS_KEY, Some(&name), false).await?;
             session.print(&json!({ "Revoked": name }), || format!("'{name}' was revoked.\n"))
         }
@@ -82,7 +85,8 @@ pub(crate) async fn dashboard(session: &Session) -> Result<()> {
     session.print(&link, || link.url.clone())
 }
 
-/// `cluster rotate-secret`
+/// Replaces the cluster secret. With `leave_out`, nodes that are down do not receive the new
+/// secret, and must rejoin.
 pub(crate) async fn rotate_secret(session: &Session, leave_out: bool) -> Result<()> {
     let rotation = session.client.rotate_secret(&Rotation { leave_out }).await?;
     session.print(&rotation, || {

@@ -47,6 +47,8 @@ fn forecast_text(answer: &Forecast) -> String {
     text + &section("Assumptions", &answer.assumed) + &section("Not simulated", &answer.left_out)
 }
 
+/// Compares the forecast saved at `path` with the first incident after the forecast was made, and
+/// prints the verdict. Succeeds only if the forecast was correct.
 async fn check(session: &Session, path: &Path) -> Result<()> {
     let text = std::fs::read_to_string(path).with_path(path)?;
     let answer: Forecast = serde_json::from_str(&text).map_err(|error| {

@@ -51,6 +51,8 @@ struct Artifact {
     filenames: Vec<PathBuf>,
 }
 
+/// Compiles a version resource from the package's metadata, cross-compiles the library with that
+/// resource linked in, and prints the DLL's path.
 pub(crate) fn run(options: &BuildDll, is_json: bool, out: &mut dyn Write) -> Result<()> {
     let folder = options.project.canonicalize().with_path(&options.project)?;
     let manifest = folder.join("Cargo.toml");
@@ -129,6 +131,7 @@ fn compile_resource(script: &str, folder: &Path) -> Result<PathBuf> {
         .with_path(folder)?;
 
     // Relative names, because windres passes them through a shell.
+    // Code page 65001 is UTF-8.
     let status = Command::new(WINDRES)
         .args(["--codepage=65001", &source, &object])
         .current_dir(folder)
@@ -152,7 +155,7 @@ fn version_script(package: &Package, file_name: &str) -> Result<String> {
     );
     let numbers = numbers.replace('.', ",");
 
-    // VS_FF_PRERELEASE.
+    // 2 is VS_FF_PRERELEASE, which marks a version such as 1.0.0-beta.
     let flags = if suffix.starts_with('-') { 2 } else { 0 };
     let company =
         package.authors.first().and_then(|author| author.split('<').next()).unwrap_or_default();

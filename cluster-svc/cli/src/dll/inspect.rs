@@ -145,6 +145,8 @@ fn problems(library: &LibraryInfo, inspection: Option<&Result<LibraryInspection>
     problems
 }
 
+/// The report as JSON. `inspection` is `None` for a library that was built for another platform,
+/// and an error if the library could not be loaded.
 fn to_json(
     dll_name: &str,
     library: &LibraryInfo,
@@ -188,6 +190,8 @@ fn to_json(
     })
 }
 
+/// The report as text, ending with whether the library can be used. The parameters are the same as
+/// for `to_json`.
 fn to_text(
     dll_name: &str,
     library: &LibraryInfo,
@@ -211,6 +215,7 @@ fn to_text(
         Some(Err(_)) => text.push_str("Loaded    : no\n"),
         Some(Ok(inspected)) => {
             text.push_str("Loaded    : yes\n");
+            // Error 5080 is ERROR_CLUSTER_RESNAME_NOT_FOUND.
             if inspected.accepts_any_name {
                 text.push_str(
                     "Types     : accepts any name, but should return 5080 for unknown types\n",

@@ -25,11 +25,11 @@ const REPORTED_EXPORTS: [&str; 3] = ["Startup", "StartupEx", "WolfdenResourceTyp
 pub(super) struct LibraryInfo {
     /// Description of the file format and architecture.
     pub(super) format: String,
-    /// A native monitor can load it.
+    /// Whether the library's format and architecture are those of this computer.
     pub(super) is_native: bool,
     /// A Windows DLL, which a monitor under Wine may be able to load.
     pub(super) is_windows: bool,
-    /// Those of [`REPORTED_EXPORTS`] that it has.
+    /// The names in `REPORTED_EXPORTS` that the library exports.
     pub(super) exports: Vec<String>,
     /// The libraries it was linked with.
     pub(super) libraries: Vec<String>,
@@ -92,6 +92,8 @@ fn parse_mach_o(bytes: &[u8]) -> Result<LibraryInfo> {
     })
 }
 
+/// Parses an ELF library, and reads its dependencies from disk to find missing libraries and
+/// imports. `path` is used only to search the library's own folder for dependencies.
 fn parse_elf(path: &Path, bytes: &[u8]) -> Result<LibraryInfo> {
     let file = ElfFile64::<Endianness>::parse(bytes).context("a damaged library")?;
     let is_native = is_native(Format::Elf, file.architecture());
@@ -207,6 +209,8 @@ fn search_paths(folder: &Path, name: &str) -> Vec<PathBuf> {
     folders.into_iter().map(|folder| folder.join(name)).collect()
 }
 
+/// Parses a Windows DLL without reading its dependencies. An import counts as missing only if it
+/// comes from `clusapi.dll` or `resutils.dll` and is not a known cluster function.
 fn parse_pe(bytes: &[u8]) -> Result<LibraryInfo> {
     let damaged = |error: object::Error| anyhow!("a damaged Windows DLL: {error}");
     let file = object::read::pe::PeFile64::parse(bytes).map_err(damaged)?;

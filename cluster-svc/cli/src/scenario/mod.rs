@@ -3,6 +3,9 @@
 //!
 //! Files are read and written here; the simulator interprets them and formats the results
 //! ([`wolfden_sim::scenario`], [`wolfden_analysis::report`]).
+//!
+//! A scenario file contains a script, optionally followed by the log that the script is expected to
+//! produce (the golden log).
 
 mod real_processes;
 
@@ -23,7 +26,7 @@ use crate::error::{PathContext, error_text, refuse_overwriting_input, usage_erro
 
 /// Exit code: an expectation of a scenario was not met.
 const EXIT_FAILED: u8 = 1;
-/// Exit code: a file cannot be read, parsed or run.
+/// Exit code: a file cannot be read, parsed or run, or a signal interrupted the run.
 const EXIT_UNREADABLE: u8 = 2;
 /// The stand-in resource library, which implements the resources of a real scenario.
 const STAND_IN_LIBRARY: &str = "stand_in";
@@ -45,6 +48,8 @@ pub(super) fn run(verb: &Scenario, is_json: bool, out: &mut dyn Write) -> Result
     }
 }
 
+/// Runs the files in order, printing each result, and then writes the requested reports. Returns
+/// the exit code of the worst result.
 fn run_files(options: &Run, is_json: bool, out: &mut dyn Write) -> Result<u8> {
     for file in &options.files {
         refuse_overwriting_input(file, &[&options.junit, &options.html])?;
@@ -106,6 +111,8 @@ struct RealFileRun {
     is_interrupted: bool,
 }
 
+/// Runs one file with real processes; `keep` preserves the lab's folder afterwards. A file that
+/// cannot be read, parsed or run gets an unreadable report instead of an error.
 fn run_file_real(file: &Path, keep: bool) -> Result<RealFileRun> {
     let make_result = |text: String, report| RealFileRun {
         result: ScenarioRun {
@@ -165,6 +172,8 @@ fn run_file_real(file: &Path, keep: bool) -> Result<RealFileRun> {
     }
 }
 
+/// Runs one file in the simulator. With `--update`, a script that passes gets its expected log
+/// rewritten, unless the file cites a source (`# source:`) or would become too large.
 fn run_file(file: &Path, options: &Run) -> Result<ScenarioRun> {
     let name = file.display().to_string();
     let text = match read_scenario(file) {
@@ -210,6 +219,7 @@ fn run_file(file: &Path, options: &Run) -> Result<ScenarioRun> {
     Ok(ScenarioRun { file: name, text, report, updated: false, runner: RunnerKind::Simulated })
 }
 
+/// Parses the files without running them, prints their errors, and returns the exit code.
 fn check(files: &[PathBuf], is_json: bool, out: &mut dyn Write) -> Result<u8> {
     let mut verdicts = Vec::new();
     for file in files {

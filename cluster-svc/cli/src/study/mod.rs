@@ -4,6 +4,8 @@
 //!
 //! Rows are written in the order of their runs as soon as they exist, so files and output do not
 //! depend on the threads, and an interrupted study keeps its finished runs.
+//!
+//! A shard is the part of a study's runs that one process performs, as selected with `--shard`.
 
 mod row_files;
 mod workers;
@@ -55,6 +57,8 @@ pub(crate) fn run(common: &Common, study: &args::Study, out: &mut dyn Write) -> 
     }
 }
 
+/// Runs a study in which nodes, links, sites and the witness fail at random at the given rates.
+/// Returns the exit code.
 fn availability(common: &Common, arguments: &Availability, out: &mut dyn Write) -> Result<u8> {
     let Availability { file, options, .. } = arguments;
     check_input(file.as_deref(), options)?;
@@ -89,6 +93,9 @@ fn availability(common: &Common, arguments: &Availability, out: &mut dyn Write) 
     run_shard(study, &replay_args, options, common.json, &summary_text, out)
 }
 
+/// Runs a study that varies the heartbeat threshold or delay to weigh downtime against false
+/// failovers, and returns the exit code. Advice is printed only if the results cover the whole
+/// study.
 fn heartbeats(common: &Common, arguments: &Heartbeats, out: &mut dyn Write) -> Result<u8> {
     let options = &arguments.options;
     let file = arguments.file.as_deref();

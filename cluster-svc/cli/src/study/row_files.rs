@@ -2,6 +2,9 @@
 //!
 //! A CSV file has the fields of a [`Row`] as columns. Those between `point` and `seed` are the
 //! parameters, and each group has the columns `outage_ms:NAME` and `down_at_end:NAME`.
+//!
+//! A row holds the results of one run, and its `point` numbers the run's combination of parameter
+//! values.
 
 use std::fs::{self, File};
 use std::io::Write;
@@ -136,6 +139,8 @@ fn to_columns(row: &Row, groups: &VecSet<String>) -> Vec<(String, String)> {
     columns
 }
 
+/// Parses a CSV record, given as each column's name and value. A group whose outage column is empty
+/// is left out of the row.
 fn from_columns(columns: &[(&str, &str)]) -> Result<Row> {
     // A parameter may have the same name as a fixed column, so search from the end, and then look
     // up each fixed column only in its own section.

@@ -1,4 +1,6 @@
 //! The threads that make the runs of a study.
+//!
+//! A shard is the part of the study's runs that this process performs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,6 +34,8 @@ pub(super) struct Workers {
 }
 
 impl Workers {
+    /// Installs the signal handlers and starts the threads. Each thread repeatedly takes the
+    /// shard's next run, so results can arrive out of order.
     pub(super) fn start(study: Arc<Study>, shard: Shard, threads: u64) -> Result<Workers> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.context("cannot create an event loop")?;

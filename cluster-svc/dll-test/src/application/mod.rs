@@ -4,6 +4,9 @@
 //! `survey` learns what the application consists of, [`TABLE`] says what to try, and `trial` does
 //! it. Every trial is judged by the rules in `judge`: reports are true, calls return in time,
 //! nothing is left running, nothing unrelated is harmed, and the next Online works.
+//!
+//! To damage a target is to kill or freeze a process, to break a listening socket, or to delete,
+//! empty or falsify a file.
 
 mod judge;
 mod limits;
@@ -138,6 +141,8 @@ struct Trial<'a> {
     target: Target<'a>,
 }
 
+/// Learns the application's processes and files on node 1, and then runs the trials for `moment`.
+/// Stops early when the time budget runs out or an error would affect later trials.
 fn run(fixture: &mut CaseFixture, moment: Moment) -> CaseResult {
     let id = fixture.create_resource()?;
     let mut harness = trial::open(fixture, 1, id)?;

@@ -8,6 +8,8 @@ use super::survey::Application;
 use crate::CaseResult;
 use crate::fixture::{CaseFixture, quiet_timing};
 
+/// Calls each entry point on the passive node (node 2), and checks that the owner (node 1) keeps
+/// its main process and its files, and still passes IsAlive. Stops at the first finding.
 pub(super) fn run(fixture: &mut CaseFixture) -> CaseResult {
     let (mut owner, id) = fixture.open_quiet_resource()?;
     let application = Application::survey(fixture, &mut owner, id)?;

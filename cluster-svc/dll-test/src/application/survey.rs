@@ -67,7 +67,8 @@ struct Run {
 }
 
 impl Application {
-    /// Leaves the resource offline.
+    /// Observes one run that ends with Terminate and one that ends with Offline, and selects the
+    /// processes and files to test. Leaves the resource offline.
     pub(super) fn survey(
         fixture: &CaseFixture,
         harness: &mut Harness,
@@ -144,6 +145,8 @@ impl AppProcess {
 }
 
 impl Run {
+    /// Brings the resource online, records its processes and files, and stops it with `stop`. Apart
+    /// from pid files, a file that is gone after the stop is classified as a runtime file.
     fn observe(
         fixture: &CaseFixture,
         harness: &mut Harness,

@@ -1,5 +1,7 @@
-//! Runs one trial: it brings the resource to the moment, inflicts the damage, and lets the resource
-//! recover.
+//! Runs one trial. A trial inflicts one kind of damage, such as a killed process or a missing file,
+//! at one moment of the resource's life, such as during Online, and then lets the resource recover.
+//!
+//! A limit is one of the resource type's own timeout properties, which a trial may change.
 
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Stdio};
@@ -106,6 +108,8 @@ impl<'a> Bench<'a> {
         Ok(is_tried)
     }
 
+    /// Damages a file before Online, or a process as soon as Online has started it, and checks what
+    /// Online reports. Returns false if the process could not be caught.
     fn while_starting(&mut self, trial: Trial<'_>) -> Result<bool> {
         if let Target::File(file) = trial.target {
             self.damage_file(file, trial.damage)?;
@@ -287,6 +291,8 @@ impl<'a> Bench<'a> {
         Ok(true)
     }
 
+    /// Cuts the power of node 1 while the resource is online, and starts the resource on the node
+    /// numbered `next_owner`. Afterwards, the resource is open on node 1 again.
     fn after_power_failure(&mut self, trial: Trial<'_>, next_owner: u32) -> Result<bool> {
         self.harness.online(self.id)?;
         self.harness.wait_until_idle()?;
@@ -405,7 +411,7 @@ impl<'a> Bench<'a> {
 
 impl Bystander {
     fn start() -> Result<Bystander> {
-        // It leads a process group, so a signal to "its" group reaches nothing else.
+        // The bystander has its own process group, so a signal to that group reaches nothing else.
         let child = std::process::Command::new("wc")
             .stdin(Stdio::piped())
             .stdout(Stdio::null())

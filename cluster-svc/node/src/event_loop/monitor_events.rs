@@ -1,4 +1,8 @@
 //! Handles messages from monitors.
+//!
+//! A *monitor* is a Resource Monitor process, and its *incarnation* number distinguishes it from
+//! the processes that it replaced. A *finding* is a problem detected in a resource library. The
+//! *culprit* is the resource and call that are blamed for a monitor's exit.
 
 use std::sync::Arc;
 
@@ -34,6 +38,8 @@ use crate::monitors::{ResourceTypeRef, checkpoint_changes};
 use crate::wine::host_selection::MonitorHost;
 
 impl Node {
+    /// Handles one message from a monitor, and passes on to the engine whatever concerns it.
+    /// Messages from an earlier incarnation of the monitor are ignored.
     pub(super) fn on_monitor_message(
         &mut self,
         monitor: MonitorHost,
@@ -44,8 +50,8 @@ impl Node {
             return;
         }
 
-        // After the lease, a failure may be the result of fencing, as when a disk is taken from a
-        // program.
+        // After the lease has expired, a failure may be the result of fencing, as when a disk is
+        // taken from a program.
         if let FromMonitor::Status { status: Status::Failed(cause), .. } = &mut message
             && let Some(until) = self.parts.engine.monitor_lease(monitor.key)
             && until <= self.parts.clock.now()
@@ -220,6 +226,9 @@ impl Node {
         }
     }
 
+    /// Answers a library's registry call or cluster query. Reads are answered at once from this
+    /// node's state, whereas writes, control calls and cloud reservation accesses are answered when
+    /// they complete.
     fn on_registry_call(
         &mut self,
         monitor: MonitorHost,
@@ -283,6 +292,9 @@ impl Node {
         }
     }
 
+    /// Reports to the engine the resources that were lost with a monitor. `text` describes the
+    /// exit, and each `interrupted` call is recorded as a crash finding unless the watchdog killed
+    /// the monitor.
     pub(super) fn on_monitor_exited(
         &mut self,
         monitor: MonitorHost,
@@ -339,6 +351,7 @@ impl Node {
             self.record_finding(lost.process_id, violation, text.clone(), None);
         }
 
+        // A culprit is already known only if the service killed the monitor because of that call.
         let has_crashed = culprit.is_none();
         // With several calls in progress any could be to blame, so no culprit is named.
         if culprit.is_none()

@@ -2,6 +2,8 @@
 //! (docs/reference/events.md).
 //!
 //! Each follows the notice that reports the same thing, on the node where Windows writes it.
+//!
+//! A *notice* is Wolfden's own one-sentence report of an event.
 
 use wolfden_api::Level::{Error, Information, Warning};
 use wolfden_api::call::Cause;
@@ -70,6 +72,8 @@ impl LogWriter {
     }
 }
 
+/// Writes the lines for a resource that came online, failed, crashed or deadlocked. `is_local` is
+/// true if this node owns the resource's group.
 fn write_resource_lines(notice: &Notice, resource: &Resource, is_local: bool, write: Write<'_>) {
     let name = &resource.config.name;
     match (&notice.change, notice.event) {
@@ -134,6 +138,7 @@ fn write_group_lines(
         }
         (_, Some(events::RCM_GROUP_TERMINAL_FAILURE)) if group.owner == local => {
             let count = group.failovers.len();
+            // Windows represents the default threshold as `u32::MAX`.
             let setting = group.config.failover_threshold.unwrap_or(u32::MAX);
             write(
                 Warning,

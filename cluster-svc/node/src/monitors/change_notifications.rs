@@ -1,9 +1,9 @@
 //! Internal control codes that notify resource libraries of cluster changes (reference 01.8, 05.4).
 //!
 //! Each change in an [`Update`] that concerns a library becomes a control code: dependencies,
-//! owners, names, nodes, groups, the state of a provider, deletion. They go to the instances that
-//! are open on this node, and type codes once to each type that has one; responses are ignored.
-//! Every node does this, so every instance is notified.
+//! owners, names, nodes, groups, the state of a provider, deletion. Resource codes go to the
+//! resources that are open on this node, and type codes go once to each type that has an open
+//! resource. Responses are ignored. Every node does this, so every open instance is notified.
 //!
 //! `STATE_CHANGE_REASON` goes out before each Offline and Terminate; the monitor passes it on to
 //! libraries that want it.
@@ -143,6 +143,8 @@ pub(crate) fn for_update(update: &Update, me: NodeId) -> Vec<Notification> {
     notifications
 }
 
+/// Appends the notifications for one change to the resource `id`, as seen on the node `me`. They go
+/// to the resource itself, except that a change to or from Online goes to its online dependents.
 fn for_resource_change(
     update: &Update,
     id: Guid,

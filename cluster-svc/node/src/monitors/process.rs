@@ -45,7 +45,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(15);
 const EXIT_TIMEOUT: Duration = Duration::from_secs(4);
 /// How long the last messages of a monitor that has ended may take to be read.
 const DRAIN_TIMEOUT: Duration = Duration::from_millis(100);
-/// How long what a monitor has started may outlive it before it is killed.
+/// How long a monitor's descendants may outlive the monitor before they are killed.
 const DESCENDANT_GRACE: Duration = Duration::from_secs(2);
 /// The exit of a monitor that crashes sooner than this is reported with a delay, to limit the
 /// restart rate.
@@ -75,7 +75,7 @@ pub(crate) struct MonitorConfig {
 pub enum MonitorEvent {
     /// The monitor sent a message.
     Message(FromMonitor),
-    /// It is gone, with everything it had started.
+    /// The monitor and all of its descendants have exited.
     Ended {
         /// A description of how it exited.
         text: String,
@@ -243,6 +243,9 @@ struct MonitorTask {
 }
 
 impl MonitorTask {
+    /// Serves the monitor's connection until the process exits or is killed, waits for its
+    /// descendants to be gone, and then reports the exit. The monitor must present `token` when it
+    /// connects.
     async fn run(
         self,
         mut child: Child,
@@ -398,6 +401,8 @@ impl MonitorTask {
         }
     }
 
+    /// Sends `Welcome` and then the queued messages, until the queue closes or a message cannot be
+    /// sent. Returns the reason for stopping.
     async fn send_messages(
         &self,
         mut writer: impl tokio::io::AsyncWrite + Unpin,
@@ -434,6 +439,7 @@ impl MonitorTask {
     }
 }
 
+/// Kills the monitor. Unless `reason` is empty, it is added to the description of the exit.
 async fn kill_and_wait(child: &mut Child, reason: &str) -> Exit {
     // This fails only if the process has already exited.
     let _ = child.start_kill();

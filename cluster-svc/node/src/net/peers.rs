@@ -4,6 +4,10 @@
 //! [`Peers::send_message`] never blocks the node's task. A frame that cannot be sent now is
 //! dropped, because the engines are designed for lost messages, not late ones. Each connection has
 //! a task and a bounded queue, and reconnects with backoff.
+//!
+//! *Gossip* is a node's periodic report about itself, which is sent directly to its peers. An
+//! *incarnation* is one run of a node's Cluster service. A *dialer* is the task of one outgoing
+//! connection.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, SocketAddr};
@@ -35,7 +39,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often the service checks whether those frames have been written.
 const CLOSE_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
-/// What a node's driver reports about itself once a second. Gossiped, not replicated.
+/// What a node's service reports about itself once a second. This is gossip and is not replicated.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct PeerStatus {
     /// The process of its Cluster service.
@@ -76,7 +80,7 @@ struct Entry {
     link: LinkFaults,
     /// Faults that apply only to traffic through one local address.
     links_by_local_ip: BTreeMap<IpAddr, LinkFaults>,
-    /// The distance that a lab has put between the two nodes.
+    /// The delay and message loss that a lab simulates between the two nodes.
     quality: LinkQuality,
     /// The incarnation that connected last.
     incarnation: u64,
@@ -189,9 +193,9 @@ impl PeerTable {
         })
     }
 
-    /// Registers an incoming connection. `None` while another incarnation of that node is
-    /// connected: a dead process has no connections, so there must be two live ones, and the first
-    /// wins.
+    /// Registers an incoming connection. Returns `None` while another incarnation of that node is
+    /// connected. A dead process has no connections, so both incarnations must be running, and the
+    /// first to connect wins.
     pub(crate) fn register_incoming(
         self: &Arc<Self>,
         node: NodeId,
@@ -379,6 +383,8 @@ impl Peers {
         }
     }
 
+    /// Starts the task of one connection. `is_primary` is false for the connections that belong in
+    /// `secondary_connections`.
     fn spawn_dialer(&self, node: NodeId, initial: PeerAddresses, is_primary: bool) -> Outgoing {
         let (queue, frames) = mpsc::channel(MAX_QUEUED_FRAMES);
         let (address_tx, addresses) = watch::channel(initial);

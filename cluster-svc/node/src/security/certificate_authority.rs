@@ -54,6 +54,7 @@ impl CertificateAuthority {
     pub fn from_secret(secret: &Secret) -> CertificateAuthority {
         let key = derive_key(secret);
         let mut params = CertificateParams::default();
+        // A path length of 0 forbids intermediate authorities.
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
         // Browsers tell authorities apart by their names.
@@ -92,6 +93,8 @@ impl CertificateAuthority {
         self.trust_anchor.der().clone()
     }
 
+    /// Creates a self-signed CA certificate that vouches only for servers at `addresses`, and for
+    /// no host name.
     fn constrained_certificate(
         &self,
         addresses: &[IpAddr],

@@ -108,6 +108,9 @@ impl Tls {
 }
 
 impl CertificateSubject {
+    /// Issues a node certificate for each accepted secret, and trusts those secrets' authorities in
+    /// both directions. The accepted secrets are the current one and, during a rotation, the next
+    /// one.
     fn build_state(&self, secrets: &Secrets) -> TlsState {
         let mut roots = RootCertStore::empty();
         let certificates: Vec<NodeCertificate> = secrets
@@ -129,6 +132,7 @@ impl CertificateSubject {
 
         let verifier =
             WebPkiClientVerifier::builder_with_provider(Arc::new(roots), tls::provider());
+        // A caller that presents a join token has no certificate yet.
         let verifier = verifier.allow_unauthenticated().build().expect("there is an authority");
 
         let fingerprints: Vec<&str> =

@@ -8,6 +8,10 @@
 //! As in [`replace_store`], there is one commit point: the new store is created next to the copied
 //! one, the other nodes drop their identities, then the new store takes effect. After a crash in
 //! between, the folders are still a copy and the steps are repeated.
+//!
+//! A *lineage* identifies a branch of a cluster's history, and nodes reject messages from an older
+//! lineage. A folder's *provenance* says whether the folder is an original, or was moved, copied or
+//! restored.
 
 use std::fs;
 use std::io;
@@ -157,6 +161,9 @@ impl CopiedNode {
         Ok(CopiedNode { folder: folder.to_owned(), folders, identity, stored })
     }
 
+    /// Makes this node the first member of a new cluster, and resets the node folders in `others`
+    /// so that they can join. The new store is committed last, so the steps can be repeated after a
+    /// crash.
     fn form_cluster(self, others: &[&PathBuf]) -> Result<ForkSource, CopiedNodeError> {
         let CopiedNode { folders, mut identity, stored, .. } = self;
         let cluster = new_guid();

@@ -9,6 +9,9 @@
 //!
 //! If a session dies (say the wineserver is killed), so do its monitors. Leftover processes are
 //! killed, and the next monitor, or any other Windows program of the node, starts a new session.
+//!
+//! The *prefix* is the folder in which Wine stores its Windows files and registry. The *ready file*
+//! exists while the session can be used, and new monitors wait for that file.
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
@@ -103,7 +106,7 @@ pub enum WineEvent {
 }
 
 /// Passes the requests of the node's other processes to start the session on to `inbox`, as long as
-/// the node runs. Called once per incarnation.
+/// the node runs. Called once for each start of the Cluster service.
 pub(crate) fn listen_for_start_requests(run_dir: &Path, inbox: Inbox<WineEvent>, log: &LogWriter) {
     // A node that was killed leaves its ready file behind.
     clear_ready(run_dir);
@@ -122,7 +125,7 @@ pub(crate) fn listen_for_start_requests(run_dir: &Path, inbox: Inbox<WineEvent>,
 
 /// Reports to the processes that wait for the session why it failed to start.
 pub(crate) fn report_failure(run_dir: &Path, reason: &str) {
-    // Otherwise they wait until their timeout.
+    // If the write fails, the processes wait until their timeout.
     let _ = replace_without_sync(&failure_file(run_dir), reason.as_bytes());
 }
 
@@ -191,6 +194,9 @@ impl WineSession {
     }
 }
 
+/// Waits until a stop is requested, or until the keeper (`child`) exits, takes too long to start or
+/// stops sending heartbeats. Then stops all processes of the session, and sends `WineEvent::Exited`
+/// once they are gone.
 async fn supervise(
     config: WineSessionConfig,
     lock: MonitorLock,
@@ -233,14 +239,14 @@ async fn supervise(
     config.log.info("RHS", format!("the Wine session of this node {reason}"));
     stop_wineserver(&config).await;
 
-    // It may have exited already.
+    // The keeper may have exited already.
     let _ = child.start_kill();
     let _ = child.wait().await;
     lock.wait_until_gone(GRACE, &config.log).await;
     output_reader.abort();
     event_reader.abort();
 
-    // It may have got ready while it was being stopped.
+    // The session may have become ready while it was being stopped.
     clear_ready(&config.run_dir);
     if !was_ready {
         let last_error = shared.state().last_error.clone();
@@ -353,7 +359,7 @@ fn mark_ready(config: &WineSessionConfig, content: &str) {
 
 /// Removes the ready file, so that new monitors wait.
 fn clear_ready(run_dir: &Path) {
-    // It may not be there.
+    // The file may not exist.
     let _ = std::fs::remove_file(ready_file(run_dir));
 }
 

@@ -16,6 +16,12 @@
 //!
 //! Heartbeats and grace requests have one writer each and are replaced atomically. Every read opens
 //! the file anew: a cached one could let a node be fenced that is still running.
+//!
+//! The *host* is the node that owns the device and runs the witness. An *epoch* is one numbered
+//! period of ownership. A *voter* is an identity under which the witness votes, and its *store*
+//! holds its copy of the replicated log. With a *grace request*, a node asks to keep running its
+//! resources for a limited time without a lease. An *incarnation* is one run of a node's Cluster
+//! service.
 
 use std::fs::{self, File};
 use std::io;
@@ -58,7 +64,7 @@ const NEW_STORE_HINT: &str =
 /// Why the device, or the store on it, cannot be used.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum DeviceError {
-    /// The storage path is cut.
+    /// An injected fault has cut this node's path to the shared storage.
     #[error("{0}")]
     Unreachable(resapi::Error),
     /// An I/O error.
@@ -66,7 +72,7 @@ pub(super) enum DeviceError {
         "{path}: {error}; check that the quorum device is connected, is writable and has free space"
     )]
     Io { path: PathBuf, error: io::Error },
-    /// Somebody else owns it.
+    /// Another node owns the device.
     #[error("the ownership went to node {host} with epoch {newer}; epoch {epoch} is over")]
     Fenced {
         /// This node's epoch.
@@ -85,7 +91,7 @@ pub(super) enum DeviceError {
         epoch: u64,
         folder: PathBuf,
     },
-    /// Too many claim it at once.
+    /// Too many nodes are claiming the device at once.
     #[error("the ownership of {0} keeps changing; check which nodes arbitrate for it")]
     Contested(PathBuf),
     /// There is no store of this voter.
@@ -166,7 +172,7 @@ pub enum Observation {
 pub(super) struct Claim {
     /// The ownership epoch.
     pub(super) epoch: u64,
-    /// The node.
+    /// The node that made the claim.
     host: NodeId,
     /// Differs for every claim.
     key: String,
@@ -361,6 +367,9 @@ impl Device {
         self.copy_newest_with(journal::copy, claim, voter, may_create)
     }
 
+    /// Implements `copy_newest`, using `copy` to copy a store's folder. A failed copy is retried
+    /// while `claim` still owns the device, because the previous owner may have been writing to the
+    /// store.
     fn copy_newest_with(
         &self,
         mut copy: impl FnMut(&Path, &Path) -> Result<(), StoreError>,

@@ -6,6 +6,9 @@
 //!
 //! Callers authenticate with NTLM and every call is sealed. The user can disable authentication on
 //! loopback only.
+//!
+//! These third-party clients are also called *foreign clients*. A *PDU* is one DCE/RPC packet, and
+//! an *association group* is a set of connections that share their handles.
 
 mod methods;
 mod ndr_structures;
@@ -300,6 +303,9 @@ enum ConnectionError {
 }
 
 impl Shared {
+    /// Serves the calls of one connection until the client disconnects or the token that serves as
+    /// its password is rotated. The session with the cluster is opened only after the client has
+    /// authenticated.
     fn serve_client(
         &self,
         mut client: &blocking::Connection,
@@ -364,6 +370,7 @@ impl Shared {
 
             client.write_all(&out)?;
             out.clear();
+            // A protocol error closes the connection only now, after any reply has been sent.
             request?;
         }
         Ok(())
@@ -399,6 +406,7 @@ impl Shared {
     ) -> Result<(), ConnectionError> {
         let accounts = self.users.accounts();
         let challenge = wolfden_os::random::bytes();
+        // The mapper keeps no handles, so every connection can default to association group 1.
         let mut connection =
             Connection::new(&[MAPPER], local_address.port(), 1, accounts, challenge).public();
 

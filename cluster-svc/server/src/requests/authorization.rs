@@ -71,6 +71,8 @@ pub(super) async fn submit(
     node: &NodeHandle,
     command: Command,
 ) -> Result<CommandOutput, RequestError> {
+    // Only a cluster on several machines can rotate its secret, and the nodes of such a cluster
+    // serve their API over TLS.
     let can_rotate = node.metadata().api_address.starts_with(wolfden_client::tls::SCHEME);
     let secret = AUTHORIZATION.try_with(|authorization| authorization.token.secret.clone()).ok();
     let secret = match secret {
@@ -79,17 +81,21 @@ pub(super) async fn submit(
     };
 
     // Read the state before the secrets, so that no rotation is missed. `is_retired` detects a
-    // rotation that this state already includes, and any later rotation makes `batch` fail.
+    // rotation that this state already includes, and any later rotation makes `rotation_guard`
+    // fail.
     let state = node.state().await?;
-    let batch = secret_rotation::unless_rotated(&state.hive);
+    let rotation_guard =
+        Operation::Registry { batch: secret_rotation::unless_rotated(&state.hive) };
     let secrets = node.secrets();
     let is_retired = || *secrets.borrow().current_in(&state.hive) != secret;
     if is_retired() {
         return Err(rotated().into());
     }
 
-    let guarded = Command::Batch(vec![Command::Client(Operation::Registry { batch }), command]);
+    let guarded = Command::Batch(vec![Command::Client(rotation_guard), command]);
     match node.submit(guarded).await {
+        // Either the guard or the command was refused. Although `state` is unchanged, `secrets` is
+        // a live channel, so `is_retired` now also sees a rotation that happened in between.
         Err(RequestError::Refused(_)) if is_retired() => Err(rotated().into()),
         result => result,
     }

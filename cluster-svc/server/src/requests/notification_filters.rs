@@ -85,8 +85,8 @@ pub(crate) mod v2 {
     pub(crate) const RESOURCE_TYPE_SPECIFIC: u64 = 0x20;
 }
 
-/// The bits of one kind of object, for the changes that most kinds have. 0 where a change is not
-/// reported.
+/// The filter bits of one kind of object, for the changes that most kinds have. A field is 0 if
+/// that change is not reported for the kind.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct KindFilters {
     pub(crate) v1_state: u32,

@@ -83,6 +83,9 @@ async fn serve(uri: Uri, headers: HeaderMap) -> Response {
     file_response(DashboardFiles::of_process(), uri.path().trim_start_matches('/'), &headers)
 }
 
+/// Responds with the dashboard file at `path`, or with the index page for an unknown path outside
+/// `assets/`. If the simulator's build is still running or has failed, a request for the simulator
+/// gets the last output of that build instead.
 fn file_response(files: DashboardFiles<'_>, path: &str, headers: &HeaderMap) -> Response {
     if path == SIMULATOR
         && let Some(build) = files.unfinished_simulator_build()
@@ -157,6 +160,7 @@ pub(super) fn asset_response(
     (headers, decompress(data)).into_response()
 }
 
+/// Whether `data` starts with the magic number of the gzip format.
 fn is_gzipped(data: &[u8]) -> bool {
     data.starts_with(&[0x1f, 0x8b])
 }

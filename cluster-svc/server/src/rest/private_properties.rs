@@ -4,6 +4,9 @@
 //! declares them, and `CLUSCTL_..._SET_PRIVATE_PROPERTIES` asks it to check and store new values. A
 //! read never fails because of the library: if the library does not answer, the result is what the
 //! cluster registry holds.
+//!
+//! A *derived* property, such as a disk's identity, is computed on every read instead of being
+//! stored.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -48,7 +51,7 @@ use crate::requests::derived_properties;
 /// for each resource.
 const READ_TIMEOUT: Duration = Duration::from_secs(3);
 const READ_TIMEOUT_PER_RESOURCE: Duration = Duration::from_millis(10);
-/// The limit of that total, well below a client's timeout.
+/// The longest time that a read of all resources waits, which is well below a client's timeout.
 const MAX_READ_TIMEOUT: Duration = Duration::from_secs(30);
 /// How many resources of one node are asked at a time.
 const CONCURRENT_READS_PER_NODE: usize = 8;
@@ -253,6 +256,8 @@ fn merge_stored(mut described: Vec<Description>, stored: &[(String, Value)]) -> 
     described
 }
 
+/// Merges a library's descriptions with the values stored in the cluster registry, and returns the
+/// views by property name. A property without a value shows its default.
 fn to_views(
     described: Vec<Description>,
     stored: &[(String, Value)],

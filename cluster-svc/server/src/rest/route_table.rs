@@ -1,4 +1,7 @@
 //! The table of all REST routes, and the router built from it.
+//!
+//! A route's `Consistency` specifies how current the node's copy of the cluster state must be to
+//! serve the request.
 
 use axum::Router;
 use wolfden_view::{KeyView, NoticeView, QuorumView, request};
@@ -58,6 +61,7 @@ pub(super) fn router() -> Router<Api> {
     })
 }
 
+/// The routes under `/quorum`, and the route that exports the starting state for a simulation.
 fn quorum_routes() -> Vec<Route> {
     use Method::{Get, Patch, Put};
     vec![
@@ -154,6 +158,9 @@ fn registry_routes() -> Vec<Route> {
     ]
 }
 
+/// The routes for observing the cluster and checking resource libraries, plus the dashboard link
+/// and the OpenAPI description. The two routes marked "labs only" always refuse here, because a lab
+/// runs those checks itself.
 fn diagnostic_routes() -> Vec<Route> {
     use Method::{Get, Post};
     vec![

@@ -65,7 +65,8 @@ pub(super) async fn listen(
         return Ok(vec![bind(requested, last).await?]);
     };
 
-    // A lab leaves the port to the system.
+    // The requested port applies only if the first interface has the requested address. Otherwise,
+    // as in a lab, port 0 selects the previous port or any free port.
     let requested_port = if requested.ip() == *first { requested.port() } else { 0 };
     let mut last = last.map(|last| SocketAddr::new(loopback_fallback(last.ip()), last.port()));
 

@@ -4,6 +4,10 @@
 //! that nothing from a previous incarnation runs, starts the node and its REST API, prints one line
 //! of JSON when it is ready, and runs until it is told to stop: by SIGTERM, SIGINT, a client, or
 //! the exit of its parent (`--parent-pipe`).
+//!
+//! An *incarnation* is one run of a node's Cluster service. A *sponsor* is the member through which
+//! a new node joins. A *lab* runs all nodes of a cluster on one computer and can inject faults.
+//! *Foreign* clients are third-party programs that use MS-CMRP.
 
 mod bootstrap;
 mod cluster_address;
@@ -635,6 +639,8 @@ fn routes(
     }
 }
 
+/// Creates the folder that all nodes share, and returns its absolute path. If the storage does not
+/// respond in time, the path is returned although the folder may not exist.
 fn create_shared_dir(options: &RunOptions, folders: &NodeDirs) -> std::io::Result<PathBuf> {
     let shared = match (&options.shared, folders.directory.parent()) {
         (Some(shared), _) => shared.clone(),

@@ -33,6 +33,8 @@ fn main() {
     std::process::exit(code);
 }
 
+/// Runs a program under a guard and prints its output until it exits. Returns the program's exit
+/// code, 128 plus the signal that killed the program, or one of the guard's own error codes.
 fn run(arguments: Vec<OsString>) -> i32 {
     let args: Vec<String> =
         arguments.iter().map(|arg| arg.to_string_lossy().into_owned()).collect();
@@ -67,6 +69,7 @@ fn run(arguments: Vec<OsString>) -> i32 {
     let (output_sender, output_done) = mpsc::channel::<()>();
     let started = Application::start(
         &launch,
+        // The start is never cancelled.
         || true,
         move |line| {
             let _keep_open = &output_sender;

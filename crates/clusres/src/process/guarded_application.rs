@@ -4,6 +4,10 @@
 //! See [`crate::process::process_guard`] for the intermediate process and its protocol. An
 //! [`Application`] owns the pipe that the guard watches: when it is dropped, or this process exits
 //! for any reason, the guard kills the program.
+//!
+//! The *guard* is the intermediate process, which is the program's parent. *Orphans* are
+//! descendants that outlive the program, and *strays* are descendants that have left its process
+//! group.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -169,6 +173,8 @@ impl Application {
         Ok(application)
     }
 
+    /// Waits up to `START_TIMEOUT` for the guard to report that the program has started. A program
+    /// that has already exited also counts as started.
     fn wait_for_start(&self, launch: &LaunchOptions, should_continue: impl Fn() -> bool) -> Result {
         let deadline = Instant::now() + START_TIMEOUT;
         let mut phase = self.shared.phase();
@@ -419,6 +425,8 @@ fn unique_marker(launch: &LaunchOptions) -> String {
     format!("{}-{number} {}", std::process::id(), launch.pid_file.display())
 }
 
+/// Starts the guard with pipes for its commands (stdin), its reports (stdout) and the program's
+/// output (stderr). `marker` is the value of `APPLICATION_VARIABLE` that the program inherits.
 fn spawn_guard(launch: &LaunchOptions, marker: Option<&str>) -> Result<Child> {
     // Spawn one guard at a time. Without pipe2, a child forked between creating a pipe and marking
     // it close-on-exec would keep the pipe open and hide this monitor's death from the guard.
@@ -455,6 +463,8 @@ fn spawn_guard(launch: &LaunchOptions, marker: Option<&str>) -> Result<Child> {
     })
 }
 
+/// Converts a guard's `refused` report to an error. `errno` is 0 if the failure has no system error
+/// code.
 fn start_failure(errno: i32, text: &str) -> Error {
     let code = if errno == 0 {
         win32::ERROR_PROCESS_ABORTED

@@ -163,11 +163,13 @@ struct GuardedProgram {
 enum SignalTarget {
     /// The process group of the running program.
     Program(Pid),
-    /// The processes that outlived it.
+    /// The processes that outlived the program.
     Orphans(Orphans),
 }
 
 impl GuardedProgram {
+    /// Starts the program in a new process group, writes the PID file and reports `started` to the
+    /// monitor. If the file cannot be written, the program is killed and the start fails.
     fn start(options: &GuardOptions) -> io::Result<GuardedProgram> {
         let network_name =
             std::env::var_os(wolfden_api::names::NETWORK_NAME_VARIABLE).unwrap_or_default();

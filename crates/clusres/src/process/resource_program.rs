@@ -2,6 +2,9 @@
 //!
 //! It runs under a guard (see [`crate::process::process_guard`]), in its own process group; its
 //! output goes to the cluster log line by line; its exit is reported at once.
+//!
+//! The guard process is distinct from `resapi::Guard`, which holds a value and runs its cleanup
+//! when dropped or when the resource is terminated.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -29,7 +32,7 @@ const KILL_TIMEOUT: Duration = Duration::from_secs(4);
 /// Starts the program of one resource.
 pub(crate) struct Program {
     instance: Instance,
-    /// What it is called in messages, such as `application`.
+    /// What the program is called in messages, such as `application`.
     noun: &'static str,
     /// The event that Windows logs when the program exits by itself.
     exit_event: Option<u32>,
@@ -165,6 +168,8 @@ impl Program {
         }
     }
 
+    /// Starts the program and forwards its output to the cluster log. Unless `is_stopping` has been
+    /// set, any exit of the program is reported as a failure of the resource.
     fn spawn(&self, launch: &LaunchOptions, cx: &Worker) -> Result<Running> {
         let is_stopping = Arc::new(AtomicBool::new(false));
         let noun = self.noun;

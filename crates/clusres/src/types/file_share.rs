@@ -112,6 +112,9 @@ impl ResourceType for FileShare {
 }
 
 impl FileShare {
+    /// Validates the share's name and folder, and adds the share to the File Server's Samba
+    /// instance. Without a File Server or without Samba, this logs a warning and succeeds, but the
+    /// folder is not served.
     fn create_share(&self, settings: &Settings) -> Result<ActiveShare> {
         let Instance { context, env, .. } = &self.instance;
         let log = context.log();

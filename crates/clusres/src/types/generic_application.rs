@@ -1,5 +1,8 @@
 //! Generic Application: a program that runs on one node at a time (reference 09.2). The resource is
 //! online while the process exists.
+//!
+//! The program runs under a *guard*, a parent process that kills the program if the Resource
+//! Monitor dies.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -77,6 +80,8 @@ impl ResourceType for GenericApplication {
 }
 
 impl GenericApplication {
+    /// Builds the program's environment first, because the command line and the working directory
+    /// may refer to its variables. A Windows program is started through Wine.
     fn launch_options(&self, settings: &Settings) -> Result<LaunchOptions> {
         let configured = command_line::parse_environment(&settings.environment)?;
         let mut environment: BTreeMap<String, String> = configured.into_iter().collect();

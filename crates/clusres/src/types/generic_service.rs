@@ -81,6 +81,9 @@ impl ResourceType for GenericService {
 }
 
 impl GenericService {
+    /// Reads the command, environment and working directory from the service's unit file, and
+    /// appends StartupParameters to the command. A missing or invalid file is reported as a failure
+    /// to open the service.
     fn launch_options(&self, settings: &Settings) -> Result<LaunchOptions> {
         let name = &settings.service_name;
         let shared_dir = &self.instance.env.shared_dir;

@@ -23,6 +23,8 @@ pub fn derive_property_value(input: proc_macro::TokenStream) -> proc_macro::Toke
     syn::parse(input).and_then(expand_enum).unwrap_or_else(Error::into_compile_error).into()
 }
 
+/// Generates the `Properties` implementation and a `Key` constant for each property. A field marked
+/// `#[property(unknown)]` has no key, and receives the properties that the struct does not declare.
 fn expand_struct(item: ItemStruct) -> Result<TokenStream> {
     let mut keys = Vec::new();
     let mut constants = Vec::new();
@@ -156,6 +158,8 @@ fn custom_checks(attributes: &[Attribute]) -> Result<Vec<Expr>> {
     Ok(checks)
 }
 
+/// Generates the `PropertyValue` implementation. Each variant becomes a choice whose name is the
+/// variant's name in kebab case.
 fn expand_enum(item: ItemEnum) -> Result<TokenStream> {
     if let Some(variant) = item.variants.iter().find(|variant| !variant.fields.is_empty()) {
         return Err(Error::new_spanned(variant, "a choice cannot have fields"));

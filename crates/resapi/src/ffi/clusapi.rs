@@ -64,7 +64,7 @@ struct Handle<R> {
 }
 
 impl<R> Handle<R> {
-    /// Fails with the last error for NULL.
+    /// Takes ownership of `raw`. If `raw` is NULL, fails with the thread's last Win32 error.
     fn new(raw: Raw, close: unsafe extern "system" fn(Raw) -> R) -> Result<Self, u32> {
         if raw.is_null() { Err(last_error()) } else { Ok(Self { raw, close }) }
     }
@@ -124,6 +124,7 @@ fn describe(resource: &Handle<i32>, name: &str) -> Result<ResourceSummary, u32> 
     })
 }
 
+/// The names of the resources that `resource` depends on.
 fn providers(resource: &Handle<i32>) -> Result<Vec<String>, u32> {
     // SAFETY: the resource is open.
     let list = Handle::new(
@@ -154,6 +155,8 @@ fn providers(resource: &Handle<i32>) -> Result<Vec<String>, u32> {
     }
 }
 
+/// Sends a control code to the resource on its owner node, and returns the output or a Win32 error
+/// code. If the output buffer is too small, the call is repeated with the required size.
 fn control(resource: &Handle<i32>, code: u32, input: &[u8]) -> Result<Vec<u8>, u32> {
     let input_pointer = if input.is_empty() { null() } else { input.as_ptr().cast() };
     let mut size = FIRST_OUTPUT_BYTES;

@@ -12,6 +12,12 @@
 //!    reports, because the monitor is no longer waiting for it.
 //! 4. If the monitor no longer waits for an Online, the worker undoes that Online itself, because
 //!    the matching Terminate may have arrived first.
+//!
+//! A worker is *abandoned* when its result is no longer wanted (rule 3). A worker is *dismissed*
+//! when the request to stop came only from the monitor's response to a status report (rule 4). A
+//! *defender* is a background thread that keeps ownership of a quorum device. The *scope* holds the
+//! cleanups and waits that the next Terminate must handle. The *failure notice* lets a resource
+//! report a failure from any thread.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -41,7 +47,7 @@ const SLOW_STOP: Duration = Duration::from_millis(2_000);
 
 /// An instance of any resource type.
 pub(super) struct Instance {
-    /// `None` only while `close` takes it.
+    /// `None` only while the instance is being dropped.
     resource: Option<Box<dyn DynResource>>,
     descriptor: &'static TypeDescriptor,
     context: Context,
@@ -96,7 +102,8 @@ impl Transition {
 }
 
 impl Instance {
-    /// Creates the instance, offline. Failures are logged here.
+    /// Creates the instance, offline. `key` is the handle of the resource's registry key, or 0 if
+    /// there is none. Failures are logged here.
     pub(super) fn open(
         descriptor: &'static TypeDescriptor,
         name: String,
@@ -182,7 +189,8 @@ impl Instance {
         }
     }
 
-    /// Starts a worker. Returns ERROR_IO_PENDING (997), or 8 if no thread can be created.
+    /// Starts a worker. Returns ERROR_IO_PENDING, or ERROR_NOT_ENOUGH_MEMORY if no thread can be
+    /// created.
     fn start_worker(self: Arc<Self>, transition: Transition, request: Request) -> u32 {
         let worker = Arc::new(Task::default());
         let predecessor = {
@@ -201,8 +209,8 @@ impl Instance {
 
         let instance = Arc::clone(&self);
         let thread_worker = Arc::clone(&worker);
-        // If the worker has the last reference to the instance, the type is dropped before it
-        // counts as finished.
+        // If the worker has the last reference to the instance, the type's value is dropped before
+        // the worker counts as finished.
         let body =
             move || instance.run_transition(transition, &thread_worker, predecessor, request);
         match worker.spawn(&format!("{} {}", transition.name(), self.context.name()), body) {
@@ -519,6 +527,8 @@ impl Instance {
         self.call_logged("Release", |resource| resource.release(&self.context))
     }
 
+    /// Handles a control code with the handlers that all types share, or else passes the code to
+    /// the type's `control`. An error or a panic is logged and returned as a Win32 code.
     pub(super) fn control(&self, code: u32, input: &[u8]) -> ControlResponse {
         let is_in_service = self.lock_state().is_in_service;
         let resource = self.resource();

@@ -1,4 +1,7 @@
 //! The callbacks that the monitor passes at startup: status, logging, locked mode and quorum loss.
+//!
+//! A monitor of *version 1* calls `Startup`, which passes only the status and logging callbacks.
+//! Later versions call `StartupEx`.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -138,8 +141,8 @@ impl Monitor {
         self.callbacks.set_status_ex.is_some()
     }
 
-    /// Enters locked mode for this reason, or leaves it. Returns a Win32 code: 50 with a monitor of
-    /// version 1.
+    /// Enters locked mode for this reason, or leaves locked mode if `reason` is `None`. Returns a
+    /// Win32 code, which is ERROR_NOT_SUPPORTED with a monitor of version 1.
     pub(crate) fn set_locked_mode(&self, reason: Option<u32>) -> u32 {
         let Some(callback) = self.callbacks.set_locked_mode else { return ERROR_NOT_SUPPORTED };
         // SAFETY: the monitor promised signature, threads and lifetime in `install`, and the handle
@@ -147,13 +150,16 @@ impl Monitor {
         unsafe { callback(self.handle, reason.is_some().into(), reason.unwrap_or(0)) }
     }
 
-    /// Returns a Win32 code: 50 with a monitor of version 1.
+    /// Returns a Win32 code, which is ERROR_NOT_SUPPORTED with a monitor of version 1.
     pub(crate) fn signal_embedded_failure(&self, code: u32) -> u32 {
         let Some(callback) = self.callbacks.signal_failure else { return ERROR_NOT_SUPPORTED };
         // SAFETY: as above.
         unsafe { callback(self.handle, FAILURE_TYPE_EMBEDDED, code) }
     }
 
+    /// Sends a status report to the monitor, or to the scheduler in a simulation; `event`, `code`
+    /// and `flags` are 0 when they do not apply. Returns false if the monitor responds that the
+    /// resource was terminated.
     fn report_with(
         &self,
         state: CLUSTER_RESOURCE_STATE,
@@ -209,7 +215,8 @@ impl Monitor {
         }
 
         let Some(log_event) = self.callbacks.log_event else { return };
-        // A long message must not push its event out of the line.
+        // The line may end with an event for the event log. Truncate the message, so that the event
+        // still fits.
         let (text, event) = FailureEvent::split_line(line);
         let event = event.map(|event| format!(" {event}")).unwrap_or_default();
         let room = LOG_LINE_MAX_CHARS.saturating_sub(event.chars().count());

@@ -1,8 +1,10 @@
 //! How the simulator reaches the types of a library: the export `WolfdenSimulate`
 //! ([`wolfden_api::simulation`]).
 //!
-//! An instance is the same [`Instance`] as in a monitor. It has no cluster registry and no
-//! providers.
+//! An instance is the same [`Instance`] as in a monitor, but has no cluster registry and depends on
+//! no other resources. Each instance has a *scheduler*, which runs its threads one at a time in
+//! virtual time. A *defender* is a background thread that keeps ownership of a quorum device.
+//! *Shrinking* reruns a failed simulation to find a smaller counterexample.
 
 use core::ffi::c_void;
 use std::collections::BTreeMap;
@@ -64,6 +66,9 @@ fn simulate(entries: &[TypeEntry], message: &str) -> String {
     message.map(|message| execute(entries, message.command).encode()).unwrap_or_default()
 }
 
+/// Executes one command of the simulator, and returns the reports produced until all of the
+/// instance's threads have finished or are waiting. A command for an unknown instance returns no
+/// reports.
 fn execute(entries: &[TypeEntry], command: Command) -> Vec<Report> {
     match command {
         Command::ListTypes => entries
@@ -106,7 +111,8 @@ fn execute(entries: &[TypeEntry], command: Command) -> Vec<Report> {
                 return Vec::new();
             };
             scheduler.end();
-            // The calls in progress return first; one of them could start a defender.
+            // The calls in progress return first; one of them could start a defender. A time of 0
+            // leaves the scheduler's clock unchanged.
             let mut reports = scheduler.run(0);
             reports.extend(start(&scheduler, "Close", 0, move || instance.terminate()));
             reports

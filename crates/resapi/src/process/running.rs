@@ -1,5 +1,5 @@
-//! One started program. It has two threads until it ends: one waits for it, the other reads its
-//! output.
+//! One started program. Two threads run until the program exits: the *waiter* starts the program
+//! and waits for its exit, and the other thread reads its output.
 
 use std::collections::VecDeque;
 use std::io::{BufRead, BufReader, PipeReader, Read};
@@ -44,7 +44,7 @@ struct Shared {
 struct State {
     /// Set when the program and its descendants are gone.
     exit: Option<Exit>,
-    /// Fired by an exit that nobody has asked for.
+    /// Reports a failure of the resource if the program exits unexpectedly.
     notice: Option<FailureNotice>,
     output: OutputTail,
     is_output_closed: bool,
@@ -107,6 +107,8 @@ impl Running {
         })
     }
 
+    /// Starts the waiter thread, and blocks until that thread has started the program or failed to
+    /// do so. `notice` reports a resource failure if the program later exits unexpectedly.
     fn spawn(
         program: &Program,
         log: Option<Log>,

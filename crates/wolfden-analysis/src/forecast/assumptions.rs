@@ -1,4 +1,9 @@
 //! Writes the sentences that list what a forecast has assumed and what it has left out.
+//!
+//! A forecast simulates a copy of the cluster. What is known about the cluster's current faults
+//! depends on the `ConditionSource`: a `Configuration` only describes a cluster and has no faults,
+//! `Nodes` report the faults that they have noticed, and a `Lab` knows every fault that it has
+//! injected.
 
 use wolfden_engine::state::{GroupState, Node, NodeState, ResourceState};
 use wolfden_sim::machine::{Behaviour, FALSE_ONLINE_DETECTION_MS};
@@ -15,13 +20,15 @@ const NOTABLE_MS: u64 = 100;
 /// The most calls whose times are named, the slowest first.
 const MAX_NAMED_CALLS: usize = 4;
 
+/// Describes what the simulation takes as given: the condition of the nodes, links and storage, the
+/// injected faults, and how long resources take to start and stop.
 pub(super) fn assumed(copy: &ClusterCopy, groups: &[GroupForecast]) -> Vec<String> {
     let mut sentences = Vec::new();
     if copy.conditions.source != ConditionSource::Configuration {
         sentences.extend(node_conditions(copy));
     }
     sentences.extend(path_conditions(copy));
-    sentences.extend(injected_faults(copy, true));
+    sentences.extend(injected_faults(copy, can_simulate));
     sentences.extend(call_times(copy, groups));
     sentences
 }
@@ -50,6 +57,8 @@ pub(super) fn partition_assumptions(result: &RunResult) -> Vec<String> {
     sentences
 }
 
+/// Describes what the simulation does not cover, and so why the real outcome may differ. `results`
+/// must contain at least one run.
 pub(super) fn left_out(
     copy: &ClusterCopy,
     groups: &[GroupForecast],
@@ -58,6 +67,8 @@ pub(super) fn left_out(
     let ClusterCopy { state, conditions, .. } = copy;
     let mut sentences = Vec::new();
 
+    // The forced side consists of the members of a cluster that was started with forced quorum. The
+    // other side consists of the running nodes that have not joined them.
     let other_side = copy.other_side();
     if !other_side.is_empty() {
         let names = list(&other_side, "and");
@@ -87,6 +98,8 @@ pub(super) fn left_out(
         ));
     }
 
+    // `is_out_of_order` matches a failed witness that is unreachable although no storage path is
+    // cut. That failure is simulated, and `node_conditions` lists it as an assumption.
     let failed = state
         .resources
         .values()
@@ -99,7 +112,7 @@ pub(super) fn left_out(
         ));
     }
 
-    sentences.extend(injected_faults(copy, false));
+    sentences.extend(injected_faults(copy, |fault| !can_simulate(fault)));
     sentences.extend(detection_of_false_starts(copy));
     if !conditions.silent.is_empty() {
         sentences.push(format!(
@@ -212,15 +225,17 @@ fn path_conditions(copy: &ClusterCopy) -> Vec<String> {
     sentences
 }
 
-/// Describes the injected entry point faults that the simulator can reproduce or, if `is_simulated`
-/// is false, those that it cannot. The same fault on several nodes is named once.
-fn injected_faults(copy: &ClusterCopy, is_simulated: bool) -> Vec<String> {
+/// Whether the simulator can reproduce the fault.
+fn can_simulate(fault: &EntryPointFault) -> bool {
+    apply_fault(&mut Behaviour::default(), fault)
+}
+
+/// Describes the injected entry point faults that `is_selected` accepts. The same fault on several
+/// nodes is named once.
+fn injected_faults(copy: &ClusterCopy, is_selected: fn(&EntryPointFault) -> bool) -> Vec<String> {
     let mut faults: Vec<(String, Vec<String>)> = Vec::new();
     for (name, resource) in &copy.conditions.resources {
-        let is_selected = |fault: &&EntryPointFault| {
-            apply_fault(&mut Behaviour::default(), fault) == is_simulated
-        };
-        for fault in resource.faults.iter().filter(is_selected) {
+        for fault in resource.faults.iter().filter(|fault| is_selected(fault)) {
             let effect = match fault.fault {
                 FaultKind::Fail => "fails".to_owned(),
                 FaultKind::Hang => "hangs".to_owned(),

@@ -1,5 +1,8 @@
 //! Tries a draft of a role on a copy of the cluster, to show how the role starts and which faults
 //! are worth a [forecast](super::forecast()).
+//!
+//! A draft is a role's proposed configuration, given here as scenario commands. The copy is a
+//! simulation, so the real cluster is not affected.
 
 use std::collections::BTreeMap;
 
@@ -186,6 +189,7 @@ fn stopped_role(
     setup: &[String],
     role: &str,
 ) -> Result<SimRunner, ForecastError> {
+    // Every trial uses the same seed, 1.
     let mut runner = SimRunner::from_copy(copy.world(1));
     for line in setup {
         execute(&mut runner, line)?;
@@ -275,6 +279,8 @@ fn describe_wait(state: &ClusterState, resource: &Resource) -> String {
     }
 }
 
+/// Suggests faults of `owner`, the node that runs the role, and then failures of the role's online
+/// resources. The loss of a second node is suggested only if exactly two other nodes are up.
 fn suggest_faults(
     state: &ClusterState,
     owner: &str,

@@ -1,5 +1,8 @@
 //! Runs a question in one world, and measures what clients would notice. Forecasts, sweeps and
 //! validation all use this.
+//!
+//! A question is a list of faults and operations, written as scenario lines. A world is one
+//! simulated copy of the cluster, and has settled when no operation is in progress.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -51,7 +54,7 @@ pub(crate) struct RunResult {
 }
 
 pub(super) struct GroupResult {
-    /// Where it was online before, and where it is in the end.
+    /// The node on which the group was online before the question; `to` is its node in the end.
     pub(super) from: Option<String>,
     pub(super) to: Option<String>,
     /// `None` if it was not interrupted.
@@ -60,13 +63,13 @@ pub(super) struct GroupResult {
     pub(super) state: Option<GroupState>,
     /// The run reached its time limit while the cluster was still changing.
     pub(super) is_unsettled: bool,
-    /// In the end it should be online.
+    /// At the end of the run, at least one of the group's resources should be online.
     pub(super) is_wanted: bool,
     /// One of the group's resources had failed before the question.
     pub(super) had_failed: bool,
     /// After a cluster start, the group waited for its preferred node until the delay expired.
     pub(super) has_waited: bool,
-    /// Why the cluster does not start it in the end, as a clause.
+    /// Why the cluster does not start the group at the end of the run, as a clause.
     pub(super) obstacle: Option<String>,
     pub(super) resources: Vec<String>,
 }
@@ -227,6 +230,8 @@ impl ForecastRunner<'_> {
         Ok(None)
     }
 
+    /// Runs one step that was parsed from `line`. Returns a message if the cluster refuses the
+    /// step's operation or its outcome is unknown, and an error if the step cannot be run.
     fn run_step(&mut self, line: &str, kind: StepKind) -> Result<Option<String>, ForecastError> {
         let error = |problem: String| ForecastError::Line { line: line.to_owned(), problem };
         if let StepKind::Action(Action::Operation(operation)) = &kind {

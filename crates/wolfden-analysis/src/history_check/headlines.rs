@@ -2,6 +2,9 @@
 //!
 //! Each `about_*` function returns whether a sentence is true, or `None` if it does not recognize
 //! the sentence. A sentence that none of them recognizes counts as false.
+//!
+//! A headline is the history's summary of the cluster's state at one time. A moment is a snapshot
+//! of what was really running in the simulation.
 
 use wolfden_view::history::{Headline, HeadlineSeverity, History, format_duration};
 
@@ -72,6 +75,8 @@ fn is_healthy(moment: &Moment) -> bool {
     are_nodes_healthy && moment.cuts.is_empty() && does_everything_run(moment)
 }
 
+/// Checks a sentence about overall health, quorum, the witness or connectivity. A sentence about a
+/// cut is accepted if anything at all is cut.
 fn about_cluster(sentence: &str, moment: &Moment) -> Option<bool> {
     let is_cut = [" is cut", " are cut", " pulled", " has no power"]
         .iter()
@@ -99,7 +104,8 @@ fn about_cluster(sentence: &str, moment: &Moment) -> Option<bool> {
         "No role has a resource yet" => moment.roles.iter().all(|role| role.resources.is_empty()),
         _ if sentence.starts_with("Quorum is forced") => moment.force_count > 0,
         _ if is_cut => !moment.cuts.is_empty(),
-        // What the nodes have agreed on, also after messages were lost or a link was restored.
+        // This sentence reports what the nodes have agreed on. It can appear without any cut, after
+        // messages were lost or a link was restored, so it is always accepted.
         _ if sentence.starts_with("Not all nodes are connected") => true,
         _ => return None,
     })
@@ -155,6 +161,8 @@ fn about_votes(sentence: &str, moment: &Moment) -> Option<bool> {
         .then_some(present < needed && (total, said_needed) == (moment.vote_count, needed))
 }
 
+/// Checks a sentence such as `n1 is paused`. A sentence about down or frozen nodes must cover all
+/// such nodes; any other sentence may cover only some of the nodes to which it applies.
 fn about_nodes(sentence: &str, moment: &Moment) -> Option<bool> {
     let names_where = |condition: &dyn Fn(&Node) -> bool| -> Vec<&String> {
         moment.members().filter(|node| condition(node)).map(|node| &node.name).collect()
@@ -201,6 +209,8 @@ fn about_nodes(sentence: &str, moment: &Moment) -> Option<bool> {
         .or_else(|| Some(in_grace()?.0.is_among(names_where(&|node| node.has_lease_or_grace))))
 }
 
+/// Checks a sentence such as `Web is back on n2`. The sentence need not mention every role to which
+/// it applies.
 fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
     let names_where = |condition: &dyn Fn(&Role) -> bool| -> Vec<&String> {
         moment.roles.iter().filter(|role| condition(role)).map(|role| &role.name).collect()
@@ -225,6 +235,7 @@ fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
         return Some(Subject(names).is_among(names_where(&|role| !role.serves())));
     }
 
+    // An orphan is a role that still runs on a node whose Cluster service is down or frozen.
     let is_orphan = |role: &Role| {
         moment.nodes.iter().any(|node| node.service != Service::Running && role.runs_on(&node.name))
     };
@@ -271,6 +282,8 @@ fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
         })
 }
 
+/// Checks a sentence that states how many roles are online or stopped. Roles without resources are
+/// not counted.
 fn about_counts(sentence: &str, moment: &Moment) -> Option<bool> {
     let roles = || moment.roles.iter().filter(|role| !role.resources.is_empty());
     if let Some(rest) = sentence.strip_suffix(", at least in part") {
@@ -282,7 +295,8 @@ fn about_counts(sentence: &str, moment: &Moment) -> Option<bool> {
     let total = roles().count();
     let online = roles().filter(|role| role.serves()).count();
     let unwanted = roles().filter(|role| !role.serves() && !role.is_wanted()).count();
-    // A role that runs unseen is not counted as online.
+    // A role is unseen if it serves on a node whose Cluster service is down. The headline need not
+    // count such a role as online.
     let is_down =
         |name: &String| moment.node(name).is_some_and(|node| node.service == Service::Down);
     let unseen = roles().filter(|role| role.serves_on.iter().any(is_down)).count();

@@ -1,4 +1,8 @@
 //! Checks that incidents report only what happened, and omit no fault or outage.
+//!
+//! An incident is the history's account of a cause, such as a killed node, and of its consequences,
+//! such as roles that come online elsewhere. Each step of that account has a time and a few
+//! sentences, which are compared with the ground truth: what really happened in the simulation.
 
 use wolfden_view::history::{
     History, Incident, IncidentKind, IncidentStep, QuorumStatus, format_duration,
@@ -12,7 +16,7 @@ use super::truth::{GroundTruth, Moment, Node, Role, Service, Verdict, require};
 const SAME_STEP_MS: u64 = 200;
 /// Consequences of one kind within this time are reported in one step.
 const SAME_CONSEQUENCE_MS: u64 = 3_000;
-/// An incident with this many steps has lost some from its middle.
+/// An incident with this many steps may have had steps dropped from its middle.
 const MAX_STEPS: usize = 40;
 
 /// Checks everything that is reported from `since` on.
@@ -230,6 +234,8 @@ impl StepCheck<'_> {
             .or_else(|| self.about_roles(sentence))
     }
 
+    /// Whether a sentence about quorum, connectivity or power is true; `None` if the sentence is
+    /// not recognized.
     fn about_cluster(&self, sentence: &str) -> Option<bool> {
         let truth = self.truth;
         let at = self.step.at;
@@ -269,6 +275,9 @@ impl StepCheck<'_> {
         })
     }
 
+    /// Whether a sentence about nodes is true; `None` if the sentence is not recognized. A change
+    /// such as a kill must happen within `SAME_STEP_MS` of the step, whereas a result such as a
+    /// removal may follow at any time until the incident ends.
     fn about_nodes(&self, sentence: &str) -> Option<bool> {
         let truth = self.truth;
         let at = self.step.at;
@@ -379,6 +388,8 @@ impl StepCheck<'_> {
             })
     }
 
+    /// Whether a sentence about roles or their resources is true; `None` if the sentence is not
+    /// recognized. Most claims need only hold at some time between the step and the incident's end.
     fn about_roles(&self, sentence: &str) -> Option<bool> {
         let truth = self.truth;
         let at = self.step.at;

@@ -3,6 +3,10 @@
 //!
 //! Only the configuration (which roles there are, and what is wanted of them) comes from the
 //! replicated state.
+//!
+//! A world is a simulated cluster. A lineage distinguishes a cluster whose quorum was forced from
+//! the original cluster. "News" is a resource monitor's loss of resources that the node's service
+//! has yet to learn about.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -57,14 +61,14 @@ pub(super) struct Node {
     pub(super) has_lease: bool,
     /// It may keep its resources running.
     pub(super) has_lease_or_grace: bool,
-    /// It knows that it is a member, and the others have not removed it since.
+    /// The node knows that it is a member, and the other nodes have not removed it since.
     pub(super) has_joined: bool,
     /// A monitor has exited or stopped its resources, and the running service will learn of that in
     /// a later step.
     awaits_news: bool,
     pub(super) hosts_witness: bool,
     pub(super) is_of_newest_lineage: bool,
-    /// What the cluster has agreed about it; `None`: it is evicted.
+    /// What the cluster has agreed about the node; `None` if the node has been evicted.
     pub(super) member: Option<Member>,
 }
 
@@ -82,7 +86,7 @@ pub(super) struct Role {
     pub(super) name: String,
     pub(super) owner: String,
     pub(super) resources: Vec<Resource>,
-    /// The nodes on which it has come online and has not finished stopping.
+    /// The nodes on which the role has come online and has not finished stopping.
     pub(super) up_on: Vec<String>,
     /// The nodes on which clients can use it.
     pub(super) serves_on: Vec<String>,
@@ -373,6 +377,8 @@ fn hosts_witness(machine: &Machine) -> bool {
     machine.is_responsive() && is_open && (has_device || awaits_news(machine))
 }
 
+/// Describes a machine's node at this moment. `lineage` is the newest lineage that has a lease or
+/// had one last, and `state` is that lineage's newest state.
 fn node(world: &World, machine: &Machine, state: &ClusterState, lineage: Option<Lineage>) -> Node {
     let is_removed = lineage == Some(machine.lineage)
         && state.find_node(&machine.name).is_some_and(|node| node.state != NodeState::Up);
@@ -406,6 +412,9 @@ fn node(world: &World, machine: &Machine, state: &ClusterState, lineage: Option<
     }
 }
 
+/// Describes where a group really runs, ignoring the falsely online instances in `exposed`.
+/// `before` is the role at the previous moment, which determines what clients rely on and whether a
+/// role that does not serve has an outage.
 fn role(
     world: &World,
     state: &ClusterState,

@@ -212,6 +212,8 @@ fn badge(verdict: Verdict) -> String {
     format!("<span class=\"badge {label}\">{label}</span>")
 }
 
+/// Writes one scenario's verdict, failures, diagram and table of events. `number` makes the element
+/// ids unique in the page, and `has_chart` says whether the page embeds the drawing script.
 fn write_section(html: &mut String, number: usize, run: &ScenarioRun, has_chart: bool) {
     let report = &run.report;
     let _ = writeln!(
@@ -281,6 +283,8 @@ fn write_table(html: &mut String, script: &Script, entries: &[Entry], anchor: &s
     html.push_str("</tbody>\n</table>\n");
 }
 
+/// Writes a log entry as a table row with the element id `id`. For an action, `line` is the
+/// action's line number in the scenario file.
 fn write_row(html: &mut String, entry: &Entry, id: &str, line: Option<usize>) {
     let (class, from, event) = match &entry.kind {
         EntryKind::Action(_) => {

@@ -2,6 +2,7 @@
 //! and dark pages.
 
 use std::fmt::Write as _;
+use std::ops::Range;
 
 use super::escape_html;
 use crate::study::parameters::split_unit;
@@ -23,10 +24,17 @@ const LEGEND_ROW: f64 = 20.0;
 const LEGEND_COLUMNS: usize = 2;
 /// The approximate width of a character of a label.
 const CHARACTER_WIDTH: f64 = 6.4;
-/// A logarithmic axis has at most this many powers of ten.
+/// A logarithmic axis spans at most this many powers of ten, unless the limit needs more.
 const MAX_DECADES: f64 = 7.0;
 /// The length of the arrow below a bound.
 const ARROW: f64 = 14.0;
+/// The fraction of an x value's horizontal space that side-by-side series are spread over.
+const GROUP_SPREAD: f64 = 0.6;
+/// The least distance from the centre of "within both limits" to the right edge of the data area,
+/// so that the label is not cut off.
+const ACCEPTED_LABEL_MARGIN: f64 = 44.0;
+/// Ticks in this range are labelled like `1e-5`. The lower end excludes a tick at zero.
+const SCIENTIFIC_TICKS: Range<f64> = 1e-15..1e-4;
 const COLOURS: [&str; 8] =
     ["#8250e6", "#0e9488", "#d9770a", "#2f7fe0", "#d6409f", "#6a9a12", "#d93d42", "#7d8694"];
 /// A page that defines the dashboard's colour variables gives the plot its own theme.
@@ -57,7 +65,8 @@ pub(super) struct Plot {
     pub(super) limit: Option<f64>,
     /// Indices of `x_values` that are singled out, each with a word for it.
     pub(super) picks: Vec<(usize, &'static str)>,
-    /// Indices of `x_values` that are within all limits.
+    /// Indices of `x_values` that are within both of the user's limits: on the outage and on the
+    /// rate of false failovers. Each plot draws only one of the two as its `limit`.
     pub(super) accepted: Vec<usize>,
     /// Shown at the bottom of the data area.
     pub(super) note: String,
@@ -112,6 +121,7 @@ impl Plot {
 
         let axis = self.axis();
         let numeric = if self.is_grouped { None } else { self.numeric_positions(right) };
+        // The horizontal space of each x value, if the values are spaced evenly.
         let band = (right - LEFT) / self.x_values.len() as f64;
         let evenly =
             || (0..self.x_values.len()).map(|index| LEFT + band * (index as f64 + 0.5)).collect();
@@ -123,9 +133,10 @@ impl Plot {
             let colour = COLOURS[index % COLOURS.len()];
             let _ = writeln!(svg, "<g fill=\"{colour}\" stroke=\"{colour}\">");
 
-            // Without lines, the series are drawn side by side.
-            let side = band * 0.6 * ((index as f64 + 0.5) / self.series.len() as f64 - 0.5);
-            let shift = if numeric.is_some() { 0.0 } else { side };
+            // Without lines, the series are drawn side by side in equal slots. `offset` is the
+            // centre of this series' slot, between -0.5 and 0.5.
+            let offset = (index as f64 + 0.5) / self.series.len() as f64 - 0.5;
+            let shift = if numeric.is_some() { 0.0 } else { band * GROUP_SPREAD * offset };
             let mut placed: Vec<(f64, Mark)> =
                 marks.iter().map(|mark| (xs[mark.x] + shift, *mark)).collect();
             placed.sort_by(|a, b| a.0.total_cmp(&b.0));
@@ -180,9 +191,12 @@ impl Plot {
             let low = values.filter(|value| *value > 0.0).fold(high, f64::min);
             // `top`, `bottom` and `stride` are exponents of ten.
             let top = high.log10().ceil();
+            // Halving leaves room below the lowest value. Values that are too small are cut off,
+            // but the axis always extends far enough to show the limit.
             let bottom = (low / 2.0).log10().floor().max(top - MAX_DECADES);
             let bottom =
                 self.limit.map_or(bottom, |limit| bottom.min((limit / 2.0).log10().floor()));
+            // If the limit has stretched the axis beyond `MAX_DECADES`, the ticks skip decades.
             let stride = ((top - bottom) / MAX_DECADES).ceil();
             let count = ((top - bottom) / stride).ceil() as i32;
             (0..=count).map(|index| 10_f64.powi(bottom as i32 + index * stride as i32)).collect()
@@ -198,7 +212,7 @@ impl Plot {
         Axis { is_logarithmic: self.is_logarithmic, ticks }
     }
 
-    /// Shades the values that are within all limits.
+    /// Shades the values that are within both limits.
     fn write_accepted(&self, svg: &mut String, xs: &[f64], right: f64) {
         // Neighbours make one band.
         for run in self.accepted.chunk_by(|a, b| a + 1 == *b) {
@@ -210,7 +224,7 @@ impl Plot {
             );
         }
         if let Some((first, last)) = self.accepted.first().zip(self.accepted.last()) {
-            let x = f64::midpoint(xs[*first], xs[*last]).min(right - 44.0);
+            let x = f64::midpoint(xs[*first], xs[*last]).min(right - ACCEPTED_LABEL_MARGIN);
             write_text(svg, "", (x, TOP - 5.0), "middle", "within both limits");
         }
     }
@@ -219,7 +233,7 @@ impl Plot {
         for tick in &axis.ticks {
             let y = axis.y(*tick);
             let unit = self.unit;
-            let label = if (1e-15..1e-4).contains(tick) {
+            let label = if SCIENTIFIC_TICKS.contains(tick) {
                 format!("{tick:.0e}")
             } else {
                 round(*tick).to_string()

@@ -1,4 +1,8 @@
 //! Ranks the points of a [heartbeat study](super::heartbeats) by the user's limits.
+//!
+//! A point combines one value of the heartbeat setting with one placement of the witness; placement
+//! 0 is the witness's present site. A false failover is the removal of a node that is still
+//! running.
 
 use serde::{Deserialize, Serialize};
 
@@ -196,6 +200,8 @@ impl Design {
         }
     }
 
+    /// Describes the results of the current settings, and then those of the best answer if that
+    /// answer differs and its outage ends. `answers` must be sorted with the best first.
     fn text(&self, answers: &[Answer]) -> String {
         let describe = |answer: &Answer| {
             let outage = answer.outage_s.map_or_else(

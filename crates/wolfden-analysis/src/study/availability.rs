@@ -32,7 +32,7 @@ const WARM_UP_REPAIRS: u64 = 4;
 const MIN_FAILURES: u64 = 20;
 /// How often per detection time a run checks whether the cluster has settled.
 const POLLS_PER_DETECTION: u64 = 4;
-/// A trial ends after about this many steps of the engines.
+/// A trial, which simulates only the beginning of a run, ends after about this many engine steps.
 const TRIAL_STEPS: u64 = 100_000;
 /// The exact availability is rounded to one part in this many, so that text represents it without
 /// loss.
@@ -182,6 +182,8 @@ impl RandomFailures {
         longest_repair_s.unwrap_or(0).saturating_mul(WARM_UP_REPAIRS * 1_000)
     }
 
+    /// Builds a settled cluster with quarantine turned off, and schedules each component's first
+    /// failure. The run begins with the witness counted as up.
     fn start(&self, seed: u64) -> Result<Run, SweepError> {
         let mut world = self.source.world(seed)?;
 
@@ -325,7 +327,7 @@ impl Run {
 /// A node, link, site or witness that fails and is repaired.
 struct Component {
     fault: Fault,
-    /// What it is in the Markov chain.
+    /// The component's counterpart in the Markov chain; `None` for a link or a site.
     unit: Option<Unit>,
     rate: Rate,
     /// A separate generator, so that its failures do not depend on the other components.
@@ -343,8 +345,9 @@ fn components(
     sites: &[String],
     seed: u64,
 ) -> Vec<Component> {
-    // Each gets its generator even if it never fails, so that the others fail alike in every quorum
-    // model.
+    // Each component gets a generator even if it never fails, so that the other components fail
+    // alike in every quorum model. The constant gives a different random sequence from that of
+    // `seed`.
     let mut rng = Rng::new(seed ^ 0xA7A1_1AB1).fork();
     let mut components = Vec::new();
     let mut add = |fault, unit, rate| {

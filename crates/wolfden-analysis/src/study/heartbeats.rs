@@ -9,6 +9,9 @@
 //! Lengths of drop-outs are exponentially distributed, and nearly all are shorter than the outage
 //! that a cluster is certain to survive (docs/internals/membership.md). Only the longer ones are
 //! generated, so one run represents the time in which one of those occurs (importance sampling).
+//!
+//! The subject is the node or site that is lost or cut off. A point combines one value of the
+//! heartbeat setting with one placement of the witness.
 
 use std::sync::Arc;
 
@@ -164,6 +167,8 @@ impl Study {
 }
 
 impl Design {
+    /// Validates the plan, and fills in its missing values to suit the cluster in `world`. The
+    /// current value of the property is always tested, even if it is outside the requested range.
     fn new(world: &World, plan: &Plan) -> Result<Design, StudyError> {
         let state = world.newest_state().ok_or(SweepError::NoNodeUp)?;
         let heartbeats = state.config.heartbeats();

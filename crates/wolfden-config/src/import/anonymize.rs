@@ -88,7 +88,7 @@ pub(super) fn anonymize(real: &Imported) -> Imported {
 
 #[derive(Default)]
 struct Pseudonyms {
-    /// The text between the stem and the number of a pseudonym.
+    /// The text between a pseudonym's stem, such as `NODE`, and its number.
     separator: String,
     /// The pseudonyms assigned so far, by stem and folded real name.
     given: BTreeMap<&'static str, BTreeMap<String, String>>,
@@ -365,6 +365,8 @@ impl Pseudonyms {
         }
     }
 
+    /// Rebuilds a fact, which is the parsed meaning of a log line, with pseudonyms for its names
+    /// and this program's own words for its states.
     fn fact(&mut self, real: &Fact) -> Fact {
         match real {
             Fact::State { kind, name, from, to } => Fact::State {

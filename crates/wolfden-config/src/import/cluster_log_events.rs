@@ -3,6 +3,9 @@
 //!
 //! All logs are read before any line is interpreted, because one log may give the name for a node
 //! id that another log uses.
+//!
+//! A line's writer is the node that logged the line. `NodeViews` collects what each writer reports,
+//! before the reports are reconciled into one history.
 
 use std::collections::BTreeMap;
 
@@ -94,7 +97,8 @@ struct Log<'a> {
     activity: BTreeMap<usize, Vec<Time>>,
     /// The latest time of the current section and writer.
     latest_at: Time,
-    /// When the Wolfden service that writes the current lines started.
+    /// When the Wolfden service that writes the current lines started; `Time(0)` if no such start
+    /// has been seen in this section, as in a Windows log.
     started_at: Time,
     recognized: Vec<(Line<'a>, Match<'a>)>,
     warnings: Vec<Line<'a>>,
@@ -143,6 +147,8 @@ impl<'a> Log<'a> {
         self.clock.read_header(line);
     }
 
+    /// Reads a line that has a time, first checking whether it identifies a new writer. The line is
+    /// kept if it reports a recognized event, a warning or an error.
     fn read_line(&mut self, timed: TimedLine<'a>, patterns: &Patterns, names: &mut LogNames) {
         let at = self.clock.utc(timed);
         let text = timed.text;
@@ -222,6 +228,8 @@ impl<'a> Log<'a> {
         }
     }
 
+    /// Interprets the recognized lines, and adds their events, the warnings and the times at which
+    /// each writer was running to `views`. `file` is this log's index among the imported logs.
     fn add_to_views(&self, file: usize, names: &LogNames, views: &mut NodeViews) {
         let writer = |index: usize| self.writers.get(index).map(|writer| names.node(writer));
         for (line, found) in &self.recognized {
@@ -327,6 +335,7 @@ fn interpret(found: &Match<'_>, writer: Option<&str>, names: &LogNames) -> Optio
     Some(vec![fact])
 }
 
+/// The changes reported by a membership view, which lists the nodes that joined or went down.
 fn interpret_view(view: &Match<'_>, names: &LogNames) -> Vec<Fact> {
     // The first view of a service has only its own node, which has joined nothing yet.
     if view.get("old_view") == Some("") && view.ids("joiners").count() == 1 {

@@ -50,6 +50,7 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) {
             if fields.len() == columns.len() {
                 read_row(*kind, &Row { columns, fields: &fields }, merged);
             } else {
+                // Only the start of the line is quoted in the report.
                 malformed.push(line.chars().take(40).collect());
             }
         }
@@ -108,6 +109,8 @@ impl Row<'_> {
     }
 }
 
+/// Adds a row's object to `merged`, with its properties and its current state or, for a group, its
+/// owner. Properties that `merged` already has are kept, and a row without a name is ignored.
 fn read_row(kind: Kind, row: &Row<'_>, merged: &mut MergedInput) {
     let Some(name) = row.get(&["name", "nodeName", "displayName"]) else { return };
     if kind == Kind::NetInterface {

@@ -79,6 +79,8 @@ pub(super) fn read(text: &str, merged: &mut MergedInput) -> Result<(), ImportErr
     Ok(())
 }
 
+/// Splits console output into one record for each `Name : value` list and each table row. A pasted
+/// command line determines the kind of object in the records that follow it.
 fn parse<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Record> {
     let mut lines = lines.map(str::trim_end).peekable();
     let mut records = Vec::new();
@@ -147,7 +149,7 @@ fn last_cmdlet(line: &str) -> Option<&str> {
     line.split(|ch: char| !ch.is_ascii_alphabetic() && ch != '-').rfind(is_cmdlet)
 }
 
-/// Whether it is the line of dashes below the headings of a table.
+/// Whether `line` is the line of dashes below the headings of a table.
 fn is_rule(line: &str) -> bool {
     line.contains("--") && line.chars().all(|ch| matches!(ch, '-' | ' '))
 }

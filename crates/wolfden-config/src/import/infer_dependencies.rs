@@ -36,6 +36,9 @@ pub(super) fn infer_all(document: &mut Document, findings: &mut Findings) {
     }
 }
 
+/// Guesses a resource's dependencies within its group; `None` if there are none. Addresses and
+/// disks need nothing, a network name needs any one address, and other resources need every disk
+/// and name unless `TYPE_DEPENDENCIES` lists their type.
 fn infer_expression(group: &Group, resource: &Resource) -> Option<String> {
     let has_type = |item: &Resource, types: &[&str]| {
         types.iter().any(|type_name| same(type_name, &item.type_name))

@@ -12,6 +12,9 @@
 //! 4. A node that is declared down has been silent for the detection time, or since its last event
 //!    if that is later.
 //! 5. A node that logs the removal of others and then loses quorum has only lost contact with them.
+//!
+//! The comments below refer to these as rules 1 to 5. A lane is the timeline of one node or role in
+//! the history.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -190,6 +193,8 @@ struct Converter<'a> {
 }
 
 impl<'a> Converter<'a> {
+    /// Reconstructs the roles and members as they were before the first event, and records them at
+    /// the time `start`.
     fn new(
         imported: &'a Imported,
         events: &'a [Event],
@@ -347,6 +352,8 @@ impl<'a> Converter<'a> {
         }
     }
 
+    /// Converts the event at `index` to records; call this for each event in order. A group's own
+    /// state changes are ignored if the state of any of its resources is known.
     fn add(&mut self, index: usize) {
         let events = self.events;
         let event = &events[index];
@@ -397,6 +404,9 @@ impl<'a> Converter<'a> {
         }
     }
 
+    /// Records the state change of the resource `name`, using the events around `index` to infer
+    /// whether the resource failed and whether it is still wanted online (rule 2). For a role that
+    /// is treated as a single resource, `name` is the role's name.
     fn change_state(&mut self, index: usize, role: &'a str, name: &str, from: &str, to: &str) {
         let is_terminated = to.contains("Terminat");
         let is_failure = |event: &Event| match &event.fact {
@@ -515,6 +525,9 @@ impl<'a> Converter<'a> {
         self.record_role(name);
     }
 
+    /// Applies a change of a node's membership, and records the start or exit of its service that
+    /// the change implies. A removal logged by a node that is about to lose quorum is postponed
+    /// until that loss (rule 5).
     fn change_member(&mut self, index: usize, node: &'a str, state: Membership) {
         self.unaccounted.remove(node);
         if implies_silence(&self.events[index].fact) && self.member(node).state == MemberState::Up {
@@ -567,6 +580,9 @@ impl<'a> Converter<'a> {
         }
     }
 
+    /// Records that `node` has gained or lost quorum. A loss applies the postponed removals (rule
+    /// 5), and leaves the other members unaccounted for unless a log shows that they continued
+    /// without `node` (rule 3).
     fn change_quorum(&mut self, index: usize, node: &'a str, is_held: bool) {
         if self.unaccounted.remove(node) {
             self.member(node).state = MemberState::Up;

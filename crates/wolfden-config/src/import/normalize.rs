@@ -92,6 +92,8 @@ fn sanitize_cluster_name(document: &mut Document, findings: &mut Findings) {
     }
 }
 
+/// Ensures that the document has at least one node, no more nodes than a cluster allows, and at
+/// least one node with a vote.
 fn normalize_nodes(document: &mut Document, findings: &mut Findings) {
     if document.nodes.is_empty() {
         guess_nodes(document, findings);

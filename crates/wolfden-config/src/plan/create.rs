@@ -3,6 +3,9 @@
 //!
 //! The imported registry text holds only the new objects, plus any existing ones they need, such as
 //! a group that gains a resource.
+//!
+//! The document is the desired configuration. Commands are tried on `scratch`, a copy of the
+//! cluster state, so planning changes nothing in the cluster.
 
 use std::collections::BTreeMap;
 
@@ -157,6 +160,8 @@ impl Planner<'_> {
         self.with_parameters(batch, ids, &format!("{key}\\Parameters"), &group.parameters)
     }
 
+    /// Adds a new resource to `batch` at the registry path `key`. Its providers are looked up first
+    /// in the document's `group` and then in the cluster.
     fn with_resource(
         &mut self,
         batch: Batch,
@@ -260,6 +265,8 @@ impl Planner<'_> {
         batch
     }
 
+    /// Plans the import of `batch`. A dry run comes first, so that the plan can list each object
+    /// that is created or changed, and report each object that is left out as a problem.
     fn import(&mut self, batch: Batch) {
         const SUBJECT: &str = "the objects to create";
         let imported = match self.scratch.state.dry_run_import(&batch, false) {

@@ -1,4 +1,7 @@
 //! Relations between existing objects: set membership, dependencies, checkpoints.
+//!
+//! A provider is an object that another object depends on. In exact mode, relations that the
+//! document omits are removed. Commands are tried on `scratch`, a copy of the cluster state.
 
 use std::collections::BTreeSet;
 
@@ -146,6 +149,8 @@ impl Planner<'_> {
         details
     }
 
+    /// Plans the dependencies of a group or a group set. If `wanted` is `None`, the existing
+    /// dependencies are removed in exact mode and kept otherwise.
     fn change_providers(&mut self, object: &Object, subject: &Subject, wanted: Option<&[String]>) {
         if wanted.is_none() && !self.exact {
             return;
@@ -412,6 +417,8 @@ impl Planner<'_> {
         }
     }
 
+    /// Plans a resource's checkpoints, and returns the details of the changes. A checkpoint whose
+    /// content differs is deleted and added again; an unlisted one is deleted only in exact mode.
     fn change_checkpoints(
         &mut self,
         id: Guid,

@@ -1,4 +1,7 @@
 //! Finds mistakes in a draft that the engine would accept, before anything is created.
+//!
+//! A draft is a group and its resources as the user wants them. A problem prevents the draft from
+//! being applied, whereas a warning does not.
 
 use std::net::Ipv4Addr;
 
@@ -182,6 +185,8 @@ impl Planner<'_> {
         candidates.find(|address| !taken.contains(address)).map(|address| address.to_string())
     }
 
+    /// Warns of owner settings that hinder failover or failback, of missing required dependencies,
+    /// and of `or` dependencies whose addresses are all on one network.
     pub(super) fn add_warnings(&mut self) {
         let state = &self.scratch.state;
         let draft = &self.change.draft;
@@ -208,6 +213,7 @@ impl Planner<'_> {
             warnings.push(finding(None, RolePart::Owners, text));
         }
 
+        // An AutoFailbackType of 1 allows failback.
         let failback = draft.properties.get("AutoFailbackType").is_some_and(|value| value == "1");
         if failback && draft.preferred_owners.is_empty() {
             warnings.push(finding(

@@ -1,4 +1,7 @@
 //! The commands whose order matters: dependencies, deletions, possible owners, and the start.
+//!
+//! The draft is the role as the user wants it, and the base is the role as it was when editing
+//! began. A provider is a resource that another resource depends on.
 
 use wolfden_api::codes::win32;
 use wolfden_api::names::same;
@@ -62,6 +65,8 @@ impl Planner<'_> {
         }
     }
 
+    /// Deletes the resources that are in the base but not in the draft, taking each offline first
+    /// if necessary. Resources that someone else has added since editing began are kept.
     pub(super) fn delete_resources(&mut self) {
         let change = self.change;
         for removed in change.base.iter().flat_map(|base| &base.resources) {
@@ -173,6 +178,7 @@ impl Planner<'_> {
             });
             match self.try_run(Some(id), RolePart::Owners, remove.clone()) {
                 Ok(()) => continue,
+                // The resource is running on the node to be removed, so move its group first.
                 Err(refusal) if refusal.code == win32::ERROR_INVALID_STATE => {
                     if let Some(node) = self.best_node() {
                         self.run(
@@ -194,6 +200,8 @@ impl Planner<'_> {
         }
     }
 
+    /// Brings the role online if the change requests a start, unless the role is empty or already
+    /// fully started.
     pub(super) fn start(&mut self) {
         let state = &self.scratch.state;
         let draft = &self.change.draft;
@@ -209,8 +217,8 @@ impl Planner<'_> {
             return;
         }
 
-        // A new group belongs to whichever node was asked, which need not be one that should run
-        // it.
+        // A new group is owned by the node that received the request to create it, which may not be
+        // a suitable node to run the group.
         let has_choice = !draft.preferred_owners.is_empty()
             || self.allowed_nodes().len() < state.nodes.len()
             || state.nodes.values().any(|node| node.paused);

@@ -11,6 +11,10 @@
 //! 3. If the leader leads through its hosted witness, the witness may be the only voter to confirm.
 //!    Device ownership must then be verified after the request, or another node may already lead
 //!    through it (docs/internals/witness.md R5).
+//!
+//! The commit index in the leader's response is called the read index. A hosted witness is the
+//! witness's Raft replica, run by the node that owns the quorum device. An incarnation is one run
+//! of a node's Cluster service.
 
 use clusreg::VecMap;
 use wolfden_api::{NodeId, Time};
@@ -114,6 +118,7 @@ impl Reads {
 
     /// Queues a client's linearizable read.
     pub(crate) fn on_read_request(&mut self, cx: &Context, ticket: u64, out: &mut Outbox) {
+        // A sabotage switch disables a safety rule, to verify that the tests detect the violation.
         if cx.sabotage().skip_read_index {
             out.push(Effect::Read { ticket, is_current: true });
             return;
@@ -160,6 +165,8 @@ impl Reads {
         complete_reads(readers, false, out);
     }
 
+    /// Sends the pending read index request to the leader, unless no leader is known or the request
+    /// was sent within the resend interval. If this node leads, it handles the request directly.
     fn send_read_request(
         &mut self,
         cx: &Context,
@@ -324,6 +331,7 @@ impl Reads {
     }
 }
 
+/// Answers the readers. If `is_current` is false, they are told that the state may be stale.
 fn complete_reads(readers: Vec<Reader>, is_current: bool, out: &mut Outbox) {
     for Reader { ticket, .. } in readers {
         out.push(Effect::Read { ticket, is_current });

@@ -10,6 +10,10 @@
 //!
 //! An instance is *active* from the moment a call is issued that may start something until a final
 //! report of that call. An active instance that the state does not require is terminated.
+//!
+//! An *instance* is a resource as opened in a Resource Monitor on this node. The *lease* is this
+//! node's time-limited permission to start resources, and *grace* lets running resources continue
+//! after the lease has expired (see `membership`).
 
 mod dirty_set;
 mod instance;
@@ -38,7 +42,7 @@ pub(crate) enum ArbitrateAttempt {
     Wait,
     /// The call to issue.
     Call(Box<Effect>),
-    /// It cannot be opened.
+    /// The quorum resource cannot be opened.
     Failed { code: u32, message: String },
 }
 
@@ -173,6 +177,8 @@ impl Executor {
         reports
     }
 
+    /// Retires the instances of deleted resources, and then reconciles every resource. Anything
+    /// that must be examined again is marked as dirty.
     fn reconcile_all(
         &mut self,
         state: &ClusterState,
@@ -294,6 +300,9 @@ impl Executor {
         self.dirty.mark_groups(touched);
     }
 
+    /// Moves a resource's instance one step towards what the state requires. The instance is
+    /// retired if it does not belong on this node, opened if it is missing, terminated if it may
+    /// not run, and otherwise given the call that is due.
     fn reconcile_instance(
         &mut self,
         state: &ClusterState,
@@ -546,6 +555,8 @@ impl Executor {
         command
     }
 
+    /// Updates the instance from a monitor's status report, and returns the command to propose now,
+    /// if any. For `DrainAnswered`, `generation` is the round of the drain check.
     fn apply_status(
         &mut self,
         id: Guid,
@@ -595,8 +606,8 @@ impl Executor {
             Status::Terminated if instance.is_terminating => {
                 instance.is_terminating = false;
                 instance.is_active = false;
-                // Terminated by this node's own decision. Reported in case the state has requested
-                // it too.
+                // This node decided by itself to terminate the resource. The result is still
+                // reported, in case the state has also requested a Terminate.
                 return Some(report(id, generation, Status::Terminated));
             }
             Status::Offline | Status::Failed(_) | Status::Terminated

@@ -12,6 +12,10 @@
 //! 4. A node that is not a member cannot join while it has lost a member.
 //! 5. A pruned node reports when it has stopped everything, and is then fenced without delay. This
 //!    is the one safety rule here: see [`Connectivity::has_self_fenced`].
+//!
+//! A node is *fenced* once the cluster is certain that it has stopped its resources. An
+//! *incarnation* is one run of a node's Cluster service. The *detection time* is how long a node
+//! may be silent before it is declared down.
 
 use clusreg::VecMap;
 use serde::{Deserialize, Serialize};
@@ -46,9 +50,9 @@ struct LinkState {
     /// The peers that have been silent for half the node timeout.
     suspected: NodeSet,
     lacks_witness: bool,
-    /// It was started with prevent quorum and has not joined yet, so it votes for nobody.
+    /// The node was started with prevent quorum and has not joined yet, so it votes for nobody.
     is_prevented: bool,
-    /// It is pruned, runs nothing, and has applied the log up to this index.
+    /// The node is pruned, runs nothing, and has applied the log up to this index.
     self_fenced_at: Option<u64>,
 }
 
@@ -148,7 +152,8 @@ impl Connectivity {
         is_due
     }
 
-    /// Evaluates the graph once it has settled.
+    /// Decides which nodes are pruned, once the graph has been unchanged for `settle` or has kept
+    /// changing for `limit`.
     fn prune(&mut self, now: Time, settle: Millis, limit: Millis) {
         let view = self.view;
         let has_settled =
@@ -230,8 +235,8 @@ impl Connectivity {
             }
         }
 
-        // A node that was added while this node was down would otherwise never get a heartbeat from
-        // it.
+        // A sender that was added while this node was down is missing from the local state, so
+        // without this reply it would never get a heartbeat from this node.
         let has_lost_this_node =
             |state: &LinkState| state.node == from && state.lost.contains(local);
         if received.states.iter().any(has_lost_this_node) && !cx.state().nodes.contains_key(&from) {
@@ -408,6 +413,8 @@ impl Connectivity {
         graph
     }
 
+    /// Logs that this node was pruned: as a network partition if it is a member, and otherwise as a
+    /// failure to join. The event names one lost link, preferably one of this node's own.
     fn log_pruned(&self, cx: &Context, out: &mut Outbox) {
         let state = cx.state();
         let local = cx.node();

@@ -28,6 +28,10 @@
 //!
 //! A custom quorum resource type needs no code for grace. A node that cannot write to the device
 //! gets no grace from the witness.
+//!
+//! The *host* of the witness is the node that runs the witness's voter, and the *epoch* is a number
+//! on the quorum device that each new host raises. The *detection time* is how long a node may be
+//! silent before it is declared down. The parent module explains leases and fencing.
 
 use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};
@@ -272,8 +276,8 @@ impl Grace {
         }
     }
 
-    /// Would a grant of the witness complete a majority? A request that does not would only delay
-    /// the fencing of this node.
+    /// Whether a grant from the witness would complete a majority. If not, a grace request would
+    /// only delay the fencing of this node.
     fn has_majority_with(&self, contact: Contact<'_>, witness: VoterId) -> bool {
         let Contact { cx, replicas, .. } = contact;
         // Only the grants of the last half detection time count.
@@ -286,6 +290,9 @@ impl Grace {
         voters.iter().filter(has_granted).count() > voters.len() / 2
     }
 
+    /// Handles a poll of the quorum device. If this node still needs the witness, decides from the
+    /// host heartbeat whether it may request grace there (G4), and counts its own stored request as
+    /// a grant (G1).
     pub(super) fn on_witness_polled(
         &mut self,
         contact: Contact<'_>,
@@ -427,6 +434,9 @@ impl Grace {
         self.device_grants.ages(cx.now(), report_horizon(cx))
     }
 
+    /// Records whether the sender requests grace, and the grants that it reports (G2). If the
+    /// heartbeat grants grace to this node, the grant counts from the timestamp that it echoes
+    /// (G1).
     pub(super) fn on_heartbeat(
         &mut self,
         contact: Contact<'_>,
@@ -587,7 +597,7 @@ fn wants_grace(contact: Contact<'_>, is_eligible: bool) -> bool {
     is_eligible && contact.lease().is_some_and(|until| contact.cx.now() < until + MAX_GRACE)
 }
 
-/// The witness, if it has a vote and the lease has missed a renewal.
+/// The witness, if it has a vote and the lease has not been renewed for a quarter of its length.
 fn needed_witness(contact: Contact<'_>) -> Option<&WitnessState> {
     let Contact { cx, replicas, .. } = contact;
     let witness = cx.state().quorum.witness.as_ref()?;

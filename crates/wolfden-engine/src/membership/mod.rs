@@ -40,6 +40,11 @@
 //!    host wrote to the device, or else the time of the takeover.
 //!
 //! docs/internals/membership.md has a timeline and a worked example.
+//!
+//! An *incarnation* is one run of a node's Cluster service. A *lineage* is one history of the
+//! cluster's state, and forcing quorum begins a new one. A node is *pruned* when it is excluded so
+//! that all members can reach each other (see `connectivity`). The `sabotage` switches each disable
+//! one rule, and are set only to validate the tests.
 
 pub(crate) mod connectivity;
 pub(crate) mod forced_quorum;
@@ -363,6 +368,7 @@ impl Membership {
         let is_broadcast_to =
             |node: &NodeId| to_all && *node != cx.node() && cx.state().nodes.contains_key(node);
         for to in reply_to.into_iter().filter(|to| !is_broadcast_to(to)) {
+            // A reply does not normally ask for another reply, so `wants_reply` is false.
             self.send_heartbeat(cx, consensus.replicas(), round, to, false, out);
         }
         if to_all {
@@ -373,6 +379,8 @@ impl Membership {
         }
     }
 
+    /// Sends one node a heartbeat, preceded by any silent links and by the link states. A heartbeat
+    /// to the leader is also an acknowledgement (rule 2 in the module documentation).
     fn send_heartbeat(
         &mut self,
         cx: &Context,
@@ -546,12 +554,14 @@ impl Membership {
 
         if !has_lease && self.local.keeps_running() && has_grace() {
             self.local.stay_in_grace(cx, out);
+            // `is_stopping` is false, because resources keep running during grace.
             self.connectivity.log_lost_members(cx, &self.peers, false, out);
         } else if had_lease && !has_lease {
             if self.is_unplugged(cx) {
                 Links::log_lost_connectivity(cx, out);
             }
             if !self.lineage.is_rejoining() {
+                // `is_stopping` is true, because this node has neither a lease nor grace.
                 self.connectivity.log_lost_members(cx, &self.peers, true, out);
             }
             let contact = Contact::new(cx, consensus, &self.peers, &self.connectivity);

@@ -46,7 +46,7 @@ pub struct Candidate {
     pub two_in_turn: Score,
     /// Two voters fail at the same moment.
     pub two_at_once: Score,
-    /// The failures of `single` and `sites` that stop it, as in `losing site A`.
+    /// The failures of `single` and `sites` that stop the cluster, such as `losing site A`.
     pub fatal: Vec<String>,
     /// The index in `fatal` of the loss of the site that has both the witness and nodes.
     #[serde(skip)]
@@ -124,6 +124,8 @@ impl Candidate {
     }
 }
 
+/// Scores a configuration against every failure of one voter, two voters or a site. `is_current`
+/// only marks the result as the cluster's current configuration.
 fn score(layout: Layout, is_current: bool) -> Result<Candidate, VotesError> {
     let table = count_failures(&layout, 2)?;
     let mut single = Score::default();
@@ -237,7 +239,8 @@ fn votes_per_site(layout: &Layout, sites: &[&str]) -> Vec<Vec<usize>> {
         return combinations;
     }
 
-    // In a larger cluster, each site in turn has no votes, or is the limit for all others.
+    // In a larger cluster, try two combinations per site: the site has no votes, or no site has
+    // more votes than this site has nodes.
     let mut combinations = Vec::new();
     for (index, limit) in sizes.iter().enumerate() {
         let mut without_site = sizes.clone();

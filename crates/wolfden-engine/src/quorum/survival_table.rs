@@ -18,8 +18,8 @@ pub const MAX_NODES: u32 = crate::state::limits::NODES as u32;
 /// Up to this many nodes, all failures are tried: 7 nodes and a witness fail in some 100,000
 /// orders, and each further node multiplies that by about ten.
 const MAX_NODES_FOR_ALL_ORDERS: usize = 7;
-/// Up to this many nodes every split is tried, and the failure of up to four voters; beyond it,
-/// that of two.
+/// Up to this many nodes, every split is tried, as is the failure of up to four voters. In a larger
+/// cluster, at most two voters fail.
 const MAX_NODES_FOR_SPLITS: usize = 12;
 
 /// All sequences of a given number of voter failures, with votes rebalanced after each.
@@ -34,7 +34,7 @@ pub struct SequentialFailures {
     pub reached: u32,
     /// How many of them the cluster survives.
     pub survived: u32,
-    /// The orders whose last failure stopped it: `reached - survived` of them.
+    /// The orders whose last failure stopped the cluster: `reached - survived` of them.
     pub fatal: Vec<Vec<Voter>>,
 }
 
@@ -49,7 +49,7 @@ pub struct SimultaneousFailures {
     pub cases: u32,
     /// How many of them the cluster survives.
     pub survived: u32,
-    /// The sets that stop it: `cases - survived` of them.
+    /// The sets that stop the cluster: `cases - survived` of them.
     pub fatal: Vec<Vec<Voter>>,
 }
 
@@ -105,7 +105,7 @@ pub struct SurvivalTable {
     /// By number of nodes that fail, first without and then with the witness. One node at least is
     /// left.
     pub one_by_one: Vec<SequentialFailures>,
-    /// In the same order.
+    /// The simultaneous failures, in the same order as `one_by_one`.
     pub at_once: Vec<SimultaneousFailures>,
     /// Every split once for each place of the witness, smaller left sides first.
     pub splits: Vec<Split>,
@@ -303,6 +303,9 @@ fn simultaneous_failures(healthy: &RunningCluster<'_>, max_lost: u32) -> Vec<Sim
     table.into_values().collect()
 }
 
+/// Lists every partition of the nodes into two sides, and which side keeps quorum. If there is a
+/// witness, each partition appears three times: with the witness on the left, on the right and
+/// unreachable.
 fn splits(healthy: &RunningCluster<'_>) -> Vec<Split> {
     let ids: Vec<NodeId> = healthy.up.iter().copied().collect();
     let Some((first, others)) = ids.split_first() else { return Vec::new() };

@@ -11,7 +11,7 @@
 //! | rule | enforced in |
 //! |---|---|
 //! | 1 a leader's messages wait until its term and vote are durable | `ready.rs`, `leader_message_barrier` |
-//! | 2 a leader that is not a voter serves nothing and resigns | `raft_node.rs`, `resign`; `requests.rs` |
+//! | 2 a leader that is not a voter serves nothing and resigns | `raft_node.rs`, `resign_if_not_voter`; `requests.rs` |
 //! | 3 equal priorities; the witness waits longer instead | `config.rs`, `extra_election_ticks` |
 //! | 4 nothing is stepped while an installed snapshot is not durable | `raft_node.rs`, `is_installing` |
 //! | 5 readies without writes cost no write but keep their order | `ready.rs`, `ready_numbers` |

@@ -3,6 +3,9 @@
 //! The rest is in `ready.rs` (turning raft-rs's readies into outputs) and `requests.rs` (proposals,
 //! reads, changes). A *batch* is one numbered, atomic write to the store. Rule numbers refer to
 //! docs/internals/raft.md.
+//!
+//! The `config.sabotage` switches each disable one rule, so that tests can show that they detect
+//! the resulting bug. All of them are off outside tests.
 
 use std::fmt;
 
@@ -45,7 +48,7 @@ pub struct Replica {
     /// The number of the newest batch that is durable.
     pub(super) durable: u64,
     /// For each batch that is not durable: the number of the newest raft-rs `Ready` that it covers.
-    pub(super) ready_numbers: Vec<(u64, u64)>,
+    pub(super) ready_numbers: Vec<PendingReady>,
     /// See [`Replica::set_metadata_voter`].
     pub(super) metadata_voter: Option<VoterId>,
     /// Messages that wait for a batch to become durable.
@@ -56,11 +59,10 @@ pub struct Replica {
     pub(super) log_write: u64,
     /// The newest term and vote that were handed out for writing.
     pub(super) written_term_vote: (u64, u64),
-    /// An unwritten hard state that differs only in its commit index, and the tick since when it
-    /// has been deferred.
-    pub(super) deferred_commit: Option<(u64, HardState)>,
-    /// A leader's snapshot on its way to the disk, and its batch.
-    pub(super) installing: Option<(u64, RaftSnapshot)>,
+    /// A new commit index that will be written with the next batch.
+    pub(super) deferred_commit: Option<DeferredCommit>,
+    /// A leader's snapshot on its way to the disk.
+    pub(super) installing: Option<PendingSnapshot>,
     /// The last index that was emitted for applying.
     pub(super) applied: u64,
     /// The voters at that index.
@@ -70,13 +72,14 @@ pub struct Replica {
     /// A member has joined that the newest snapshot does not name.
     pub(super) has_new_member: bool,
     pub(super) reads: Reads,
-    /// The term, leader and `is_leader` of the last `ReplicaOutput::Role`.
-    pub(super) announced: Option<(u64, Option<VoterId>, bool)>,
+    /// The role that was last reported to the driver.
+    pub(super) announced: Option<AnnouncedRole>,
     /// When each member was last heard from, in ticks.
     last_heard: VecMap<VoterId, u64>,
     /// For how many ticks each follower's snapshot has been unacknowledged.
     snapshot_waits: VecMap<u64, u32>,
-    /// For how many ticks this replica has led without a vote.
+    /// For how many ticks this replica has remained the leader although it is not a voter, for
+    /// example after being demoted to a learner.
     resigning: Option<u32>,
     /// Term and index of the last acknowledgement to a leader.
     acknowledged: (u64, u64),
@@ -88,6 +91,34 @@ pub struct Replica {
     pub(super) election_timeout_key: Option<(u64, u64)>,
     /// `None` once the election has a winner, or the term or the voters have changed.
     pub(super) candidacy: Option<Candidacy>,
+}
+
+/// A raft-rs `Ready` that counts as persisted once `batch` is durable.
+pub(super) struct PendingReady {
+    pub(super) batch: u64,
+    pub(super) number: u64,
+}
+
+/// An unwritten hard state that differs from the written one only in its commit index.
+#[derive(Clone, Copy)]
+pub(super) struct DeferredCommit {
+    /// The tick at which the write was first deferred.
+    pub(super) since: u64,
+    pub(super) hard_state: HardState,
+}
+
+/// A snapshot that takes effect once `batch` is durable.
+pub(super) struct PendingSnapshot {
+    pub(super) batch: u64,
+    pub(super) snapshot: RaftSnapshot,
+}
+
+/// The contents of a `ReplicaOutput::Role`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct AnnouncedRole {
+    pub(super) term: u64,
+    pub(super) leader: Option<VoterId>,
+    pub(super) is_leader: bool,
 }
 
 /// This replica's latest campaign. Votes for it still count after the election timeout.
@@ -150,6 +181,9 @@ impl Replica {
             max_uncommitted_size: MAX_UNCOMMITTED_BYTES as u64,
             max_committed_size_per_ready: MAX_COMMITTED_BYTES,
         };
+
+        // Rule 7: the log offers a snapshot only to the members that the snapshot lists, unless a
+        // test has set `snapshot_for_anyone`.
         let log = Log::new(stored, config.sabotage.snapshot_for_anyone);
         let logger = slog::Logger::root(slog::Discard, slog::o!());
         let raw = RawNode::new(&raft_config, log, &logger)
@@ -200,7 +234,10 @@ impl Replica {
             return false;
         }
 
-        self.resign(true);
+        if let Some(waited) = &mut self.resigning {
+            *waited += 1;
+        }
+        self.resign_if_not_voter();
         self.report_lost_snapshots();
         self.flush_deferred_commit();
 
@@ -224,7 +261,8 @@ impl Replica {
     }
 
     /// How many upcoming ticks change nothing, until the leader's next heartbeat is sent or
-    /// overdue.
+    /// overdue. An event that is N ticks away leaves N - 1 idle ticks, because the last tick
+    /// handles the event.
     pub fn idle_ticks(&self) -> u64 {
         let raft = &self.raw.raft;
         if !matches!(raft.state, StateRole::Follower | StateRole::Leader)
@@ -245,9 +283,10 @@ impl Replica {
             };
         }
 
+        // The `+ 1` makes a follower wake one tick before its election timeout expires.
         let mut until_next_event =
             raft.randomized_election_timeout().saturating_sub(raft.election_elapsed + 1) as u64;
-        if let Some((since, _)) = self.deferred_commit {
+        if let Some(DeferredCommit { since, .. }) = self.deferred_commit {
             let flush_at = since + u64::from(self.config.election_ticks);
             until_next_event = until_next_event.min(flush_at.saturating_sub(self.ticks));
         }
@@ -590,21 +629,17 @@ impl Replica {
         raft.election_elapsed = self.election_timeout - 1;
     }
 
-    /// docs/internals/raft.md rule 2: raft-rs keeps leading after losing its vote. Transfers
-    /// leadership to the most up-to-date voter, and steps down after `election_ticks` in any case.
-    /// Called at every tick and after every voter change.
-    pub(super) fn resign(&mut self, ticked: bool) {
+    /// If this replica leads but is not a voter, transfers leadership to the most up-to-date voter,
+    /// and steps down after `election_ticks` in any case. raft-rs itself would keep leading (rule
+    /// 2). Called at every tick and after every voter change.
+    pub(super) fn resign_if_not_voter(&mut self) {
         let is_leader = self.raw.raft.state == StateRole::Leader;
         if !is_leader || self.has_vote() || self.config.sabotage.serve_as_non_voter {
             self.resigning = None;
             return;
         }
 
-        let waited = match self.resigning {
-            Some(waited) if ticked => waited + 1,
-            Some(waited) => waited,
-            None => 0,
-        };
+        let waited = self.resigning.unwrap_or(0);
         let removed = self.raw.raft.prs().get(self.config.id.0).is_none();
         if removed || waited >= self.config.election_ticks {
             let term = self.raw.raft.term;

@@ -6,6 +6,10 @@
 //! batch: the messages of a follower or candidate (they promise what the batch holds), the messages
 //! of a leader whose term or vote is not durable yet, and the new state of an installed snapshot. A
 //! heartbeat response promises nothing about the log, so it waits only for the term and vote.
+//!
+//! A *barrier* is the number of the batch that must be durable before a message is sent, and 0
+//! means that there is nothing to wait for. The `sabotage` switches each disable one rule, and are
+//! set only to validate the tests.
 
 use raft::eraftpb::{Entry, Message};
 use raft::{Ready, StateRole};
@@ -14,9 +18,9 @@ use super::outputs::{MAX_HELD_MESSAGES, Payload, ReplicaOutput};
 use super::raft_conversions::{
     change_to_raft, entry_from_raft, hard_state_from_raft, snapshot_from_raft, voters_from_raft,
 };
-use super::raft_node::Replica;
+use super::raft_node::{AnnouncedRole, DeferredCommit, PendingReady, PendingSnapshot, Replica};
 use super::stored_state::{EntryBody, RaftSnapshot, Write};
-use super::voters::{VoterChange, VoterId, Voters};
+use super::voters::{VoterChange, Voters};
 use super::wire::{MessageKind, RaftMessage};
 
 impl Replica {
@@ -47,6 +51,9 @@ impl Replica {
         self.out.is_empty() && self.reads.is_idle() && !self.raw.has_ready()
     }
 
+    /// Emits one ready's outputs in order: the leader's messages, the batch of writes, the messages
+    /// that depend on that batch, and the committed entries. A message whose barrier is not durable
+    /// yet is deferred.
     fn handle_ready(&mut self, mut ready: Ready) {
         let number = ready.number();
         let leader_messages = ready.take_messages();
@@ -55,13 +62,14 @@ impl Replica {
         let read_states = ready.take_read_states();
         let writes = self.collect_writes(&ready);
         let wrote = !writes.is_empty();
-        // The log in memory is as new as the writes, as raft-rs demands before this call.
+        // raft-rs requires the in-memory log to contain the ready's writes before this call, and
+        // `collect_writes` has added them.
         self.raw.advance_append_async(ready);
 
         // docs/internals/raft.md rule 5: a ready without writes costs no write but keeps its order.
         if wrote || self.is_waiting_for_disk() {
-            self.ready_numbers.pop_if(|(batch, _)| *batch == self.issued);
-            self.ready_numbers.push((self.issued, number));
+            self.ready_numbers.pop_if(|pending| pending.batch == self.issued);
+            self.ready_numbers.push(PendingReady { batch: self.issued, number });
         } else {
             self.raw.on_persist_ready(number);
         }
@@ -97,8 +105,8 @@ impl Replica {
             let hard_state = hard_state_from_raft(hard_state);
             vote_changed = (hard_state.term, hard_state.vote) != self.written_term_vote;
             self.written_term_vote = (hard_state.term, hard_state.vote);
-            let since = self.deferred_commit.map_or(self.ticks, |(since, _)| since);
-            self.deferred_commit = Some((since, hard_state));
+            let since = self.deferred_commit.map_or(self.ticks, |deferred| deferred.since);
+            self.deferred_commit = Some(DeferredCommit { since, hard_state });
         }
         if vote_changed {
             self.vote_write = next;
@@ -112,7 +120,7 @@ impl Replica {
         if !ready.snapshot().is_empty() {
             let snapshot = snapshot_from_raft(ready.snapshot().clone());
             self.raw.mut_store().install(snapshot.clone());
-            self.installing = Some((next, snapshot.clone()));
+            self.installing = Some(PendingSnapshot { batch: next, snapshot: snapshot.clone() });
             self.log_write = next;
             writes.push(Write::Snapshot(snapshot));
         }
@@ -130,14 +138,14 @@ impl Replica {
 
     /// Takes the deferred hard state, for the batch that is being built.
     pub(super) fn take_deferred_commit(&mut self) -> Option<Write> {
-        self.deferred_commit.take().map(|(_, hard_state)| Write::HardState(hard_state))
+        self.deferred_commit.take().map(|deferred| Write::HardState(deferred.hard_state))
     }
 
     /// Writes the deferred commit index once the log has been idle for `election_ticks`, so that a
     /// node that restarts alone shows almost everything it knew.
     pub(super) fn flush_deferred_commit(&mut self) {
         let is_overdue = |since: u64| self.ticks - since >= u64::from(self.config.election_ticks);
-        if self.deferred_commit.is_some_and(|(since, _)| is_overdue(since))
+        if self.deferred_commit.is_some_and(|deferred| is_overdue(deferred.since))
             && !self.is_waiting_for_disk()
         {
             let writes = self.take_deferred_commit().into_iter().collect();
@@ -194,12 +202,12 @@ impl Replica {
     /// Handles a durable batch: notifies raft-rs, finishes a snapshot installation, and releases
     /// deferred messages.
     pub(super) fn on_batch_durable(&mut self, n: u64) {
-        let done = self.ready_numbers.partition_point(|(batch, _)| *batch <= n);
-        if let Some((_, number)) = self.ready_numbers.drain(..done).next_back() {
+        let done = self.ready_numbers.partition_point(|pending| pending.batch <= n);
+        if let Some(PendingReady { number, .. }) = self.ready_numbers.drain(..done).next_back() {
             self.raw.on_persist_ready(number);
         }
-        if let Some((_, snapshot)) = self.installing.take_if(|(batch, _)| *batch <= n) {
-            self.finish_install(snapshot);
+        if let Some(written) = self.installing.take_if(|pending| pending.batch <= n) {
+            self.finish_install(written.snapshot);
         }
         let released = self.deferred_messages.extract_if(.., |(batch, _)| *batch <= n);
         self.out
@@ -238,7 +246,7 @@ impl Replica {
         }
 
         self.raw.advance_apply_to(last);
-        self.resign(false);
+        self.resign_if_not_voter();
     }
 
     /// Applies a voter change. One that has become invalid is ignored, on every replica alike.
@@ -257,6 +265,7 @@ impl Replica {
         let removed = !self.voters.contains(self.config.id);
         if removed && self.raw.raft.state == StateRole::Leader {
             let term = self.raw.raft.term;
+            // The id 0 means that no leader is known.
             self.raw.raft.become_follower(term, 0);
         }
         self.voters.clone()
@@ -279,10 +288,11 @@ impl Replica {
     }
 
     fn emit_role_change(&mut self) {
-        let role: (u64, Option<VoterId>, bool) = (self.term(), self.leader(), self.is_leader());
+        let role =
+            AnnouncedRole { term: self.term(), leader: self.leader(), is_leader: self.is_leader() };
         if self.announced != Some(role) {
             self.announced = Some(role);
-            let (term, leader, is_leader) = role;
+            let AnnouncedRole { term, leader, is_leader } = role;
             self.out.push(ReplicaOutput::Role { term, leader, is_leader });
         }
     }

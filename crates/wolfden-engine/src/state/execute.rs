@@ -1,5 +1,7 @@
 //! Dispatches each command to the function that carries it out. The names in an operation are
 //! resolved here, against the state that the operation changes.
+//!
+//! The *proposer* is the node that submitted the command to the replicated log.
 
 use wolfden_api::codes::win32;
 use wolfden_api::{NodeId, NodeRef, Operation, Refusal};
@@ -30,6 +32,7 @@ impl ClusterState {
         }
     }
 
+    /// Carries out a client's request, after checking that the rules for shared volumes allow it.
     fn execute_operation(
         &mut self,
         proposer: NodeId,
@@ -247,6 +250,8 @@ impl ClusterState {
         }
     }
 
+    /// Carries out a command that comes from a node itself, such as a membership change or a
+    /// resource's status report.
     fn execute_node_command(
         &mut self,
         proposer: NodeId,

@@ -37,7 +37,7 @@ pub struct SharedVolume<'a> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VolumeState {
     Unavailable = 0,
-    /// It is between two coordinators. Open files stay valid.
+    /// The volume is between two coordinators. Open files stay valid.
     Paused = 1,
     Direct = 2,
     /// An administrator has turned redirected access on.
@@ -359,6 +359,7 @@ impl ClusterState {
         self.atomically(effects, |state, effects| {
             state.bring_empty_group_to(storage, disk)?;
             state.change_resource_group(disk, storage, effects)?;
+            // The group is empty now, so `force` is false.
             state.delete_group(group, false, effects)
         })
     }
@@ -497,6 +498,8 @@ impl ClusterState {
         );
     }
 
+    /// Logs an event if a failure has changed a volume's state on a node that is up. `id` is the
+    /// volume's group, and `before` is the volume's state on that node before the command.
     fn log_volume_change(
         &self,
         id: Guid,
@@ -537,6 +540,7 @@ impl ClusterState {
                 ]);
             }
             VolumeState::Unavailable if self.is_wanted(disk) && !disk.config.in_maintenance => {
+                // 1460 is ERROR_TIMEOUT.
                 effects.log_event::<{ events::DCM_VOLUME_NO_ACCESS }>(&[
                     name, resource, "(1460)", node,
                 ]);

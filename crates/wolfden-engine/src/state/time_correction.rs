@@ -5,6 +5,9 @@
 //! half elapsed. A forward jump is indistinguishable from downtime, so time simply advances and the
 //! deadlines it passes become due. Each object is destructured exhaustively, so that a new field
 //! cannot be missed.
+//!
+//! *Cluster time* is the clock of the replicated state, which follows the timestamps that the
+//! leader puts on log entries.
 
 use wolfden_api::{Level, Millis, Time};
 
@@ -65,6 +68,8 @@ impl ClusterState {
     }
 }
 
+/// Moves the node's times back by `ahead`. `down_at` is a log index and `UNTIL_CLEARED` marks a
+/// quarantine without an end, so neither is shifted.
 fn correct_node(node: &mut Node, ahead: Millis) {
     let Node {
         departures,
@@ -125,6 +130,7 @@ fn correct_group(group: &mut Group, ahead: Millis, now: Time) {
     *failback_at = failback_at.map(|_| now);
 }
 
+/// Moves the resource's timestamps and deadlines back by `ahead`.
 fn correct_resource(resource: &mut Resource, ahead: Millis) {
     let Resource {
         since,

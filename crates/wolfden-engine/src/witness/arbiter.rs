@@ -13,6 +13,11 @@
 //!    epoch and copies the store, and the witness votes here.
 //! 4. Hosting ends at once on `QUORUM_RESOURCE_LOST`, on a failed ownership check, or when the vote
 //!    would not help. `Release` is called on a device that this node owns but does not need.
+//!
+//! To *host* the witness is to run its voter on this node, from the store on the quorum device. The
+//! *epoch* is a number on the device that each new host raises to lock out its predecessor. The
+//! *driver* is the code outside the engine that performs its I/O. The *detection time* is how long
+//! a node may be silent before it is declared down.
 
 use wolfden_api::call::Status;
 use wolfden_api::codes::events::{
@@ -377,6 +382,9 @@ impl Arbiter {
         }
     }
 
+    /// Handles the Win32 code that Arbitrate returned. A win in the current round starts the
+    /// takeover of the witness's store, while a device won in an abandoned round is released if the
+    /// arbiter is idle.
     fn on_arbitrated(&mut self, env: &mut Environment<'_>, resource: Guid, round: u64, code: u32) {
         let cx = env.cx;
         let is_current = round == self.round
@@ -422,6 +430,9 @@ impl Arbiter {
         env.out.push(Effect::WitnessTake { round, resource, voter: witness.voter, may_create });
     }
 
+    /// Starts the witness's voter from the store that the driver has taken over, and starts an
+    /// election if there is no quorum. `previous` is the last heartbeat that the previous host
+    /// wrote to the device.
     pub(crate) fn on_witness_taken(
         &mut self,
         env: &mut Environment<'_>,
@@ -478,6 +489,8 @@ impl Arbiter {
         }
     }
 
+    /// Handles a failed takeover of the witness's store, and releases the device. `missing` means
+    /// that the device is usable but has no store for the witness's voter.
     pub(crate) fn on_witness_refused(
         &mut self,
         env: &mut Environment<'_>,
@@ -608,6 +621,8 @@ impl Arbiter {
         std::mem::take(&mut self.phase)
     }
 
+    /// Logs the failure, delays the next attempt and releases the device if this node owns it.
+    /// `text` says what happened, and `reason` explains the error code, if that is possible.
     fn on_arbitration_failed(
         &mut self,
         env: &mut Environment<'_>,

@@ -3,6 +3,10 @@
 //! A cluster survives any Arbitrate, because it fences its witness by epochs
 //! (docs/internals/witness.md). Here that check is switched off, in a cluster of two nodes whose
 //! link is cut.
+//!
+//! A *finding* is a violation of the algorithm's own invariants. The *damage* of a scenario is the
+//! set of invariants that it breaks, and a *consequence* is a scenario whose damage includes an
+//! invariant of the cluster.
 
 use serde::Serialize;
 
@@ -79,7 +83,8 @@ impl Algorithm {
     }
 
     /// Generates a scenario that cuts the link while both nodes run, or before both start. Clocks
-    /// drift as in the finding, and a node may stall.
+    /// drift as in the finding, and a node may stall. `mode` is `" trusted"` to switch the epoch
+    /// check off, or empty to leave it on.
     fn random_scenario(
         &self,
         calibration: Calibration,
@@ -134,6 +139,8 @@ impl Algorithm {
         lines.join("\n")
     }
 
+    /// Runs the scenario with this algorithm as its witness, and returns what it broke. A text that
+    /// cannot be parsed shows no damage.
     fn run_scenario(&self, text: &str) -> Damage {
         let mut runner = SimRunner::default();
         if let Ok(mut script) = scenario::parse(text) {

@@ -7,6 +7,10 @@
 //!
 //! The generator targets no specific flaws. To find a flaw that it misses, add an operation
 //! or widen a distribution.
+//!
+//! To *challenge* is to call Arbitrate repeatedly until the node wins or a healthy node owns the
+//! device. The *calibration* holds measurements of the algorithm, such as its takeover time, to
+//! which waits and faults are scaled.
 
 use super::testbed::Testbed;
 use super::{
@@ -100,12 +104,14 @@ pub(super) struct Generator {
     /// How often a node arbitrates right after an operation, as the nodes of a cluster do after a
     /// fault.
     reaction_permille: u64,
-    /// A node that has lost the device stays out of those reactions until Release, so its stale
-    /// state lives long.
+    /// Whether a node that has lost the device stays out of those reactions until Release is
+    /// called, so that its stale state lasts longer.
     spares_former_owners: bool,
 }
 
 impl Generator {
+    /// Chooses from the seed how many nodes the run has, and which operations, call faults and
+    /// waits it uses. Each of these is paired with a weight, which is its relative frequency.
     pub(super) fn new(
         testbed: Testbed,
         calibration: Calibration,

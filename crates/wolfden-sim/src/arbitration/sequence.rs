@@ -28,7 +28,7 @@ pub struct Event {
     pub kind: EventKind,
     /// The text that follows the node's name, such as "calls Arbitrate".
     pub text: String,
-    /// Further sentences about it.
+    /// Further sentences about the event.
     pub details: Vec<String>,
     /// What the device holds from now on, if that has changed; empty for nothing.
     pub content: Option<String>,
@@ -55,7 +55,7 @@ pub enum EventKind {
     Unknown,
     Stopped,
     Started,
-    /// For this many milliseconds, or until [`EventKind::Started`].
+    /// The node is paused for this many milliseconds, or until `Started`.
     Paused(Option<u64>),
     /// Its path to the device is cut.
     Cut,
@@ -442,6 +442,9 @@ impl Lane {
     }
 }
 
+/// Lists the device calls of all lanes in chronological order. A call is routine if it has the same
+/// text as the node's previous and next events, or if an owner makes it and no win or loss follows
+/// directly.
 fn calls(lanes: &[Lane], events: &[&Event]) -> Vec<Call> {
     let mut calls = Vec::new();
     for lane in lanes {
@@ -476,6 +479,9 @@ fn calls(lanes: &[Lane], events: &[&Event]) -> Vec<Call> {
     calls
 }
 
+/// Builds a numbered step from each event that has a label. A win, a loss or a timed pause also
+/// lists the node's last calls and log lines, and a call of Arbitrate lists the heartbeats missed
+/// since the previous attempt.
 fn steps(lanes: &[Lane], events: &[&Event]) -> Vec<NumberedStep> {
     let mut steps = Vec::new();
     for (index, event) in events.iter().enumerate() {
@@ -559,6 +565,7 @@ impl Outcome {
 
         let mut events: Vec<Event> = lines.chain(violations).collect();
         events.sort_by_key(|event| event.at_ms);
+        // `is_start_known` is true, because a schedule begins with an empty device.
         Sequence::new(&events, 0..=until_ms, true)
     }
 }

@@ -1,6 +1,10 @@
 //! `acknowledged_is_kept`: an acknowledged change is never lost, and every later linearizable read
 //! sees it, on any node. Forced quorum is the one exception: it may lose what other nodes
 //! acknowledged.
+//!
+//! A *storm* is a randomized test that generates a cluster and its faults from a seed. A *ticket*
+//! is the number that pairs a client's request with its reply. A *lineage* is one history of the
+//! cluster's state, and forcing quorum begins a new one.
 
 use clusreg::VecMap;
 use wolfden_engine::Lineage;
@@ -16,6 +20,7 @@ pub const KEY: &str = "Storm";
 /// keys, because changing one with thousands is slow.
 #[must_use]
 pub fn value_location(number: u64) -> (String, String) {
+    // Each inner key holds 32 values, and each outer key holds 32 inner keys.
     let outer = number / 1_024;
     let inner = number / 32;
     (format!("{KEY}\\{outer}\\{inner}"), format!("v{number}"))
@@ -59,6 +64,9 @@ impl AcknowledgedWrites {
         self.acknowledged.len()
     }
 
+    /// Records the writes that were just acknowledged, and checks that each completed read sees the
+    /// last 32 writes acknowledged before it began. Failed requests and replies from another
+    /// lineage are ignored.
     pub(super) fn check_replies(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
         if self.force_count != cx.world.output().force_count {
             // A new lineage: what the previous one acknowledged may be lost, so it is no longer

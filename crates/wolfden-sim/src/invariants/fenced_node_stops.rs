@@ -1,11 +1,17 @@
 //! `fenced_has_stopped`: an incarnation that the cluster has fenced is not in grace and runs
 //! nothing, apart from resources that may keep running in isolation. `one_host` detects the same
 //! only if the group starts elsewhere in time.
+//!
+//! An *incarnation* is one run of a node's Cluster service. The cluster marks an incarnation as
+//! *fenced* when it concludes that the node's groups can safely move. A node is in *grace* while it
+//! may keep its resources running although its lease has expired.
 
 use wolfden_engine::state::NodeState;
 
 use super::{CheckContext, Violation};
 
+/// Compares the cluster state of each changed machine, the `observer`, with what is really running
+/// on the nodes that this state shows as fenced.
 pub(super) fn check(cx: CheckContext<'_>) -> Result<(), Violation> {
     let world = cx.world;
     for (observer, state) in cx

@@ -1,10 +1,13 @@
-//! The one exception to `one_host`: quorum was forced, and the forced side had no way to wait for
-//! the old side to stop.
+//! The one exception to `one_host`, the invariant that a group runs on at most one node: quorum was
+//! forced, and the forced side had no way to wait for the old side to stop.
 //!
 //! This happens if the old side still has quorum, or if the forced side cannot reach the quorum
 //! device, where the old side asks for grace. In every other case the forced side waits, and
 //! `one_host` holds. The invariant always holds within one side. Only scenarios allow this
 //! exception, because storms force quorum only when it is safe.
+//!
+//! A *lineage* is one branch of the replicated state. Forcing quorum starts a new lineage, and a
+//! *side* is the set of nodes in one lineage.
 
 use clusreg::{VecMap, VecSet};
 use wolfden_api::Time;
@@ -25,6 +28,8 @@ pub struct ForcedSides {
 }
 
 impl ForcedSides {
+    /// Marks the old lineages for which the forced side cannot wait. Once there is such a lineage,
+    /// also records every change in the set of groups that run on several machines.
     pub(super) fn observe(&mut self, world: &World) {
         if world.output().force_count == 0 {
             return;

@@ -1,5 +1,8 @@
 //! `heals`: within a minute after the faults have ended, everything that should be online runs
 //! again where it should.
+//!
+//! The *liveness phase* is the last part of a storm (a randomized test), in which the faults have
+//! ended and the cluster must settle.
 
 use std::fmt::Write as _;
 
@@ -52,6 +55,8 @@ pub fn unsettled_under_any_policy(world: &World) -> String {
     problems
 }
 
+/// Describes the nodes that are not up, lag behind the newest state or hold no lease, and reports
+/// if cluster time is too far ahead of the median clock. Empty if there is no such problem.
 fn describe_unsettled_nodes(world: &World) -> String {
     let mut problems = String::new();
     let Some(newest) = world.newest_state() else { return "no node has a state".to_owned() };

@@ -6,6 +6,8 @@
 //! too slow for three writes within a lease, or a second crash. So it is checked only in storms
 //! without these. Slow disks alone, without a crash, must not cost a node its quorum either, unless
 //! quorum depends on a witness.
+//!
+//! A *storm* is a randomized test, and an *incarnation* is one run of a node's Cluster service.
 
 use std::collections::VecDeque;
 
@@ -37,6 +39,9 @@ pub struct MajorityKeepsQuorum {
 }
 
 impl MajorityKeepsQuorum {
+    /// Fails if a member has just lost quorum, unless its own death, several deaths or another
+    /// recent fault excuses the loss. Nothing excuses the loss in a storm whose only fault is slow
+    /// disks.
     pub(super) fn check(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
         let world = cx.world;
         self.record_faults(world);
@@ -123,6 +128,7 @@ impl MajorityKeepsQuorum {
             }
         }
 
+        // Two deaths are enough for `check` to distinguish one recent death from several.
         while self.deaths.len() > 2 {
             self.deaths.pop_front();
         }

@@ -1,4 +1,8 @@
 //! The invariants, one per file, each stated in a sentence. Checked after every step of a storm.
+//!
+//! A *storm* is a randomized test, and a *step* is the handling of one event by one node's engine.
+//! An *observation* is an externally visible event, such as a reply. A *fact* is an event that the
+//! simulator records for the invariants, such as the commit of a log entry.
 
 pub mod acknowledged_writes;
 pub mod changes_notified;
@@ -105,6 +109,8 @@ impl Invariants {
         Ok(())
     }
 
+    /// Runs the checkers on the facts and observations that are new since the last call. Returns at
+    /// the first violation, so the remaining checkers never see those items.
     fn check_step(&mut self, world: &World) -> Result<(), Violation> {
         let output = world.output();
         // The `*_checked` counters include items that have since been removed from the lists.

@@ -1,6 +1,9 @@
 //! `only_forward`: these never decrease: a node's applied index and cluster time (corrections
 //! aside) within one incarnation; a store's term, commit index and confirmed promises within its
 //! lifetime; a resource's generation; and the ownership epoch of a device that was not wiped.
+//!
+//! An *incarnation* is one run of a node's Cluster service. A *lineage* is one branch of the
+//! replicated state; forcing quorum starts a new lineage.
 
 use clusreg::{SharedMap, VecMap};
 use wolfden_api::{Guid, NodeId, Time};
@@ -79,6 +82,9 @@ impl Monotonicity {
         Ok(())
     }
 
+    /// Compares a running service with its high-water marks, and updates the marks. A new
+    /// incarnation starts with fresh marks, but its term must not be lower than the last term that
+    /// its disk confirmed as durable.
     fn check_node(&mut self, machine: &Machine) -> Result<(), Violation> {
         let Some(engine) = &machine.engine else { return Ok(()) };
         let id = machine.id;

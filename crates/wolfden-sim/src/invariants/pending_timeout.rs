@@ -27,6 +27,9 @@ pub struct PendingBounded {
 }
 
 impl PendingBounded {
+    /// Samples the pending calls at most once per `CHECK_INTERVAL`, and fails if one is overdue. A
+    /// call's timer restarts after any sample in which the call is exempt, for example because its
+    /// node has no quorum.
     pub(super) fn check(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
         let world = cx.world;
         if world.now() < self.next_check {

@@ -2,6 +2,9 @@
 //! RestartThreshold says, and within FailoverPeriod a group fails over no more often than
 //! FailoverThreshold says. Counted in world time from the cluster's notices, until an intervention
 //! or a move resets the resource's history.
+//!
+//! *World time* is the simulator's own clock, whereas *cluster time* is the time in the replicated
+//! state. A *lineage* is one branch of that state; forcing quorum starts a new lineage.
 
 use std::collections::VecDeque;
 
@@ -35,6 +38,8 @@ pub struct RestartThresholds {
 }
 
 impl RestartThresholds {
+    /// Counts the restarts and failovers in the new notices against their thresholds. Each is
+    /// counted once, even if several nodes report it or a restarted node replays its log.
     pub(super) fn check(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
         self.sync_resets(cx);
 

@@ -1,5 +1,7 @@
 //! `one_quorum`: never two quorate sides, unless quorum was forced. Within one lineage no log index
 //! is committed with two different entries, and no two nodes lead in the same term.
+//!
+//! A *lineage* is one branch of the replicated log. Forcing quorum starts a new lineage.
 
 use clusreg::VecMap;
 use wolfden_engine::Lineage;
@@ -19,6 +21,8 @@ pub struct SingleQuorum {
 }
 
 impl SingleQuorum {
+    /// Compares each new commit with the first one seen at its index, and each new leader with the
+    /// first one seen in its term. An entry without a digest is compared by its term alone.
     pub(super) fn check(&mut self, cx: CheckContext<'_>) -> Result<(), Violation> {
         for fact in cx.facts {
             match *fact {

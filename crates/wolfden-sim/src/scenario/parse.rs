@@ -54,9 +54,9 @@ enum VerbParser {
 enum Section {
     /// Before `begin`.
     Before,
-    /// After it.
+    /// After `begin`.
     After,
-    /// Before or after it.
+    /// Before or after `begin`.
     Anywhere,
 }
 
@@ -485,7 +485,7 @@ impl Names {
     }
 
     /// Adds the name that a step gives to an object or a site, so that later lines can be parsed
-    /// before it has run.
+    /// before the step has run.
     pub fn learn(&mut self, step: &StepKind) {
         if let Some(site) = sites::assigned_site(step) {
             self.sites.add_site(&site);
@@ -594,6 +594,9 @@ fn parse_step(
     result.map_err(|kind| tokens.error(kind))
 }
 
+/// Looks up the line's verb, checks that the verb is allowed here, and runs its parser; a line
+/// without a verb is parsed as a resource's behaviour. Sets `has_begun` at `begin`, and returns
+/// `None` for a declaration.
 fn parse_tokens(
     tokens: &mut Tokens,
     symbols: &mut SymbolTable,

@@ -291,7 +291,7 @@ impl SimRunner {
         runner
     }
 
-    /// Records the history from `begin` on, or from now if that is past.
+    /// Records the history from `begin` on, or from now on if the scenario has already begun.
     pub fn record_history(&mut self) {
         self.records_history = true;
         if self.transcript.started_at().is_some()
@@ -407,6 +407,8 @@ impl SimRunner {
 
     // ---- setup ----
 
+    /// Forms the cluster on `n1`, then joins the other nodes one at a time and waits until each is
+    /// up. `clock` is the time of day at which the setup starts, in minutes since midnight.
     fn form_cluster(
         &mut self,
         count: u32,
@@ -500,6 +502,9 @@ impl SimRunner {
         self.set_properties(Object::Group(id), values)
     }
 
+    /// Creates a resource, which runs a real library if `type_name` is given and is simulated
+    /// otherwise. `depends` is a dependency expression, and `possible` lists the possible owners;
+    /// an empty list allows every node.
     fn create_resource(
         &mut self,
         name: &str,
@@ -628,8 +633,8 @@ impl SimRunner {
         self.submit_tracked(command, from, None)
     }
 
-    /// Like `submit`. `value_name`: the value that the command writes, which the invariants then
-    /// track.
+    /// Like `submit`, but the invariants also track the registry value `value_name`, which the
+    /// command writes.
     fn submit_tracked(
         &mut self,
         command: Command,

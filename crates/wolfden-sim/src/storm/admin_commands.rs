@@ -12,7 +12,8 @@ use wolfden_engine::state::{ClusterState, Command, NodeCommand};
 use crate::quorum_device::{DISK_TYPE, SHARE_TYPE};
 use crate::rng::Rng;
 
-/// The resource types to choose from. `Simulated` is listed twice to make it more likely.
+/// The resource types to choose from. `Simulated` is listed twice to make it more likely. `Own` is
+/// the custom type that `other_command` may create.
 const TYPES: [&str; 4] = ["Simulated", "Simulated", DISK_TYPE, "Own"];
 /// The id of a group or resource that does not exist.
 const MISSING_ID: Guid = Guid(0x99);
@@ -189,6 +190,7 @@ impl CommandGenerator<'_> {
             11 => Operation::AddToSet {
                 set: self.group_set_or_rule(),
                 group: group.into(),
+                // The fault domain and the update domain.
                 domains: self.random_bool().then_some((1, 1)),
             },
             12 => Operation::RemoveFromSet { set: None, group: group.into() },
@@ -199,6 +201,8 @@ impl CommandGenerator<'_> {
         }
     }
 
+    /// Generates a command about a resource. The result is a `Command` because locking a resource
+    /// is a request from its library, not a client's `Operation`.
     fn resource_command(&mut self) -> Command {
         let resource = self.resource();
         let operation = match self.rng.between(0, 14) {
@@ -266,6 +270,8 @@ impl CommandGenerator<'_> {
         operation.into()
     }
 
+    /// Generates an operation on a resource type, a node, the quorum, a group set or an affinity
+    /// rule, or one that renames any object or sets a private property.
     fn other_command(&mut self) -> Operation {
         match self.rng.between(0, 12) {
             0 => {
@@ -296,6 +302,7 @@ impl CommandGenerator<'_> {
             5 if self.rng.chance_permille(200) => Operation::EvictNode { node: self.node().into() },
             6 | 7 => {
                 let kind = self.pick(&[Witness::Disk, Witness::FileShare]);
+                // The size selects the quorum model: nodes and a witness, or the disk alone.
                 let size = self.pick(&[HYBRID_SIZE, LEGACY_SIZE]);
 
                 // A real client has checked with the DLL that the type can be a witness of this

@@ -1,4 +1,7 @@
 //! Picks a storm's next random action.
+//!
+//! A *storm* is a randomized test that is generated from a seed. An *action* injects or repairs
+//! faults, or sends client requests.
 
 use wolfden_api::object::Object;
 use wolfden_api::{DrainMode, Failback, Guid, Millis, NodeId, Operation, Witness};
@@ -105,6 +108,9 @@ impl ActionGenerator {
         Some(action)
     }
 
+    /// Picks random targets, and then an action on them. The actions of special kinds of storm, and
+    /// the follow-up to a configuration change, take precedence over the weighted choice at the
+    /// end.
     fn choose_action(
         &mut self,
         settings: &Settings,
@@ -468,6 +474,8 @@ impl ActionGenerator {
         targets: &Targets,
     ) -> Operation {
         let kind = settings.model.witness().unwrap_or(Witness::Disk);
+        // The size selects the quorum model: 0 is node majority, `LEGACY_SIZE` is the disk alone,
+        // and `HYBRID_SIZE` is nodes and a witness.
         let (resource, size) = match self.rng.between(0, 3) {
             0 => (None, 0),
             1 if kind == Witness::Disk => (targets.device, LEGACY_SIZE),
@@ -508,6 +516,8 @@ impl ActionGenerator {
         }]
     }
 
+    /// Generates a routine operation: moves `group`, takes `group` or `resource` offline or online,
+    /// or pauses or resumes `node`.
     fn random_command(&mut self, group: Guid, resource: Guid, node: NodeId) -> Operation {
         match self.rng.between(0, 8) {
             0 => Operation::MoveGroup {
@@ -542,8 +552,9 @@ impl ActionGenerator {
     }
 }
 
-/// Quorum may be forced only if no node has it and no frozen node could resume with it. No resource
-/// may be running in isolation either: a forced node with an old log cannot know of it.
+/// Quorum may be forced only if no node has quorum and no frozen node could resume with quorum. No
+/// resource may be running in isolation either, because a forced node with an old log cannot know
+/// of that resource.
 fn may_force_quorum(world: &World) -> bool {
     let is_active = |m: &crate::machine::Machine| {
         m.engine.as_ref().is_some_and(|e| {
@@ -566,6 +577,7 @@ fn restore_link(world: &World, a: NodeId, b: NodeId) -> Option<Action> {
     (a != b).then(|| Fault::of_link(&node_name(world, a), &node_name(world, b), false).into())
 }
 
+/// The action that cuts the node's storage path or, if `cut` is false, restores the path.
 fn cut_storage(world: &World, node: NodeId, cut: bool) -> Action {
     Fault::Storage { nodes: vec![node_name(world, node)], cut }.into()
 }

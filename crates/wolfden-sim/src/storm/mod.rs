@@ -4,6 +4,8 @@
 //!
 //! The safety phase's actions are generated and recorded as it runs. The list can be replayed with
 //! parts omitted, which is how [`shrink`] finds the actions needed to violate an invariant.
+//!
+//! A *sabotage* disables a rule on purpose, to test that the invariants detect the result.
 
 mod action;
 mod admin_commands;
@@ -226,7 +228,11 @@ impl Storm {
 
     // ---- building the cluster ----
 
+    /// Builds the cluster without faults, and only then applies the storm's fault rates and the
+    /// witness's latency and timing. A setup step that fails is recorded as a violation of `heals`,
+    /// the liveness invariant.
     fn build(&mut self, settings: &Settings) {
+        // The constant gives the setup a random sequence of its own.
         let mut rng = Rng::new(settings.seed ^ 0xB01D);
         self.run_for(2_000);
         for n in 2..=settings.nodes {
@@ -333,6 +339,8 @@ impl Storm {
         self.run_for(5_000 * settings.time_scale());
     }
 
+    /// Creates the group `G{number}` with a chain of resources, each of which depends on the
+    /// previous one, and asks the cluster to bring the group online.
     fn build_group(&mut self, number: u64, settings: &Settings, rng: &mut Rng) {
         let group = self.world.next_guid();
         self.targets.groups.push(group);
@@ -536,6 +544,7 @@ impl Storm {
     // ---- the safety phase ----
 
     fn run_safety_phase(&mut self, settings: &Settings, performed: &mut Vec<TimedAction>) {
+        // The constant gives the actions a random sequence of their own.
         let mut generator = ActionGenerator::new(Rng::new(settings.seed ^ 0x5707));
         let end = self.world.now() + Millis(settings.duration_ms);
         while self.violation.is_none() && self.world.now() < end {
@@ -567,8 +576,8 @@ impl Storm {
         match action {
             Action::Faults(faults) => {
                 for fault in faults {
-                    // It may no longer apply: its resource is not running, or shrinking has removed
-                    // its node.
+                    // The fault may no longer apply: its resource is not running, or shrinking has
+                    // removed its node.
                     let _ = self.world.inject(fault);
                     self.world.record_action(fault.to_string());
                 }
@@ -672,7 +681,7 @@ impl Storm {
 
             if unsettled(&self.world).is_empty() {
                 self.run_for(1_000 * scale);
-                // Vote changes may still have been in progress; then it has not settled yet.
+                // Check again, because vote changes may still have been in progress.
                 if self.violation.is_none() && unsettled(&self.world).is_empty() {
                     // An evicted node no longer follows the log.
                     self.world.remove_evicted_machines();

@@ -4,6 +4,8 @@
 //! ... single actions), and those not needed for the violation stay out. The same goes for nodes,
 //! groups, resources and the fault rates. Each attempt is a separate run with the same seed, so the
 //! result always reproduces the violation.
+//!
+//! A *storm* is a randomized test, and its *safety phase* is the part that injects faults.
 
 use super::{Outcome, Run, Settings, TimedAction, run_with_actions};
 use crate::sabotage::Sabotage;
@@ -35,8 +37,8 @@ struct Search<'a> {
     progress: &'a mut dyn FnMut(u32, usize),
 }
 
-/// Shrinks the storm with these settings. `None`: it violates no invariant. After each run,
-/// `progress` receives the run count and the actions remaining.
+/// Shrinks the storm with these settings, or returns `None` if the storm violates no invariant.
+/// After each run, `progress` receives the run count and the number of actions remaining.
 pub fn shrink(
     settings: Settings,
     sabotage: Sabotage,
@@ -84,7 +86,8 @@ impl Search<'_> {
         let reproduces =
             run.outcome.violation.as_ref().is_some_and(|b| b.invariant == self.invariant);
         if reproduces {
-            // Actions after the violation are not needed.
+            // Actions after the violation are not needed. If the violation was outside the safety
+            // phase, `violated_at_ms` is 0 and all actions are kept.
             let happened =
                 |timed: &TimedAction| run.violated_at_ms == 0 || timed.at_ms <= run.violated_at_ms;
             self.actions = run.actions.into_iter().filter(happened).collect();
@@ -125,6 +128,8 @@ impl Search<'_> {
         }
     }
 
+    /// Tries a smaller cluster, fewer background faults and a shorter duration, one change at a
+    /// time. Keeps each change after which the same invariant is still violated.
     fn shrink_settings(&mut self) {
         // Each count is tried from the smallest up. A success lowers the setting, which skips the
         // rest.

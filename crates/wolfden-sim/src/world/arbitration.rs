@@ -4,6 +4,10 @@
 //! loss is reported to the requester: to the service by QUORUM_RESOURCE_LOST, to the resource as a
 //! failure. All this runs in the monitor, so it continues while the service is frozen and ends with
 //! the monitor.
+//!
+//! The holder *defends* its reservation by writing to the device once per interval. A *challenge*
+//! watches the device, and takes the reservation if it is free or no longer defended. A *tenure* is
+//! one unbroken period of holding the reservation.
 
 use wolfden_api::call::{Cause, EntryPoint, MonitorKey, Status};
 use wolfden_api::codes::win32::{
@@ -24,7 +28,7 @@ use crate::quorum_device::{ArbitrationTiming, Device};
 #[derive(Clone, Debug)]
 pub struct HeldReservation {
     pub monitor: MonitorKey,
-    /// The tenure of the holder in the record.
+    /// Identifies the tenure: the generation of the device's record when the reservation was won.
     pub tenure: u64,
     /// The machine's monotonic clock at the start of the last defence that reached the device, ms.
     pub defended_ms: u64,
@@ -33,7 +37,8 @@ pub struct HeldReservation {
 }
 
 impl HeldReservation {
-    /// Its timer under the device's present timing, which a storm changes during a tenure.
+    /// The defence timer under the device's present timing, which a randomized test may change
+    /// during a tenure.
     fn timer(&self, timing: ArbitrationTiming) -> DefenceTimer {
         DefenceTimer::new(timing.interval_ms, self.defended_ms)
     }
@@ -147,6 +152,7 @@ impl World {
         }
     }
 
+    /// Schedules a monitor's status report after `delay` milliseconds, but at least one.
     fn report_after(
         &mut self,
         node: NodeId,
@@ -181,6 +187,9 @@ impl World {
         self.emit_notice(node, notice.into());
     }
 
+    /// Requests the device's reservation for `requester`. The request succeeds at once if the
+    /// machine still holds the reservation; otherwise it joins the arbitration in progress or
+    /// starts a new one.
     fn start_arbitration(
         &mut self,
         node: NodeId,
@@ -424,7 +433,8 @@ impl World {
         self.report_after(node, resource, generation, 1, Status::Failed(cause));
     }
 
-    /// Starts a defence that is due, or completes its write.
+    /// Starts a defence that is due or, with `write_started`, completes the write that began at
+    /// that time on the machine's monotonic clock.
     pub(super) fn defend(
         &mut self,
         node: NodeId,

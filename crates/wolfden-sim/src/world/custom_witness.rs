@@ -4,6 +4,9 @@
 //! The type decides who hosts the witness. The witness's store is kept beside its device.
 //! LooksAlive and IsAlive are not called, and Offline and Terminate are reported without waiting
 //! for the code.
+//!
+//! The *algorithm* is the type's arbitration code, and the *testbed* runs that code for every node
+//! in virtual time.
 
 use clusreg::VecSet;
 use wolfden_api::call::{Cause, EntryPoint, Status};
@@ -95,7 +98,8 @@ impl World {
         }
     }
 
-    /// Passes an entry point on, if the resource is the custom witness. Returns whether it is.
+    /// Passes a call to the testbed. Returns false, and does nothing, if the resource is not the
+    /// custom witness.
     pub(super) fn call_custom_witness(
         &mut self,
         node: NodeId,
@@ -146,6 +150,7 @@ impl World {
         let resource = witness.resource;
         witness.testbed.run_until(self.now.since(witness.origin).0);
         if witness.arbitrated.remove(&node) {
+            // Ticket 0 keeps the results of these calls from being reported to the service.
             witness.testbed.call(node.0, Entry::Release, 0);
             witness.testbed.call(node.0, Entry::Terminate, 0);
             self.deliver_hosted_event(node, Event::QuorumResourceLost { resource });
@@ -205,7 +210,8 @@ impl World {
         }
     }
 
-    /// Device calls are logged at debug level: a defence never ends, so they would otherwise keep a
+    /// Emits a line of the testbed's log as a notice. Device calls are logged at debug level,
+    /// because the holder never stops defending the device and its calls would otherwise keep the
     /// cluster from settling.
     fn log_custom_witness(&mut self, witness: &CustomWitness, line: LogLine) {
         let node = NodeId(line.node);
@@ -218,6 +224,9 @@ impl World {
         self.emit_notice(node, notice.into());
     }
 
+    /// Passes a notification from the testbed to the node's Cluster service, as a status report or
+    /// as the loss of the quorum resource. A call's ticket is the generation that
+    /// `call_custom_witness` passed in.
     fn notify_service(&mut self, node: NodeId, resource: Guid, notification: Notification) {
         let (generation, status) = match notification {
             // Ticket 0 marks a call that no service is waiting for.

@@ -1,4 +1,8 @@
 //! Executes engine effects in the world: writes, messages, resource calls, replies.
+//!
+//! An *effect* is an action that an engine asks its host to perform. A *sabotage* breaks a rule on
+//! purpose, to test that the invariants detect the result. A *stray* report reaches the engine even
+//! if no call is waiting for it.
 
 use wolfden_api::call::{Arguments, EntryPoint, MonitorKey, Status};
 use wolfden_api::{Guid, Millis, NodeId, Time};
@@ -123,6 +127,8 @@ impl World {
         }
     }
 
+    /// Executes one effect of the engine on node `id`. The node's service may be gone afterwards,
+    /// for example because its disk has failed.
     fn execute_effect(&mut self, id: NodeId, effect: Effect) {
         match effect {
             Effect::Persist { n, writes } => self.persist(id, n, writes),
@@ -222,7 +228,8 @@ impl World {
         }
     }
 
-    /// Kills the monitor that hosts a resource on its owner. False if it is not open there.
+    /// Kills the monitor that hosts a resource on its owner. Returns false if the resource is not
+    /// open there.
     pub fn kill_monitor_of(&mut self, resource: Guid) -> bool {
         let Some(state) = self.newest_state() else { return false };
         let group =
@@ -236,7 +243,8 @@ impl World {
         true
     }
 
-    /// Lets a resource crash its monitor in LooksAlive. False if it is not online anywhere.
+    /// Lets a resource crash its monitor in LooksAlive. Returns false if the resource is not online
+    /// anywhere.
     pub fn crash_resource(&mut self, resource: Guid) -> bool {
         let host = self
             .machines
@@ -283,6 +291,8 @@ impl World {
         );
     }
 
+    /// Queues write batch number `n`, which becomes durable after a random disk latency. If the
+    /// node's disk has failed, its service crashes instead.
     fn persist(&mut self, id: NodeId, n: u64, mut writes: Vec<Write>) {
         let rates = self.storm.fault_rates;
         let mut delay = Millis(self.random.main.between(rates.min_disk_ms, rates.max_disk_ms));
@@ -334,6 +344,9 @@ impl World {
         }
     }
 
+    /// Calls a resource's entry point and schedules the reports that its simulated behaviour
+    /// produces; a quorum device reports Online only after it has won arbitration. A call of an
+    /// externally hosted resource is queued for that host instead.
     fn call_resource(
         &mut self,
         caller: NodeId,
@@ -418,6 +431,9 @@ impl World {
         }
     }
 
+    /// Schedules a status report after `delay` milliseconds. `behaviour` can further delay or
+    /// duplicate an Online, Offline or Failed report, and a report that it delays is always
+    /// duplicated too.
     #[allow(clippy::too_many_arguments)] // Each is a part of the report.
     fn schedule_report(
         &mut self,

@@ -1,4 +1,7 @@
 //! World events and their handling: messages arrive, writes become durable, monitors report.
+//!
+//! An *incarnation* is one run of a node's Cluster service. *Orphans* are resources whose service
+//! is gone or frozen. A *sabotage* breaks a rule on purpose, to test the invariants.
 
 use clusreg::VecMap;
 use wolfden_api::call::{MonitorKey, Status};
@@ -118,6 +121,9 @@ impl World {
         self.queue.push(at, sim_event);
     }
 
+    /// Handles an event that is due, or drops it if it is meant for an earlier incarnation. A
+    /// frozen service misses peer messages and wake-ups, whereas reports and completed writes are
+    /// retried until the service is thawed.
     pub(super) fn handle_event(&mut self, sim_event: SimEvent) {
         match sim_event {
             SimEvent::HealthCheck { node, .. }
@@ -146,7 +152,7 @@ impl World {
                 }
 
                 if machine.frozen {
-                    // The write is durable; the process is notified when it is thawed.
+                    // The write stays pending until the service is thawed.
                     self.schedule(
                         self.now + FROZEN_RETRY_INTERVAL,
                         SimEvent::Durable { node, incarnation, n },
@@ -301,8 +307,8 @@ impl World {
         self.machines.get(&node).is_some_and(|m| m.incarnation == incarnation)
     }
 
-    /// Marks the losses of this monitor as reported. Those of another monitor that exited at the
-    /// same time are reported later.
+    /// Marks the resources that died with this monitor as reported to the service. The resources of
+    /// another monitor that exited at the same time are reported later.
     fn clear_reported_losses(&mut self, node: NodeId, monitor: MonitorKey) {
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let Some(state) = machine.engine.as_ref().map(wolfden_engine::Engine::state) else {

@@ -1,4 +1,8 @@
 //! The life cycle of a machine's service: start, kill, freeze, stop, force quorum, rejoin.
+//!
+//! An *incarnation* is one run of the service. A *lineage* is one branch of the replicated state;
+//! forcing quorum starts a new lineage. A *sabotage* breaks a rule on purpose, to test the
+//! invariants.
 
 use wolfden_api::{Millis, NodeId, RequestError, Time};
 use wolfden_engine::replica::{StoredState, VoterId};
@@ -82,6 +86,9 @@ impl World {
         }
     }
 
+    /// Stops any resources that the previous service left running, and starts a new incarnation
+    /// from the machine's store. Does nothing if the service is already running or the machine is
+    /// waiting to rejoin.
     fn start_with(&mut self, id: NodeId, mode: StartMode) {
         let incarnation = self.counters.next_incarnation;
         let seed = self.random.seed;
@@ -166,8 +173,9 @@ impl World {
         self.output.running_version += 1;
     }
 
-    /// SIGKILL of the service. Its monitors notice within a moment, but at the end of the lease at
-    /// the latest. Resources with a ResiliencyPeriod keep running until it is over.
+    /// Kills the service, like SIGKILL. Its monitors notice within 50 ms, or at the end of the
+    /// lease if that comes first. Resources with a ResiliencyPeriod keep running until that period
+    /// is over.
     pub fn kill_service(&mut self, id: NodeId) {
         self.end_abruptly(id, Process::ServiceKilled);
     }
@@ -290,8 +298,9 @@ impl World {
 
     /// Stops a machine's service, restores its store from the backup, and restarts it.
     ///
-    /// A real service detects that its files were replaced and rejoins at once. Here it does so
-    /// only when the other nodes would not notice, so their records must catch all other cases.
+    /// A real service detects that its files were replaced and rejoins at once. The simulated
+    /// service does so only when the other nodes would not notice the rollback. In all other cases,
+    /// they must detect it from the log position that they have recorded for this node.
     pub fn restore_backup(&mut self, id: NodeId) {
         let Some(machine) = self.machines.get(&id).filter(|m| m.rejoining.is_none()) else {
             return;

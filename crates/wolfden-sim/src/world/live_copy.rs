@@ -3,6 +3,9 @@
 //! The members continue in the incarnations that the state knows, and take over what is online. Had
 //! they restarted, failure counts would be reset, groups would fail back and paused nodes would
 //! lose their groups.
+//!
+//! An *incarnation* is one run of a node's Cluster service. The *conditions* describe the live
+//! cluster beyond its replicated state, such as running nodes, cut links and measured call times.
 
 use wolfden_api::call::EntryPoint;
 use wolfden_api::{Guid, Millis, NodeId, Witness, names};
@@ -81,6 +84,9 @@ impl World {
         World { is_resumed: true, ..World::with_stores(seed, &resumed) }
     }
 
+    /// Builds a world in which the members continue from `state`. Only after they have taken over
+    /// their online resources are nodes started, frozen or killed to match `conditions`, and entry
+    /// point faults injected.
     fn resume(
         seed: u64,
         state: &ClusterState,
@@ -191,6 +197,8 @@ impl World {
         }
 
         for (id, monitor) in devices {
+            // Reserve the device again. The engine did not make this call, so generation 0 and the
+            // report delay of 1 ms are placeholders.
             self.call_quorum_device(node, id, monitor, 0, &EntryPoint::Online, Some(1));
         }
         self.output.running_version += 1;
@@ -210,6 +218,7 @@ impl World {
         }
 
         let kind = device_kind(resource)?;
+        // `false` selects the Windows defaults instead of the lab defaults.
         let timing = Device::configured_timing(state, resource.id, kind, false);
         let device = self.devices.entry(resource.id).or_insert_with(|| Device::new(kind, timing));
         device.timing = timing;

@@ -1,4 +1,7 @@
 //! The monitor's side: one [`VirtualMonitor`], driven by the requests of a test.
+//!
+//! In a *turn*, the test sends the virtual time and any inputs, and the monitor runs until it is
+//! idle.
 
 use std::io::BufReader;
 use std::os::unix::net::UnixStream;
@@ -100,6 +103,8 @@ impl Server {
         }
     }
 
+    /// Asks the test for a turn if the monitor has new work or a changed deadline, then waits for
+    /// activity.
     fn wait(&mut self) {
         if !self.is_turn_due
             && (self.monitor.has_work() || self.monitor.next_deadline() != self.next_deadline)
@@ -110,6 +115,8 @@ impl Server {
         self.signal.wait(IDLE_WAIT);
     }
 
+    /// Delivers the inputs and runs the monitor at virtual time `now`, waiting in real time while
+    /// the library's code is busy. Ends the turn by reporting `Idle` with the next deadline.
     fn run_turn(&mut self, now: u64, inputs: Vec<Input>) {
         // The inputs must see an up-to-date clock, but be handled before any timer that is due now.
         // So advance to just before `now`. No timer is due earlier.

@@ -122,6 +122,9 @@ fn group_operation(change: GroupChange, new_id: Guid) -> Operation {
     }
 }
 
+/// Translates a resource command, usually into one operation. Creating a resource takes further
+/// operations to set its properties, whereas injecting a fault or calling a health check takes
+/// none.
 fn resource_operations(
     change: ResourceChange,
     state: &ClusterState,
@@ -207,7 +210,8 @@ fn resource_operations(
 }
 
 fn call_operation(resource: ResourceRef, entry_point: CallableEntryPoint) -> Option<Operation> {
-    // The dependents return with the next Online.
+    // Keep the persistent state, so that the resource's dependents come back online with the next
+    // Online call.
     let options = ChangeOptions { keep_persistent_state: true, ..ChangeOptions::default() };
     match entry_point {
         CallableEntryPoint::LooksAlive | CallableEntryPoint::IsAlive => None,

@@ -54,6 +54,8 @@ impl AdminCommand {
         self.words().arguments.into_iter().next()
     }
 
+    /// Splits the command into its verb, positional arguments and options, all unquoted.
+    /// `CommandLine::words` adds `--wait` and puts the parts in order.
     fn words(&self) -> Words {
         match self {
             Self::StartCluster => Words::new("start"),

@@ -2,6 +2,9 @@
 //! it updates the incidents, the headline and the lanes (the timeline of each node and role).
 //!
 //! A *lineage* is one branch of the replicated state. Forcing quorum starts a new one.
+//!
+//! A *track* holds what is known about one node or role. An *incident* groups a cause, such as a
+//! kill, with the events that follow from it. The *headline* summarizes the cluster's state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -61,7 +64,7 @@ pub(super) struct HistoryState {
 #[derive(Clone, Debug, Default)]
 pub(super) struct AgreedState {
     pub(super) membership: Option<(u64, Membership)>,
-    /// `None`: deleted.
+    /// A role is `None` if it has been deleted.
     roles: BTreeMap<Guid, (u64, Option<Role>)>,
     /// A role that is not in `roles` did not exist at this index.
     complete_at: u64,
@@ -164,6 +167,9 @@ impl HistoryState {
         self.nodes.entry(name.to_owned()).or_default()
     }
 
+    /// Stores a part of a lineage's replicated state, unless that part is already known at the same
+    /// or a later log index. Nodes and roles are updated at once only if this lineage is the one
+    /// shown.
     fn on_replicated(&mut self, Version { lineage, index }: Version, object: &Replicated) {
         let state = self.states.entry(lineage).or_default();
         let mut changed = Vec::new();
@@ -239,11 +245,15 @@ impl HistoryState {
             let ids: BTreeSet<Guid> =
                 self.states[&lineage].role_ids().chain(self.roles.keys().copied()).collect();
             for id in ids {
+                // `true` means that the differences between the lineages are not new events.
                 self.on_role_record(id, true);
             }
         }
     }
 
+    /// Records `cuts`, which is everything that is disconnected now. Compared with the previous
+    /// record, restored connections are reported as a repair, and new cuts as the cause of an
+    /// incident.
     fn on_cuts(&mut self, cuts: &Cuts) {
         let before = self.cuts.last().cloned().unwrap_or_default();
         let made = cuts.without(&before);
@@ -283,6 +293,8 @@ impl HistoryState {
         }
     }
 
+    /// Builds the history from the lanes as they were last updated. Open spans end at `now`, or at
+    /// the time of the latest record if that is later.
     pub(super) fn history(&self, now: u64) -> History {
         let to = now.max(self.now);
 

@@ -2,6 +2,8 @@
 //!
 //! The title names the worst problem of the cluster itself and the worst problem of its roles, as
 //! in `n1 is down. Web is unavailable.` The text lists the other problems, and adds context.
+//!
+//! In a `text!` template, words between asterisks are emphasized.
 
 use std::collections::BTreeSet;
 
@@ -127,6 +129,8 @@ impl HistoryState {
         })
     }
 
+    /// The headline while quorum is kept or forced. If the cluster has a problem but its roles have
+    /// none, the title may add that the roles are back after a failover, or that no roles are down.
     fn headline_with_quorum(
         &self,
         votes: &Votes,
@@ -180,6 +184,8 @@ impl HistoryState {
         HeadlineContent::new(severity, title, sentences)
     }
 
+    /// The headline when no node is known to have quorum. Unless `votes` shows that quorum is lost,
+    /// the title says that the state is unknown, because unreachable nodes may still have quorum.
     fn headline_without_quorum(
         &self,
         votes: Option<&Votes>,
@@ -267,6 +273,8 @@ impl HistoryState {
         self.node_names(|node| node.status() == Some(status))
     }
 
+    /// The problems of the nodes, with one sentence for all nodes of the same status. Alarms come
+    /// before warnings, except that the warning about a failed drain is first.
     fn node_problems(&self) -> Vec<Problem> {
         // Leave out the node status that the cluster's quorum status already implies.
         let implied = match self.votes.last().map(|votes| votes.status) {
@@ -575,6 +583,7 @@ impl HistoryState {
         }
 
         let ended = &self.incidents.get(last_outage.incident)?.ended;
+        // These outages have ended, so `length` ignores its argument, the current time.
         let longest = ended.values().max_by_key(|outage| outage.length(0))?;
         let is_still_there = |track: &RoleTrack| {
             track.status().is_some_and(RoleStatus::is_serving)

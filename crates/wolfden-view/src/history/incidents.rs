@@ -1,7 +1,12 @@
 //! Groups steps, such as "n1 was killed" and "Web moved to n2", into numbered incidents.
 //!
+//! A *cause* is a fault or a request that disturbs the cluster, such as a kill or a move. A
+//! *repair* undoes a cause, for example by starting a node. Causes and repairs are both called
+//! *actions*, and a *consequence* is the cluster's reaction to an action.
+//!
 //! A consequence is added to the incident of the node or role that it concerns, however late it
-//! occurs. Time decides only whether two *causes* are reported as one incident.
+//! occurs. Time decides only whether two actions are reported as one incident. An incident is
+//! *open* while one of its outages, or its loss of quorum, continues.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -96,7 +101,7 @@ pub(super) struct Draft {
     /// The longest outage of each role that has ended.
     pub(super) ended: BTreeMap<String, Outage>,
     pub(super) is_quorum_lost: bool,
-    /// How much of its outages the lab's computer was stalled.
+    /// How long the lab's computer was stalled during this incident's outages.
     pub(super) stalled_ms: u64,
 }
 
@@ -170,7 +175,7 @@ pub(super) enum StepKind {
     Paused,
     MoveAsked,
     FailingBack,
-    /// An administrator took a role offline that served.
+    /// An administrator took a running role offline.
     OfflineAsked,
     /// A rule of the cluster stopped a role that is wanted online.
     StoppedByPolicy,
@@ -361,8 +366,8 @@ impl Incidents {
         number
     }
 
-    /// Adds a delay. A node reports one only when it is over, so the steps that it explains may be
-    /// there already.
+    /// Adds a delay. A node reports a delay only when it is over, so the steps that the delay
+    /// explains may have been added already.
     pub(super) fn add_delay(&mut self, delay: NodeDelay) {
         for step in self.list.iter_mut().flat_map(|draft| &mut draft.steps) {
             for item in &mut step.items {
@@ -420,8 +425,8 @@ impl Incidents {
     pub(super) fn for_recovery(&mut self, now: u64, fault_incident: Option<u64>) -> u64 {
         let open = fault_incident
             .filter(|number| self.get(*number).is_some_and(|draft| self.is_open(draft)));
-        // Without a repair, it follows from the fault that is being dealt with, as when a node
-        // joins because its rival has died.
+        // Without a repair, the recovery follows from the fault that is being dealt with, as when a
+        // node joins because its rival has died.
         let latest = self.list.back().filter(|draft| self.is_open(draft)).map(|draft| draft.number);
         self.quorum_incident
             .or(open)
@@ -528,6 +533,7 @@ impl Incidents {
     pub(super) fn end_outage(&mut self, role: &str, outage: &Outage) {
         let Some(draft) = self.get_mut(outage.incident) else { return };
         draft.unavailable.remove(role);
+        // Both outages have ended, so `length` ignores its argument, the current time.
         if draft.ended.get(role).is_none_or(|longest| longest.length(0) < outage.length(0)) {
             draft.ended.insert(role.to_owned(), outage.clone());
         }

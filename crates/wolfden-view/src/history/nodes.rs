@@ -1,5 +1,9 @@
 //! Tracks the status of the nodes, the votes and the witness over time, and adds their changes to
 //! incidents.
+//!
+//! An *incident* groups a cause, such as a kill, with the steps that follow from it. A *lineage* is
+//! one branch of the replicated state; forcing quorum starts a new lineage. A *lab* runs the nodes'
+//! processes, so it can report that a node was killed or frozen.
 
 use std::collections::BTreeSet;
 
@@ -24,9 +28,9 @@ pub(super) struct NodeTrack {
     pub(super) report: Option<NodeReport>,
     /// Another node has stopped receiving this node's heartbeats, and has not heard it since.
     is_missed: bool,
-    /// As of the last update. `None`: it is not in the cluster.
+    /// The node's membership as of the last update; `None` if the node is not in the cluster.
     pub(super) member: Option<Member>,
-    /// It has been in the cluster.
+    /// The node has been in the cluster at some time.
     was_member: bool,
     /// The incident that has made the node unhealthy, or has paused it.
     pub(super) incident: Option<u64>,
@@ -43,13 +47,13 @@ pub(super) struct NodeTrack {
 /// Whether a node's own records are available.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Coverage {
-    /// It has not been asked, as in an imported log.
+    /// The node has not been asked for its records, as in an imported log.
     #[default]
     None,
-    /// Its processes have just been started.
+    /// The node has just been started, and its records have not begun yet.
     Awaited,
     Complete,
-    /// It has not answered.
+    /// The node has not answered a request for its records.
     Ended,
 }
 
@@ -60,7 +64,8 @@ pub(super) enum Evidence {
     ReplicatedState,
     /// There is no information.
     Missing,
-    /// Its service is gone, so only what may run in isolation can be there.
+    /// The node's service is gone, so only resources that may run in isolation can still be
+    /// running.
     ServiceGone,
     #[default]
     NothingRuns,
@@ -177,7 +182,7 @@ impl NodeTrack {
             (Some(Process::ServiceFrozen), _) => (NodeStatus::Frozen, Evidence::OwnRecords),
             (Some(Process::Running) | None, Coverage::Awaited) => (joining, Evidence::NothingRuns),
             (Some(Process::Running) | None, Coverage::Complete) => match phase {
-                // It has a lease before it learns that the others have removed it.
+                // A node can have a lease before it learns that the others have removed it.
                 Some(MembershipPhase::Member) if is_removed => (joining, Evidence::OwnRecords),
                 Some(MembershipPhase::Member) => (up, Evidence::OwnRecords),
                 Some(MembershipPhase::Starting | MembershipPhase::Joining) | None => {
@@ -256,7 +261,7 @@ impl HistoryState {
         node.report = None;
         node.is_leaving = false;
 
-        // It was evicted before the history began.
+        // The node was evicted before the history began.
         if !node.was_member {
             self.nodes.remove(name);
         }
@@ -274,6 +279,9 @@ impl HistoryState {
         }
     }
 
+    /// Records the process state that a lab reports for a node. A start discards what the previous
+    /// service reported, and a node that was frozen for longer than the grace period is assumed to
+    /// have lost quorum.
     pub(super) fn on_process(&mut self, name: &str, process: Process) {
         let now = self.now;
         let grace_ms = self.membership().map_or(0, |membership| membership.grace_ms);
@@ -294,7 +302,8 @@ impl HistoryState {
             node.report = None;
             self.forget_activities(name, |_| true);
         } else if process == Process::Running && was_frozen {
-            // Its last report is from before the freeze, and it takes a moment to make a new one.
+            // The node's last report predates the freeze, and the next report takes a moment. A
+            // `grace_ms` of 0 means that the grace period is unknown.
             let is_lease_over =
                 grace_ms > 0 && node.spans.changed_at().is_some_and(|at| now - at > grace_ms);
             if is_lease_over
@@ -610,7 +619,7 @@ impl HistoryState {
             return;
         }
 
-        // The other side of a split brain has removed it long ago.
+        // The other side of a split brain removed this node long ago.
         if change.is_state_old {
             return;
         }
@@ -785,6 +794,9 @@ impl HistoryState {
 
     // ---- quorum ----
 
+    /// Reassesses the witness and then the votes, which depend on who holds the witness. Adds a
+    /// step to an incident when quorum is lost or regained, or when a node wins the witness while
+    /// quorum is lost or in doubt.
     fn update_quorum(&mut self, membership: &Membership) {
         let witness = self.assess_witness(membership);
         let votes = self.assess_votes(membership, &witness);
@@ -855,6 +867,9 @@ impl HistoryState {
         }
     }
 
+    /// Decides the quorum status and which votes are present; `witness` is the result of
+    /// `assess_witness`. Quorum counts as kept or forced while any node holds a lease or is
+    /// presumed to hold one, even if too few votes are present.
     fn assess_votes(
         &self,
         membership: &Membership,

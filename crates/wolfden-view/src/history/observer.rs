@@ -1,4 +1,8 @@
 //! Turns the steps of an engine into records.
+//!
+//! A record is a timestamped fact from which the cluster's history is built. An incarnation is one
+//! run of a node's Cluster service, from start to exit. A lineage is one line of descent of the
+//! replicated state; forcing quorum begins a new one.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -100,6 +104,9 @@ impl NodeObserver {
         }
     }
 
+    /// Appends a report if the node's status or the set of nodes that it cannot hear has changed,
+    /// or if the node was frozen. A peer that has just fallen silent also gets a `LastHeard`
+    /// record, backdated to when that peer was last heard.
     fn observe_status(&mut self, at: Time, now: Time, engine: &Engine, records: &mut Vec<Record>) {
         let state = engine.state();
         let config = engine.config();
@@ -123,12 +130,13 @@ impl NodeObserver {
         let is_unheard =
             |id: &NodeId| engine.last_heard(*id).is_none_or(|heard| now.since(heard) >= detection);
         let unheard: Vec<NodeId> = state.nodes.keys().copied().filter(is_unheard).collect();
-        // After a freeze its last report is in doubt, so it is repeated.
+        // After a freeze, the node's last report is in doubt, so even an unchanged one is repeated.
         if is_same && has_listened && unheard == self.unheard {
             return;
         }
 
-        // A new node may have the id of an evicted one, whose last heartbeat is not its own.
+        // Joining nodes are skipped: a new node may reuse an evicted node's id, and the last
+        // heartbeat under that id then came from the evicted node.
         let has_joined =
             |id: &NodeId| state.nodes.get(id).is_some_and(|node| node.state != NodeState::Joining);
         for id in
@@ -197,8 +205,8 @@ impl StateObserver {
             push(state.applied, Replicated::Roles(state.groups.keys().copied().collect()));
         }
 
-        // Another node may have recorded a state in between, which this one has to supersede even
-        // if it looks unchanged here.
+        // If log entries were skipped, another node may have recorded an intermediate state. A new
+        // record must supersede that state, even if nothing seems to have changed on this node.
         let has_skipped = before.is_none_or(|before| before.applied + 1 < state.applied);
         if before.is_none_or(|before| has_membership_changed(before, state)) {
             let up = state.nodes.values().filter(|node| node.state == NodeState::Up);
@@ -398,6 +406,8 @@ fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membersh
     }
 }
 
+/// Describes a group as the history records it. `reasons` and `failure_decision` are left empty for
+/// the caller to fill in from the step's notices.
 fn role(state: &ClusterState, group: &Group) -> Role {
     let resource = |(resource, is_top_level): (&Resource, bool)| {
         let has_failed = matches!(

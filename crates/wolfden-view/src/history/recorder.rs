@@ -1,4 +1,6 @@
 //! Stores a node's history records, and answers requests for them.
+//!
+//! An incarnation is one run of a node's Cluster service, from start to exit.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -107,6 +109,8 @@ impl Recorder {
 }
 
 impl CompactedState {
+    /// Folds a dropped record into the state. Only node reports, resource activities and replicated
+    /// objects are retained; other facts just advance the count and the time.
     fn add(&mut self, record: Record) {
         self.count += 1;
         self.at = self.at.max(record.at);

@@ -1,5 +1,13 @@
 //! Tracks the status and the outages of roles and resources over time, and adds their changes to
 //! incidents.
+//!
+//! An incident groups a cause, such as a killed node, with the steps that followed from it. A track
+//! is the working state of one role or resource, and a lane is its timeline as clients display it.
+//! The headline is the short summary of the cluster's condition.
+//!
+//! A role serves while it is fully or partly online and clients can reach it. A resource is wanted
+//! if it should be online, and top-level if no other resource depends on it. A lineage is one line
+//! of descent of the replicated state; forcing quorum begins a new one.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -30,9 +38,9 @@ pub(super) struct RoleTrack {
     moving: Option<MoveKind>,
     resources: BTreeMap<Guid, ResourceTrack>,
     outages: VecDeque<Outage>,
-    /// During an outage: it has been seen not to serve.
+    /// During an outage: the role has been seen not to serve, rather than just being `Unknown`.
     is_outage_certain: bool,
-    /// During an outage: it has been given to another node, and has not started there yet.
+    /// During an outage: the role has been given to another node, and has not started there yet.
     is_reassigned: bool,
     /// The incident that is stopping the role, or has stopped it.
     incident: Option<u64>,
@@ -60,7 +68,7 @@ struct OfflineRequest {
     stopped_at: Option<u64>,
     /// When all of its resources had stopped.
     offline_at: Option<u64>,
-    /// It was started again at once, as `cluster resource restart` does.
+    /// The role was started again at once, as `cluster resource restart` does.
     is_restart: bool,
 }
 
@@ -69,7 +77,7 @@ struct ResourceTrack {
     name: String,
     is_wanted: bool,
     spans: Spans<Placement>,
-    /// It has been online as a top-level resource and is still wanted, so the role does not serve
+    /// The resource has been online while top-level and is still wanted, so the role does not serve
     /// without it.
     is_essential: bool,
     /// Its failure is already in an incident. Both its node and the replicated state report the
@@ -138,7 +146,7 @@ impl RoleTrack {
         self.stop_reason == Some(StopReason::NoHost)
     }
 
-    /// Whether it should serve.
+    /// Whether the role should serve.
     fn is_wanted(&self, role: &Role) -> bool {
         role.resources.iter().any(|resource| resource.is_wanted && self.affects_status(resource))
     }
@@ -164,7 +172,7 @@ impl RoleTrack {
         lanes
     }
 
-    /// Why the cluster stops it, as a clause; `None` if it does not.
+    /// Why the cluster is stopping the role, as a clause; `None` if there is no such reason.
     fn describe_stop_reason(&self) -> Option<String> {
         match &self.stop_reason {
             Some(StopReason::Preempted { by }) => {
@@ -342,6 +350,8 @@ impl HistoryState {
         self.states.get(&self.lineage)?.role(id)
     }
 
+    /// Applies a node's own report of what a resource is doing, and marks the resource's role as
+    /// needing an update. `failure` counts only if the resource was active on that node.
     pub(super) fn on_activity(
         &mut self,
         node: &str,
@@ -370,7 +380,7 @@ impl HistoryState {
             && let Some(resource_track) =
                 self.roles.get_mut(&role).and_then(|track| track.resources.get_mut(&resource))
         {
-            // A start may be over before the next update.
+            // Reset the flag now, because the start may be over before `update_role` sees it.
             resource_track.is_failure_reported = false;
         }
 
@@ -414,7 +424,8 @@ impl HistoryState {
         let is_agreed_active =
             || role.resources.iter().any(|resource| resource.activity != Some(Activity::Stopped));
 
-        // The fence of a forced quorum proves nothing about the other side.
+        // A cluster with forced quorum may count a node as fenced while that node still runs roles
+        // in another lineage.
         let is_other_side = node.process.is_some()
             && node.report.as_ref().is_some_and(|report| report.lineage != self.lineage);
         let is_owner = role.owner.as_deref() == Some(name);
@@ -528,8 +539,8 @@ impl HistoryState {
             let runs_on_owner = last.is_some_and(|last| {
                 last.node.iter().chain(&last.also_on).any(|on| role.owner.as_ref() == Some(on))
             });
-            // It has run on the other side of a split brain all along. What failed on this side
-            // does not concern it there.
+            // The role has run on its new owner, on the other side of a split brain, all along.
+            // Failures on the previous owner's side do not affect the role there.
             if runs_on_owner && role.owner.as_ref() != Some(&previous_owner) {
                 track.incident = None;
                 for resource in track.resources.values_mut() {
@@ -563,6 +574,9 @@ impl HistoryState {
         }
     }
 
+    /// Adds a resource's failure to an incident, unless the failure has already been reported. Uses
+    /// the incident of the role, of its unhealthy node or of a disconnected device, in that order,
+    /// and otherwise records the failure as a new cause.
     fn add_failure(&mut self, role: Guid, resource: Guid, node: &str, failure: &str) {
         let Some(track) = self.roles.get_mut(&role) else { return };
         let Some(failed) = track.resources.get_mut(&resource) else { return };
@@ -636,13 +650,17 @@ impl HistoryState {
         let step = match kind {
             MoveKind::Manual => StepKind::MoveAsked,
             MoveKind::Failback => StepKind::FailingBack,
-            // The failure or the node is the cause.
+            // These moves are not causes themselves: they follow from a resource failure, or from
+            // what happened to the node.
             MoveKind::Failure | MoveKind::Drain | MoveKind::NodeDown => return,
         };
         let item = Item { node: from.to_owned(), ..Item::named(&role.name) };
         track.incident = Some(self.incidents.add_cause(self.now, step, item));
     }
 
+    /// Adds an `Assigned` step, with the reasons for the move, if the role is part of an incident.
+    /// `from` is the previous owner, whose own incident gets the step instead if it is the later
+    /// one and the role is unavailable.
     fn on_owner_changed(&mut self, role: &Role, from: &str) {
         let Some(track) = self.roles.get_mut(&role.id) else { return };
         let mut why = std::mem::take(&mut track.reasons);

@@ -1,4 +1,8 @@
 //! Puts incidents into words.
+//!
+//! A `Draft` is an incident that has no text yet. Each of its steps is one kind of event, with an
+//! item for each node, role or resource involved. A cause is a fault or a request, and a
+//! consequence is the cluster's reaction to it. In `text!` templates, asterisks mark emphasis.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,7 +19,8 @@ use super::text::{
 };
 
 impl Draft {
-    /// `None` if it has no step.
+    /// Builds the incident that clients display; `None` if the draft has no steps. `is_open` means
+    /// that the incident has not ended yet.
     pub(super) fn describe(&self, is_open: bool, now: u64) -> Option<Incident> {
         let first = self.steps.first()?;
 
@@ -108,8 +113,8 @@ impl Draft {
         self.steps.iter().filter(move |step| step.kind == kind).flat_map(|step| &step.items)
     }
 
-    /// The roles that were given to another node, each with the last such node, unless it ran there
-    /// before.
+    /// The last assignment of each role that was given to another node. Leaves out roles that ended
+    /// up on the node where their outage began, and roles that no node can host.
     fn moves(&self) -> Vec<&Item> {
         let last: BTreeMap<&String, &Item> =
             self.items(StepKind::Assigned).map(|item| (&item.name, item)).collect();
@@ -202,7 +207,7 @@ fn describe_moves(moves: &[&Item]) -> Text {
     list(targets.iter().enumerate().map(clause).collect())
 }
 
-/// `1.6 s`, or `at most 1.6 s`.
+/// The length of an outage that has ended, such as `1.6 s` or `at most 1.6 s`.
 pub(super) fn describe_length(outage: &Outage) -> String {
     format!(
         "{}{}",
@@ -211,7 +216,7 @@ pub(super) fn describe_length(outage: &Outage) -> String {
     )
 }
 
-/// Why a side has no quorum, as a sentence.
+/// Why one side of a partition has no quorum, as a sentence.
 pub(super) fn describe_missing_votes(votes: &Votes) -> Text {
     let present = votes.present.len();
     let needed = votes.needed();
@@ -374,6 +379,7 @@ impl Step {
         }
     }
 
+    /// A few words that mark the step on a time axis, such as `n1 killed`.
     fn label(&self) -> String {
         let subject =
             if self.items.len() == 1 { format!("{} ", self.items[0].name) } else { String::new() };
@@ -479,6 +485,8 @@ impl Step {
         places.into_values().map(|items| Step { at: self.at, kind: self.kind, items }).collect()
     }
 
+    /// The step's full text: what happened, followed by details such as the roles that a node
+    /// hosted. A reason is included only if all items have the same one.
     fn sentences(&self) -> Vec<Text> {
         let clause = self.clause();
         let first = &self.items[0];

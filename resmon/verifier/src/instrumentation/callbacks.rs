@@ -18,7 +18,8 @@ use super::{effects, faults, locks, log_format, sanitizer, system};
 use crate::protocol::Finding;
 use crate::rules::Rule;
 
-/// The `CLUSRESDLL_STATUS_OFFLINE_*` flags.
+/// The `CLUSRESDLL_STATUS_OFFLINE_*` flags, with which a library declines a pending Offline and
+/// keeps its resource online.
 const DECLINING_FLAGS: u32 = 0xF;
 /// How many status reports a worker may make after a request to stop. One may race with the
 /// request, and one more may say that the worker has given up.
@@ -82,18 +83,24 @@ fn wrap(name: &'static str, callback: Callback, original: usize) -> usize {
     })
 }
 
-/// Carries out a callback, on any thread.
+/// Carries out a callback, on any thread: records the call site, checks the arguments, forwards the
+/// call to the monitor, and notes whether the monitor told the worker to stop. The checks come
+/// first so that an unsafe LogEvent call never reaches the monitor.
 pub(super) fn call(import: &Import, callback: Callback, arguments: &Arguments) -> usize {
+    // In a child that the library has forked, the verifier's locks may be held by threads that no
+    // longer exist, so nothing is checked.
     if IS_FORKED.load(Ordering::Relaxed) {
         return import.call(arguments);
     }
 
     let error = system::error();
     let _inside = state::enter_verifier();
+    // The verifier's own work does not count against the entry point's time limit.
     let untimed = UntimedSection::from_now();
     let site = state::current_site(import.name);
     let handle = arguments.get(0);
     state::with(|state| state.actor().map(|actor| actor.last_site = Some(Arc::clone(&site))));
+    // A test can hold the thread here, or in `after_call`, to provoke a race.
     faults::before_call(&site, CallTraits { is_memory: false, can_fail: false });
 
     let report = read_report(callback, arguments.get(1));
@@ -106,6 +113,8 @@ pub(super) fn call(import: &Import, callback: Callback, arguments: &Arguments) -
     }
 
     sanitizer::before_return_to_monitor(handle);
+    // `timed` exempts the monitor's time from the limit too. End this section first, so that the
+    // time is not deducted twice.
     drop(untimed);
     let result = effects::timed(&site, Timing { is_waiting: false, is_untimed: true }, || {
         let result = state::run_as(Side::Monitor, || import.call(arguments));

@@ -1,4 +1,7 @@
 //! The connection to `cluster dll test`, and its commands.
+//!
+//! A recording lists the places from which the library has made calls, and texts that it has used,
+//! such as paths and ports. The ledger lists what the library has acquired and not yet released.
 
 use std::io::{BufReader, Read};
 use std::net::TcpStream;
@@ -66,6 +69,8 @@ fn serve(mut reader: BufReader<TcpStream>) {
     }
 }
 
+/// Runs a command from the test. Queries return their data, and all other commands return
+/// `Reply::Done`.
 fn execute(command: Command) -> Reply {
     match command {
         Command::Holdings => return Reply::Holdings(state::with(|state| state.holdings(|_| true))),

@@ -1,5 +1,9 @@
 //! Intercepts the monitor's calls of a library's entry points. Each call is timed, and is tracked
 //! as an [`Actor`]. Its buffers are copied next to guard pages, so that an overrun faults.
+//!
+//! An actor is one call of an entry point, or one thread of the library. A finding is a reported
+//! violation of a rule. A fault is armed when a test has set it up to be injected. A `handle`
+//! identifies the resource that a call is for, and is 0 if there is none.
 
 use std::time::Duration;
 
@@ -14,7 +18,8 @@ use super::{connection, lab, sanitizer, system, threads};
 use crate::protocol::{Fault, Finding, Kind};
 use crate::rules::Rule;
 
-/// The slots of a function table, in order.
+/// The slots of a function table, in order. The last two are the `AsUser` variants of version 4,
+/// which are reported under the names of the ordinary control functions.
 const NAMES: [&str; 14] = [
     "Open",
     "Close",
@@ -86,6 +91,7 @@ pub unsafe fn start_type(
         copy.cast::<u8>().copy_from_nonoverlapping(table.cast(), HEADER_BYTES);
         let effect =
             Effect::EntryPoint(Table { address: table as usize, version: (*copy).Version });
+        // The major version is above the low byte. Version 2 adds Cancel to the first 11 slots.
         let slots_in_version = match (*copy).Version >> 8 {
             1 => 11,
             2 | 3 => 12,
@@ -182,7 +188,7 @@ fn run<R>(
             ..Actor::new(handle, name, function)
         });
         // An armed fault excuses a slow call. But LooksAlive must be quick even if the test has
-        // damaged the application.
+        // broken something outside the library, such as the application (`Fault::Outside`).
         let is_timed =
             state.faults.armed.is_none_or(|fault| fault == Fault::Outside && name == "LooksAlive");
         (id, is_timed.then_some(state.faults.changes))
@@ -252,6 +258,9 @@ fn is_machine_saturated() -> bool {
     matches!(fields[..], [last_minute, _, _, now, ..] if last_minute.max(now) > processors)
 }
 
+/// Calls Open with a guarded copy of the name, tracks the new resource, and returns its RESID (0 on
+/// failure). Reports work that Open leaves running, a failure without SetLastError, and a duplicate
+/// RESID.
 fn open(import: &Import, table: Table, arguments: &Arguments) -> usize {
     let name = arguments.wide_text(0);
     let key = arguments.get(1);

@@ -1,4 +1,8 @@
 //! The ledger: what a library has acquired and not released, each with the place where it did so.
+//!
+//! The verifier learns of these from *redirected* functions: imports of the library, such as
+//! `malloc` and `close`, that it has replaced with hooks. An *actor* is one call of an entry point,
+//! or one thread that the library has started.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,6 +16,8 @@ use crate::protocol::{Activity, Holding, Kind, Running, Stack, ThreadState};
 const MAX_FILES: usize = 1_024;
 /// How many releases are remembered.
 const MAX_RELEASED: usize = 4_096;
+/// The resource handle of an entry that cannot be attributed to a resource.
+const NO_RESOURCE: usize = 0;
 
 #[derive(Default)]
 pub(super) struct Ledger {
@@ -35,6 +41,7 @@ pub(super) struct Release {
 #[derive(Clone, Debug)]
 pub(super) struct Entry {
     pub(super) site: Arc<Site>,
+    /// The handle of the cluster resource for which this was acquired, or `NO_RESOURCE`.
     pub(super) resource: usize,
     /// The size in bytes for memory, the verifier's own handle for a Windows process, and otherwise
     /// the [`system::identity`].
@@ -45,7 +52,7 @@ pub(super) struct Entry {
 
 impl State {
     pub(super) fn acquire(&mut self, kind: Kind, id: usize, site: &Arc<Site>, detail: u64) {
-        let resource = self.actor().map_or(0, |actor| actor.resource);
+        let resource = self.actor().map_or(NO_RESOURCE, |actor| actor.resource);
         let entry = Entry { site: Arc::clone(site), resource, detail, is_broken: false };
         if kind == Kind::Process {
             self.ledger.last_spawn = Some(entry.clone());
@@ -85,7 +92,7 @@ impl State {
         }
     }
 
-    /// Forgets what was released in a way that is not redirected.
+    /// Forgets what the library has released unnoticed, through a function that has no hook.
     fn reconcile(&mut self) {
         self.ledger
             .entries
@@ -138,13 +145,16 @@ impl State {
     }
 }
 
+/// Takes a snapshot of what the library is doing: its running processes, listening sockets and
+/// threads, the files that it has created, and the call that each actor is in.
 pub(super) fn activity() -> Activity {
     let descendants = system::library_processes();
     // Sample the threads outside the state lock. Otherwise, a thread that makes calls all the time
     // would be found sleeping on that lock.
     let system_ids: Vec<_> =
         state::with(|state| state.actors.values().map(|actor| actor.system_id).collect());
-    let sleeps: BTreeMap<_, _> =
+    // For each thread that is runnable now, the number of times that it has slept so far.
+    let sleep_counts: BTreeMap<_, _> =
         system_ids.iter().filter_map(|id| Some((*id, system::sleeps_if_runnable(*id)?))).collect();
     let is_idle =
         threads::are_idle() && descendants.iter().all(|process| system::is_idle(*process, None));
@@ -158,16 +168,16 @@ pub(super) fn activity() -> Activity {
             descendants.into_iter().filter(|id| !is_known(*id)).collect();
         if let Some(entry) = &state.ledger.last_spawn {
             active.extend(
-                indirect_processes
-                    .into_iter()
-                    .map(|id| (Kind::Process, id, Entry { resource: 0, ..entry.clone() })),
+                indirect_processes.into_iter().map(|id| {
+                    (Kind::Process, id, Entry { resource: NO_RESOURCE, ..entry.clone() })
+                }),
             );
         }
 
-        let threads = state
+        let live_threads = state
             .entries_of(Kind::Thread)
             .filter(|(id, _)| state.actors.contains_key(&(*id as u64)));
-        active.extend(threads.map(|(id, entry)| (Kind::Thread, id, entry.clone())));
+        active.extend(live_threads.map(|(id, entry)| (Kind::Thread, id, entry.clone())));
 
         let running = active.into_iter().map(|(kind, id, entry)| Running {
             kind,
@@ -182,7 +192,7 @@ pub(super) fn activity() -> Activity {
         });
 
         let files = state.ledger.files.iter().filter(|(path, _)| exists(path));
-        let threads = state.actors.iter().map(|(id, actor)| ThreadState {
+        let actor_states = state.actors.iter().map(|(id, actor)| ThreadState {
             is_worker: actor.is_worker,
             call: actor.call.as_ref().map(|call| call.site.function.to_owned()),
             stack: match actor.call.as_ref().map(|call| &call.site).or(actor.last_site.as_ref()) {
@@ -190,12 +200,12 @@ pub(super) fn activity() -> Activity {
                 None => state::function_stack(actor.function, actor.entry_point),
             },
             id: *id,
-            sleeps_if_runnable: sleeps.get(&actor.system_id).copied(),
+            sleeps_if_runnable: sleep_counts.get(&actor.system_id).copied(),
         });
         Activity {
             running: running.collect(),
             files: files.map(|(path, site)| (path.clone(), site.stack.clone())).collect(),
-            threads: threads.collect(),
+            threads: actor_states.collect(),
             results: state.results.values().cloned().collect::<Vec<Stack>>(),
             entry_points: state.entry_points.values().cloned().collect(),
             has_event: state.resources.values().any(|resource| resource.event != 0),

@@ -1,6 +1,9 @@
 //! Checks how a library uses the system's locks: unbalanced releases, inconsistent order, and
 //! status reports under a lock that a poll needs. The locks of Rust's standard library cannot be
 //! checked, because they make no call unless they wait.
+//!
+//! A poll is a call of LooksAlive or IsAlive. An actor is one call of an entry point, or one thread
+//! of the library. A site is a called function together with the stack from which it was called.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -41,6 +44,8 @@ struct NestedLock {
     can_overlap: bool,
 }
 
+/// Checks an operation on the lock at address `lock` before the operation runs. Releases and resets
+/// are recorded here, whereas `after` records an acquisition once it has succeeded.
 pub(super) fn before(operation: Operation, site: &Arc<Site>, lock: usize) {
     let finding = state::with(|state| match operation {
         Operation::Lock => check_order(state, site, lock),

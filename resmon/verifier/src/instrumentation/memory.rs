@@ -1,5 +1,9 @@
 //! The allocator as a library sees it: every block is in the ledger and, where possible, before a
 //! guard page.
+//!
+//! The ledger lists what the library has acquired and not yet released. A guard page is an
+//! inaccessible page that makes an overrun fault. A site is a called function together with the
+//! stack from which it was called.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -89,6 +93,9 @@ pub(super) fn call(import: &Import, function: Function, arguments: &Arguments) -
     }
 }
 
+/// Handles an allocation: a block for the library is entered in the ledger and guarded where
+/// possible, unless a test makes the call fail. `size` is the position of the size argument, not a
+/// number of bytes.
 fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -> usize {
     let side = state::context().side;
     let is_for_library = match style {
@@ -203,6 +210,8 @@ fn allocate(import: &Import, arguments: &Arguments, size: usize, style: Style) -
     block
 }
 
+/// Resizes the block in the argument at `position` to `bytes`, and returns its new address, or 0 on
+/// failure. A guarded block is always copied, because the real allocator does not know it.
 fn reallocate(import: &Import, arguments: &Arguments, position: usize, bytes: usize) -> usize {
     let old = arguments.get(position);
     let is_watched = state::is_watched();
@@ -261,6 +270,9 @@ fn reallocate(import: &Import, arguments: &Arguments, position: usize, bytes: us
     new
 }
 
+/// Frees `block` and removes it from the ledger, preserving the thread's last error. A guarded
+/// block never reaches the real function, so `success` is returned in place of that function's
+/// result.
 fn free(import: &Import, arguments: &Arguments, block: usize, success: usize) -> usize {
     let is_guarded = guard_pages::contains(block);
     if block == 0 || (!is_guarded && bypasses_ledger()) {

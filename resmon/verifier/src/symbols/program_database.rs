@@ -19,6 +19,8 @@ impl ProgramDatabase {
         ProgramDatabase::parse(File::open(path).ok()?).ok()
     }
 
+    /// Indexes the functions and source lines of all object files by their offset from the image's
+    /// base address. Entries that have no such offset are skipped.
     fn parse(file: File) -> pdb::Result<ProgramDatabase> {
         let mut pdb = PDB::open(file)?;
         let addresses = pdb.address_map()?;

@@ -1,4 +1,7 @@
 //! The arbitrations of a cluster, live or simulated, as sequence diagrams made from its notices.
+//!
+//! A notice is a message in which the cluster reports an event or a decision. A challenge is a
+//! node's attempt to reserve the quorum device, which the current owner defends.
 
 use std::collections::BTreeSet;
 
@@ -77,8 +80,8 @@ pub(super) fn find(notices: &[TimedNotice], mut events: Vec<Event>, now: u64) ->
             .map_or(0, |last| last + 1);
         let next = episodes.get(index + 1).map_or(events.len(), |next| next[0]);
 
-        // The diagram runs from the arbitration's cause to its last consequence, or to the present
-        // if Arbitrate has not returned yet.
+        // The diagram runs from the arbitration's cause to the last notable event shortly after the
+        // arbitration, or to the present if Arbitrate has not returned yet.
         let began = events[first].at_ms;
         let ended = events[last].at_ms;
         let from = cause_time(&events, after_previous, first).unwrap_or(began);
@@ -95,6 +98,7 @@ pub(super) fn find(notices: &[TimedNotice], mut events: Vec<Event>, now: u64) ->
         let before_next =
             events.get(next).map_or(u64::MAX, |next| next.at_ms.saturating_sub(1).max(to));
         let end = (to + margin).min(now.max(to)).min(before_next);
+        // `false` means that the device may have had an owner before the first event.
         let sequence = Sequence::new(&events, from.saturating_sub(margin)..=end, false);
 
         let winner =
@@ -105,6 +109,8 @@ pub(super) fn find(notices: &[TimedNotice], mut events: Vec<Event>, now: u64) ->
     arbitrations
 }
 
+/// Converts notices to diagram events in chronological order. A notice without a `step` is read as
+/// a state change, and one with an unrecognized `step` as a line of the quorum resource's log.
 fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
     let mut events = Vec::new();
     // The winner whose `Hosted` is still to come.

@@ -2,6 +2,9 @@
 //!
 //! All but the first examine copies of the session's cluster as it is now. A validation or a study
 //! advances by one step for each `Continue`, so that the page can show its progress and stop it.
+//!
+//! A study runs one experiment with many seeds at each point, which is a combination of parameter
+//! values. A row is the result of one run.
 
 mod arbitrations;
 
@@ -75,6 +78,8 @@ pub(crate) enum QuorumRequest {
     Rows,
 }
 
+/// Answers a request; `session` is needed only by requests that examine its cluster. There is one
+/// job at a time, so beginning a validation or a study replaces the previous job.
 pub(crate) fn handle(request: QuorumRequest, session: Option<&Session>) -> Result<Json, Refusal> {
     let world = || {
         session

@@ -76,6 +76,8 @@ fn voters_table(quorum: &QuorumView) -> String {
     output::table(&["Voter", "NodeWeight", "DynamicWeight", "Vote", "State", ""], rows)
 }
 
+/// Changes the quorum configuration, waits for a witness to vote, and prints the result. With
+/// `--cloud-witness`, the witness resource is brought online first.
 pub(crate) async fn set(session: &Session, mut options: SetQuorum) -> Result<()> {
     options.check().map_err(usage_error)?;
     let account = std::mem::take(&mut options.account);

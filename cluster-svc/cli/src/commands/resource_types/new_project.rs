@@ -21,6 +21,7 @@ pub(crate) fn run(options: &NewType, is_json: bool, out: &mut dyn Write) -> Resu
     create(options, &sdk_parent(|name| std::env::var_os(name))?, is_json, out)
 }
 
+/// Links `project` to this build's SDK or, with `is_copy`, copies the SDK into the project.
 pub(crate) fn link(
     project: &Path,
     is_copy: bool,
@@ -45,6 +46,8 @@ pub(crate) fn link(
     writeln!(out, "{output}").map_err(output_closed)
 }
 
+/// Writes the project into a new folder, links the project to the SDK, and returns the exit code.
+/// `sdk_parent` is the folder into which the SDK is unpacked.
 fn create(options: &NewType, sdk_parent: &Path, is_json: bool, out: &mut dyn Write) -> Result<u8> {
     let names = Names::parse(&options.name).map_err(into_usage_error)?;
     let folder = options.dir.join(&names.package);

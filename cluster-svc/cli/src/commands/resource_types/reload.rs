@@ -22,6 +22,8 @@ use crate::session::Session;
 /// Default time for which each step waits for a group or resource to settle, in seconds.
 const WAIT_S: u32 = 300;
 
+/// Performs the module's three steps for the resource type `name`. Stops before interrupting any
+/// group if a node cannot load the new version, or if a running node does not report its version.
 pub(super) async fn reload(session: &Session, name: &str) -> Result<()> {
     let resource_type = session.client.resource_type(name).await?;
     let before = session.client.reload_library(&resource_type.name).await?;
@@ -187,6 +189,8 @@ pub(super) async fn fetch_version_warnings(session: &Session, type_name: Option<
     version_warnings(&versions.libraries, type_name)
 }
 
+/// One warning line for each type that runs in several versions, or in a version that no longer
+/// matches the file on disk. Libraries that are not in use are ignored.
 fn version_warnings(libraries: &[LibraryView], type_name: Option<&str>) -> String {
     let used = || libraries.iter().filter(|library| library.in_use);
     let type_names: BTreeSet<&str> = used().map(|library| library.resource_type.as_str()).collect();

@@ -1,4 +1,6 @@
 //! The table of quorum configurations in `cluster validate --details`.
+//!
+//! A candidate is one possible configuration, with scores for the failures that it survives.
 
 use wolfden_engine::quorum::{Advice, Candidate, Model, Score};
 
@@ -31,6 +33,8 @@ pub(super) fn to_text(advice: &Advice) -> String {
     )
 }
 
+/// The candidate's cells, in the order of the columns in `to_text`. The place "apart" means that
+/// the witness shares its site with no node.
 fn row(rank: usize, candidate: &Candidate) -> [String; 9] {
     let layout = &candidate.layout;
     let witness = match layout.model {

@@ -209,6 +209,8 @@ fn legend(table: &SurvivalTable) -> String {
     text
 }
 
+/// The results as JSON. Unlike the text, the JSON lists each network partition separately, and
+/// includes every recorded example of quorum loss (`Fatal`).
 pub(super) fn to_json(layout: &Layout, table: &SurvivalTable) -> Value {
     let votes = &table.start;
     let mut json = json!({

@@ -149,6 +149,8 @@ struct ScenarioCluster {
 }
 
 impl RealRunner {
+    /// Creates the lab's directory and installs the handlers for SIGINT and SIGTERM. The lab itself
+    /// starts later, when the script sets up its nodes.
     fn new(options: &RealOptions) -> Result<RealRunner> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.context("cannot create an event loop")?;

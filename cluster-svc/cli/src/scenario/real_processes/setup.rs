@@ -1,4 +1,7 @@
 //! Building the cluster of a scenario in the lab.
+//!
+//! A stand-in is a resource that delays, fails or hangs on demand. The host check verifies that no
+//! resource runs on two nodes at once.
 
 use std::path::Path;
 
@@ -69,6 +72,9 @@ impl ScenarioCluster {
         self.set_properties(Kind::Group, name, values).await
     }
 
+    /// Creates a stand-in resource with its own folder below `directory`, and adds the resource to
+    /// the host check. `depends` is a dependency expression, and `possible` lists the possible
+    /// owners; an empty list allows all nodes.
     pub(super) async fn create_resource(
         &mut self,
         directory: &Path,
@@ -80,6 +86,7 @@ impl ScenarioCluster {
     ) -> Result<()> {
         let folder = resource_folder(directory, self.resources.len() + 1);
         std::fs::create_dir_all(&folder).with_path(&folder)?;
+        // An empty update only creates the stand-in's lock file in the new folder.
         behaviour::update(&folder, |_| ()).with_path(&folder)?;
 
         let parameters = [("Folder", folder.display().to_string().into())];
@@ -107,7 +114,8 @@ impl ScenarioCluster {
         self.set_properties(Kind::Resource, name, values).await
     }
 
-    /// Creates a quorum device and waits until it is online.
+    /// Creates a quorum device and waits until it is online. `span` is the arbitration interval of
+    /// a disk, or the arbitration delay of a file share or cloud witness.
     pub(super) async fn create_device(
         &mut self,
         name: &str,
@@ -224,6 +232,7 @@ impl ScenarioCluster {
             .map_err(|error| anyhow!("failed ({}): {error}", error.code()))
     }
 
+    /// Moves `nodes` to the site. With `witness`, also moves all of the lab's disks and shares.
     pub(super) async fn place_at_site(
         &self,
         site: &str,

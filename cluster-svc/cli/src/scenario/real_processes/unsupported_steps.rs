@@ -40,6 +40,7 @@ pub(crate) fn find(script: &Script) -> Vec<Failure> {
     failures
 }
 
+/// The message that explains why real processes cannot run this step, or `None` if they can.
 fn unsupported_reason(kind: &StepKind) -> Option<String> {
     let too_long = |span: Millis| {
         let text = format!(

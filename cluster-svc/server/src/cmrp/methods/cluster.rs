@@ -38,6 +38,8 @@ const KINDS: [(u32, Kind); 6] = [
 const ROLE_INTERNAL_USE: u8 = 1;
 
 impl Dispatcher {
+    /// Dispatches the methods on the cluster as a whole. `stub` holds the encoded input parameters.
+    /// Returns `None` if `opnum` is not one of these methods.
     pub(super) fn call_cluster(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         Some(match opnum {
             opnum::OPEN_CLUSTER => self.invoke(stub, |this, ()| {
@@ -147,8 +149,9 @@ impl Dispatcher {
         })
     }
 
-    /// Names or ids of all objects whose CLUSTER_ENUM bit is set in `mask`, each with its bit.
-    /// Internal networks and shared volumes can only be asked for alone.
+    /// Lists the objects whose CLUSTER_ENUM bit is set in `mask`, each with its bit. An entry holds
+    /// the object's id if `by_id` is true, and its name otherwise. The bits for internal networks
+    /// and shared volumes cannot be combined with any other bit.
     fn enumerate(&self, mask: u32, by_id: bool) -> Result<Vec<(u32, String)>, u32> {
         let text = |object: rpc::Object| match object.id.kind {
             _ if !by_id => object.name,

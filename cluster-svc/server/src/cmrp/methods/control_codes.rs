@@ -17,6 +17,8 @@ type ControlOutput = (OutputBuffer, u32, u32, u32, u32);
 type ControlInput = (u32, Option<Bytes>, u32, u32);
 
 impl Dispatcher {
+    /// Dispatches the methods that send control codes. `stub` holds the encoded input parameters.
+    /// Returns `None` if `opnum` is not one of these methods.
     pub(super) fn call_control(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         Some(match opnum {
             opnum::NODE_RESOURCE_TYPE_CONTROL => self.invoke(

@@ -1,4 +1,7 @@
 //! MS-CMRP methods on group sets, and on dependencies between groups and sets.
+//!
+//! A *provider* is a group or set that another group or set depends on. A new set is requested with
+//! the id `Guid::NIL`, which the service replaces with a random id.
 
 use msrpc::ndr::Handle;
 use wolfden_api::rpc::{Kind, Request};
@@ -10,6 +13,8 @@ use super::{CallResult, Dispatcher, handle_result, names_result, opnum};
 const GROUP_SET: u32 = 0x100;
 
 impl Dispatcher {
+    /// Dispatches the methods on group sets and on dependencies between groups and sets. `stub`
+    /// holds the encoded input parameters. Returns `None` if `opnum` is not one of these methods.
     pub(super) fn call_group_set(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         use Kind::{Group, GroupSet};
         Some(match opnum {

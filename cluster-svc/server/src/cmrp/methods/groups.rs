@@ -1,4 +1,6 @@
 //! MS-CMRP methods on groups.
+//!
+//! A new group is requested with the id `Guid::NIL`, which the service replaces with a random id.
 
 use msrpc::ndr::{Bytes, Handle, WideChars};
 use resapi_sys_mock::wide;
@@ -26,6 +28,9 @@ const GROUP_RELATIONS: [(u32, Relation); 2] =
     [(CLUSTER_GROUP_ENUM_CONTAINS, Relation::Members), (CLUSTER_GROUP_ENUM_NODES, Relation::Nodes)];
 
 impl Dispatcher {
+    /// Dispatches the methods on groups, except those in `call_group_ex`, and also
+    /// ApiCreateResourceEnum. `stub` holds the encoded input parameters. Returns `None` if `opnum`
+    /// is not one of these methods.
     pub(super) fn call_group(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         use Kind::{Group, Node};
         Some(match opnum {
@@ -217,7 +222,7 @@ impl Dispatcher {
             return Err(ERROR_INVALID_PARAMETER);
         }
 
-        // Absent properties are sent as an empty property list.
+        // Absent properties are sent as an empty property list, which is a four-byte count of zero.
         let entry = |object: Object| {
             let properties = self.session.common_properties(&object, &wanted)?;
             Ok(EnumEntry {

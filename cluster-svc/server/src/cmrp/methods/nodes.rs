@@ -20,10 +20,13 @@ const CLUSTER_NETWORK_ENUM_NETINTERFACES: u32 = 1;
 const NODE_RELATIONS: [(u32, Relation); 3] = [
     (CLUSTER_NODE_ENUM_NETINTERFACES, Relation::Interfaces),
     (CLUSTER_NODE_ENUM_GROUPS, Relation::Members),
+    // For a node, `Relation::Nodes` selects the groups that list the node as a preferred owner.
     (CLUSTER_NODE_ENUM_PREFERRED_GROUPS, Relation::Nodes),
 ];
 
 impl Dispatcher {
+    /// Dispatches the methods on nodes. `stub` holds the encoded input parameters. Returns `None`
+    /// if `opnum` is not one of these methods.
     pub(super) fn call_node(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         use Kind::Node;
         Some(match opnum {
@@ -108,6 +111,8 @@ impl Dispatcher {
         })
     }
 
+    /// Dispatches the methods on networks and network interfaces. `stub` holds the encoded input
+    /// parameters. Returns `None` if `opnum` is not one of these methods.
     pub(super) fn call_network(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         use Kind::Network;
         Some(match opnum {

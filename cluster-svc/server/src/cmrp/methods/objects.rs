@@ -11,6 +11,8 @@ use super::{
 };
 
 impl Dispatcher {
+    /// Dispatches the methods that open or close a handle, or read an object's id or state. `stub`
+    /// holds the encoded input parameters. Returns `None` if `opnum` is not one of these methods.
     pub(super) fn call_object(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         use Kind::{Group, GroupSet, NetInterface, Network, Node, Resource};
         Some(match opnum {

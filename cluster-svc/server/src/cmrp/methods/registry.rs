@@ -36,7 +36,8 @@ impl Dispatcher {
         }
     }
 
-    /// Applies one batch command to a key. Returns `rpc_status` and the Win32 code.
+    /// Applies one batch command to a key. Commands that need no `value` pass an empty value of
+    /// type 0. Returns `rpc_status` and the Win32 code.
     fn change_key(
         &self,
         handle: Handle,
@@ -89,6 +90,8 @@ impl Dispatcher {
         Ok((if is_new { REG_CREATED_NEW_KEY } else { REG_OPENED_EXISTING_KEY }, path))
     }
 
+    /// Dispatches the methods that open, create, enumerate, describe and delete keys. `stub` holds
+    /// the encoded input parameters. Returns `None` if `opnum` is not one of these methods.
     pub(super) fn call_registry_key(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         Some(match opnum {
             opnum::GET_ROOT_KEY => self.invoke(stub, |this, (_access,): (u32,)| {
@@ -228,6 +231,8 @@ impl Dispatcher {
         })
     }
 
+    /// Dispatches the methods that read and write a key's security descriptor. Both transfer the
+    /// whole descriptor, whichever parts the client selects.
     pub(super) fn call_key_security(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         Some(match opnum {
             opnum::SET_KEY_SECURITY => self.invoke(
@@ -266,6 +271,8 @@ impl Dispatcher {
         })
     }
 
+    /// Dispatches the methods that execute a batch of writes or reads. `stub` holds the encoded
+    /// input parameters. Returns `None` if `opnum` is not one of these methods.
     pub(super) fn call_registry_batch(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         Some(match opnum {
             // An atomic batch; returns the number of the command that failed, counted from 1.

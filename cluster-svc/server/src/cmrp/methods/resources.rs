@@ -1,4 +1,7 @@
 //! MS-CMRP methods on resources and resource types: states, dependencies and possible owners.
+//!
+//! A new resource is requested with the id `Guid::NIL`, which the service replaces with a random
+//! id.
 
 use msrpc::ndr::{Bytes, Handle};
 use resapi_sys_mock::abi::ClusterResourceFailed;
@@ -19,7 +22,7 @@ use super::{
 const FORCE: u32 = 2;
 /// CLUSTER_RESOURCE_SEPARATE_MONITOR.
 const SEPARATE_MONITOR: u32 = 1;
-/// The state of a volume that is to become a shared one.
+/// The `state` argument of ApiChangeCsvState that adds a disk to the Cluster Shared Volumes.
 const SHARED: u32 = 1;
 
 const CLUSTER_RESOURCE_ENUM_DEPENDS: u32 = 1;
@@ -41,6 +44,9 @@ const TYPE_RELATIONS: [(u32, Relation); 2] = [
 ];
 
 impl Dispatcher {
+    /// Dispatches the methods that create, delete, rename or query a resource, or change its state.
+    /// `stub` holds the encoded input parameters. Returns `None` if `opnum` is not one of these
+    /// methods.
     pub(super) fn call_resource(&mut self, opnum: u16, stub: &[u8]) -> Option<CallResult> {
         use Kind::{Group, Resource};
         Some(match opnum {

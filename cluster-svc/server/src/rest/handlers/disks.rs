@@ -81,6 +81,8 @@ async fn add(
     api.apply_change(wait, move |state| plan_resource(state, &disk, body.name)).await
 }
 
+/// Plans one batch that creates a Physical Disk resource for `disk` in Available Storage and brings
+/// the resource online. `name` defaults to the disk's `resource_name`.
 fn plan_resource(
     state: &ClusterState,
     disk: &DiskView,

@@ -58,6 +58,9 @@ async fn list(
     Ok(Json(merge_versions(local_libraries(&api, None).await?, remote)))
 }
 
+/// Reloads a type's library on all reachable nodes at once, and returns the versions that are
+/// loaded afterwards. Each node waits up to `RELOAD_TIMEOUT` for its idle resources to switch; a
+/// timeout is not an error.
 async fn reload(
     State(api): State<Api>,
     PathParams(name): PathParams<String>,
@@ -98,6 +101,7 @@ async fn reload(
     Ok(Json(merge_versions(local?, remote?)))
 }
 
+/// Combines the versions from all nodes. Nodes that did not respond are listed as `silent`.
 fn merge_versions(
     local: Vec<LibraryView>,
     remote: Vec<(String, Option<VersionsView>)>,

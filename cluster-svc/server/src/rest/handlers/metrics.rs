@@ -132,6 +132,8 @@ async fn resource_classes(api: &Api) -> ApiResult<Classes> {
     Ok(join_all(resources.into_iter().map(ask)).await.into_iter().flatten().collect())
 }
 
+/// Adds the metrics of the cluster as a whole. `all_names` also exports the collector's original
+/// names for the metrics that were renamed to satisfy `promtool`.
 fn cluster_metrics(context: ViewContext<'_>, metrics: &mut Metrics, all_names: bool) {
     let ViewContext { state, local, .. } = context;
     let mut cluster =
@@ -254,6 +256,8 @@ fn group_metrics(context: ViewContext<'_>, metrics: &mut Metrics) {
     }
 }
 
+/// Adds the metrics of every resource. The class and subclass are omitted for a type that is
+/// missing from `classes`.
 fn resource_metrics(context: ViewContext<'_>, metrics: &mut Metrics, classes: &Classes) {
     let help = "State of a resource: 2 online, 3 offline, 4 failed, 129 online pending, 130 \
         offline pending.";
@@ -289,6 +293,8 @@ fn resource_metrics(context: ViewContext<'_>, metrics: &mut Metrics, classes: &C
     }
 }
 
+/// Adds the state of each Cluster Shared Volume on each node. The size and free space are included
+/// only for volumes whose disk is in `disks`.
 fn volume_metrics(
     context: ViewContext<'_>,
     metrics: &mut Metrics,

@@ -1,5 +1,6 @@
 //! `/roles`: a group with its resources as one draft, for the dashboard's editor.
 //!
+//! A *draft* describes the current or desired configuration of a group and its resources.
 //! `wolfden-config` turns a draft into commands. This module carries them out one by one, as their
 //! own routes would.
 
@@ -66,6 +67,9 @@ async fn show_table(
     Ok(Json(private_properties::read_table(&api, &name).await?))
 }
 
+/// Plans the steps that make a role match its draft, and executes them unless this is a dry run or
+/// the plan has problems. Execution stops at the first failed step, which is reported as a problem;
+/// earlier steps are not undone.
 async fn apply(
     State(api): State<Api>,
     QueryParams(query): QueryParams<ApplyQuery>,

@@ -85,6 +85,8 @@ async fn receive_secret(
     Ok(api.backend.store_next_secret(sealed).await?)
 }
 
+/// Commits the fingerprint of a new secret, sends the secret to the members, and then commits the
+/// switch to that secret. If a member is not up, the request is refused unless `leave_out` is set.
 async fn rotate_secret(
     State(api): State<Api>,
     Extension(auth): Extension<Authenticator>,
@@ -129,6 +131,7 @@ async fn rotate_secret(
             .into());
     }
 
+    // This request must continue after the rotation has replaced the token that authorized it.
     authorization::outlive_rotation();
     let next = Secret::generate();
     match api.submit([Operation::Registry { batch: secret_rotation::announce(&next) }]).await {

@@ -2,6 +2,9 @@
 //!
 //! A node reads a source file only if its own trace of the resource refers to that location. The
 //! route uses POST so that clients with read-only tokens cannot use it.
+//!
+//! A *trace* records a resource's calls and log lines. A *finding* reports that a resource library
+//! has violated a rule.
 
 use std::fs::{self, File};
 use std::io::{self, Read};
@@ -43,6 +46,8 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
     ]
 }
 
+/// Returns the source lines around a location in a resource's trace. The request is forwarded to
+/// the node that `body` names, which checks the location against its own trace.
 async fn show(
     State(api): State<Api>,
     PathParams(name): PathParams<String>,
@@ -68,6 +73,7 @@ async fn show(
     }
 
     let SourceRequest { node, location } = body;
+    // Revision 0 selects all records.
     let (records, _) = api.backend.trace(resource, 0);
     if !records.iter().any(|stored| stored.record.location.as_ref() == Some(&location)) {
         let text = format!(

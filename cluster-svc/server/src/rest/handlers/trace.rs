@@ -90,6 +90,8 @@ struct StreamQuery {
 /// How far a client has read. As text: `1:5012,2:4870,events:120.3`.
 #[derive(Default)]
 struct TraceCursor {
+    /// The revision of each node's trace at the last read. The next read returns only newer
+    /// records.
     revisions: BTreeMap<NodeId, u64>,
     last_event: Option<Cursor>,
 }
@@ -252,6 +254,8 @@ fn event_view(position: Cursor, notice: &Notice) -> TraceRecordView {
     }
 }
 
+/// Converts a stored record for clients. The record's id includes the node name and the process id,
+/// so that ids stay distinct when the traces of several monitors are merged.
 fn record_view(state: &ClusterState, node: &str, stored: StoredRecord) -> TraceRecordView {
     let StoredRecord { record, process_id, .. } = stored;
     let id = |number: u64| format!("{node}.{process_id}.{number}");

@@ -75,7 +75,7 @@ pub(crate) struct Child {
 #[derive(Debug)]
 pub(crate) struct Control {
     id: u32,
-    /// While this is open, the id is not reused.
+    /// While this handle is open, Windows does not reuse the process id.
     process: OwnedHandle,
     /// `None` once the program has ended.
     job: Mutex<Option<OwnedHandle>>,
@@ -96,8 +96,8 @@ pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
         .stderr(output);
     program.configure(&mut command);
 
-    // Suspended, so that it starts nothing before it is in the job. It gets no process group of its
-    // own, because Wine would then ignore Ctrl+Break.
+    // The program starts suspended, so that it cannot create processes before it is in the job. The
+    // program gets no process group of its own, because Wine would then ignore Ctrl+Break.
     let mut process = command.creation_flags(CREATE_SUSPENDED).spawn()?;
     let handle = process.as_raw_handle();
     // SAFETY: both handles are open.
@@ -163,7 +163,7 @@ impl Control {
         self.id
     }
 
-    /// Sends Ctrl+Break.
+    /// Sends Ctrl+Break, whichever signal is requested.
     pub(crate) fn signal(&self, _signal: Signal) -> Result {
         self.run_control_handlers().context("Ctrl+Break cannot be sent; use Process::stop_with")
     }
@@ -210,7 +210,7 @@ impl Control {
         Ok(())
     }
 
-    /// Kills all its processes, without waiting.
+    /// Kills the program and its descendants, without waiting.
     pub(crate) fn kill(&self) {
         if let Some(job) = &*self.job() {
             // SAFETY: the job is open.

@@ -4,6 +4,9 @@
 //! marked down and rejoin with empty stores. Paths into the original's folder are redirected to the
 //! copy's, so that the two do not share files. Read-only tokens are revoked: a copy cannot know
 //! which of them were revoked after it was taken.
+//!
+//! A *lineage* is one history of the cluster's state, and nodes reject messages from an older
+//! lineage.
 
 use clusreg::Key;
 use wolfden_api::registry::{Batch, Value, ValueType};
@@ -27,9 +30,9 @@ pub const READ_ONLY_TOKENS_KEY: &str = "ReadOnlyTokens";
 /// The identity of a cluster that is made from one node's copied or repaired store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClusterCopy {
-    /// Its new id; `None`: it keeps the one it has.
+    /// The cluster's new id, or `None` to keep the current id.
     pub id: Option<Guid>,
-    /// Its lineage; greater than that of the copy.
+    /// The new cluster's lineage, which is greater than that of the copied store.
     pub lineage: Lineage,
     /// The node whose store this is.
     pub node: NodeId,
@@ -77,6 +80,8 @@ impl ClusterCopy {
         Voters::new(&[self.voter.0], &[])
     }
 
+    /// Turns the original's state into the new cluster's: forces quorum on this node, drops request
+    /// outcomes and read-only tokens, and applies the new id and folder if they are given.
     fn rewrite_state(&self, state: &mut ClusterState) {
         let mut effects = Effects::new(state.applied, state.at);
         let _ = state.on_voters_changed(state.applied, &self.voters());

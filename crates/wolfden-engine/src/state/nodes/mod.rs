@@ -1,4 +1,8 @@
 //! Nodes join, start, fall silent, are fenced, leave and are evicted (reference 2.8, 7.1).
+//!
+//! An *incarnation* is one run of a node's Cluster service. A node that is down is *fenced* once
+//! its resources are certain to have stopped, apart from those that may keep running while the node
+//! is isolated.
 
 pub(crate) mod cluster_shutdown;
 pub(crate) mod cold_start;
@@ -206,6 +210,7 @@ impl ClusterState {
             node.config = config;
             node.incarnation = incarnation;
             node.state = NodeState::Up;
+            // For a node that is up, `fenced` means that no earlier outage awaits fencing.
             node.fenced = true;
             node.leaving = false;
             node.leaving_until = None;
@@ -230,6 +235,7 @@ impl ClusterState {
         }
         if self.is_being_evicted(id) {
             // The node was being evicted when it went down, so this incarnation must stop too.
+            // `true` drains its groups first.
             self.on_node_leaving(id, incarnation, true, effects)?;
             return Ok(CommandOutput::Done);
         }
@@ -243,6 +249,9 @@ impl ClusterState {
         Ok(CommandOutput::Done)
     }
 
+    /// Marks the node as down, unless it is down already or the command is about another
+    /// incarnation. A member's groups do not move until the node is fenced, while a node that was
+    /// only joining counts as fenced at once.
     pub(super) fn on_node_down(
         &mut self,
         id: NodeId,

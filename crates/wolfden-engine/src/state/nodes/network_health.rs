@@ -37,7 +37,7 @@ pub enum InterfaceState {
     Unavailable = 0,
     /// Its cable is disconnected, or it reaches no other interface.
     Failed = 1,
-    /// Some node cannot hear it there, and either could be at fault.
+    /// Some node cannot hear this interface, and either end could be at fault.
     Unreachable = 2,
     /// Heard by every node whose interface has not failed.
     Up = 3,
@@ -142,6 +142,7 @@ impl ClusterState {
 
     /// The nodes that can use a network now.
     fn active_nodes(&self, network: &Network) -> VecSet<NodeId> {
+        // Role 0 means that the cluster does not use the network.
         if network.role == 0 {
             return VecSet::new();
         }
@@ -302,6 +303,8 @@ impl ClusterState {
     }
 }
 
+/// Logs an interface's new state. `is_disconnected` says whether its cable is disconnected, and
+/// only selects the reason that is given for a failure.
 fn log_interface_state(
     [interface, node, network]: [&str; 3],
     state: InterfaceState,

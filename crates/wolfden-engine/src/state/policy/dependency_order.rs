@@ -14,6 +14,10 @@
 //! 3. A resource without it, or that has lost its last online provider of a set, is taken offline
 //!    when no active dependent needs it any more.
 //! 4. An Online that is no longer wanted is aborted with Terminate.
+//!
+//! A *provider* is a resource that another resource depends on, and a *dependency set* lists
+//! providers of which any one is enough. A group is *touched* when a command marks it for
+//! re-evaluation.
 
 use std::cmp::Reverse;
 
@@ -134,6 +138,9 @@ impl ClusterState {
         witness.into_iter().chain(others).filter_map(|id| self.resources.get(&id))
     }
 
+    /// Checks whether the group must move or preempt other groups. Then, if its owner is up,
+    /// advances its resources until nothing more is due, and completes any request, move, drain
+    /// check or deletion that was waiting for them.
     fn reconcile_group(&mut self, id: Guid, effects: &mut Effects) {
         self.search_host(id, effects);
         self.preempt(id, effects);
@@ -232,6 +239,8 @@ impl ClusterState {
         }
     }
 
+    /// Applies rules 2 to 4 of the module documentation to one resource. `goals` holds the group's
+    /// resources that should be online.
     fn next_action(
         &self,
         resource: &Resource,

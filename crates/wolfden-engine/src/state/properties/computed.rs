@@ -67,6 +67,7 @@ impl ClusterState {
                 number(self.config.windows.functional_level())
             }
             (Object::Cluster, common::cluster::CLUSTER_UPGRADE_VERSION) => {
+                // The upgrade version is the low 16 bits of the cluster version.
                 number(self.config.windows.cluster_version() & 0xFFFF)
             }
             (Object::Cluster, common::cluster::SHARED_VOLUMES_ROOT) => text("C:\\ClusterStorage"),
@@ -154,6 +155,7 @@ impl ClusterState {
         })
     }
 
+    /// Returns `None` if `name` is not one of a node's computed properties.
     fn node_property(&self, node: &Node, name: &str) -> Option<Value> {
         let owns_core = |group: &Group| group.is_core() && group.owner == node.id;
         let (major, minor, build) = self.config.windows.os_version();
@@ -187,6 +189,7 @@ impl ClusterState {
             }
             common::node::NODE_DRAIN_STATUS => Value::dword(drain_status(node)),
             common::node::NODE_DRAIN_TARGET => {
+                // `u32::MAX` means that the node has no drain target.
                 Value::dword(node.drain_target.map_or(u32::MAX, |NodeId(id)| id))
             }
             common::node::STATUS_INFORMATION => Value::dword(
@@ -276,6 +279,7 @@ impl Node {
     }
 }
 
+/// The node's drain status as a CLUSTER_NODE_DRAIN_STATUS number.
 fn drain_status(node: &Node) -> u32 {
     match node.drain {
         DrainStatus::NotInitiated => 0,

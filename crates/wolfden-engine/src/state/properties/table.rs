@@ -6,7 +6,17 @@ use wolfden_api::rpc::Kind;
 
 use super::{Property, row};
 
-/// Name, type, default, least and greatest value, and whether the service alone sets it; in the order of the lists.
+/// The common properties, in the order in which they appear in an object's property
+/// list.
+///
+/// The arguments of `row` are the kind of object, name, type, default, minimum,
+/// maximum, and whether the property is read-only. `listed_in` names the Windows
+/// versions that list the property, if not all do. `earlier_defaults` gives the
+/// defaults that differ in older versions. `file_time` marks a QWORD as a FILETIME.
+/// `or_unset` also allows 0xFFFFFFFF, which then means the same as no value.
+///
+/// As a maximum, 0xFFFFFFFF is simply the largest DWORD. As a default, it is a sentinel
+/// whose meaning depends on the property, such as no node or an inherited setting.
 #[rustfmt::skip]
 pub const TABLE: &[Property] = &[
     row(Kind::Cluster, "AddEvictDelay", ValueType::DWORD, Some(60), Some(0), Some(600), false),

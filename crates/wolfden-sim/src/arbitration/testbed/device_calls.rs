@@ -1,4 +1,5 @@
-//! The path of a device call: from the code to the device and back, with any injected fault.
+//! The path of a device call: from the arbitration algorithm to the device and back, with any
+//! injected fault. Throughout, `id` is the node that makes the call.
 
 use wolfden_api::device::DeviceRequest;
 use wolfden_api::simulation::Outcome;
@@ -70,6 +71,9 @@ impl Testbed {
         self.schedule(at, id, Event::Arrive(call));
     }
 
+    /// Applies a request to the device, unless the node is cut off or a fault drops the request,
+    /// and schedules the outcome's arrival at the node. If only the answer is lost, the request
+    /// takes effect although the node sees a timeout.
     pub(super) fn answer_request(&mut self, id: u32, call: Call) {
         self.arrivals += 1;
         let now_ms = self.now_ms;

@@ -1,5 +1,9 @@
 //! Calls entry points in the order that a Resource Monitor would, and reacts to their results as a
 //! cluster would.
+//!
+//! A *ticket* identifies a call that a simulated Cluster service waits for, and the testbed's own
+//! calls have `NO_TICKET`. A *challenger* is a node that retries Arbitrate until it wins or a
+//! healthy node owns the device.
 
 use wolfden_api::codes::win32::{ERROR_OPERATION_ABORTED, ERROR_SUCCESS};
 use wolfden_api::simulation::{Command, Entry};
@@ -17,8 +21,8 @@ const RETRY_STAGGER_MS: u64 = 37;
 const HEALTH_CHECK_MS: u64 = 5_000;
 
 impl Testbed {
-    /// Whether a cluster could call this entry point now. A step that it could not take does
-    /// nothing.
+    /// Whether a cluster could call this entry point now. If not, a schedule step that asks for the
+    /// call does nothing.
     pub(in crate::arbitration) fn may_call(&self, id: u32, entry: Entry) -> bool {
         let Some(instance) = self.nodes.get(&id).and_then(|node| node.instance.as_ref()) else {
             return false;
@@ -89,6 +93,9 @@ impl Testbed {
         self.schedule(self.now_ms + HEALTH_CHECK_MS, id, Event::HealthCheck);
     }
 
+    /// Records the result of an entry point on node `id`, updates ownership, and queues any Release
+    /// or Terminate that must follow. `is_defending` says whether the algorithm has a defender
+    /// running to keep the device, and only affects the log.
     pub(super) fn on_returned(&mut self, id: u32, entry: Entry, mut code: u32, is_defending: bool) {
         let Some(instance) = self.instance(id) else { return };
         let Some(call) = instance.finish(entry) else { return };

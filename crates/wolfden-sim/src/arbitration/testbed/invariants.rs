@@ -125,6 +125,8 @@ impl Testbed {
         node.stalled_until().saturating_add(self.reaction_ms() + REACTION_CALLS * node.distance_ms)
     }
 
+    /// Records a violation if two nodes claim the device without an excuse between now and
+    /// `until_ms`. Also measures how long the overlap lasts, whether or not it is excused.
     fn check_one_owner(&mut self, until_ms: u64) {
         if self.owners().count() < 2 {
             self.watch.overlap_since = None;

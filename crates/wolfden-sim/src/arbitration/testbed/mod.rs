@@ -4,6 +4,9 @@
 //! It is driven either by a [`Schedule`], or by a [`World`](crate::World) that uses the algorithm
 //! as its witness. The algorithm's code takes no virtual time. An *instance* is the resource as
 //! opened on one node.
+//!
+//! A testbed is *real* if it runs the algorithm in Resource Monitor processes in real time. A
+//! *ticket* identifies an entry point call that a simulated Cluster service waits for.
 
 mod device_calls;
 mod entry_points;
@@ -62,9 +65,9 @@ enum Event {
     },
     /// A request leaves its node.
     Send(Call),
-    /// It reaches the device.
+    /// The request reaches the device.
     Arrive(Call),
-    /// Its outcome reaches the node.
+    /// The request's outcome reaches the node.
     Answer(Call, simulation::Outcome),
 }
 
@@ -100,6 +103,9 @@ pub(crate) struct Testbed {
 }
 
 impl Testbed {
+    /// Creates a testbed without nodes, in which a contested device must be won within
+    /// `time_max_ms`. If real monitors are needed and cannot start, the failure is stored in
+    /// `error`.
     pub(crate) fn new(algorithm: Algorithm, time_max_ms: u64, detail: Detail) -> Testbed {
         let mut monitors = None;
         let mut error = None;
@@ -287,6 +293,9 @@ impl Testbed {
         }
     }
 
+    /// Performs an action on node `id` now. An action that does not fit the node's state, such as
+    /// starting a running node, does nothing, while one that a real testbed cannot perform sets
+    /// `error`.
     pub(crate) fn apply(&mut self, id: u32, action: Action) {
         if self.is_real() && !action.is_possible_in_real_time() {
             self.error = Some(Error::SimulatedOnly);
@@ -532,6 +541,8 @@ impl Testbed {
         self.queue.insert((at_ms.max(self.now_ms), self.last_sequence), (id, event));
     }
 
+    /// Adds a line to the outcome's log, if this run keeps one. The line includes the device's
+    /// content if that has changed, and the source location of the related device call, if any.
     fn log(&mut self, node: u32, kind: EventKind, text: impl Display) {
         if self.detail == Detail::Verdict && !self.is_real() {
             return;

@@ -1,4 +1,7 @@
 //! Parses action lines: operations submitted to the cluster, and injected faults.
+//!
+//! A *behaviour* is the way in which a simulated resource responds to calls from now on, as in
+//! `Web hangs online`.
 
 use std::time::Duration;
 
@@ -301,7 +304,7 @@ pub(super) fn parse_entry_point_fault(
     }))
 }
 
-/// Parses an optional `on NODE...`. Empty without it, which means every node.
+/// Parses an optional `on NODE...`. The default is an empty list, which means every node.
 fn parse_affected_nodes(
     tokens: &mut Tokens,
     symbols: &SymbolTable,
@@ -372,6 +375,7 @@ fn fault_step(fault: Fault) -> StepKind {
     StepKind::Action(Action::Fault(fault))
 }
 
+/// Parses the rest of a `cut` line or, if `cut` is false, of a `restore` line.
 pub(super) fn parse_cut(tokens: &mut Tokens, symbols: &SymbolTable, cut: bool) -> ParseResult {
     if !cut && tokens.accept("all") {
         return Ok(fault_step(Fault::RepairLinks));
@@ -456,7 +460,7 @@ fn parse_phrase<T: Copy + ToString>(tokens: &mut Tokens, faults: &[T]) -> Result
     }
 }
 
-/// Parses `unplug NODE` or `plug NODE`.
+/// Parses `unplug NODE` or, if `cut` is false, `plug NODE`.
 pub(super) fn parse_cables(tokens: &mut Tokens, symbols: &SymbolTable, cut: bool) -> ParseResult {
     Ok(fault_step(Fault::Cables { node: tokens.node(symbols)?, cut }))
 }
@@ -554,6 +558,8 @@ pub(super) fn parse_behaviour_line(tokens: &mut Tokens, symbols: &SymbolTable) -
         .map_err(|error| error.with_syntax(syntax))
 }
 
+/// Parses the arguments of a behaviour, up to the optional `on NODE...`. The caller has checked
+/// `keyword` against `BEHAVIOURS` and handles `crashes`, so the last arm matches only `works`.
 fn parse_behaviour(keyword: &str, tokens: &mut Tokens) -> Result<Behaviour, SyntaxError> {
     Ok(match keyword {
         "fails" => match parse_health_check(tokens) {
@@ -593,7 +599,7 @@ fn parse_health_check(tokens: &mut Tokens) -> Option<HealthCheck> {
         .find(|check| tokens.accept(check.entry_point()))
 }
 
-/// Parses an optional `COUNT times`. Without it the call always fails.
+/// Parses an optional `COUNT times`. The default is `u32::MAX`, so that the call always fails.
 fn parse_failure_count(tokens: &mut Tokens) -> Result<u32, SyntaxError> {
     if tokens.is_at_end() || tokens.peek().is_some_and(|word| word.eq_ignore_ascii_case("on")) {
         return Ok(u32::MAX);

@@ -1,4 +1,6 @@
 //! Parses the lines about a custom witness: its declaration, and what happens to its nodes.
+//!
+//! A *custom witness* is a quorum resource whose type supplies its own arbitration code.
 
 use wolfden_api::{Millis, Witness};
 
@@ -9,6 +11,8 @@ use super::{ParseResult, setup};
 use crate::arbitration::{self, CallFault, Calls, DEFAULT_TIME_MAX_MS, Entry, MAX_DRIFT_PPM};
 use crate::fault::Fault;
 
+/// Parses a `witness` line, and registers the name as a resource and a quorum device. A witness
+/// declared `by hand` is not registered: it has no cluster, and the script calls its entry points.
 pub(super) fn parse_witness(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
     let name = setup::parse_new_name(tokens, symbols, "witness")?;
     tokens.expect_keyword("type")?;

@@ -57,6 +57,8 @@ pub(super) fn parse_until(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Par
     Ok(StepKind::Until { condition, timeout })
 }
 
+/// Parses what follows `expect`. Both `no` and `not` negate a condition, but `no` applies only to
+/// an event, an arbitration step, a file or a split brain.
 pub(super) fn parse_expect(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
     if tokens.accept("refused") {
         return parse_refused(tokens, symbols);
@@ -135,6 +137,7 @@ fn parse_refused(tokens: &mut Tokens, symbols: &SymbolTable) -> ParseResult {
     Ok(StepKind::Refused { code, operation: actions::parse_operation(tokens, symbols)? })
 }
 
+/// Parses `ID [at NODE]`. If `with_times` is true, `COUNT times` may follow.
 fn parse_event(
     tokens: &mut Tokens,
     symbols: &SymbolTable,

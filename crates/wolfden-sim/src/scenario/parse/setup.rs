@@ -8,6 +8,8 @@ use super::super::syntax_error::SyntaxError;
 use super::super::tokens::{SymbolTable, Tokens, parse_time_of_day};
 use super::{MAX_SCRIPT_NETWORKS, MAX_SCRIPT_NODES, ParseResult, property_values};
 
+/// Parses the `nodes` line, whose options must come in a fixed order. Defines the node names (`n1`,
+/// `n2` and so on) and the network names for later lines.
 pub(super) fn parse_nodes(tokens: &mut Tokens, symbols: &mut SymbolTable) -> ParseResult {
     if !symbols.nodes.is_empty() {
         return Err(SyntaxError::NodesDeclaredTwice);
@@ -134,7 +136,8 @@ pub(super) fn parse_cloud(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Par
     parse_device(tokens, symbols, Witness::Cloud, "cloud witness", "delay")
 }
 
-/// Parses a quorum device, which is a resource of the Cluster Group.
+/// Parses a quorum device, which is a resource of the Cluster Group. `noun` names the device in
+/// errors, and `option` is the keyword before its optional duration.
 fn parse_device(
     tokens: &mut Tokens,
     symbols: &mut SymbolTable,

@@ -1,4 +1,8 @@
 //! The functions of the C and C++ runtimes that are redirected, and what each does.
+//!
+//! Each table row gives a function's action, how the function reports failure, and the error code
+//! of an injected failure (0 if the function is never made to fail). Numbers inside an action are
+//! argument positions, counted from 0.
 
 use libc::{EACCES, EADDRINUSE, EAGAIN, ECONNREFUSED, EMFILE, ENOSPC, EWOULDBLOCK};
 
@@ -47,6 +51,7 @@ fn allocator(name: &str) -> Option<Function> {
     })
 }
 
+/// Describes the functions for files, streams, sockets and other descriptors.
 fn files(name: &str) -> Option<Behaviour> {
     let descriptor = Acquire(Kind::Descriptor, Output::Result);
     let open = |path, mode, kind| System(Action::Open { path, mode, kind });
@@ -89,6 +94,7 @@ fn files(name: &str) -> Option<Behaviour> {
     Some(Behaviour::new(action, returns, error as u32))
 }
 
+/// Describes the functions for threads, locks, waiting and unwinding.
 fn threads(name: &str) -> Option<Behaviour> {
     let (action, returns, error) = match name {
         "pthread_create" => (StartThread(Start::Thread), Code, EAGAIN),
@@ -127,6 +133,7 @@ fn threads(name: &str) -> Option<Behaviour> {
     Some(Behaviour::new(action, returns, error as u32))
 }
 
+/// Describes the functions that manage child processes or affect the whole monitor process.
 fn process(name: &str) -> Option<Behaviour> {
     let (action, returns, error) = match name {
         "fork" | "vfork" => (System(Action::Fork), Integer, EAGAIN),

@@ -3,6 +3,9 @@
 //! In the library, every known function is redirected. The C++ runtime's calls are redirected too,
 //! because it creates the threads and files of C++ code. In all other modules only the allocator is
 //! redirected: they return memory that the library must free, and free the library's memory.
+//!
+//! A stand-in is the verifier's hook that replaces an imported function, and an effect selects how
+//! the hook handles a call.
 
 use std::ffi::{CStr, c_void};
 use std::ops::Range;
@@ -82,7 +85,8 @@ pub(in super::super) unsafe fn attach(address: usize) {
     let cluster_api: Vec<_> =
         modules.iter().filter(|module| module.is_cluster_api()).map(Loaded::addresses).collect();
 
-    // The library comes last: before it gets a guarded block, everybody must be able to free one.
+    // The library comes last: before it gets a block with a guard page, the other modules must be
+    // able to free such a block.
     for module in modules.iter().filter(|module| module.base != library.base) {
         // The executable is skipped, because the monitor never frees a library's memory.
         if !module.path.is_empty() && !UNTOUCHED.iter().any(|name| module.is_named(name)) {
@@ -102,8 +106,9 @@ pub(in super::super) unsafe fn attach(address: usize) {
     });
 }
 
-/// Whether this call comes through a module that was loaded later, such as a name service plug-in
-/// of the C library. Its `free` is not redirected, so what it allocates would seem to leak.
+/// Whether this call comes through a module that was loaded after the last `attach`, such as a name
+/// service plug-in of the C library. That module's `free` is not redirected, so its allocations
+/// would seem to leak.
 pub(in super::super) fn is_called_from_later_module() -> bool {
     let frames = super::backtrace();
     let known = state::lock(&KNOWN_MODULES);
@@ -195,6 +200,8 @@ impl Loaded {
             .unwrap_or(0..0)
     }
 
+    /// Lists the table entries that the loader fills with a symbol's address, by reading both the
+    /// PLT relocations and the ordinary ones. The symbols may include data as well as functions.
     fn slots(&self) -> Vec<Slot> {
         let Some(dynamic) = self.segments(libc::PT_DYNAMIC).next() else { return Vec::new() };
         // SAFETY: the segment consists of tags and values.

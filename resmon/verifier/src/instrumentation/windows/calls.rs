@@ -1,5 +1,8 @@
 //! The checks and bookkeeping before and after a DLL's calls of Windows-specific functions. Also
 //! lists, freezes and kills the DLL's processes.
+//!
+//! The ledger lists what the DLL has acquired and not yet released. A site is a called function
+//! together with the stack from which it was called.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -74,6 +77,7 @@ impl Action {
     }
 }
 
+/// Whether a call can be forwarded without capturing its stack, which is never the case on Windows.
 pub(in super::super) fn is_uninteresting(_action: effects::Action, _arguments: &Arguments) -> bool {
     false
 }
@@ -109,6 +113,8 @@ fn text(arguments: &Arguments, position: usize, is_wide: bool) -> String {
     }
 }
 
+/// Runs the checks that precede a call. Returns whether the call may be made, which is always the
+/// case on Windows.
 pub(in super::super) fn before(action: Action, site: &Arc<Site>, arguments: &Arguments) -> bool {
     match action {
         Action::Open { is_wide, .. } | Action::Path { is_wide } => {
@@ -191,6 +197,7 @@ pub(in super::super) fn is_running(_id: usize, handle: u64) -> bool {
     WaitForSingleObject(handle as usize, 0) == WAIT_TIMEOUT
 }
 
+/// Waits up to `ENDING_MS` for the process to exit, and returns whether it has exited.
 pub(in super::super) fn is_ending(handle: u64) -> bool {
     WaitForSingleObject(handle as usize, ENDING_MS) != WAIT_TIMEOUT
 }

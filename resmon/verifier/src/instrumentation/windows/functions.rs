@@ -1,4 +1,8 @@
 //! The functions of Windows and its C runtimes that are redirected, and what each does.
+//!
+//! Each table row gives a function's action, how the function reports failure, and the error code
+//! of an injected failure (0 if the function is never made to fail). Numbers inside an action are
+//! argument positions, counted from 0.
 
 use super::super::cluster_api;
 use super::super::effects::Action::{
@@ -49,6 +53,8 @@ fn allocator(name: &str) -> Option<Function> {
     })
 }
 
+/// Describes the functions for files, handles, sockets, registry keys, services and processes.
+/// `name` has no `A` or `W` suffix, and `is_wide` means that the function takes UTF-16 strings.
 fn objects(name: &str, is_wide: bool) -> Option<Behaviour> {
     let handle = Acquire(Kind::Handle, Output::Result);
     let (action, returns, error) = match name {

@@ -111,7 +111,7 @@ pub(in super::super) unsafe fn attach(address: usize) {
     });
 
     let slots = image.slots();
-    // These free or resize the DLL's blocks behind our back.
+    // These imports free or resize the DLL's blocks through calls that are not redirected.
     let shares_heap = |slot: &Slot| {
         ["msvcp", "libstdc++", "libc++", "mfc"].iter().any(|name| slot.dll.starts_with(name))
             || matches!(slot.name, "_recalloc" | "_expand")
@@ -171,6 +171,8 @@ impl Image {
         })
     }
 
+    /// Lists the entries of the import address table. Imports by ordinal are left out, except for
+    /// those in `SOCKET_ORDINALS`.
     fn slots(self) -> Vec<Slot> {
         let directory = self.header(IMPORT_DIRECTORY);
         if directory == 0 {
@@ -207,6 +209,8 @@ impl Image {
 }
 
 impl Slot {
+    /// Points the slot to a hook that handles calls according to `effect`. `is_direct` is true for
+    /// an import of the resource DLL itself, and false for one of `clusapi.dll` or `resutils.dll`.
     fn redirect(&self, effect: Effect, is_direct: bool) {
         let mut protection = 0;
         // SAFETY: a word of the import address table, which becomes writable and then what it was.

@@ -2,9 +2,9 @@
 //! dispatcher, the request handler and the state machine of a
 //! [`FakeBackend`](crate::fake_cluster::FakeBackend) with storage.
 //!
-//! A check is a list of steps, separated by `;`. The last step must have the row's `outcome`, or
-//! for a row that differs its `wolfden`. An earlier step must succeed, or have the outcome after
-//! its `->`.
+//! A check is a list of steps, separated by `;`. The last step must have the outcome in the row's
+//! `outcome` column, or in the `wolfden` column if the verdict is that Wolfden differs from the
+//! protocol. An earlier step must succeed, or have the outcome after its `->`.
 //!
 //! | step | meaning |
 //! |---|---|
@@ -63,6 +63,8 @@ fn every_rule_holds() {
     assert!(failures.is_empty(), "{} rules do not hold:\n{}", failures.len(), failures.join("\n"));
 }
 
+/// Checks that a row's columns are consistent with its verdict, and then runs the row's steps on a
+/// new cluster. Panics if the rule does not hold.
 fn check_rule(rule: &Row) {
     let check = &rule["check"];
     assert_eq!(

@@ -78,12 +78,15 @@ struct Importer<'a> {
     source: ImportSource,
     /// Also delete the local values and subkeys that an imported key lacks.
     exact: bool,
-    /// The groups and resources that it has created.
+    /// The groups and resources that this import has created.
     created: VecSet<Guid>,
     report: ImportReport,
 }
 
 impl Importer<'_> {
+    /// Applies the text's deletions, matches or creates its objects, writes their keys and
+    /// dependencies, and finally places the new groups. A refusal can leave `state` partly changed,
+    /// so callers pass a copy.
     fn run(
         state: &mut ClusterState,
         effects: &mut Effects,

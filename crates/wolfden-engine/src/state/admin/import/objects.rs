@@ -1,5 +1,9 @@
 //! Imported objects: matching existing ones, creating missing ones, and follow-up once everything
 //! is written.
+//!
+//! The *text* is the imported `.reg` file, parsed into a hive, and it is *foreign* if another
+//! cluster exported it. An object's *local* id is its id in this cluster, which may differ from its
+//! id in the text.
 
 use clusreg::{Hive, Key, VecSet};
 use wolfden_api::codes::win32;
@@ -20,6 +24,8 @@ use crate::state::properties::{self, common};
 const UNASSIGNED: NodeId = NodeId(0);
 
 impl Importer<'_> {
+    /// Creates the resource types that this cluster lacks. A type that cannot be created is
+    /// reported as skipped.
     pub(super) fn import_types(&mut self, text: &Hive) {
         for key in subkeys(text, "ResourceTypes") {
             let name = key.name();
@@ -58,6 +64,9 @@ impl Importer<'_> {
         }
     }
 
+    /// Matches each imported group by id and then by name, or else creates it; the core group and
+    /// Available Storage are matched by type instead of name. Refuses the import if a matching
+    /// group is being deleted.
     pub(super) fn import_groups(&mut self, text: &Hive) -> Result<(), Refusal> {
         for key in subkeys(text, "Groups") {
             let Ok(id) = key.name().parse::<Guid>() else { continue };
@@ -116,6 +125,9 @@ impl Importer<'_> {
         Ok(())
     }
 
+    /// Matches each imported resource by id and then by name, or else creates it. This must follow
+    /// `import_groups`, which determines the groups' local ids and which groups are skipped with
+    /// their resources.
     pub(super) fn import_resources(&mut self, text: &Hive) {
         let witness = text.sz("Quorum", "Resource").and_then(|id| id.parse::<Guid>().ok());
         let taken: VecSet<String> =
@@ -153,6 +165,7 @@ impl Importer<'_> {
                 continue;
             };
 
+            // The `false` argument is `separate_monitor`.
             match self.state.create_resource(id, group_id, &name, &type_name, false, self.effects) {
                 Ok(_) => {
                     let group = self

@@ -1,4 +1,7 @@
 //! The content of an import, with its objects matched to existing ones.
+//!
+//! The text is *foreign* if another cluster exported it. An object's *local* id is its id in this
+//! cluster, which may differ from its id in the text.
 
 use clusreg::{FileTime, Hive, Key, VecMap, VecSet};
 use wolfden_api::codes::win32;
@@ -16,13 +19,13 @@ const ID_CHARS: usize = 36;
 
 /// A parsed `.reg` text, with the mapping from its ids to local ones.
 pub(super) struct ImportSource {
-    /// The keys and values that it sets.
+    /// The keys and values that the text sets.
     pub(super) text: Hive,
-    /// The keys that it deletes, with all below them.
+    /// The keys that the text deletes, together with their subkeys.
     pub(super) deleted: Vec<String>,
-    /// The values that it deletes: key and name.
+    /// The values that the text deletes, each as its key and its name.
     pub(super) unset: Vec<(String, String)>,
-    /// Its `ClusterInstanceID` is that of another cluster.
+    /// The text's `ClusterInstanceID` is that of another cluster.
     pub(super) is_foreign: bool,
     /// Groups and resources of the text that are skipped.
     pub(super) skipped: VecSet<Guid>,
@@ -38,6 +41,8 @@ pub(super) struct ImportSource {
 }
 
 impl ImportSource {
+    /// Collects what the batch sets and deletes, without mapping any ids yet. `cluster_id` is this
+    /// cluster's id, which shows whether the text is foreign.
     pub(super) fn read(batch: &Batch, cluster_id: Guid) -> Result<ImportSource, Refusal> {
         let refuse = |error: &clusreg::BatchError| {
             Refusal::new(error.error.win32(), error.error.to_string())
