@@ -294,6 +294,8 @@ fn c_examples_compile_with_their_documented_command() {
         let stem =
             path.file_stem().and_then(|stem| stem.to_str()).expect("a plain name").to_owned();
         let source = std::fs::read_to_string(&path).expect("an example is text");
+        // A command can continue on the next line of the comment.
+        let source = source.replace("\\\n *", "");
         let line =
             source.lines().find_map(|line| line.trim_start_matches([' ', '*']).strip_prefix("cc "));
         let line =
