@@ -455,6 +455,9 @@ for (const nodeCount of [2, 5, 16]) {
 
       await other.setViewportSize({ width: 1366, height: 768 });
       await other.getByLabel('Simulated time').press('End');
+      await byTestId('nav-Nodes', other).click();
+      await byTestId('node-row-LONDON-SQLPRD11', other).waitFor();
+      await byTestId('node-row-n1', other).waitFor({ state: 'detached' });
       await byTestId('nav-Roles', other).click();
       await other.getByRole('link', { name: LONG_ROLE, exact: true }).first().click();
       await checkReadable('role', 'dependency-graph');

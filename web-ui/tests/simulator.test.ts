@@ -97,6 +97,13 @@ describe('SimRun', () => {
     run.seek(0);
     expect(summarizeTimeline(first, 0)).toMatch(/^Web unavailable for/);
   });
+  test('lists an evicted node apart from the members, as a lab does', () => {
+    const run = new SimRun(module);
+    const timeline = run.open({ Open: { text: `${THREE_NODES}evict n3\nafter 10s\n` } });
+    expect(run.seek(timeline.end)).toMatchObject({
+      Lab: { Nodes: [{ Name: 'n1' }, { Name: 'n2' }], EvictedNodes: ['n3'] },
+    });
+  });
   test('rejects an invalid action and stays usable', () => {
     const run = new SimRun(module);
     run.open({ Open: { text: THREE_NODES } });

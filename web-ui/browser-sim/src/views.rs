@@ -80,7 +80,16 @@ impl Session {
             })
         };
 
-        let machines = || world.machines().values();
+        let state = world.newest_state();
+        // A node that is joining is not in the state either, but its service is running.
+        let is_evicted = |machine: &&Machine| {
+            machine.engine.is_none()
+                && state.is_some_and(|state| !state.nodes.contains_key(&machine.id))
+        };
+        let (evicted, members): (Vec<&Machine>, Vec<&Machine>) =
+            world.machines().values().partition(is_evicted);
+
+        let machines = || members.iter().copied();
         let pairs =
             machines().flat_map(|a| machines().filter(move |b| b.id != a.id).map(move |b| (a, b)));
         let links = pairs.map(|(a, b)| {
@@ -112,6 +121,7 @@ impl Session {
         json!({
             "Sites": site_views.collect::<Vec<_>>(),
             "Nodes": machines().map(node).collect::<Vec<_>>(),
+            "EvictedNodes": evicted.iter().map(|machine| &machine.name).collect::<Vec<_>>(),
             "Links": links.collect::<Vec<_>>(),
             "CutDevices": broken.filter_map(|(id, _)| resource_name(id)).collect::<Vec<_>>(),
         })

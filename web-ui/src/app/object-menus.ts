@@ -241,9 +241,12 @@ export function toggleConnection(node: string): actions.Action {
   const cutLinks = (cluster.lab?.Links ?? []).filter((link) => link.Cut && link.From === node);
   const isConnected = others.some((other) => !cutLinks.some((link) => link.To === other));
 
+  // A scenario's partition would have to list the evicted nodes too.
+  const lab = cluster.lab;
+  const canPartition = cluster.simulated === null || (lab?.EvictedNodes ?? []).length === 0;
   // If the links are cut one at a time, the cluster may react to the first cut by removing the node
   // at its other end.
-  const sides = isConnected && cluster.lab !== null ? isolatingSides(cluster.lab, node) : null;
+  const sides = isConnected && canPartition && lab !== null ? isolatingSides(lab, node) : null;
   const changes =
     sides === null
       ? others.map((other) => actions.setLink(node, other, isConnected))
