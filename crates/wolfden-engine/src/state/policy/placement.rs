@@ -165,14 +165,15 @@ pub fn choose_node(state: &ClusterState, group: &Group, kind: MoveKind) -> Place
     for other in eligible.iter().filter(|other| Some(other.node) != chosen_id) {
         let name = state.node_name(other.node);
         let verdict = other.objection().unwrap_or_else(|| "possible".to_owned());
+        let candidate = Candidate { node: other.node, name, verdict };
         if chosen.is_some_and(|chosen| chosen.rank() == other.rank()) {
             runner_up = runner_up.or(Some(other.node));
         } else {
-            objections.push(format!("{name} {verdict}"));
+            objections.push(candidate.clone());
         }
-        candidates.push(Candidate { node: other.node, name, verdict });
+        candidates.push(candidate);
     }
-    objections.extend(excluded.iter().map(|other| format!("{} {}", other.name, other.verdict)));
+    objections.extend_from_slice(&excluded);
     candidates.extend(excluded);
 
     let Some(chosen) = chosen else {
@@ -184,7 +185,7 @@ pub fn choose_node(state: &ClusterState, group: &Group, kind: MoveKind) -> Place
         Some(violation) => format!("chosen because {rule}, although {}", violation.caveat),
         None => format!("chosen because {rule}"),
     };
-    let explanation = format!("{name} was {verdict}{}", describe_objections(objections));
+    let explanation = format!("{name} was {verdict}{}", describe_objections(&objections));
 
     candidates.insert(0, Candidate { node: chosen.node, name, verdict });
     PlacementDecision { chosen: chosen_id, explanation: Some(explanation), candidates }
@@ -305,17 +306,45 @@ fn describe_rule(
     }
 }
 
-/// ` (n2 is down; n4 is paused)`, or nothing without objections.
-fn describe_objections(mut objections: Vec<String>) -> String {
+/// ` (n2 and n3 are down; n4 is paused)`, or nothing without objections.
+fn describe_objections(objections: &[Candidate]) -> String {
     if objections.is_empty() {
         return String::new();
     }
+
+    let mut names_by_verdict: Vec<(&str, Vec<String>)> = Vec::new();
+    for Candidate { name, verdict, .. } in objections.iter().take(MAX_OBJECTIONS) {
+        match names_by_verdict.iter_mut().find(|(known, _)| *known == verdict.as_str()) {
+            Some((_, names)) => names.push(name.clone()),
+            None => names_by_verdict.push((verdict.as_str(), vec![name.clone()])),
+        }
+    }
+
+    let mut clauses = Vec::new();
+    for (verdict, names) in names_by_verdict {
+        let predicate = if names.len() == 1 { verdict.to_owned() } else { plural_verdict(verdict) };
+        clauses.push(format!("{} {predicate}", join_list(&names, "and")));
+    }
     if objections.len() > MAX_OBJECTIONS {
         let rest = pluralize(objections.len() - MAX_OBJECTIONS, "more node is", "more nodes are");
-        objections.truncate(MAX_OBJECTIONS);
-        objections.push(format!("{rest} ruled out"));
+        clauses.push(format!("{rest} ruled out"));
     }
-    format!(" ({})", objections.join("; "))
+    format!(" ({})", clauses.join("; "))
+}
+
+/// Rewords a verdict for several nodes. Verbs such as "cannot" and "would" need no change.
+fn plural_verdict(verdict: &str) -> String {
+    for (singular, plural) in [
+        ("is not a possible owner ", "are not possible owners "),
+        ("is ", "are "),
+        ("has ", "have "),
+        ("hosts ", "host "),
+    ] {
+        if let Some(rest) = verdict.strip_prefix(singular) {
+            return format!("{plural}{rest}");
+        }
+    }
+    verdict.to_owned()
 }
 
 /// What a node hosts. Roles are compared first, because they are what an administrator sees.
