@@ -398,7 +398,13 @@ impl StepCheck<'_> {
     /// recognized. Most claims need only hold at some time between the step and the incident's end.
     fn about_roles(&self, sentence: &str) -> Option<bool> {
         let truth = self.truth;
-        let at = self.step.at;
+        // A step in which several roles return has the time of the last return.
+        let has_several_returns = self.step.text.to_string().contains("The longest outage lasted");
+        let at = if has_several_returns {
+            self.step.at.saturating_sub(SAME_CONSEQUENCE_MS)
+        } else {
+            self.step.at
+        };
         let roles_that =
             |condition: &dyn Fn(&Role) -> bool| roles_where(truth, at, self.end, condition);
         let subject_was = |predicates: &[&str], condition: &dyn Fn(&Role) -> bool| {
@@ -419,8 +425,7 @@ impl StepCheck<'_> {
         } else if let Some((_, length)) = Subject::around(sentence, &["outage lasted"]) {
             let mut outages = self.history.roles.iter().flat_map(|lane| &lane.outages);
             let is_stated_outage = |outage: &wolfden_view::history::Outage| {
-                let ends_here =
-                    outage.to.is_some_and(|to| (at..=at + SAME_CONSEQUENCE_MS).contains(&to));
+                let ends_here = outage.to.is_some_and(|to| (at..=self.step.at).contains(&to));
                 outage.incident == self.incident.number
                     && ends_here
                     && length.ends_with(&format_duration(outage.length(0)))

@@ -120,6 +120,19 @@ fn failover_is_reported_in_four_steps() {
 }
 
 #[test]
+fn roles_that_return_together_are_reported_at_the_last_return() {
+    let Run { history, .. } =
+        play("move Hello to n1\nafter 5s\nApp takes 2s online\nkill n1\nafter 10s");
+    let incident = history.incidents.last().expect("the kill is an incident");
+    let step = incident.steps.last().expect("it has steps");
+    assert!(step.text.to_string().contains("were online again"), "{}", describe(&history));
+
+    let slowest = &history.role("Web").expect("it has a lane").outages[0];
+    assert_eq!(Some(step.at), slowest.to);
+    assert_eq!(step.label, "Web is back");
+}
+
+#[test]
 fn missed_heartbeats_come_before_the_arbitration_and_the_removal_after_it() {
     let Run { history, .. } = play_checked(
         "nodes 2 timing real\ndisk Q\nquorum node and disk Q\nbegin\nkill n1\nafter 40s\n",

@@ -113,6 +113,9 @@ impl Draft {
     fn describe_steps(&self, began_at: u64, system: &SystemNames) -> Vec<IncidentStep> {
         let mut steps: Vec<IncidentStep> =
             self.steps.iter().map(|step| step.describe(began_at, system)).collect();
+        // Other steps may lie between the first and the last return of roles that share a step.
+        steps.sort_by_key(|step| step.at);
+
         if let Some(last) = steps.last_mut()
             && self.stalled_ms > 0
         {
@@ -453,7 +456,7 @@ impl Step {
             StepKind::Restored => "restored".to_owned(),
             StepKind::Joined => about("joined"),
             StepKind::QuorumBack => "quorum regained".to_owned(),
-            StepKind::Back => format!("{} is back", self.items[0].name),
+            StepKind::Back => format!("{} is back", self.items[self.items.len() - 1].name),
             StepKind::OfflineAsked | StepKind::TakenOffline => about("offline"),
             StepKind::BroughtOnline => about("online"),
             StepKind::DrainFailed => "drain failed".to_owned(),
@@ -473,8 +476,16 @@ impl Step {
         reasons.dedup();
         reasons.truncate(MAX_REASONS);
 
+        // "A and B were online again" is true only when the last of the roles has returned.
+        let outage_ends = self.items.iter().filter_map(|item| item.outage.as_ref()?.to);
+        let at = if self.kind == StepKind::Back {
+            outage_ends.max().unwrap_or(self.at)
+        } else {
+            self.at
+        };
+
         IncidentStep {
-            at: self.at,
+            at,
             phase: self.kind.phase(),
             label: self.label(),
             text,
