@@ -111,7 +111,8 @@ impl Dispatcher {
         })
     }
 
-    /// `domains` are the group's fault domain and update domain.
+    /// `domains` are the group's fault domain and update domain. Unlike ApiMoveGroupToGroupSet,
+    /// this method requires no write access to the group (MS-CMRP 3.1.4.2.150).
     fn add_to_set(&self, set: Handle, group: Handle, domains: Option<(u32, u32)>) -> (u32, u32) {
         let ids = self
             .object(set, Kind::GroupSet)
