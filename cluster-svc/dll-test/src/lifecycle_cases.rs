@@ -8,7 +8,7 @@ use wolfden_api::call::{Cause, EntryPoint, Status, Timing};
 use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES,
 };
-use wolfden_api::codes::events::RES_NETNAME_NO_IP_ADDRESS;
+use wolfden_api::codes::events::{RES_FILESERVER_LEADER_FAILED, RES_NETNAME_NO_IP_ADDRESS};
 use wolfden_api::codes::win32::ERROR_DEPENDENCY_NOT_FOUND;
 use wolfden_verifier::protocol::Stack;
 use wolfden_verifier::rules::Rule;
@@ -208,7 +208,7 @@ fn question_after_failure(
 fn is_missing_provider(cause: &Cause) -> bool {
     // The built-in types use version 1 of the API, whose status reports have no error code.
     if let Cause::Explained { event: Some(event), .. } = cause
-        && event.id == RES_NETNAME_NO_IP_ADDRESS
+        && matches!(event.id, RES_NETNAME_NO_IP_ADDRESS | RES_FILESERVER_LEADER_FAILED)
     {
         return true;
     }

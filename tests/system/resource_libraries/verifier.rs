@@ -588,6 +588,7 @@ fn type_that_needs_real_providers_is_sent_to_a_lab() {
     for (library, name, property) in [
         (spool(&test_dir, &[]), "Spool", PATH),
         ("clusres.dll".into(), "Network Name", "Name=NAME{}"),
+        ("clusres.dll".into(), "File Server", "Port:DWORD={port}"),
     ] {
         let only = ["--only", "online and offline"];
         let output = dll_test(&library, name, &[property], "needs-provider", &only);
