@@ -62,6 +62,14 @@ fn resource_utilities_work_with_the_built_in_types() {
     let output = lab::run_cli(&test_dir, &["quorum", "set", "--file-share-witness", "Witness"]);
     assert!(output.status.success(), "{}", combined_output(&output));
 
+    // A folder that cannot be used leaves the witness as it was.
+    let output =
+        lab::run_cli(&test_dir, &["quorum", "set", "--file-share-witness", "/dev/null/share"]);
+    assert!(!output.status.success(), "{}", combined_output(&output));
+    assert_eq!(lab.get("/resources/Witness/parameters")["SharePath"]["Value"], json!(share));
+    assert_eq!(lab.get("/resources/Witness")["State"], "Online");
+    assert_eq!(lab.get("/quorum")["QuorumResource"], "Witness");
+
     let mut natively = Command::new(native);
     natively.env("LD_LIBRARY_PATH", api_dir);
     let mut under_wine = Command::new(artifacts::cluster());
