@@ -122,6 +122,8 @@ fn import_removes_secrets_and_anonymizes_hosts() {
          Password\"=\"hunter2\"\n\"PrimaryKey\"=\"hunter2\"\n\
          \"Connection\"=\"Server=x;Pwd=hunter2\"\n\"CommandLine\"=\"run /password:hunter2\"\n\
          \"Port\"=dword:5\n\
+         [HKEY_LOCAL_MACHINE\\Cluster\\GroupSets\\22222222-2222-4222-8222-222222222222]\n\
+         \"Name\"=\"Set\"\n\"Password\"=\"hunter2\"\n\
          [HKEY_LOCAL_MACHINE\\Cluster\\Resources\\{0}\\Parameters\\CryptoKeys]\n\"x\"=\"hunter2\"\n",
         "11111111-1111-4111-8111-111111111111",
         "11111111-1111-4111-8111-111111111111"
@@ -134,6 +136,7 @@ fn import_removes_secrets_and_anonymizes_hosts() {
             })
     );
     let imported = import(&[&secrets], false);
+    assert_eq!(imported.document.group_sets.len(), 1);
     let text = imported.document.to_text(Format::Toml);
     assert!(!text.contains("hunter2") && text.contains("Port = 5"), "{text}");
     assert!(!imported.findings.to_string().contains("hunter2"));
