@@ -11,6 +11,7 @@ import {
   browserPath,
   check,
   eventually,
+  expectText,
   expectToFit,
   launch,
   savePicture,
@@ -463,6 +464,10 @@ for (const nodeCount of [2, 5, 16]) {
       await checkReadable('role', 'dependency-graph');
       await byTestId('nav-Board', other).click();
       await checkReadable('board', 'board');
+      await expectText(
+        byTestId('board', other),
+        /Roles .*SQL Server.* System groups Cluster Group/,
+      );
       await byTestId('present', other).click();
       await checkReadable('presentation', 'picture');
     });

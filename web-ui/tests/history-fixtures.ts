@@ -16,6 +16,7 @@ export function roleLane(
   return {
     Name: name,
     Id: name,
+    IsSystem: false,
     Spans: spans.map(([From, State, Node], i) => ({
       From,
       To: spans[i + 1]?.[0] ?? END,

@@ -23,7 +23,7 @@
   import NodeRow from './NodeRow.svelte';
 
   interface Props {
-    /** Only names, states and lanes, and no core roles. */
+    /** Only names, states and lanes, and no system groups. */
     compact?: boolean;
     onlyRole?: string;
   }
@@ -41,12 +41,12 @@
   const client = $derived(isLiveLab ? labClient.results : null);
 
   const isEmpty = (lane: RoleLane) => spanAt(lane.Spans, timeline.at)?.State === 'Empty';
+  const isSelected = (lane: RoleLane) => ui.isSelected('Group', lane.Name);
   const hasManyRoles = $derived(onlyRole === undefined && timeline.roles.length > MAX_ROLE_ROWS);
   const hasMap = $derived(hasManyRoles || (onlyRole === undefined && timeline.hasManyNodes));
   const roles = $derived(
     timeline.roles.filter((lane) => {
       if (onlyRole !== undefined && lane.Name !== onlyRole) return false;
-      if (compact && cluster.group(lane.Name)?.Core === true) return false;
       if (!hasMap || filter === 'all') return true;
       return classifyRole(lane, timeline.incident, timeline.at) === filter;
     }),
@@ -71,17 +71,23 @@
 
   /** The selected role is always shown; at the top if it is not in the list. */
   const rows = $derived.by(() => {
-    const selected = ui.selection?.Kind === 'Group' ? timeline.role(ui.selection.Name) : undefined;
+    const selected = timeline.roles.find(isSelected);
     const list = listed.slice(0, limit);
     return selected === undefined || list.includes(selected) ? list : [selected, ...list];
   });
+
+  const systemGroups = $derived(
+    compact || onlyRole !== undefined
+      ? []
+      : timeline.systemGroups.filter((lane) => !isEmpty(lane) || isSelected(lane)),
+  );
 </script>
 
 {#if cluster.history === null}
   <p class="waiting"><Icon name="dots" /> Waiting for the cluster to respond.</p>
 {:else}
   {#if hasMap}<GroupsByNodeGrid {filter} onFilter={(next) => (filter = next)} />{/if}
-  <HistoryBoard view={timeline} {compact}>
+  <HistoryBoard view={timeline} {compact} {systemGroups}>
     {#snippet nodeRows()}
       {#each nodes as lane (lane.Name)}
         {#if compact}<NodeLaneRow
@@ -133,6 +139,7 @@
         </p>
       {/if}
     {/snippet}
+    {#snippet systemRow(lane)}<GroupRow {lane} />{/snippet}
   </HistoryBoard>
 {/if}
 

@@ -13,7 +13,7 @@
   let { filter, onFilter }: { filter: Filter; onFilter: (filter: Filter) => void } = $props();
 
   const cells = $derived(
-    timeline.countedRoles.map((lane) => {
+    timeline.roles.map((lane) => {
       const span = spanAt(lane.Spans, timeline.at);
       return {
         name: lane.Name,

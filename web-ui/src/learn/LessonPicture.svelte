@@ -6,7 +6,6 @@
   import ClusterPicture from '../picture/ClusterPicture.svelte';
   import type { NodePart, Part, Side } from '../picture/picture';
   import { sim } from '../sim/sim.svelte';
-  import { cluster } from '../stores/cluster.svelte';
   import { timeline } from '../stores/timeline.svelte';
   import { nodeColour } from '../timeline/lane-layout';
   import type { Lesson, Target, TaskAction } from './lesson';
@@ -117,7 +116,6 @@
   const formerRoles = (node: NodeVotes) =>
     timeline.roles.filter(
       ({ Name, Outages }) =>
-        cluster.group(Name)?.Core !== true &&
         !node.Groups.includes(Name) &&
         Outages.findLast((outage) => outage.From <= timeline.at)?.FromNode === node.Name,
     );

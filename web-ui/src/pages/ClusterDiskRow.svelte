@@ -10,7 +10,7 @@
   import NameLink from '../ui/NameLink.svelte';
   import NodeName from '../ui/NodeName.svelte';
   import StateLabel from '../ui/StateLabel.svelte';
-  import { resourceStatus } from '../ui/status';
+  import { isSystemGroup, resourceStatus } from '../ui/status';
 
   /** `folder` stores the disk's files. A simulated disk has none. */
   let { disk, folder }: { disk: Resource; folder: Disk | undefined } = $props();
@@ -18,7 +18,7 @@
   const storage = $derived(availableStorage());
 
   function assignItems(): MenuItem[] {
-    const roles = cluster.groups.filter(({ Name }) => !cluster.systemGroups.has(Name));
+    const roles = cluster.groups.filter(({ Name }) => !isSystemGroup(Name));
     return [
       ...roles.map((role) => ({ key: `to-${role.Name}`, action: assignDisk(disk, role) })),
       {

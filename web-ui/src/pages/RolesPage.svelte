@@ -22,7 +22,14 @@
   import SubBar from '../ui/SubBar.svelte';
   import ClusterHeadline from './ClusterHeadline.svelte';
   import NameList from '../ui/NameList.svelte';
-  import { lastOutage, lastStartMs, resourceStatus, roleStatus, statusWord } from '../ui/status';
+  import {
+    isSystemGroup,
+    lastOutage,
+    lastStartMs,
+    resourceStatus,
+    roleStatus,
+    statusWord,
+  } from '../ui/status';
   import { ROLE_TABS } from './tabs';
 
   const PAGE_SIZE = 100;
@@ -32,7 +39,6 @@
   /** The expanded roles. The URL separates them with line breaks, which no name contains. */
   const opened = $derived((router.query.get('open') ?? '').split('\n').filter(Boolean));
 
-  const isSystem = (name: string) => cluster.systemGroups.has(name);
   const groups = $derived.by(() => {
     const words = filter.toLowerCase().split(/\s+/);
     return cluster.groups
@@ -45,7 +51,8 @@
       })
       .sort(
         (a, b) =>
-          Number(isSystem(a.Name)) - Number(isSystem(b.Name)) || compareNames(a.Name, b.Name),
+          Number(isSystemGroup(a.Name)) - Number(isSystemGroup(b.Name)) ||
+          compareNames(a.Name, b.Name),
       );
   });
 
@@ -118,7 +125,7 @@
               >
                 <Icon name={isOpen ? 'down' : 'right'} size={12} />
               </button><NameLink kind="Group" {name} />
-              {#if isSystem(name)}<small class="faint">system group</small>{/if}
+              {#if isSystemGroup(name)}<small class="faint">system group</small>{/if}
             </th>
             <td><StateLabel {...status} /></td>
             <td>

@@ -116,7 +116,7 @@
   }
 
   function rolesOn(node: string): Part[] {
-    return timeline.countedRoles.flatMap(({ Name: name, Spans }): Part[] => {
+    return timeline.roles.flatMap(({ Name: name, Spans }): Part[] => {
       const span = spanAt(Spans, timeline.at);
       if (span === undefined || ![span.Node, ...span.AlsoOn].includes(node)) return [];
 

@@ -17,9 +17,11 @@
   const MAX_LINES = 500;
 
   const view = $derived(new HistoryView(new ReportSource(data)));
-  const roles = $derived(
+  const groups = $derived(
     data.History.Roles.filter((lane) => lane.Spans.some((span) => span.State !== 'Empty')),
   );
+  const roles = $derived(groups.filter((lane) => !lane.IsSystem));
+  const systemGroups = $derived(groups.filter((lane) => lane.IsSystem));
 
   const longest = $derived(
     roles
@@ -33,7 +35,7 @@
       .sort((a, b) => b.ms - a.ms)[0],
   );
   const outageSummary = $derived.by(() => {
-    if (longest === undefined) return 'These logs show no outage.';
+    if (longest === undefined) return 'No role has an outage in these logs.';
     const bound = longest.IsExact ? '' : 'at most ';
     return `${longest.Name} had the longest outage: ${bound}${formatDuration(longest.ms)}.`;
   });
@@ -56,7 +58,7 @@
   </p>
 {/if}
 <div class="report-headline"><HeadlineText {view} /></div>
-<HistoryBoard {view}>
+<HistoryBoard {view} {systemGroups}>
   {#snippet nodeRows()}
     {#each data.History.Nodes as lane (lane.Name)}<NodeLaneRow
         {view}
@@ -66,6 +68,9 @@
   {/snippet}
   {#snippet roleRows()}
     {#each roles as lane, i (i)}<RoleLaneRow {view} {lane} data-testid="group-{lane.Name}" />{/each}
+  {/snippet}
+  {#snippet systemRow(lane)}
+    <RoleLaneRow {view} {lane} data-testid="group-{lane.Name}" />
   {/snippet}
 </HistoryBoard>
 <div class="below-board">

@@ -61,7 +61,8 @@ export function summarizeTimeline({ history, startedAt }: SimTimeline, since: nu
   if (history == null) return '';
   if (history.Quorum.at(-1)?.State === 'Lost') return 'quorum is lost';
 
-  const outages = history.Roles.flatMap(({ Name, Outages }) =>
+  const roles = history.Roles.filter((lane) => !lane.IsSystem);
+  const outages = roles.flatMap(({ Name, Outages }) =>
     Outages.filter(({ From }) => From >= startedAt + since).map(({ From, To }) => ({
       Name,
       From,

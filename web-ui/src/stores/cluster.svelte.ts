@@ -42,8 +42,6 @@ const HISTORY_POLL_MS = 500;
 const HISTORY_SILENCE_MS = 5000;
 /** How often countdowns are updated. */
 const CLOCK_MS = 200;
-/** The GroupType of the Cluster Group, of Available Storage and of a shared volume. */
-const SYSTEM_GROUP_TYPES = [1, 2, 4];
 
 /** A simulated cluster shown instead of the live one. All times are on its own clock. */
 export interface SimulatedCluster {
@@ -115,14 +113,6 @@ class ClusterStore {
 
   info = $derived<Cluster | null>(this.snapshot?.Cluster ?? null);
   groups = $derived<Group[]>(this.snapshot?.Groups ?? []);
-  /** The names of the groups that Failover Cluster Manager does not count as roles. */
-  systemGroups = $derived(
-    new Set(
-      this.groups
-        .filter(({ GroupType }) => SYSTEM_GROUP_TYPES.includes(GroupType ?? 0))
-        .map(({ Name }) => Name),
-    ),
-  );
   resources = $derived<Resource[]>(this.snapshot?.Resources ?? []);
   /** Who votes, and where the witness is. */
   quorum = $derived.by<Quorum | null>(() => {

@@ -43,9 +43,6 @@ const source: HistorySource = {
   get time() {
     return cluster.simulated?.at ?? cluster.rewoundTo;
   },
-  get systemGroups() {
-    return cluster.systemGroups;
-  },
   get range() {
     const range = router.query.get('range') ?? '';
     return Object.hasOwn(RANGES, range) ? (range as Range) : defaultRange();

@@ -5,7 +5,7 @@
 <script lang="ts">
   import type { Snippet } from 'svelte';
   import AxisHeader from './AxisHeader.svelte';
-  import { spanAt } from './history';
+  import { spanAt, type RoleLane } from './history';
   import { RANGES, type HistoryView, type Range } from './history-view.svelte';
   import { nameWidthRem, remPx } from './lane-layout';
   import QuorumRows from './QuorumRows.svelte';
@@ -18,8 +18,19 @@
     nodeRows: Snippet;
     roleRows: Snippet;
     afterRolesTitle?: Snippet;
+    /** The core groups and shared volumes to list below the roles, each as a `systemRow`. */
+    systemGroups?: readonly RoleLane[];
+    systemRow?: Snippet<[lane: RoleLane]>;
   }
-  let { view, compact = false, nodeRows, roleRows, afterRolesTitle }: Props = $props();
+  let {
+    view,
+    compact = false,
+    nodeRows,
+    roleRows,
+    afterRolesTitle,
+    systemGroups = [],
+    systemRow,
+  }: Props = $props();
 
   /** Longer role names wrap. */
   const MAX_NAME_REM = 10.25;
@@ -28,7 +39,7 @@
   const STATE_REM = 6;
 
   const nodeNameRem = $derived(nameWidthRem(view.nodeNames));
-  const roleNameRem = $derived(nameWidthRem(view.countedRoles.map((lane) => lane.Name)));
+  const roleNameRem = $derived(nameWidthRem(view.roles.map((lane) => lane.Name)));
   const nameRem = $derived(Math.min(Math.max(nodeNameRem, roleNameRem), MAX_NAME_REM));
 
   const hasColumns = $derived(!compact && !view.hasManyNodes);
@@ -104,6 +115,10 @@
     <TimeSlider {view} />
   </div>
   {@render roleRows()}
+  {#if systemGroups.length > 0}
+    <div class="board-row section-row"><div class="name"><span>System groups</span></div></div>
+    {#each systemGroups as lane (lane.Id)}{@render systemRow?.(lane)}{/each}
+  {/if}
   <!--
     These rows come and go during an incident, so they are placed where they move nothing else.
   -->

@@ -48,8 +48,6 @@ export interface HistorySource {
   readonly began: number | null;
   /** The time that the user looks at; null for the end. */
   readonly time: number | null;
-  /** The names of the core groups and shared volumes, if they are known. */
-  readonly systemGroups?: ReadonlySet<string>;
   readonly range: Range;
   readonly incidentNumber: number | null;
   showTime(time: number | null): void;
@@ -116,21 +114,20 @@ export class HistoryView {
 
   hasManyNodes = $derived(this.nodes.length > MAX_NODE_COLUMNS);
 
-  /** The roles at the time shown. */
-  roles = $derived(
+  /** The groups at the time shown. */
+  #groups = $derived(
     this.history.Roles.filter(
       (lane) => (spanAt(lane.Spans, this.at)?.State ?? 'Deleted') !== 'Deleted',
     ),
   );
-  #rolesByName = $derived(new Map(this.roles.map((lane) => [lane.Name, lane])));
-  /** The roles without the core groups and shared volumes, as in Failover Cluster Manager. */
-  countedRoles = $derived(
-    this.roles.filter((lane) => this.source.systemGroups?.has(lane.Name) !== true),
-  );
+  #groupsByName = $derived(new Map(this.#groups.map((lane) => [lane.Name, lane])));
+  /** As in Failover Cluster Manager, the core groups and shared volumes are not roles. */
+  roles = $derived(this.#groups.filter((lane) => !lane.IsSystem));
+  systemGroups = $derived(this.#groups.filter((lane) => lane.IsSystem));
   /** How many roles with resources each node runs. */
   roleCounts = $derived.by(() => {
     const counts = new Map<string, number>();
-    for (const lane of this.countedRoles) {
+    for (const lane of this.roles) {
       const span = spanAt(lane.Spans, this.at);
       if (
         span?.Node != null &&
@@ -215,7 +212,7 @@ export class HistoryView {
   }
 
   role(name: string): RoleLane | undefined {
-    return this.#rolesByName.get(name);
+    return this.#groupsByName.get(name);
   }
 
   /** The colour of a node, as the variables `--c` and `--f`. */

@@ -47,11 +47,12 @@ export function roleStatus(group: Group): Status & { node: string; alsoOn?: stri
   };
 }
 
+/** Whether a group is a core group or a shared volume, rather than a role. */
+export const isSystemGroup = (name: string): boolean => timeline.role(name)?.IsSystem === true;
+
 /** The roles that run on a node, or last ran there. */
 export const rolesOn = (node: string): Group[] =>
-  cluster.groups.filter(
-    (group) => !cluster.systemGroups.has(group.Name) && roleStatus(group).node === node,
-  );
+  cluster.groups.filter((group) => !isSystemGroup(group.Name) && roleStatus(group).node === node);
 
 /**
  * Resources' lanes are not part of the streamed history, so the snapshot's state counts only while

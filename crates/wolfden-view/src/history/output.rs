@@ -115,6 +115,8 @@ pub struct RoleLane {
     pub name: String,
     /// As in its `GroupView`.
     pub id: String,
+    /// It is a core group or a shared volume, and is not counted as a role.
+    pub is_system: bool,
     pub spans: Vec<RoleSpan>,
     /// Oldest first.
     pub outages: Vec<Outage>,

@@ -34,6 +34,7 @@ pub(super) struct RoleTrack {
     pub(super) name: String,
     pub(super) spans: Spans<Placement>,
     pub(super) changed_at: u64,
+    is_system: bool,
     owner: Option<String>,
     moving: Option<MoveKind>,
     resources: BTreeMap<Guid, ResourceTrack>,
@@ -159,6 +160,7 @@ impl RoleTrack {
         self.status().map(|_| RoleLane {
             name: self.name.clone(),
             id: id.to_string(),
+            is_system: self.is_system,
             spans,
             outages,
         })
@@ -504,6 +506,7 @@ impl HistoryState {
         }
 
         let track = self.roles.entry(id).or_default();
+        track.is_system = role.is_system;
         if track.name != role.name {
             let old = std::mem::replace(&mut track.name, role.name.clone());
             self.incidents.rename_role(&old, &role.name);
