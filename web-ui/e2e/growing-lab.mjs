@@ -8,6 +8,7 @@ import {
   accessibilityErrors,
   browserPath,
   check,
+  eventually,
   openPage,
   savePicture,
   StepRunner,
@@ -88,6 +89,19 @@ await steps.step('nodes are assigned to sites, and a node leaves its site', asyn
   await sees('site-note', /With\s+2\s+sites/);
   await setSite('n2', '');
   await byTestId('site-note').waitFor({ state: 'detached' });
+});
+
+await steps.step('the witness is placed at a separate site', async () => {
+  const field = page.getByLabel('Site of the witness');
+  await field.fill('West Europe');
+  await field.press('Enter');
+  await sees('command', "cluster lab site 'West Europe' --witness");
+
+  // The reopened page shows what the lab reports, instead of what was typed.
+  await byTestId('nav-Disks').click();
+  await field.waitFor({ state: 'detached' });
+  await byTestId('nav-Nodes').click();
+  await eventually('the site is shown', async () => (await field.inputValue()) === 'West Europe');
 });
 
 await steps.step('the last command has most of the width of a phone', async () => {

@@ -37,6 +37,14 @@ export const removeNode = (name: string): Action =>
     request('DELETE', ['lab', 'nodes', name]),
   );
 
+export const placeWitness = (site: string): Action =>
+  action(
+    'Move',
+    `Move the witness and the lab's other storage to ${site}`,
+    ['lab site', site, '--witness'],
+    request('POST', ['lab', 'sites', site], { Action: 'Place', Witness: true }),
+  );
+
 export const attachDisk = (): Action =>
   action(
     'Attach a spare disk',

@@ -88,7 +88,11 @@ const PAGES: SearchResult[] = [
   { text: 'Group sets', href: '#/sets', keywords: 'roles dependency dependencies start order' },
   { text: 'Affinity rules', href: '#/affinity-rules', keywords: 'anti-affinity together apart' },
   { text: 'Nodes', href: '#/nodes', keywords: 'servers machines add join evicted get-clusternode' },
-  { text: 'Sites', href: '#/nodes', keywords: 'fault domains stretch set-clusterfaultdomain' },
+  {
+    text: 'Sites',
+    href: '#/nodes',
+    keywords: 'fault domains stretch witness location set-clusterfaultdomain',
+  },
   { text: 'Networks', href: '#/networks', keywords: 'interfaces links get-clusternetwork' },
   {
     text: 'Disks',

@@ -1,6 +1,7 @@
 <!-- All nodes. -->
 <script lang="ts">
   import { setNodeProperty } from '../api/actions';
+  import { placeWitness } from '../api/lab-actions';
   import type { ClusterNode } from '../api/types';
   import { cluster } from '../stores/cluster.svelte';
   import { ui } from '../stores/ui.svelte';
@@ -21,11 +22,20 @@
 
   const siteListId = $props.id();
   const sites = $derived(new Set(cluster.nodes.flatMap(({ Site }) => Site ?? [])));
+  const witnessSite = $derived(cluster.sites.find((site) => site.Witness)?.Name ?? '');
+  const isLiveLab = $derived(cluster.lab !== null && cluster.simulated === null);
 
   async function setSite(node: ClusterNode, input: HTMLInputElement): Promise<void> {
     const site = input.value.trim() || null;
     const isAccepted = await ui.perform(setNodeProperty(node.Name, 'FaultDomainId', site));
     if (!isAccepted) input.value = node.Site ?? '';
+  }
+
+  async function setWitnessSite(input: HTMLInputElement): Promise<void> {
+    // A lab cannot take the witness out of all sites, so the field is required.
+    if (!input.reportValidity()) return;
+    const isAccepted = await ui.perform(placeWitness(input.value.trim()));
+    if (!isAccepted) input.value = witnessSite;
   }
 </script>
 
@@ -103,6 +113,26 @@
     <datalist id={siteListId}>
       {#each sites as site (site)}<option value={site}></option>{/each}
     </datalist>
+    {#if isLiveLab && cluster.sites.length > 0}
+      <p class="panel-note">
+        <label>
+          Site of the witness
+          <input
+            class="input"
+            size="10"
+            placeholder="None"
+            required
+            pattern=".*\S.*"
+            title="Enter the name of a site"
+            list={siteListId}
+            disabled={!cluster.canAct}
+            value={witnessSite}
+            onchange={(event) => setWitnessSite(event.currentTarget)}
+          />
+        </label>
+        Type a new name for a separate site. A lab keeps all disks and file shares at the witness's site.
+      </p>
+    {/if}
     {#if sites.size > 1 && cluster.info?.DetectionMs !== undefined}
       <p class="panel-note" data-testid="site-note">
         With {sites.size} sites, an unresponsive node is declared down after up to {formatDuration(
@@ -111,7 +141,7 @@
         <a href="#/cluster">cluster properties</a>.
       </p>
     {/if}
-    {#if cluster.lab !== null && cluster.simulated === null}
+    {#if isLiveLab}
       <p class="panel-note">
         Kill, Freeze and Disconnect simulate hardware failures. To pause, drain, stop or evict a
         node as you would on Windows, right-click its row.
