@@ -10,7 +10,7 @@ import {
 } from '../src/roles/draft';
 import { fromMs, naturalUnit, toMs } from '../src/roles/durations';
 import { BOX, layoutGraph } from '../src/roles/graph-layout';
-import { applyTemplate, followRename, TEMPLATES } from '../src/roles/templates';
+import { applyTemplate, followRename, setParameter, TEMPLATES } from '../src/roles/templates';
 
 const CHAIN = [
   { Id: 'a', DependsOn: [] },
@@ -109,6 +109,20 @@ describe('a draft', () => {
     expect(disk?.Parameters.DiskPath).toBe(folder);
     expect(server?.Parameters.CurrentDirectory).toBe(`%WOLFDEN_MOUNT_DIR%/${folder}`);
     expect(server?.DependsOn).toContainEqual([disk?.Id]);
+  });
+  it('keeps a database on its disk when DiskPath changes, unless its folder was edited', () => {
+    const role = emptyRole('Database');
+    for (const template of TEMPLATES.filter(({ title }) => title === 'Database'))
+      applyTemplate(role, template);
+    const [, , disk, server] = role.Resources;
+
+    for (const typed of ['', 'pool/', 'pool/data'])
+      setParameter(role, disk?.Id ?? '', 'DiskPath', typed);
+    expect(server?.Parameters.CurrentDirectory).toBe('%WOLFDEN_MOUNT_DIR%/pool-data');
+
+    setParameter(role, server?.Id ?? '', 'CurrentDirectory', '/srv');
+    setParameter(role, disk?.Id ?? '', 'DiskPath', 'other');
+    expect(server?.Parameters.CurrentDirectory).toBe('/srv');
   });
   it('orders owners, and keeps a later resource off an excluded node', () => {
     const [role, nodes] = [fileServer(), ['n1', 'n2', 'n3']];

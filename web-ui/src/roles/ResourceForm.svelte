@@ -16,9 +16,10 @@
     resource: ResourceDraft;
     /** Changes the resource in the draft. */
     edit: (change: (resource: ResourceDraft) => void) => void;
+    onparameter: (name: string, value: string) => void;
     onremove: () => void;
   }
-  let { editor, resource, edit, onremove }: Props = $props();
+  let { editor, resource, edit, onparameter, onremove }: Props = $props();
 
   const id = $props.id();
   const table = $derived(editor.tables[resource.ResourceType]);
@@ -80,7 +81,7 @@
       title="Private properties"
       fields={table.Parameters}
       values={resource.Parameters}
-      onchange={(name, value) => edit((draft) => (draft.Parameters[name] = value))}
+      onchange={onparameter}
       problemsOf={(name) => problems('Parameters', name)}
       shownAtFirst={4}
       isOpenEnded

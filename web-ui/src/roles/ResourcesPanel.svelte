@@ -12,7 +12,13 @@
   import Problems from './Problems.svelte';
   import ResourceForm from './ResourceForm.svelte';
   import { DEFAULT_ROLE_NAME, type RoleEditor } from './role-editor.svelte';
-  import { applyTemplate, derivedParameters, TEMPLATES, type Template } from './templates';
+  import {
+    applyTemplate,
+    derivedParameters,
+    setParameter,
+    TEMPLATES,
+    type Template,
+  } from './templates';
   import TypePalette from './TypePalette.svelte';
   import type { ResourceDraft, RoleDraft } from './types';
 
@@ -198,6 +204,8 @@
           {editor}
           resource={selected}
           edit={(change) => editResource(selected.Id, change)}
+          onparameter={(name, value) =>
+            edit((draft) => setParameter(draft, selected.Id, name, value))}
           onremove={() => remove(selected.Id)}
         />
       {/key}

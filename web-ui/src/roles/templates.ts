@@ -63,6 +63,8 @@ const MAX_NETWORK_NAME = 15;
 
 const toWord = (role: string) => role.replace(/[^A-Za-z0-9]+/g, '-').replace(/^-|-$/g, '');
 const newDiskPath = (role: string) => toWord(role).toLowerCase();
+/** The name of a disk's mount point is its path with `-` for `/`. */
+const mountName = (diskPath: string) => diskPath.split('/').filter(Boolean).join('-');
 
 /**
  * The private properties that a new resource takes from the name of its role, and from the DiskPath
@@ -78,7 +80,7 @@ export function derivedParameters(
   if (type === 'File Share')
     return { ShareName: 'share', Path: `${diskPath ?? newDiskPath(role)}/share` };
   if (type === 'Generic Application' && diskPath !== undefined)
-    return { CurrentDirectory: `%WOLFDEN_MOUNT_DIR%/${diskPath}` };
+    return { CurrentDirectory: `%WOLFDEN_MOUNT_DIR%/${mountName(diskPath)}` };
   return {};
 }
 
@@ -130,8 +132,36 @@ export function followRename(
 
   for (const resource of role.Resources.filter(({ Id }) => !exists(Id))) {
     if (resource.Name.startsWith(`${from} `)) resource.Name = to + resource.Name.slice(from.length);
-    const before = derive(resource.ResourceType, from);
-    for (const [name, value] of Object.entries(derive(resource.ResourceType, to)))
-      if (resource.Parameters[name] === before[name]) resource.Parameters[name] = value;
+    replaceDerived(
+      resource,
+      derive(resource.ResourceType, from),
+      derive(resource.ResourceType, to),
+    );
   }
+}
+
+/** Sets a private property. A new DiskPath also updates the paths of the disk's dependents. */
+export function setParameter(role: RoleDraft, id: string, name: string, value: string): void {
+  const resource = role.Resources.find(({ Id }) => Id === id);
+  if (resource === undefined) return;
+
+  const previous = resource.Parameters[name];
+  resource.Parameters[name] = value;
+  if (resource.ResourceType !== DISK.type || name !== 'DiskPath') return;
+
+  for (const dependent of role.Resources.filter(({ DependsOn }) => DependsOn.flat().includes(id))) {
+    const before = derivedParameters(dependent.ResourceType, role.Name, previous ?? '');
+    const after = derivedParameters(dependent.ResourceType, role.Name, value);
+    replaceDerived(dependent, before, after);
+  }
+}
+
+/** Updates the derived properties, except those that the user has changed. */
+function replaceDerived(
+  resource: ResourceDraft,
+  before: Record<string, string>,
+  after: Record<string, string>,
+): void {
+  for (const [name, value] of Object.entries(after))
+    if (resource.Parameters[name] === before[name]) resource.Parameters[name] = value;
 }
