@@ -1,6 +1,11 @@
 /** The layout of a sequence diagram. */
 import { expect, test } from 'vitest';
-import { placeSteps, timeScale, type Sequence } from '../src/quorum/arbitration/sequence';
+import {
+  placeSteps,
+  timeScale,
+  withWholeNames,
+  type Sequence,
+} from '../src/quorum/arbitration/sequence';
 
 const WIDTH = 60;
 const withSteps = (times: number[]): Sequence => ({
@@ -35,4 +40,11 @@ test('the numbers of simultaneous steps stand apart, within the axis', () => {
   const placed = placeSteps(sequence.Steps, timeScale(sequence, WIDTH), WIDTH);
   expect(placed.map(({ x }) => x)).toEqual([0, 1.25, WIDTH - 1.25, WIDTH]);
   expect(placed.map(({ label }) => label)).toEqual(['', 'n1 wins', '', '']);
+});
+
+test('a label shows either all of a node name or none of it', () => {
+  const nodes = ['LONDON-SQLPRD11', 'LONDON-SQLPRD12'];
+  const text = 'reads: LONDON-SQLPRD12, defence 20';
+  expect(withWholeNames(text, nodes, 8)).toBe('reads: …');
+  expect(withWholeNames(text, nodes, 14)).toBe(text);
 });

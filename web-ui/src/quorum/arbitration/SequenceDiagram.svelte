@@ -5,7 +5,7 @@
 -->
 <script lang="ts">
   import { onDestroy } from 'svelte';
-  import { nodeColour } from '../../timeline/lane-layout';
+  import { nameWidthRem, nodeColour } from '../../timeline/lane-layout';
   import { formatCount } from '../../ui/format';
   import Icon from '../../ui/Icon.svelte';
   import ScrollRegion from '../ScrollRegion.svelte';
@@ -16,6 +16,7 @@
     placeSteps,
     textWidth,
     timeScale,
+    withWholeNames,
     type Heartbeat,
     type Interval,
     type LaneState,
@@ -60,6 +61,7 @@
       ),
     })),
   );
+  const laneNames = $derived(lanes.map((lane) => lane.Node));
 
   const ticks = $derived.by(() => {
     const kept: number[] = [];
@@ -157,7 +159,11 @@
 
 <section class="panel" aria-label="Sequence diagram" data-testid="sequence">
   <ScrollRegion label="Diagram of the numbered steps listed below">
-    <div class="diagram" style:--height="{(lanes.length + 1) * ROW}rem">
+    <div
+      class="diagram"
+      style:--height="{(lanes.length + 1) * ROW}rem"
+      style:--longest-name="{nameWidthRem(laneNames)}rem"
+    >
       <h2>{title}</h2>
       <div class="step-numbers" aria-hidden="true">
         {#each placeSteps(sequence.Steps, scale, width) as { x, label }, i (i)}
@@ -228,7 +234,7 @@
                     class:low={!isAbove}
                     style:max-width="{label.width - 0.5}rem"
                   >
-                    {call.Text}
+                    {withWholeNames(call.Text, laneNames, label.width)}
                   </span>
                 {/if}
               </div>
@@ -255,7 +261,7 @@
             title={content.Text}
             style="{colour(content.Node)}; {place(content)} top: {centre(deviceRow)}rem"
           >
-            {hasRoom ? content.Text : ''}
+            {hasRoom ? withWholeNames(content.Text, laneNames, spanWidth(content)) : ''}
           </span>
         {/each}
         <div class="owners">
@@ -324,7 +330,7 @@
 <style>
   .diagram {
     display: grid;
-    grid-template-columns: 8rem minmax(0, 1fr);
+    grid-template-columns: max(8rem, var(--longest-name) + 1.5rem) minmax(0, 1fr);
     grid-template-rows: 2.25rem calc(var(--height) + 3.75rem);
     min-width: 46rem;
     padding-right: 1rem;
@@ -356,9 +362,8 @@
     position: absolute;
     left: 1rem;
     right: 0.5rem;
-    overflow: hidden;
     line-height: 1.3;
-    text-overflow: ellipsis;
+    overflow-wrap: anywhere;
     transform: translateY(-50%);
   }
   .names small {

@@ -20,9 +20,27 @@ const MIN_GAP = 5;
 /** The share of the width that minimal gaps may take together. */
 const MAX_STRETCHED_SHARE = 0.6;
 const CHARACTER_WIDTH = 0.44;
+/** Node names are often written in capitals, which are wider. */
+const CAPITAL_WIDTH = 0.56;
 const MIN_LABEL_WIDTH = 3;
 const MIN_ROUTINE_GAP = 0.4;
-export const textWidth = (text: string): number => text.length * CHARACTER_WIDTH + 1;
+
+export function textWidth(text: string): number {
+  const capitals = text.match(/[A-Z]/g)?.length ?? 0;
+  return capitals * CAPITAL_WIDTH + (text.length - capitals) * CHARACTER_WIDTH + 1;
+}
+
+/**
+ * Ends a text before a node name that `width` would cut short. The beginning of a name is
+ * misleading, because names often differ only at the end.
+ */
+export function withWholeNames(text: string, nodes: readonly string[], width: number): string {
+  for (const node of nodes.filter((name) => text.includes(name))) {
+    const before = text.slice(0, text.indexOf(node));
+    if (textWidth(before) < width && textWidth(before + node) > width) return `${before}…`;
+  }
+  return text;
+}
 
 export interface TimeScale {
   /** From the left edge, in rem. */
