@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { parseLab, parseNotice, parseQuorum, parseSteps } from '../src/api/parse-responses';
 import type { Lab, Quorum } from '../src/api/types';
-import { countVotes, divideNodes } from '../src/picture/sides';
+import { countVotes, divideNodes, undrawnCuts } from '../src/picture/sides';
 import { findPartitions } from '../src/quorum/partitions';
 import { voteTokens, votesAt } from '../src/quorum/votes';
 import { END, historyWith } from './history-fixtures';
@@ -183,6 +183,14 @@ describe('partitions', () => {
       return `${nodes.join()}: ${reachable.join()}`;
     });
     expect(sides).toEqual(expected);
+  });
+
+  test.each([
+    ['three partitions', [...halves, 'n1n2'], []],
+    ['a cut within one side', ['n1n3'], ['n3']],
+  ])('the cuts that are listed under n1 in the picture of %s', (_, cuts, expected) => {
+    const sides = divideNodes(['n1', 'n2', 'n3', 'n4'], lab(cuts));
+    expect(undrawnCuts(lab(cuts), sides, 'n1')).toEqual(expected);
   });
 
   test.each<[string, Lab, string]>([

@@ -13,7 +13,7 @@
   import ClusterPicture from './ClusterPicture.svelte';
   import { isWitnessCut, nodeFaultMenu, sideLinkMenu, siteMenu, witnessMenu } from './fault-menus';
   import type { Ballot, NodePart, Part, Side } from './picture';
-  import { areSeparated, countVotes, cutFrom, divideNodes, type SideMembers } from './sides';
+  import { areSeparated, countVotes, divideNodes, undrawnCuts, type SideMembers } from './sides';
 
   /** A node with more roles shows their number instead. */
   const MAX_NAMED_ROLES = 8;
@@ -85,7 +85,7 @@
     const state = stateOf(name);
     const style = NODE_STYLES[state];
     const roles = rolesOn(name);
-    const cuts = undrawnCuts(name);
+    const cuts = undrawnCuts(lab, members, name);
 
     const notes = [];
     if (state !== 'Up') notes.push(style.label.toLowerCase());
@@ -103,16 +103,6 @@
       colour: timeline.colour(name),
       roles: roles.length > MAX_NAMED_ROLES ? [] : roles,
     };
-  }
-
-  /** The nodes that `name` cannot reach, unless a cut link between two sides already shows that. */
-  function undrawnCuts(name: string): string[] {
-    const index = members.findIndex(({ nodes }) => nodes.includes(name));
-    const own = members[index]?.nodes ?? [];
-    const drawn = [members[index - 1]?.nodes ?? [], members[index + 1]?.nodes ?? []]
-      .filter((nodes) => areSeparated(lab, own, nodes))
-      .flat();
-    return cutFrom(lab, name).filter((other) => !drawn.includes(other));
   }
 
   function rolesOn(node: string): Part[] {

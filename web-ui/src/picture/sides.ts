@@ -32,7 +32,7 @@ export function divideNodes(names: readonly string[], lab: Lab | null): SideMemb
 }
 
 /** The nodes whose link to `name` is cut in at least one direction. */
-export function cutFrom(lab: Lab | null, name: string): string[] {
+function cutFrom(lab: Lab | null, name: string): string[] {
   const cuts = (lab?.Links ?? []).filter(({ From, To, Cut }) => Cut && [From, To].includes(name));
   return [...new Set(cuts.map(({ From, To }) => (From === name ? To : From)))];
 }
@@ -43,6 +43,22 @@ export function areSeparated(lab: Lab | null, near: string[], far: string[]): bo
     const unreachable = cutFrom(lab, name);
     return far.every((other) => unreachable.includes(other));
   });
+}
+
+/** The nodes that `name` cannot reach, unless the sides and their links already show that. */
+export function undrawnCuts(lab: Lab | null, sides: SideMembers[], name: string): string[] {
+  const index = sides.findIndex(({ nodes }) => nodes.includes(name));
+  const own = sides[index]?.nodes ?? [];
+  const arePartitions = sides.every(({ site }) => site === undefined);
+  // Only neighbours have a link in the picture, but partitions are all cut off from each other.
+  const isCutDrawn = ({ nodes }: SideMembers, i: number) =>
+    (arePartitions || Math.abs(i - index) === 1) && areSeparated(lab, own, nodes);
+
+  const unreachable = cutFrom(lab, name);
+  return sides
+    .filter((side, i) => !isCutDrawn(side, i))
+    .flatMap(({ nodes }) => nodes)
+    .filter((other) => unreachable.includes(other));
 }
 
 /** The votes that the best connected of these nodes reaches. Undefined if they are unknown. */
