@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import * as allActions from '../src/api/actions';
 import type { Action } from '../src/api/actions';
+import { assignDisk } from '../src/api/lab-actions';
+import { isConfiguration } from '../src/sim/scenario-lines';
 import { SimRun } from '../src/sim/wasm-run';
 
 /** The action builders that the table below calls. */
@@ -299,3 +301,9 @@ describe('actions', () => {
 
 test('a command keeps the characters that a shell would expand', () =>
   expect(actions.killNode('Pa55! $HOME').command).toBe("cluster lab kill 'Pa55! $HOME'"));
+
+test('a simulation treats no step of assigning a running disk as a fault', () => {
+  const disk = { Name: 'Disk', State: 'Online', OwnerNode: 'n1' } as const;
+  const { lines } = assignDisk(disk, { Name: 'SQL', OwnerNode: 'n2' });
+  expect(lines?.map(isConfiguration)).toEqual([true, true, true]);
+});
