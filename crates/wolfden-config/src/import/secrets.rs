@@ -68,9 +68,6 @@ pub(super) fn remove_secrets(document: &mut Document, findings: &mut Findings) {
         clean(format!("resource type '{}'", item.name), &mut item.properties);
         clean(format!("resource type '{}'", item.name), &mut item.parameters);
     }
-    for set in &mut document.group_sets {
-        clean(format!("group set '{}'", set.name), &mut set.properties);
-    }
 
     for group in &mut document.groups {
         clean(format!("group '{}'", group.name), &mut group.properties);
