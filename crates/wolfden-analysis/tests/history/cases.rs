@@ -728,3 +728,11 @@ fn manual_restart_is_called_a_restart_however_slow_the_resource_is() {
     let Run { history, .. } = play("offline App\nafter 5s\nonline App\nafter 10s");
     assert_eq!(titles(&history), ["Web was taken offline"]);
 }
+
+#[test]
+fn short_freeze_restarts_nothing() {
+    let Run { history, .. } = play("after 1s\nfreeze n1\nafter 300ms\nthaw n1\nafter 5s");
+    assert_eq!(history.incidents[0].summary, "n1 answered again before the heartbeat timeout");
+    let Run { history, .. } = play("after 1s\nfreeze n1\nafter 5s\nthaw n1\nafter 5s");
+    assert!(!describe(&history).contains("answered again"), "{}", describe(&history));
+}

@@ -140,6 +140,8 @@ pub(super) struct Item {
     pub(super) has_no_host: bool,
     /// The role was brought online right after it was taken offline.
     pub(super) is_restart: bool,
+    /// The node was thawed before any other node had missed it.
+    pub(super) is_in_time: bool,
     /// The deciding reasons, one clause each.
     pub(super) reasons: Vec<String>,
     /// Everything that the cluster considered for a decision.

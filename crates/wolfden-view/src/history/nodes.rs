@@ -527,7 +527,8 @@ impl HistoryState {
             let number = stop_incident
                 .or(kill_incident)
                 .unwrap_or_else(|| self.incidents.for_repair(self.now, incident));
-            self.incidents.add(number, self.now, kind, Item::named(name));
+            let is_in_time = kind == StepKind::Thawed && self.is_heard_by_all(name);
+            self.incidents.add(number, self.now, kind, Item { is_in_time, ..Item::named(name) });
             incident = Some(number);
         }
 
@@ -558,6 +559,17 @@ impl HistoryState {
                 node.forced_lineage = forced_lineage.or(node.forced_lineage);
             }
         }
+    }
+
+    /// Whether a node is up and connected, and its heartbeats have not timed out on any other node.
+    fn is_heard_by_all(&self, name: &str) -> bool {
+        let others = self.nodes.iter().filter(|(other, _)| other.as_str() != name);
+        let reports: Vec<&NodeReport> =
+            others.filter_map(|(_, node)| node.current_report()).collect();
+        self.nodes[name].is_up()
+            && self.incidents.active_cuts.is_empty()
+            && !reports.is_empty()
+            && reports.iter().all(|report| !report.unheard.contains(name))
     }
 
     /// Adds the steps for a node that has lost quorum, was removed or has rejoined.

@@ -149,8 +149,12 @@ impl Draft {
         let has = |kind| self.steps.iter().skip(1).any(|step| step.kind == kind);
 
         let moved: BTreeSet<&String> = self.moves().into_iter().map(|item| &item.name).collect();
+        // A role that was only frozen or unreachable returns without being started.
+        let starts = self.items(StepKind::StartedAgain).chain(self.items(StepKind::Assigned));
+        let started: BTreeSet<&String> = starts.map(|item| &item.name).collect();
         let is_restarted = |(name, outage): &(&String, &Outage)| {
             outage.to_node.as_ref() == Some(&outage.from_node)
+                && started.contains(name)
                 && !moved.contains(name)
                 && !self.unavailable.contains_key(*name)
         };
@@ -168,10 +172,21 @@ impl Draft {
         let failed: BTreeSet<&String> =
             self.items(StepKind::LeftFailed).map(|item| &item.name).collect();
 
+        let is_detected =
+            self.steps.iter().any(|step| step.kind.phase() == IncidentPhase::Detection);
+        let thawed_in_time: BTreeSet<&String> = self
+            .items(StepKind::Thawed)
+            .filter(|item| item.is_in_time)
+            .map(|item| &item.name)
+            .collect();
+
         let clause_of = |kind| {
             self.steps.iter().skip(1).find(|step| step.kind == kind).map(|step| step.clause(system))
         };
         let clauses = [
+            (!is_detected && !thawed_in_time.is_empty()).then(|| {
+                text!("{} answered again before the heartbeat timeout", nodes(&thawed_in_time))
+            }),
             clause_of(StepKind::DrainFailed),
             clause_of(StepKind::Evicted),
             self.is_quorum_lost.then(|| text!("quorum was lost")),
