@@ -19,6 +19,13 @@ pub(super) fn play(steps: &str) -> Run {
     play_checked(&format!("{setup}online Web\nonline Hello\nbegin\n{steps}\n"))
 }
 
+/// Sites A and B with two nodes each, a witness at a third site, and Web on n1.
+pub(super) fn play_at_sites(steps: &str) -> Run {
+    let setup = "nodes 4\nsite A n1 n2\nsite B n3 n4\ncloud W at site C\nquorum node and cloud W\n\
+        group Web on n1\nresource App in Web\nonline Web\n";
+    play_checked(&format!("{setup}begin\n{steps}\n"))
+}
+
 fn titles(history: &History) -> Vec<&str> {
     history.incidents.iter().map(|incident| incident.title.as_str()).collect()
 }

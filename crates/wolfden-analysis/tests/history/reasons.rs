@@ -1,15 +1,20 @@
 //! Each explanation names the property, rule or resource that decided the outcome.
 
-use super::cases::play;
+use wolfden_view::history::History;
+
+use super::cases::{play, play_at_sites};
 use super::play_checked;
 
 /// Runs the steps, and asserts that the last step whose text contains `step` gives all the expected
 /// reasons.
 fn assert_reasons(steps: &str, step: &str, expected: &[&str]) {
-    let history = play(steps).history;
+    assert_reasons_in(&play(steps).history, step, expected);
+}
+
+fn assert_reasons_in(history: &History, step: &str, expected: &[&str]) {
     let mut all = history.incidents.iter().flat_map(|incident| &incident.steps);
     let found = all.rfind(|candidate| candidate.text.to_string().contains(step));
-    let found = found.unwrap_or_else(|| panic!("no '{step}' in\n{}", super::describe(&history)));
+    let found = found.unwrap_or_else(|| panic!("no '{step}' in\n{}", super::describe(history)));
     for reason in expected {
         assert!(
             found.reasons.iter().chain(&found.why).any(|given| given.contains(reason)),
@@ -123,4 +128,13 @@ fn failover_of_several_roles_has_three_titles() {
         titles,
         ["Healthy", "n1 is down. Not all roles are online.", "n1 is down. Hello and Web are back."]
     );
+}
+
+#[test]
+fn equal_timeouts_are_attributed_to_the_nearest_survivor() {
+    let settings = "cluster properties SameSubnetDelay=1000 SameSubnetThreshold=20\nafter 5s";
+    for (fault, property) in [("kill n4", "SameSubnetDelay"), ("kill site B", "CrossSiteDelay")] {
+        let history = play_at_sites(&format!("{settings}\n{fault}\nafter 30s")).history;
+        assert_reasons_in(&history, "no heartbeat", &[property]);
+    }
 }

@@ -106,6 +106,10 @@ impl NodeTrack {
         self.spans.last().copied()
     }
 
+    fn site(&self) -> Option<&String> {
+        self.member.as_ref()?.site.as_ref()
+    }
+
     pub(super) fn is_paused(&self) -> bool {
         self.member.as_ref().is_some_and(|member| member.is_paused)
     }
@@ -730,7 +734,7 @@ impl HistoryState {
             String::new()
         };
         let mut reasons = if is_timeout {
-            membership.detection_rule.iter().cloned().collect()
+            self.detection_rule(name, membership).into_iter().collect()
         } else {
             self.explain_pruning(name, membership)
         };
@@ -744,6 +748,19 @@ impl HistoryState {
             StepKind::Removed,
             Item { detail, reasons, ..Item::named(name) },
         );
+    }
+
+    /// Names the heartbeat properties of the nearest node that has missed this one.
+    fn detection_rule(&self, name: &str, membership: &Membership) -> Option<String> {
+        let member = self.nodes.get(name)?.member.as_ref()?;
+        let is_missed_at_site = self.nodes.values().any(|other| {
+            other.site() == member.site.as_ref()
+                && other.current_report().is_some_and(|report| report.unheard.contains(name))
+        });
+        match &member.site_detection_rule {
+            Some(rule) if is_missed_at_site => Some(rule.clone()),
+            _ => membership.detection_rule.clone(),
+        }
     }
 
     /// Reports which members `winner` had stopped hearing before it won the witness. They can be
@@ -760,7 +777,7 @@ impl HistoryState {
         let item = |name: &String| Item {
             node: winner.to_owned(),
             detail: format_duration(membership.detection_ms),
-            reasons: membership.detection_rule.iter().cloned().collect(),
+            reasons: self.detection_rule(name, membership).into_iter().collect(),
             ..Item::named(name)
         };
         let items = silences.keys().map(item).collect();

@@ -375,6 +375,8 @@ fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membersh
             NodeState::Down if has_left(node) => MemberState::Left,
             NodeState::Down => MemberState::Fenced,
         },
+        site: state.site(node.id).map(str::to_owned),
+        site_detection_rule: site_detection_rule(state, node.id),
         removal_reason: node
             .removal_cause
             .filter(|cause| *cause != RemovalCause::Silence(state.config.heartbeat_span))
@@ -416,6 +418,22 @@ fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membersh
         grace_ms: state.config.heartbeats().grace_timeout().0,
         impaired_networks,
     }
+}
+
+/// See [`Member::site_detection_rule`].
+fn site_detection_rule(state: &ClusterState, node: NodeId) -> Option<String> {
+    let site = state.site(node)?;
+    let config = &state.config;
+    let spans_site = |network: &Network| {
+        let mut at_site = state.nodes.keys().filter(|id| state.site(**id) == Some(site));
+        at_site.all(|id| network.interfaces.contains_key(id))
+    };
+    let settings = if config.networks.iter().any(spans_site) {
+        config.same_subnet
+    } else {
+        config.cross_subnet
+    };
+    (settings.detection_time() == config.detection_time()).then(|| settings.describe())
 }
 
 /// Describes a group as the history records it. `reasons` and `failure_decision` are left empty for

@@ -148,6 +148,10 @@ pub struct Member {
     pub id: Option<u32>,
     pub name: String,
     pub state: MemberState,
+    pub site: Option<String>,
+    /// Replaces [`Membership::detection_rule`] for the other nodes of its site, if their timeout is
+    /// equally long.
+    pub site_detection_rule: Option<String>,
     /// Why it was removed, unless it was silent for [`Membership::detection_ms`].
     pub removal_reason: Option<String>,
     pub is_paused: bool,
