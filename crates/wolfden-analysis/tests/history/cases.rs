@@ -743,3 +743,12 @@ fn short_freeze_restarts_nothing() {
     let Run { history, .. } = play("after 1s\nfreeze n1\nafter 5s\nthaw n1\nafter 5s");
     assert!(!describe(&history).contains("answered again"), "{}", describe(&history));
 }
+
+#[test]
+fn node_rejoins_before_its_role_fails_back() {
+    let policy = "cluster group owners Web n1 n3\nset AutoFailbackType 1 of Web";
+    let Run { history, .. } = play(&format!("{policy}\nkill n1\nafter 5s\nstart n1\nafter 5s"));
+    let labels: Vec<&str> =
+        history.incidents[1].steps.iter().map(|step| step.label.as_str()).collect();
+    assert_eq!(labels[..3], ["n1 started", "n1 joined", "failback"]);
+}

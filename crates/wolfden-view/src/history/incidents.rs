@@ -522,6 +522,25 @@ impl Incidents {
         }
     }
 
+    /// Adds a join. A node learns of its admission a moment after the other nodes, so the join is
+    /// listed ahead of a failback that they have begun since `admitted_at`.
+    pub(super) fn add_join(&mut self, number: u64, now: u64, node: &str, admitted_at: u64) {
+        let since = admitted_at.max(now.saturating_sub(SAME_INCIDENT_MS));
+        let item = Item::named(node);
+        if let Some(draft) = self.get_mut(number)
+            && draft.steps.len() < MAX_STEPS
+            && let Some(index) = draft.steps.iter().rposition(|step| step.kind.is_action())
+            && draft.steps[index].kind == StepKind::FailingBack
+            && draft.steps[index].at >= since
+        {
+            let at = draft.steps[index].at;
+            draft.steps.insert(index, Step { at, kind: StepKind::Joined, items: vec![item] });
+            draft.last_at = now;
+        } else {
+            self.add(number, now, StepKind::Joined, item);
+        }
+    }
+
     /// Inserts a past step that has turned out to matter, unless it predates the incident.
     pub(super) fn insert(&mut self, number: u64, step: Step) {
         let Some(draft) = self.get_mut(number) else { return };

@@ -624,7 +624,7 @@ impl HistoryState {
             && !(node.is_forced && *before == NodeStatus::Joining)
         {
             let number = self.incidents.for_recovery(self.now, node.incident);
-            self.incidents.add(number, self.now, StepKind::Joined, Item::named(name));
+            self.incidents.add_join(number, self.now, name, node.member_since);
         }
 
         if *after == NodeStatus::Up
