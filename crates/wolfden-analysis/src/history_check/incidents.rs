@@ -300,6 +300,7 @@ impl StepCheck<'_> {
         };
         let is_removed = |node: &Node| node.member.is_some_and(|member| !member.is_up);
         let removed = || nodes_that(&is_removed);
+        let is_quarantined = |node: &Node| node.member.is_some_and(|member| member.is_quarantined);
 
         if let Some(rest) = sentence.strip_prefix("The Cluster service on ") {
             if let Some((subject, _)) = Subject::around(rest, &["shut itself down:"]) {
@@ -382,6 +383,8 @@ impl StepCheck<'_> {
                 })
             })
             .or_else(|| subject_was(&["could not be drained"], &Node::is_paused))
+            .or_else(|| subject_was(&["was quarantined", "were quarantined"], &is_quarantined))
+            .or_else(|| subject_was(&["left quarantine"], &|node| !is_quarantined(node)))
             .or_else(|| subject_was(&["rejoined the cluster"], &Node::is_up))
             .or_else(|| {
                 subject_was(&["won the witness by arbitration"], &|node| node.hosts_witness)

@@ -138,3 +138,13 @@ fn equal_timeouts_are_attributed_to_the_nearest_survivor() {
         assert_reasons_in(&history, "no heartbeat", &[property]);
     }
 }
+
+#[test]
+fn quarantine_is_reported_with_its_cause_and_its_end() {
+    let steps = "set QuarantineThreshold 1\nset QuarantineDuration 1800\nkill n3\nafter 5s\n\
+        start n3\nafter 5s\ncluster node start n3 --clear-quarantine\nafter 5s";
+    let history = play(steps).history;
+    let expected = ["QuarantineThreshold (1)", "lasts 30 min", "start n3 --clear-quarantine"];
+    assert_reasons_in(&history, "n3 was quarantined.", &expected);
+    assert_reasons_in(&history, "n3 left quarantine.", &[]);
+}

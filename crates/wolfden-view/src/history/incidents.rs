@@ -202,6 +202,7 @@ pub(super) enum StepKind {
     LeftFailed,
     DrainFailed,
     Evicted,
+    Quarantined,
     /// A role began to serve on a second node.
     RanTwice,
     Started,
@@ -210,6 +211,8 @@ pub(super) enum StepKind {
     Discarded,
     Resumed,
     Restored,
+    /// A quarantine expired or was cleared.
+    LeftQuarantine,
     Joined,
     QuorumBack,
     Back,
@@ -248,11 +251,13 @@ impl StepKind {
             | Self::LeftFailed
             | Self::DrainFailed
             | Self::Evicted
+            | Self::Quarantined
             | Self::RanTwice => IncidentPhase::Decision,
             Self::Started | Self::Thawed | Self::Discarded | Self::Resumed | Self::Restored => {
                 IncidentPhase::Repair
             }
-            Self::Joined
+            Self::LeftQuarantine
+            | Self::Joined
             | Self::QuorumBack
             | Self::Back
             | Self::BroughtOnline
@@ -280,6 +285,7 @@ impl StepKind {
             | Self::Discarded
             | Self::Resumed
             | Self::Restored
+            | Self::LeftQuarantine
             | Self::Joined => IncidentKind::Repaired,
             Self::LostContact
             | Self::Interrupted
@@ -292,6 +298,7 @@ impl StepKind {
             | Self::Assigned
             | Self::StartedAgain
             | Self::LeftFailed
+            | Self::Quarantined
             | Self::RanTwice
             | Self::QuorumBack
             | Self::Back
@@ -451,13 +458,13 @@ impl Incidents {
     }
 
     /// The latest incident, if its last action was a repair within [`SAME_REPAIR_MS`]. A join, a
-    /// forced quorum and a failback count as repairs here.
+    /// forced quorum, a failback and the end of a quarantine count as repairs here.
     fn recent_repair(&self, now: u64) -> Option<u64> {
         let draft = self.list.back()?;
-        let last = draft
-            .steps
-            .iter()
-            .rfind(|step| step.kind.is_action() || step.kind == StepKind::Joined)?;
+        let last = draft.steps.iter().rfind(|step| {
+            step.kind.is_action()
+                || matches!(step.kind, StepKind::Joined | StepKind::LeftQuarantine)
+        })?;
         let is_repair = last.kind.phase() != IncidentPhase::Cause
             || matches!(last.kind, StepKind::Forced | StepKind::FailingBack);
         (is_repair && now <= last.at + SAME_REPAIR_MS).then_some(draft.number)

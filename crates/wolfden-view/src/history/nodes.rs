@@ -441,6 +441,7 @@ impl HistoryState {
         self.update_quorum(&membership);
         for change in &changes {
             self.add_membership_steps(change, &membership);
+            self.add_quarantine(change, &membership);
             self.add_drain_failure(change);
             self.add_eviction(change);
         }
@@ -632,6 +633,26 @@ impl HistoryState {
             && !node.is_leaving
         {
             node.incident = None;
+        }
+    }
+
+    /// Adds the step for a node that has entered or left quarantine.
+    fn add_quarantine(&mut self, change: &NodeChange, membership: &Membership) {
+        let name = &change.name;
+        let node = &self.nodes[name];
+        match change.changed_flag(node, |member| member.is_quarantined) {
+            Some(true) => {
+                let Some(number) = node.incident else { return };
+                let reasons = explain_quarantine(name, membership);
+                let item = Item { reasons, ..Item::named(name) };
+                self.incidents.add(number, self.now, StepKind::Quarantined, item);
+            }
+            // If the node is up already, its join has been reported instead.
+            Some(false) if !node.is_up() => {
+                let number = self.incidents.for_recovery(self.now, node.incident);
+                self.incidents.add(number, self.now, StepKind::LeftQuarantine, Item::named(name));
+            }
+            Some(false) | None => {}
         }
     }
 
@@ -1091,6 +1112,18 @@ impl HistoryState {
 
         votes
     }
+}
+
+/// Why a node was quarantined, for how long, and how to end that. Empty for an imported log.
+fn explain_quarantine(name: &str, membership: &Membership) -> Vec<String> {
+    let Some(threshold) = membership.quarantine_threshold else { return Vec::new() };
+    let length =
+        membership.quarantine_ms.map_or_else(|| "until it is cleared".to_owned(), format_duration);
+    vec![
+        format!("its failures within one hour reached QuarantineThreshold ({threshold})"),
+        format!("the quarantine lasts {length} (QuarantineDuration)"),
+        format!("to end it now, run `cluster node start {name} --clear-quarantine`"),
+    ]
 }
 
 /// Why the witness did not save quorum; `None` without a witness, or if its vote is present.

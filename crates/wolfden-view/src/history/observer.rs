@@ -416,6 +416,8 @@ fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membersh
         detection_ms: state.config.detection_time().0,
         detection_rule: Some(state.config.heartbeats().describe()),
         grace_ms: state.config.heartbeats().grace_timeout().0,
+        quarantine_threshold: Some(state.config.quarantine_threshold),
+        quarantine_ms: state.config.quarantine_duration.map(|duration| duration.0),
         impaired_networks,
     }
 }

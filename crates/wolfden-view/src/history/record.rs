@@ -135,6 +135,10 @@ pub struct Membership {
     /// How long a node keeps its roles running without contact with a majority; 0 if that is not
     /// known.
     pub grace_ms: u64,
+    /// QuarantineThreshold; `None` if that is not known.
+    pub quarantine_threshold: Option<u32>,
+    /// QuarantineDuration; `None` if a quarantine lasts until it is cleared.
+    pub quarantine_ms: Option<u64>,
     /// The names of the networks that are partitioned or down, or on which an interface has failed.
     /// Empty if the cluster has only one network.
     pub impaired_networks: Vec<String>,

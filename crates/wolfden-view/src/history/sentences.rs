@@ -189,6 +189,7 @@ impl Draft {
             }),
             clause_of(StepKind::DrainFailed),
             clause_of(StepKind::Evicted),
+            clause_of(StepKind::Quarantined),
             self.is_quorum_lost.then(|| text!("quorum was lost")),
             (has(StepKind::Forced) && leading.iter().all(|step| step.kind != StepKind::Forced))
                 .then(|| text!("quorum was forced")),
@@ -401,6 +402,8 @@ impl Step {
             StepKind::BroughtOnline => text!("{} {} brought online", subject, was),
             StepKind::DrainFailed => text!("{} could not be drained", subject),
             StepKind::Evicted => text!("{} {} evicted", subject, was),
+            StepKind::Quarantined => text!("{} {} quarantined", subject, was),
+            StepKind::LeftQuarantine => text!("{} left quarantine", subject),
             StepKind::StoppedByPolicy => text!("the cluster stopped {}", subject),
             StepKind::Interrupted => text!("{} stopped", subject),
             StepKind::Forced => text!("quorum was forced on {}", subject),
@@ -476,6 +479,8 @@ impl Step {
             StepKind::BroughtOnline => about("online"),
             StepKind::DrainFailed => "drain failed".to_owned(),
             StepKind::Evicted => about("evicted"),
+            StepKind::Quarantined => about("quarantined"),
+            StepKind::LeftQuarantine => "quarantine over".to_owned(),
         }
     }
 
@@ -699,6 +704,8 @@ impl Step {
             }
             StepKind::Isolated
             | StepKind::Evicted
+            | StepKind::Quarantined
+            | StepKind::LeftQuarantine
             | StepKind::Started
             | StepKind::Thawed
             | StepKind::Discarded
