@@ -148,3 +148,10 @@ fn quarantine_is_reported_with_its_cause_and_its_end() {
     assert_reasons_in(&history, "n3 was quarantined.", &expected);
     assert_reasons_in(&history, "n3 left quarantine.", &[]);
 }
+
+#[test]
+fn surviving_side_is_given_its_deciding_count() {
+    assert_reasons("partition n1 | n2 n3\nafter 5s", "removed", &["with 2 of 3 votes"]);
+    let history = play_at_sites("after 1s\nkill site A\nafter 30s").history;
+    assert_reasons_in(&history, "removed", &["with 3 of 5 votes, including the witness's"]);
+}

@@ -147,6 +147,8 @@ pub(super) struct Item {
     /// Everything that the cluster considered for a decision.
     pub(super) why: Vec<String>,
     pub(super) cuts: Option<Box<Cuts>>,
+    /// - `QuorumLost`: the votes of the largest side.
+    /// - `Removed`: the votes with which the remaining nodes kept quorum.
     pub(super) votes: Option<Votes>,
     pub(super) outage: Option<Outage>,
     /// The delay that explains a step whose cause is otherwise unknown.

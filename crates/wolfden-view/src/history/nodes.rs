@@ -733,12 +733,14 @@ impl HistoryState {
             && membership.detection_ms > 0
             && self.incidents.forcing_incident != Some(number);
 
+        let votes = self.deciding_votes(number, name);
+
         // The missed heartbeats led to the arbitration, so they are not reported after it.
         if is_timeout
             && let Some(draft) = self.incidents.get(number)
             && draft.items(StepKind::WitnessWon).next().is_some()
         {
-            let mut item = Item::named(name);
+            let mut item = Item { votes, ..Item::named(name) };
             if draft.items(StepKind::Missed).all(|missed| missed.name != name) {
                 item.reasons.push("the heartbeat timeout had expired".to_owned());
             }
@@ -767,8 +769,42 @@ impl HistoryState {
             number,
             self.now,
             StepKind::Removed,
-            Item { detail, reasons, ..Item::named(name) },
+            Item { detail, reasons, votes, ..Item::named(name) },
         );
+    }
+
+    /// The votes of the side that has just removed a node. `None` after the plain failure of one
+    /// voter, which needs no count.
+    fn deciding_votes(&self, number: u64, removed: &str) -> Option<Votes> {
+        let draft = self.incidents.get(number)?;
+        let votes = self.votes.last().filter(|votes| votes.status != QuorumStatus::Forced)?;
+        let (_, witness_host) = self.witness.last()?;
+
+        // The votes of the losing side count as present until its grace period ends.
+        let side_of = |(name, node): (&String, &NodeTrack)| -> Option<Vec<String>> {
+            let report = node.current_report()?;
+            let reaches = |other: &String| {
+                let link = (other.clone(), name.clone());
+                let is_cut = self.cuts.last().is_some_and(|cuts| cuts.links.contains(&link));
+                other != removed && !is_cut && !report.unheard.contains(other)
+            };
+            let is_on_side = |voter: &&String| match witness_host {
+                Some(host) if *voter == WITNESS => reaches(host),
+                _ => reaches(voter),
+            };
+            Some(votes.present.iter().filter(is_on_side).cloned().collect())
+        };
+        let present = self.nodes.iter().filter_map(side_of).max_by_key(Vec::len)?;
+
+        let is_contested = draft
+            .steps
+            .iter()
+            .any(|step| matches!(step.kind, StepKind::Cut | StepKind::WitnessWon));
+        let is_notable = is_contested || present.len() + 1 < votes.total;
+        if !is_notable || present.len() < votes.needed() {
+            return None;
+        }
+        Some(Votes { present, ..votes.clone() })
     }
 
     /// Names the heartbeat properties of the nearest node that has missed this one.

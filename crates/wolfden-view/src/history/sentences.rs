@@ -495,6 +495,7 @@ impl Step {
             self.items.iter().flat_map(|item| item.reasons.clone()).collect();
         reasons.dedup();
         reasons.truncate(MAX_REASONS);
+        reasons.extend(self.explain_votes());
 
         // "A and B were online again" is true only when the last of the roles has returned.
         let outage_ends = self.items.iter().filter_map(|item| item.outage.as_ref()?.to);
@@ -511,6 +512,20 @@ impl Step {
             text,
             reasons,
             why: self.explain_decisions(system),
+        }
+    }
+
+    /// Uses the first item, because dynamic quorum changes the votes after each node has left.
+    fn explain_votes(&self) -> Option<String> {
+        let votes = self.items[0].votes.as_ref()?;
+        let total = format!("{} {}", votes.total, plural(votes.total, "vote", "votes"));
+        match self.kind {
+            StepKind::Removed => {
+                let present = votes.present.len();
+                let witness = if votes.has_witness() { ", including the witness's" } else { "" };
+                Some(format!("the remaining nodes had quorum with {present} of {total}{witness}"))
+            }
+            _others => None,
         }
     }
 
