@@ -155,3 +155,11 @@ fn surviving_side_is_given_its_deciding_count() {
     let history = play_at_sites("after 1s\nkill site A\nafter 30s").history;
     assert_reasons_in(&history, "removed", &["with 3 of 5 votes, including the witness's"]);
 }
+
+#[test]
+fn stop_of_a_node_shows_how_the_votes_were_adjusted() {
+    // The witness votes only when the number of nodes is even.
+    let history = play_at_sites("stop n4\nafter 5s\nstop n3\nafter 5s").history;
+    assert_reasons_in(&history, "n4 was stopped", &["to 3 votes: n1, n2 and n3"]);
+    assert_reasons_in(&history, "n3 was stopped", &["to 3 votes: n1 and n2, plus the witness"]);
+}

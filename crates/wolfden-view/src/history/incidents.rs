@@ -27,6 +27,8 @@ const SAME_STEP_MS: u64 = 200;
 /// A repair joins the one before it if that was at most this long ago, and no fault lies between
 /// them.
 const SAME_REPAIR_MS: u64 = 30_000;
+/// A change of the votes is attributed to a stop for this long after the incident's last step.
+const VOTE_ADJUSTMENT_MS: u64 = 10_000;
 /// A step keeps the reasons of at most this many of its items.
 pub(super) const MAX_EXPLAINED: usize = 10;
 
@@ -149,6 +151,7 @@ pub(super) struct Item {
     pub(super) cuts: Option<Box<Cuts>>,
     /// - `QuorumLost`: the votes of the largest side.
     /// - `Removed`: the votes with which the remaining nodes kept quorum.
+    /// - `Stopped`: the votes after dynamic quorum has adjusted them.
     pub(super) votes: Option<Votes>,
     pub(super) outage: Option<Outage>,
     /// The delay that explains a step whose cause is otherwise unknown.
@@ -547,6 +550,19 @@ impl Incidents {
             draft.last_at = now;
         } else {
             self.add(number, now, StepKind::Joined, item);
+        }
+    }
+
+    /// Attributes adjusted votes to the latest action, if that is the recent stop of one of the
+    /// nodes that have `left`.
+    pub(super) fn add_adjusted_votes(&mut self, now: u64, left: &[&String], votes: &Votes) {
+        if let Some(draft) = self.list.back_mut()
+            && now <= draft.last_at + VOTE_ADJUSTMENT_MS
+            && let Some(step) = draft.steps.iter_mut().rfind(|step| step.kind.is_action())
+            && step.kind == StepKind::Stopped
+            && step.items.iter().any(|item| left.contains(&&item.name))
+        {
+            step.items[0].votes = Some(votes.clone());
         }
     }
 

@@ -1013,6 +1013,15 @@ impl HistoryState {
             self.incidents.add(number, self.now, StepKind::QuorumBack, Item::default());
         }
 
+        if self.votes.last().is_some_and(|last| last.voters != votes.voters) {
+            let has_left = |member: &&Member| {
+                !member.has_vote && (member.is_leaving || member.state == MemberState::Left)
+            };
+            let left: Vec<&String> =
+                membership.nodes.iter().filter(has_left).map(|member| &member.name).collect();
+            self.incidents.add_adjusted_votes(self.now, &left, &votes);
+        }
+
         self.has_had_quorum |= votes.status != QuorumStatus::Lost;
         self.witness.set(self.now, witness);
         self.votes.set(self.now, votes);

@@ -525,6 +525,14 @@ impl Step {
                 let witness = if votes.has_witness() { ", including the witness's" } else { "" };
                 Some(format!("the remaining nodes had quorum with {present} of {total}{witness}"))
             }
+            StepKind::Stopped => {
+                let voters = nodes(votes.voters.iter().filter(|voter| *voter != WITNESS));
+                let has_witness = votes.voters.iter().any(|voter| voter == WITNESS);
+                let witness = if has_witness { ", plus the witness" } else { "" };
+                Some(format!(
+                    "dynamic quorum then adjusted the total to {total}: {voters}{witness}"
+                ))
+            }
             _others => None,
         }
     }
