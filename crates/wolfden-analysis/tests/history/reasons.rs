@@ -163,3 +163,8 @@ fn stop_of_a_node_shows_how_the_votes_were_adjusted() {
     assert_reasons_in(&history, "n4 was stopped", &["to 3 votes: n1, n2 and n3"]);
     assert_reasons_in(&history, "n3 was stopped", &["to 3 votes: n1 and n2, plus the witness"]);
 }
+
+#[test]
+fn node_that_loses_quorum_names_the_roles_that_it_stopped() {
+    assert_reasons("partition n1 | n2 n3\nafter 5s", "n1 lost quorum", &["it stopped Web,"]);
+}

@@ -600,11 +600,18 @@ impl HistoryState {
                 && self.incidents.quorum_incident.is_none()
                 && !self.incidents.ends_with_thaw(number, name)
             {
+                let roles = match before {
+                    NodeStatus::Up | NodeStatus::Paused | NodeStatus::InGrace => {
+                        self.roles_stopped_without_quorum(name, number)
+                    }
+                    _ran_nothing => Vec::new(),
+                };
                 self.incidents.add(
                     number,
                     self.now,
                     StepKind::Isolated,
                     Item {
+                        roles,
                         reasons: self.nodes[name].describe_recovery_delay().into_iter().collect(),
                         ..Item::named(name)
                     },

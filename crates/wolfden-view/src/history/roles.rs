@@ -470,6 +470,24 @@ impl HistoryState {
         names
     }
 
+    /// The names of the roles that a node stops because it has lost quorum in incident `number`.
+    /// Some may have stopped a moment ago, when the node's lease ended.
+    pub(super) fn roles_stopped_without_quorum(&self, node: &str, number: u64) -> Vec<String> {
+        let mut names = Vec::new();
+        for (id, track) in &self.roles {
+            let is_up = track.status().is_some_and(RoleStatus::is_up)
+                && track.node().is_some_and(|on| on == node);
+            let has_stopped = track
+                .open_outage()
+                .is_some_and(|outage| outage.incident == number && outage.from_node == node);
+            let must_stop = self.agreed_role(*id).is_some_and(|role| !role.may_run_isolated);
+            if must_stop && (is_up || has_stopped) {
+                names.push(track.name.clone());
+            }
+        }
+        names
+    }
+
     /// The names of the roles that are up on a node and are not about to leave it.
     pub(super) fn roles_staying_on(&self, node: &str) -> Vec<String> {
         let is_moving = |name: &String| {

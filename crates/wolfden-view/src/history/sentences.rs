@@ -496,6 +496,12 @@ impl Step {
         reasons.dedup();
         reasons.truncate(MAX_REASONS);
         reasons.extend(self.explain_votes());
+        if self.kind == StepKind::Isolated && !self.roles().is_empty() {
+            let they = self.word("it", "they");
+            let stopped = roles(self.roles(), system);
+            let rule = "only the side with quorum may run roles";
+            reasons.insert(0, format!("{they} stopped {stopped}, because {rule}"));
+        }
 
         // "A and B were online again" is true only when the last of the roles has returned.
         let outage_ends = self.items.iter().filter_map(|item| item.outage.as_ref()?.to);
