@@ -154,6 +154,9 @@ fn about_votes(sentence: &str, moment: &Moment) -> Option<bool> {
     let numbers: Vec<usize> =
         sentence.split([' ', ',', ';']).filter_map(|word| word.parse().ok()).collect();
     let [.., present, total, said_needed] = numbers[..] else { return None };
+    if sentence.contains(" may still win the witness ") && present + 1 != needed {
+        return Some(false);
+    }
     sentence
         .ends_with(" needed")
         .then_some(present < needed && (total, said_needed) == (moment.vote_count, needed))

@@ -752,3 +752,13 @@ fn node_rejoins_before_its_role_fails_back() {
         history.incidents[1].steps.iter().map(|step| step.label.as_str()).collect();
     assert_eq!(labels[..3], ["n1 started", "n1 joined", "failback"]);
 }
+
+#[test]
+fn survivors_may_still_win_a_witness_that_they_can_reach() {
+    let hope = "n3 and n4 may still win the witness and keep quorum: they have 2 of 5 votes";
+    for (cut, expected) in [("", hope), ("cut witness\n", "Too few votes are present")] {
+        let Run { history, .. } = play_at_sites(&format!("kill site A\n{cut}after 5s"));
+        let text = headline(&history, 4_000).text.to_string();
+        assert!(text.contains(expected), "{text}");
+    }
+}

@@ -76,7 +76,7 @@ fn loss_of_quorum_explains_the_votes() {
     let witness = "disk Q\nquorum node and disk Q\n";
     for (nodes, quorum, faults, expected) in [
         (3, witness, "kill n2 n3", "the witness had no vote, because it votes only when"),
-        (2, witness, "cut storage of n2\nkill n1", "because no node held the witness"),
+        (2, witness, "cut storage of n2\nkill n1", "because the witness was unreachable"),
         (4, witness, "kill n2 n3 n4", "n1 has 2 of 5 votes, including the witness's"),
         (4, witness, "kill n1 n2 n3", "the witness's vote would not have been enough"),
         (2, "", "kill n2", "n1 was running but had no vote"),

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 
 use wolfden_api::Guid;
 
+use super::WITNESS;
 use super::fold::HistoryState;
 use super::nodes::{Evidence, NodeTrack, Votes};
 use super::output::{
@@ -176,7 +177,8 @@ impl HistoryState {
             .extend(self.describe_paused_owners().or_else(|| self.describe_roles_without_host()));
         sentences.extend(self.describe_unknown_nodes());
         sentences.push(self.describe_counts());
-        sentences.extend(describe_spare_votes(votes));
+        sentences
+            .extend(self.describe_chance_of_witness(votes).or_else(|| describe_spare_votes(votes)));
         if recovery.is_none() && self.counts.with_outage.is_empty() {
             sentences.extend(self.describe_last_interruption());
         }
@@ -379,6 +381,25 @@ impl HistoryState {
         }
 
         sentences.into_iter().map(Problem::warning).collect()
+    }
+
+    /// Returns a sentence if only the witness's vote is lacking, and arbitration may provide it.
+    fn describe_chance_of_witness(&self, votes: &Votes) -> Option<Text> {
+        let (status, _) = self.witness.last()?;
+        let present = votes.present.len();
+        let may_win = *status == WitnessStatus::Free
+            && votes.voters.iter().any(|voter| voter == WITNESS)
+            && present + 1 == votes.needed()
+            && !self.is_witness_cut_off(votes);
+        may_win.then(|| {
+            text!(
+                "*{} may still win the witness* and keep quorum: {} {} votes, and {} are needed.",
+                nodes(&votes.present),
+                plural(present, "it has", "they have"),
+                format!("{present} of {}", votes.total),
+                votes.needed().to_string()
+            )
+        })
     }
 
     fn describe_paused_owners(&self) -> Option<Text> {

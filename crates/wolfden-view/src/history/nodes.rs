@@ -1057,8 +1057,18 @@ impl HistoryState {
             let verb = plural(voteless.len(), "was", "were");
             reasons.push(format!("{} {verb} running but had no vote", nodes(&voteless)));
         }
-        reasons.extend(explain_witness_vote(membership, votes, witness));
+        let is_cut_off = self.is_witness_cut_off(votes);
+        reasons.extend(explain_witness_vote(membership, votes, witness, is_cut_off));
         reasons
+    }
+
+    /// Whether a known fault keeps all voters that are present from reaching the witness.
+    pub(super) fn is_witness_cut_off(&self, votes: &Votes) -> bool {
+        let Some(cuts) = self.cuts.last() else { return false };
+        let name =
+            self.membership().and_then(|membership| membership.witness.as_ref()?.name.as_ref());
+        name.is_some_and(|name| cuts.devices.contains(name))
+            || votes.present.iter().all(|voter| cuts.storage.contains(voter))
     }
 
     /// The status of the witness, and the node that holds it or held it last.
@@ -1183,6 +1193,7 @@ fn explain_witness_vote(
     membership: &Membership,
     votes: &Votes,
     (status, host): &(WitnessStatus, Option<String>),
+    is_cut_off: bool,
 ) -> Option<String> {
     if !membership.witness.as_ref()?.has_vote {
         // The total is also odd if the witness has failed, and a node has given up its vote.
@@ -1206,6 +1217,9 @@ fn explain_witness_vote(
             format!("the witness's vote counted for {host}, which held the witness")
         }
         Some(host) => format!("it is unknown whether {host} still held the witness"),
-        None => "the witness's vote was missing, because no node held the witness".to_owned(),
+        None if is_cut_off => {
+            "the witness's vote was missing, because the witness was unreachable".to_owned()
+        }
+        None => "the witness's vote was missing, because no node could claim it in time".to_owned(),
     })
 }

@@ -409,6 +409,7 @@ fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membersh
     Membership {
         nodes: state.nodes.values().map(member).collect(),
         witness: state.quorum.witness.as_ref().map(|witness| Witness {
+            name: Some(state.resource_name(witness.resource)),
             host: witness.host.map(|host| node_name(state, host.node)),
             has_vote: voters.contains(&witness.voter),
         }),

@@ -188,6 +188,8 @@ pub enum MemberState {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Witness {
+    /// The name of its resource; `None` if that is not known.
+    pub name: Option<String>,
     pub host: Option<String>,
     pub has_vote: bool,
 }
