@@ -5,7 +5,7 @@
 //! sentences, which are compared with the ground truth: what really happened in the simulation.
 
 use wolfden_view::history::{
-    History, Incident, IncidentKind, IncidentStep, QuorumStatus, format_duration,
+    History, Incident, IncidentKind, IncidentPhase, IncidentStep, QuorumStatus, format_duration,
 };
 
 use super::headlines::has_been_offline;
@@ -41,6 +41,12 @@ pub(super) fn check(history: &History, truth: &GroundTruth, since: u64) -> Verdi
 
     check_outages(history, truth, since)?;
     check_faults(history, truth, since)
+}
+
+/// Whether the incident has [`MAX_STEPS`], counting the causes that are shown as part of another.
+fn is_full(incident: &Incident) -> bool {
+    let others = incident.steps.iter().filter(|step| step.phase != IncidentPhase::Cause);
+    incident.causes.len() + others.count() == MAX_STEPS
 }
 
 fn check_heading(incident: &Incident, truth: &GroundTruth, end: u64) -> Verdict {
@@ -101,7 +107,7 @@ fn check_outages(history: &History, truth: &GroundTruth, since: u64) -> Verdict 
         let is_reported = incident.from <= outage.from
             && incident.roles.contains(&lane.name)
             && incident.longest_outage_ms >= Some(outage.length(history.to))
-            && (names_node || !has_lost_node || incident.steps.len() == MAX_STEPS);
+            && (names_node || !has_lost_node || is_full(incident));
         require(is_reported, || {
             format!("incident: {outage:?} of {} is not told by {incident:?}", lane.name)
         })?;
@@ -132,7 +138,7 @@ fn check_faults(history: &History, truth: &GroundTruth, since: u64) -> Verdict {
                     && cause.nodes.contains(&node.name)
                     && (cause.at..=cause.at + SAME_STEP_MS).contains(&at)
             });
-            let is_left_out = incidents_at(at).any(|incident| incident.steps.len() == MAX_STEPS);
+            let is_left_out = incidents_at(at).any(is_full);
             require(is_reported || is_left_out, || {
                 format!("incident: none tells that at {at} it became {node:?}")
             })?;
@@ -418,6 +424,11 @@ impl StepCheck<'_> {
             sentence.strip_prefix("It hosted ").or(sentence.strip_prefix("They hosted "))
         {
             return Some(self.has_run(ran, sentence.starts_with("It")));
+        } else if let Some(ran) = sentence.strip_prefix("The nodes there hosted ") {
+            let until = at + SAME_CONSEQUENCE_MS + SAME_STEP_MS;
+            let dead = changed_nodes(truth, at, until, has_died);
+            let was_there = |role: &Role| role.up_on.iter().any(|on| dead.contains(&on));
+            return Some(Subject(ran).is_among(roles_where(truth, at, until, was_there)));
         } else if let Some((subject, node)) =
             Subject::around(sentence, &["was online again on", "were online again on"])
         {

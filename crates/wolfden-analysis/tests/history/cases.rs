@@ -762,3 +762,17 @@ fn survivors_may_still_win_a_witness_that_they_can_reach() {
         assert!(text.contains(expected), "{text}");
     }
 }
+
+#[test]
+fn failure_of_a_site_is_not_followed_by_its_parts() {
+    let Run { history, .. } = play_at_sites("kill site A\nafter 30s\nstart site A\nafter 5s");
+    assert_eq!(titles(&history), ["Site A lost power", "Site A regained power"]);
+    assert_has_step(&history, "Site A lost power. The nodes there hosted Cluster Group and Web.");
+    assert!(!describe(&history).contains("killed"), "{}", describe(&history));
+}
+
+#[test]
+fn stop_that_forcing_quorum_requires_is_not_a_step() {
+    let Run { history, .. } = play("kill n1 n2\nafter 5s\nstop n3\nafter 1s\nforce n3\nafter 5s");
+    assert!(!describe(&history).contains("n3 was stopped"), "{}", describe(&history));
+}

@@ -273,12 +273,8 @@ impl HistoryState {
                 .iter()
                 .rfind(|cut| cut.cuts.without(&restored) != cut.cuts);
             let number = self.incidents.for_repair(self.now, repaired_cut.map(|cut| cut.incident));
-            self.incidents.add(
-                number,
-                self.now,
-                StepKind::Restored,
-                Item { cuts: Some(Box::new(restored)), ..Item::default() },
-            );
+            let item = self.cut_item(restored);
+            self.incidents.add(number, self.now, StepKind::Restored, item);
         }
 
         // Reduce each active cut to the parts that are still in force.
@@ -289,10 +285,19 @@ impl HistoryState {
         });
 
         if !made.is_empty() {
-            let item = Item { cuts: Some(Box::new(made.clone())), ..Item::default() };
+            let item = self.cut_item(made.clone());
             let incident = self.incidents.add_cause(self.now, StepKind::Cut, item);
             self.incidents.active_cuts.push(ActiveCut { incident, since: self.now, cuts: made });
         }
+    }
+
+    /// The item that reports these cuts. If the storage is at a site that loses or regains power,
+    /// a lab also lists every node's path to the storage, which is not a separate event.
+    fn cut_item(&self, mut cuts: Cuts) -> Item {
+        if !cuts.sites.is_empty() && self.nodes.keys().all(|name| cuts.storage.contains(name)) {
+            cuts.storage.clear();
+        }
+        Item { cuts: Some(Box::new(cuts)), ..Item::default() }
     }
 
     /// Builds the history from the lanes as they were last updated. Open spans end at `now`, or at

@@ -21,7 +21,7 @@ const MAX_INCIDENTS: usize = 100;
 const MAX_STEPS: usize = 40;
 /// A cause joins the one before it if that was at most this long ago and nothing has followed from
 /// it yet.
-const SAME_INCIDENT_MS: u64 = 3_000;
+pub(super) const SAME_INCIDENT_MS: u64 = 3_000;
 /// Causes of one kind that are this close together are reported in one sentence.
 const SAME_STEP_MS: u64 = 200;
 /// A repair joins the one before it if that was at most this long ago, and no fault lies between
@@ -124,6 +124,8 @@ pub(super) struct Item {
     pub(super) name: String,
     /// Where a role or a resource is; the node that has missed the heartbeats.
     pub(super) node: String,
+    /// The site of a node.
+    pub(super) site: Option<String>,
     /// What ran on a node; the role of a resource.
     pub(super) roles: Vec<String>,
     /// Depends on the kind of step:

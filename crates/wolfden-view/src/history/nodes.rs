@@ -516,6 +516,7 @@ impl HistoryState {
             _ => String::new(),
         };
 
+        let about_node = Item { site: node.site().cloned(), ..Item::named(name) };
         let mut incident = node.incident;
         if let Some(kind) = repair {
             let lacks_quorum =
@@ -533,12 +534,12 @@ impl HistoryState {
                 .or(kill_incident)
                 .unwrap_or_else(|| self.incidents.for_repair(self.now, incident));
             let is_in_time = kind == StepKind::Thawed && self.is_heard_by_all(name);
-            self.incidents.add(number, self.now, kind, Item { is_in_time, ..Item::named(name) });
+            self.incidents.add(number, self.now, kind, Item { is_in_time, ..about_node.clone() });
             incident = Some(number);
         }
 
         if let Some(kind) = cause {
-            let item = Item { roles: self.roles_up_on(name), detail, ..Item::named(name) };
+            let item = Item { roles: self.roles_up_on(name), detail, ..about_node };
             // A service notices that it has hung when it is thawed.
             if kind == StepKind::ShutDown
                 && let Some(number) = self.incidents.just_repaired(self.now)

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wolfden_engine::wording::join_list;
 
 use super::WITNESS;
-use super::incidents::{Draft, Item, Step, StepKind};
+use super::incidents::{Draft, Item, SAME_INCIDENT_MS, Step, StepKind};
 use super::nodes::Votes;
 use super::output::{
     Incident, IncidentCause, IncidentPhase, IncidentStep, NamedKind, Outage, QuorumStatus, Text,
@@ -32,7 +32,8 @@ impl Draft {
         now: u64,
         system: &SystemNames,
     ) -> Option<Incident> {
-        let first = self.steps.first()?;
+        let steps = self.shown_steps();
+        let first = steps.first()?;
 
         // The title has the causes up to the first consequence, one clause for each kind.
         let mut leading = vec![first.clone()];
@@ -42,7 +43,7 @@ impl Draft {
                 && step.kind != StepKind::Discarded
         };
         // `Missed` is inserted afterwards, and must not change the title.
-        let later_steps = self.steps[1..].iter().filter(|step| step.kind != StepKind::Missed);
+        let later_steps = steps[1..].iter().filter(|step| step.kind != StepKind::Missed);
         for step in later_steps.take_while(is_leading) {
             match leading.iter_mut().find(|merged| merged.kind == step.kind) {
                 Some(merged) => {
@@ -76,7 +77,8 @@ impl Draft {
                 leading[0].word("was", "were")
             )
         } else {
-            list(leading.iter().map(|step| step.clause(system)).collect())
+            let is_separate = |step: &&Step| !leading.iter().any(|other| step.is_part_of(other));
+            list(leading.iter().filter(is_separate).map(|step| step.clause(system)).collect())
         };
 
         let outage_lengths = self
@@ -106,13 +108,40 @@ impl Draft {
             longest_outage_ms: outage_lengths.max(),
             is_quorum_lost: self.is_quorum_lost,
             causes: causes.map(Step::cause).collect(),
-            steps: self.describe_steps(first.at, system),
+            steps: self.describe_steps(&steps, first.at, system),
         })
     }
 
-    fn describe_steps(&self, began_at: u64, system: &SystemNames) -> Vec<IncidentStep> {
+    /// The steps, without the causes that are only a part of another one: the deaths of a site's
+    /// nodes, and the stop that forcing quorum requires.
+    fn shown_steps(&self) -> Vec<Step> {
+        let mut shown: Vec<Step> = Vec::new();
+        for step in &self.steps {
+            // The first step stays, because it dates the incident.
+            let may_replace = shown.len() > 1;
+            match shown.last_mut() {
+                Some(last) if step.kind == StepKind::Killed && step.is_part_of(last) => {
+                    last.items.extend_from_slice(&step.items);
+                }
+                Some(last)
+                    if may_replace && last.kind == StepKind::Stopped && last.is_part_of(step) =>
+                {
+                    last.clone_from(step);
+                }
+                _ => shown.push(step.clone()),
+            }
+        }
+        shown
+    }
+
+    fn describe_steps(
+        &self,
+        shown: &[Step],
+        began_at: u64,
+        system: &SystemNames,
+    ) -> Vec<IncidentStep> {
         let mut steps: Vec<IncidentStep> =
-            self.steps.iter().map(|step| step.describe(began_at, system)).collect();
+            shown.iter().map(|step| step.describe(began_at, system)).collect();
         // Other steps may lie between the first and the last return of roles that share a step.
         steps.sort_by_key(|step| step.at);
 
@@ -308,6 +337,25 @@ impl Step {
             all.extend(*cuts);
         }
         all
+    }
+
+    /// Whether the action `whole` implies this one.
+    fn is_part_of(&self, whole: &Step) -> bool {
+        if self.at.abs_diff(whole.at) > SAME_INCIDENT_MS {
+            return false;
+        }
+        match (self.kind, whole.kind) {
+            (StepKind::Killed, StepKind::Cut) | (StepKind::Started, StepKind::Restored) => {
+                let sites = whole.cuts().sites;
+                let is_there =
+                    |item: &Item| item.site.as_ref().is_some_and(|site| sites.contains(site));
+                whole.at <= self.at && self.items.iter().all(is_there)
+            }
+            (StepKind::Stopped, StepKind::Forced) => {
+                self.roles().is_empty() && self.names().eq(whole.names())
+            }
+            _unrelated => false,
+        }
     }
 
     /// The kind of object that the step's items name.
@@ -729,7 +777,13 @@ impl Step {
             StepKind::Cut => {
                 let limitations =
                     self.cuts().limitations.into_iter().map(|sentence| text!("{}", sentence));
-                [text!("*{}.*", clause)].into_iter().chain(limitations).collect()
+                let mut sentences = vec![text!("*{}.*", clause)];
+                if !self.roles().is_empty() {
+                    sentences
+                        .push(text!("The nodes there hosted {}.", roles(self.roles(), system)));
+                }
+                sentences.extend(limitations);
+                sentences
             }
             StepKind::Isolated
             | StepKind::Evicted
