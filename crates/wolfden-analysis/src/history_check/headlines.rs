@@ -99,6 +99,7 @@ fn about_cluster(sentence: &str, moment: &Moment) -> Option<bool> {
             .roles
             .iter()
             .any(|role| !role.serves() && moment.node(&role.owner).is_some_and(Node::is_paused)),
+        "The cluster has no roles" => moment.roles.iter().all(|role| role.is_system),
         "No role has a resource yet" => counted_roles(moment).next().is_none(),
         _ if sentence.starts_with("Quorum is forced") => moment.force_count > 0,
         _ if is_cut => !moment.cuts.is_empty(),

@@ -776,3 +776,13 @@ fn stop_that_forcing_quorum_requires_is_not_a_step() {
     let Run { history, .. } = play("kill n1 n2\nafter 5s\nstop n3\nafter 1s\nforce n3\nafter 5s");
     assert!(!describe(&history).contains("n3 was stopped"), "{}", describe(&history));
 }
+
+#[test]
+fn headline_mentions_only_real_roles_and_does_so_once() {
+    let Run { history, .. } = play_at_sites("kill site A\nafter 30s");
+    assert_eq!(headline(&history, 29_000).title, "n1 and n2 are down. Web is back on n3.");
+    let Run { history, .. } = play("pause n3\nafter 1s");
+    assert_eq!(headline(&history, 900).text.to_string(), "");
+    let Run { history, .. } = play_checked("nodes 3\nbegin\nafter 1s\n");
+    assert_eq!(headline(&history, 900).text.to_string(), "The cluster has no roles.");
+}

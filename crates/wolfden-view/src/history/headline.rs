@@ -160,6 +160,7 @@ impl HistoryState {
         let mut about_roles = sentences_of(role_problems);
         let mut title = Vec::from_iter(about_cluster.next());
         let mut sentences = Vec::new();
+        let mut needs_counts = true;
         if let Some(worst) = about_roles.next() {
             title.push(worst);
         } else if title.is_empty() {
@@ -169,6 +170,7 @@ impl HistoryState {
             sentences.push(recovery.downtime.clone());
         } else if self.serving_count() > 0 && votes.present.len() >= votes.needed() {
             title.push(text!("No roles are down."));
+            needs_counts = self.role_count(RoleStatus::Offline) > 0;
         }
 
         sentences.extend(about_cluster);
@@ -176,7 +178,9 @@ impl HistoryState {
         sentences
             .extend(self.describe_paused_owners().or_else(|| self.describe_roles_without_host()));
         sentences.extend(self.describe_unknown_nodes());
-        sentences.push(self.describe_counts());
+        if needs_counts {
+            sentences.push(self.describe_counts());
+        }
         sentences
             .extend(self.describe_chance_of_witness(votes).or_else(|| describe_spare_votes(votes)));
         if recovery.is_none() && self.counts.with_outage.is_empty() {
@@ -594,7 +598,7 @@ impl HistoryState {
     /// unhealthy. The report follows `problem` in the title, so the result is `None` if `problem`
     /// is about another fault.
     fn recovery(&self, problem: &Text) -> Option<Recovery> {
-        let (role_name, last_outage) =
+        let (_, last_outage) =
             self.counts.last_outage.as_ref().filter(|(_, outage)| outage.to_node.is_some())?;
         let is_cause = |node: &NodeTrack| node.incident == Some(last_outage.incident);
         let is_cause_in_cluster = self
@@ -617,27 +621,34 @@ impl HistoryState {
         }
 
         let ended = &self.incidents.get(last_outage.incident)?.ended;
-        // These outages have ended, so `length` ignores its argument, the current time.
-        let longest = ended.values().max_by_key(|outage| outage.length(0))?;
         let is_still_there = |track: &RoleTrack| {
             track.status().is_some_and(RoleStatus::is_serving)
                 && (ended.len() > 1 || track.node() == last_outage.to_node.as_ref())
         };
-        let back = self
+        let mut back: Vec<&RoleTrack> = self
             .roles
             .values()
-            .filter(|track| ended.contains_key(&track.name) && is_still_there(track));
-        if back.count() != ended.len() {
+            .filter(|track| ended.contains_key(&track.name) && is_still_there(track))
+            .collect();
+        if back.len() != ended.len() {
             return None;
         }
 
-        Some(match (ended.len(), &last_outage.to_node) {
-            (1, Some(to)) => Recovery {
-                title: text!("{} is back on {}.", role(role_name), node(to)),
+        let is_role = |track: &&RoleTrack| !self.system_names.contains(&track.name);
+        if back.iter().any(is_role) {
+            back.retain(is_role);
+        }
+        let names = || back.iter().map(|track| &track.name);
+        // These outages have ended, so `length` ignores its argument, the current time.
+        let longest = names().map(|name| &ended[name]).max_by_key(|outage| outage.length(0))?;
+
+        Some(match back.as_slice() {
+            [only] => Recovery {
+                title: text!("{} is back on {}.", role(&only.name), node(only.node()?)),
                 downtime: text!("It was unavailable for *{}*.", describe_length(longest)),
             },
             _ => Recovery {
-                title: text!("{} are back.", roles(ended.keys(), &self.system_names)),
+                title: text!("{} are back.", roles(names(), &self.system_names)),
                 downtime: text!("The longest outage was *{}*.", describe_length(longest)),
             },
         })
@@ -669,6 +680,9 @@ impl HistoryState {
         let extent =
             if self.role_count(RoleStatus::Partial) > 0 { ", at least in part" } else { "" };
         let counts = match total {
+            0 if self.role_count(RoleStatus::Empty) == 0 => {
+                return text!("The cluster has no roles.");
+            }
             0 => return text!("No role has a resource yet."),
             1 if online == 1 => return text!("The only role is online{}.", extent),
             1 if offline == 1 => return text!("The only role is stopped."),
