@@ -184,7 +184,7 @@ impl ClusterState {
             Some((to, Some(obstacle))) => {
                 let chosen = if self.must_leave_owner(group) { decision.chosen } else { None };
                 if chosen.is_none() {
-                    reasons = vec![format!("{}: {obstacle}", self.node_name(to))];
+                    reasons = vec![format!("{} {obstacle}", self.node_name(to))];
                 }
                 (chosen, "the target of the drain cannot take it")
             }

@@ -188,7 +188,7 @@ impl ClusterState {
         let owner = group.owner;
         let to_name = self.node_name(to);
         let decision = placement::choose_node(self, group, kind);
-        let mut reasons = vec![format!("{to_name}: {reason}")];
+        let mut reasons = vec![format!("{to_name} {reason}")];
         if let Some(other) = decision.chosen {
             if let Some(group) = self.groups.get_mut(&id) {
                 group.moving = Some(Move { to: other, kind, is_return });

@@ -82,7 +82,7 @@ impl ClusterState {
         let owner = self.node_name(group.owner);
         let mut reasons = decision.reasons();
         if let Some(obstacle) = self.cannot_take_reason(group, group.owner) {
-            reasons.insert(0, format!("{owner}: {obstacle}"));
+            reasons.insert(0, format!("{owner} {obstacle}"));
         }
         self.begin_move(id, to, MoveKind::Drain, reasons, effects);
     }

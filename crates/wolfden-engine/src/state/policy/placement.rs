@@ -61,7 +61,7 @@ impl PlacementDecision {
         if self.candidates.is_empty() {
             return vec!["there is no other node".to_owned()];
         }
-        self.candidates.iter().map(|c| format!("{}: {}", c.name, c.verdict)).collect()
+        self.candidates.iter().map(|c| format!("{} {}", c.name, c.verdict)).collect()
     }
 }
 
