@@ -81,7 +81,7 @@ impl ClusterState {
         let failover_count = group.failovers.len();
         let budget = format!(
             "FailoverThreshold is {threshold}, and the group has failed over {} within its \
-             FailoverPeriod of {} h",
+             FailoverPeriod of {} h (node failures are not counted)",
             times(failover_count),
             period.0 / 3_600_000
         );
