@@ -302,6 +302,8 @@ await steps.step(
     await choose('witness-disk', 'Cut witness');
     await expect('picture', /witness, unreachable/);
     await choose('witness-disk', 'Restore witness');
+    await choose('witness-disk', 'Move to London');
+    await expect('picture', /witness at London/);
     await choose('link-0', 'Cut the link between London and Leeds');
     await expect('picture', /London .* n2 .*link cut Leeds .* n3/);
     await choose('link-0', 'Restore the link');

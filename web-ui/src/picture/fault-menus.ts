@@ -1,5 +1,6 @@
 /** The menus that break and restore the parts of the cluster's picture. */
 import * as actions from '../api/actions';
+import { placeWitness } from '../api/lab-actions';
 import { linkMenu, nodeMenu } from '../app/object-menus';
 import { cluster } from '../stores/cluster.svelte';
 import type { MenuItem } from '../ui/menu-items';
@@ -46,6 +47,24 @@ export function witnessMenu(): MenuItem[] {
       ? { key: 'witness', icon: 'heal', action: actions.restoreWitness(resource) }
       : { key: 'witness', icon: 'bolt', action: actions.cutWitness(resource) },
     ...(ownSite === undefined ? [] : siteMenu(ownSite.Name)),
+    ...witnessMoves().map((item, i) => ({ ...item, startsSection: i === 0 })),
+  ];
+}
+
+function witnessMoves(): MenuItem[] {
+  if (cluster.simulated !== null || cluster.sites.length === 0) return [];
+
+  const moves = cluster.sites
+    .filter((site) => !site.Witness)
+    .map(({ Name }) => ({
+      key: `move-${Name}`,
+      icon: 'arrow',
+      label: `Move to ${Name}`,
+      action: placeWitness(Name),
+    }));
+  return [
+    ...moves,
+    { key: 'new-site', icon: 'plus', label: 'Move to a new site…', href: '#/nodes' },
   ];
 }
 

@@ -29,6 +29,7 @@
       quorum?.DynamicQuorum,
       quorum?.Voters.map((voter) => voter.NodeWeight),
       cluster.quorumLost,
+      cluster.sites,
     ]),
   );
 

@@ -68,6 +68,7 @@ class ForecastStore {
       live.Lab?.Nodes.map((node) => [node.Process, node.StorageCut]),
       live.Lab?.Links,
       live.Lab?.CutDevices,
+      live.Lab?.Sites,
     ]);
   });
 
