@@ -463,8 +463,8 @@ fn quorum(layout: &Layout, status: &Status, advice: &Advice) -> Vec<Finding> {
 
 /// The warning for a cluster that has sites, but no site for its witness.
 pub const UNKNOWN_WITNESS_SITE: &str = "The witness is assumed to be at a separate site from all \
-    nodes. If it is not, specify its site on the command line: `cluster validate --witness-site \
-    SITE`.";
+    nodes. If it is not, set its site on the Nodes page of a lab's dashboard, or run \
+    `cluster validate --witness-site SITE`.";
 
 /// Warns of settings that keep a resource from failing over or a group from failing back. The
 /// resource checks skip the quorum resource, and do not apply to a single-node cluster.

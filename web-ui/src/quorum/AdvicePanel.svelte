@@ -2,6 +2,7 @@
 <script lang="ts">
   import { onMount } from 'svelte';
   import { errorText } from '../api/error-text';
+  import RichText from '../learn/RichText.svelte';
   import { humanize } from '../ui/format';
   import Icon from '../ui/Icon.svelte';
   import { QuorumEngine, type ClusterSource } from './quorum-engine';
@@ -95,7 +96,7 @@
   {:else}
     <ul class="findings">
       {#each advice.Warnings as warning (warning)}<li>
-          <Icon name="warning" size={14} /><span>{warning}</span>
+          <Icon name="warning" size={14} /><span><RichText text={warning} /></span>
         </li>{/each}
       <li data-testid="recommendation">
         <Icon name="arrow" size={14} />

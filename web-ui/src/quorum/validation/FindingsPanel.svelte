@@ -1,5 +1,6 @@
 <!-- What a validation has found, the worst first. -->
 <script lang="ts">
+  import RichText from '../../learn/RichText.svelte';
   import Icon from '../../ui/Icon.svelte';
   import { saveFile } from '../../ui/save-file';
   import type { ValidationRun } from './validation-run.svelte';
@@ -53,7 +54,9 @@
         {@const page = PAGES[test]}
         <li class:failed={Outcome === 'Failed'} data-testid="finding" data-outcome={Outcome}>
           <Icon name={Outcome === 'Failed' ? 'cross' : 'warning'} size={14} />
-          <div><span class="sr-only">{Outcome}:</span> <b>{Text}</b><br />{test}</div>
+          <div>
+            <span class="sr-only">{Outcome}:</span> <b><RichText text={Text} /></b><br />{test}
+          </div>
           {#if Lines !== undefined}
             <button type="button" class="link" onclick={() => onWatch(Lines)}>Simulate</button>
           {:else if page !== undefined}

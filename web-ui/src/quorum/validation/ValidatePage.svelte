@@ -1,6 +1,7 @@
 <!-- `cluster validate` for the cluster that is shown: the findings first, then every test. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import RichText from '../../learn/RichText.svelte';
   import { cluster } from '../../stores/cluster.svelte';
   import { formatCount, humanize } from '../../ui/format';
   import Icon from '../../ui/Icon.svelte';
@@ -90,9 +91,9 @@
               </span>
             </summary>
             <ul>
-              {#each test.Findings as finding, i (i)}<li>{finding.Text}</li>{:else}<li>
-                  This test does not apply to this cluster.
-                </li>{/each}
+              {#each test.Findings as finding, i (i)}<li>
+                  <RichText text={finding.Text} />
+                </li>{:else}<li>This test does not apply to this cluster.</li>{/each}
             </ul>
           </details>
         {/each}
