@@ -296,6 +296,10 @@ await steps.step(
     }
     await button('Present').click();
 
+    await byTestId('part-node-n2').click();
+    await page.getByRole('menuitem', { name: 'Stop Cluster Service' }).first().waitFor();
+    await page.keyboard.press('Escape');
+
     await byTestId('picture-role-Web').waitFor();
     await choose('role-Web', /^Simulate Failure/);
     await expect('what-happened', /Web.* fail/);

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { parseLab, parseNotice, parseQuorum, parseSteps } from '../src/api/parse-responses';
 import type { Lab, Quorum } from '../src/api/types';
-import { countVotes, divideNodes, undrawnCuts } from '../src/picture/sides';
+import { countVotes, divideNodes, isKnownConnected, undrawnCuts } from '../src/picture/sides';
 import { findPartitions } from '../src/quorum/partitions';
 import { voteTokens, votesAt } from '../src/quorum/votes';
 import { END, historyWith } from './history-fixtures';
@@ -192,6 +192,15 @@ describe('partitions', () => {
     const sides = divideNodes(['n1', 'n2', 'n3', 'n4'], lab(cuts));
     expect(undrawnCuts(lab(cuts), sides, 'n1')).toEqual(expected);
   });
+
+  test.each([
+    ['a cut between its own nodes', ['n1', 'n2'], ['n1n2'], true],
+    ['a cut from another site', ['n1', 'n2'], ['n3n2'], false],
+    ['no nodes', [], [], false],
+    ['all nodes', ['n1', 'n2', 'n3', 'n4'], [], false],
+  ])('whether a site with %s is known to be connected', (_, nodes, cuts, expected) =>
+    expect(isKnownConnected(lab(cuts), nodes)).toBe(expected),
+  );
 
   test.each<[string, Lab, string]>([
     ['nothing cut', lab([]), 'n1+n2+n3+n4 3*'],

@@ -1,36 +1,49 @@
 /** The menus that break and restore the parts of the cluster's picture. */
 import * as actions from '../api/actions';
 import { placeWitness } from '../api/lab-actions';
+import type { ClusterNode } from '../api/types';
 import { linkMenu, nodeMenu } from '../app/object-menus';
 import { cluster } from '../stores/cluster.svelte';
 import type { MenuItem } from '../ui/menu-items';
-import { areSeparated, type SideMembers } from './sides';
+import { nodeStatus } from '../ui/status';
+import { areSeparated, isKnownConnected, type SideMembers } from './sides';
 
 /** The items of a node's menu that a demonstration needs, in the order in which they are offered. */
-const NODE_ITEMS = ['start', 'thaw', 'kill', 'freeze', 'network', 'storage', 'drain', 'failback'];
+function nodeItemKeys(node: ClusterNode): string[] {
+  if (cluster.labNode(node.Name)?.Process === 'stopped') return ['start', 'network', 'storage'];
+
+  const faults = ['thaw', 'kill', 'freeze', 'network', 'storage'];
+  const { state } = nodeStatus(node);
+  if (state === 'Up') return [...faults, 'drain', 'stop'];
+  if (state === 'Paused') return [...faults, 'drain', 'failback', 'stop'];
+  return state === 'Down' ? ['start', ...faults] : faults;
+}
 
 export function nodeFaultMenu(name: string): MenuItem[] {
   const node = cluster.node(name);
   if (node === undefined) return [];
 
   const possible = nodeMenu(node).filter((item) => item.disabled === undefined);
-  const items = NODE_ITEMS.flatMap((key) => possible.filter((item) => item.key === key));
+  const items = nodeItemKeys(node).flatMap((key) => possible.filter((item) => item.key === key));
   return [...items, ...linkMenu(cluster.nodes, name)].map((item, i) => ({
     ...item,
     startsSection: i === items.length,
   }));
 }
 
-/** A lab does not report whether a site without nodes is cut off, so both actions are offered. */
 export function siteMenu(name: string): MenuItem[] {
-  const isDown = cluster.sites.some((site) => site.Name === name && site.Down);
-  return [
-    isDown
+  const site = cluster.sites.find(({ Name }) => Name === name);
+  if (site === undefined || cluster.lab === null) return [];
+
+  const items: MenuItem[] = [
+    site.Down
       ? { key: 'start', icon: 'play', action: actions.startSite(name) }
       : { key: 'kill', icon: 'bolt', action: actions.killSite(name) },
     { key: 'cut', icon: 'plug', action: actions.setSiteLink(name, null, true) },
-    { key: 'restore', icon: 'heal', action: actions.setSiteLink(name, null, false) },
   ];
+  if (!isKnownConnected(cluster.lab, site.Nodes))
+    items.push({ key: 'restore', icon: 'heal', action: actions.setSiteLink(name, null, false) });
+  return items;
 }
 
 export const isWitnessCut = (): boolean =>

@@ -45,6 +45,15 @@ export function areSeparated(lab: Lab | null, near: string[], far: string[]): bo
   });
 }
 
+/**
+ * No link to the site with these nodes is cut. A lab reports only the links between nodes, so this
+ * is not known for a site that has none of the nodes, or all of them.
+ */
+export function isKnownConnected(lab: Lab, nodes: string[]): boolean {
+  if (nodes.length === 0 || nodes.length === lab.Nodes.length) return false;
+  return nodes.flatMap((name) => cutFrom(lab, name)).every((other) => nodes.includes(other));
+}
+
 /** The nodes that `name` cannot reach, unless the sides and their links already show that. */
 export function undrawnCuts(lab: Lab | null, sides: SideMembers[], name: string): string[] {
   const index = sides.findIndex(({ nodes }) => nodes.includes(name));
