@@ -312,7 +312,7 @@ await steps.step(
     await expect('picture', /London .* n2 .*link cut Leeds .* n3/);
     await choose('link-0', 'Restore the link');
     await choose('site-Leeds', 'Kill site Leeds');
-    await expect('picture', /link Leeds No power .* n3 down/);
+    await expect('picture', /link Leeds No power 0 of \d votes?, \d needed n3 down/);
     await choose('site-Leeds', 'Start site Leeds');
     await expect('picture', /Leeds (?!No power)/);
   },

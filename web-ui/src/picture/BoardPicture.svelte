@@ -99,10 +99,15 @@
       kind: 'node',
       name,
       note: notes.join(', '),
-      look: style.isBad ? 'broken' : undefined,
+      look: nodeLook(state),
       colour: timeline.colour(name),
       roles: roles.length > MAX_NAMED_ROLES ? [] : roles,
     };
+  }
+
+  function nodeLook(state: NodeStatus): Part['look'] {
+    if (state === 'Down' || state === 'Frozen') return 'broken';
+    return NODE_STYLES[state].isBad ? 'impaired' : undefined;
   }
 
   function rolesOn(node: string): Part[] {

@@ -38,16 +38,18 @@
   {@const unreachable = votes.filter((vote) => !vote.isReachable)}
   {@const hasLabels = fitsVoteBlocks(votes.map((vote) => vote.label))}
   <div class="tally">
-    <span class="ballot" aria-hidden="true">
-      {#each [...reachable, ...unreachable] as vote, i (i)}
-        <i class:missing={!vote.isReachable} class:majority={i + 1 === needed} title={vote.label}>
-          {hasLabels ? vote.label : ''}
-        </i>
-      {/each}
-    </span>
     <span class="soft">
-      {reachable.length} of {formatCount(votes.length, 'vote')} reachable, {needed} needed
+      {reachable.length} of {formatCount(votes.length, 'vote')}, {needed} needed
     </span>
+    {#if reachable.length > 0}
+      <span class="ballot" aria-hidden="true">
+        {#each [...reachable, ...unreachable] as vote, i (i)}
+          <i class:missing={!vote.isReachable} class:majority={i + 1 === needed} title={vote.label}>
+            {hasLabels ? vote.label : ''}
+          </i>
+        {/each}
+      </span>
+    {/if}
   </div>
 {/snippet}
 
@@ -226,6 +228,9 @@
     border-color: var(--bad);
     background: var(--surface);
     color: var(--bad);
+  }
+  .impaired {
+    border-color: var(--bad);
   }
   .faded {
     border-style: dashed;

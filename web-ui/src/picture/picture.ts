@@ -13,7 +13,8 @@ export interface Part {
   note?: string;
   /** The note describes something that has not happened yet. */
   isAnnounced?: boolean;
-  look?: 'broken' | 'faded';
+  /** An impaired node is running, but cannot host roles. */
+  look?: 'broken' | 'impaired' | 'faded';
 }
 
 export interface NodePart extends Part {
