@@ -142,6 +142,9 @@ await steps.step('two nodes that die together lose quorum and every role', async
   );
   for (const id of ['forecast-said', 'subline'])
     await waitForText(id, /Backup, .*Ledger.* and Web stop and do not come back\./);
+  // The copy runs for one second before the fault.
+  await page.getByRole('button', { name: 'Go to start' }).click();
+  await waitForText('sim-now', /−1\.00 s/);
   await leave();
 });
 

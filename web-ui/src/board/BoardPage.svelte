@@ -56,7 +56,9 @@
       <div class="lanes">
         {#if hasPicture}<div class="picture"><BoardPicture /></div>{/if}
         {#if !isPresented}<Board />{/if}
-        {#if sim.isActive}<Player />{/if}
+        {#if sim.isActive}<Player
+            zeroAt={sim.isClusterCopy ? timeline.incident?.From : undefined}
+          />{/if}
       </div>
       {#if cluster.history !== null}
         <div class="explanation">

@@ -3,7 +3,17 @@
   import { sim } from '../sim.svelte';
   import Icon from '../../ui/Icon.svelte';
 
+  interface Props {
+    /** The time in the history at which the clock reads zero; by default the simulation's start. */
+    zeroAt?: number;
+  }
+  let { zeroAt }: Props = $props();
+
   const SPEEDS = [0.1, 0.25, 0.5, 1, 4, 16, 60];
+
+  const leadMs = $derived(zeroAt === undefined ? 0 : zeroAt - (sim.timeline?.startedAt ?? 0));
+  const seconds = $derived((sim.now - leadMs) / 1000);
+  const clock = $derived(`${seconds < 0 ? '−' : '+'}${Math.abs(seconds).toFixed(2)} s`);
 </script>
 
 <section class="player" aria-label="Playback">
@@ -47,11 +57,11 @@
   <select class="btn" aria-label="Speed" bind:value={sim.speed}>
     {#each SPEEDS as speed (speed)}<option value={speed}>{speed}×</option>{/each}
   </select>
-  <output aria-live="off" data-testid="sim-now">+{(sim.now / 1000).toFixed(2)} s</output>
+  <output aria-live="off" data-testid="sim-now">{clock}</output>
   <input
     type="range"
     aria-label="Simulated time"
-    aria-valuetext="{(sim.now / 1000).toFixed(2)} seconds"
+    aria-valuetext="{seconds.toFixed(2)} seconds"
     min="0"
     max={sim.end}
     step="any"
