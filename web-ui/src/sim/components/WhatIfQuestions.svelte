@@ -67,7 +67,7 @@
     {appearance.isPresenting ? 'What if…' : 'Other…'}
   </button>
   {#if isChoosing}<WhatIfDialog onclose={() => (isChoosing = false)} />{/if}
-  {#if nextVictim !== undefined}
+  {#if nextVictim !== undefined && sim.forecast?.Quorum !== 'Lost'}
     <button
       type="button"
       class="btn what-if"
