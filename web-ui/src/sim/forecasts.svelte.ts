@@ -101,6 +101,8 @@ class ForecastStore {
 
   /** Keeps a forecast on a copy of the live cluster, to compare it with what happens. */
   keep(forecast: Forecast, copy: ClusterCopy): void {
+    if (this.kept.some((old) => old.forecast === forecast)) return;
+
     const isReplaced = (old: SavedForecast) =>
       old.verdict === null && old.forecast.Lines.join() === forecast.Lines.join();
     const added = {

@@ -238,9 +238,14 @@ class SimStore {
       .compute(copy, question.lines, { setup: question.setup })
       .catch(errorText);
 
-    const isAboutLiveCluster = copy.Fingerprint !== undefined && question.setup.length === 0;
-    if (typeof answer !== 'string' && isAboutLiveCluster) forecasts.keep(answer, copy);
     if (copy === this.copy) this.#answers = { ...this.#answers, [key]: answer };
+    this.#keepShownForecast();
+  }
+
+  /** Only a forecast that the user has asked for gets a verdict; the other suggestions do not. */
+  #keepShownForecast(): void {
+    if (this.forecast === null || this.copy?.Fingerprint === undefined) return;
+    if (this.currentFault?.setup.length === 0) forecasts.keep(this.forecast, this.copy);
   }
 
   async #forecastSuggestions(copy: ClusterCopy): Promise<void> {
@@ -304,6 +309,7 @@ class SimStore {
 
     this.#publish();
     if (this.currentFault !== null) void this.#forecast(this.currentFault);
+    this.#keepShownForecast();
   }
 
   play(): void {
