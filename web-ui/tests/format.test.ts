@@ -9,6 +9,7 @@ import {
   formatValue,
   sinceTime,
   humanize,
+  keepUnitsTogether,
   formatDependencies,
   formatDuration,
   stateTone,
@@ -16,6 +17,11 @@ import {
 } from '../src/ui/format';
 
 describe('formatting', () => {
+  test('a line cannot break between a number and its unit', () =>
+    expect(keepUnitsTogether('n1 stalled for 794 ms of 1.3 s.')).toBe(
+      'n1 stalled for 794\u00a0ms of 1.3\u00a0s.',
+    ));
+
   test.each([
     ['OnlinePending', 'Online pending'],
     ['Up', 'Up'],

@@ -1,5 +1,6 @@
 <!-- Sentences of a history, with their emphasis and links. -->
 <script lang="ts">
+  import { keepUnitsTogether } from '../ui/format';
   import type { TextPart } from './history';
   import type { HistoryView } from './history-view.svelte';
   import ObjectName from './ObjectName.svelte';
@@ -9,7 +10,11 @@
 
 {#each text as part, i (i)}
   <span class="text-part" class:strong={part.Strong}>
-    {#if part.Names}<ObjectName {view} kind={part.Names} name={part.Text} />{:else}{part.Text}{/if}
+    {#if part.Names}
+      <ObjectName {view} kind={part.Names} name={part.Text} />
+    {:else}
+      {keepUnitsTogether(part.Text)}
+    {/if}
   </span>
 {/each}
 

@@ -4,7 +4,7 @@
 -->
 <script lang="ts">
   import type { Snippet } from 'svelte';
-  import { formatOffset } from '../ui/format';
+  import { formatOffset, keepUnitsTogether } from '../ui/format';
   import { concurrentSteps, type Incident } from './history';
   import type { HistoryView } from './history-view.svelte';
   import HistoryText from './HistoryText.svelte';
@@ -57,13 +57,13 @@
             </time>
             <HistoryText {view} text={step.Text} />
             {#if step.Reasons.length > 0}<span data-testid="step-reasons">
-                {step.Reasons.map(asSentence).join(' ')}
+                {keepUnitsTogether(step.Reasons.map(asSentence).join(' '))}
               </span>{/if}
             {#if step.Why.length > 0}
               <details>
                 <summary>Why</summary>
                 <ul>
-                  {#each step.Why as reason, i (i)}<li>{reason}</li>{/each}
+                  {#each step.Why as reason, i (i)}<li>{keepUnitsTogether(reason)}</li>{/each}
                 </ul>
               </details>
             {/if}
@@ -145,7 +145,7 @@
     cursor: pointer;
   }
   details ul {
-    padding-left: 0.625rem;
-    border-left: 2px solid var(--line);
+    padding-left: 1rem;
+    list-style: disc;
   }
 </style>

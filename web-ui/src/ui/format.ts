@@ -119,6 +119,10 @@ export function formatOffset(ms: number): string {
   return `${ms < 0 ? '−' : '+'}${text}`;
 }
 
+/** Joins each duration's number and unit with a no-break space. */
+export const keepUnitsTogether = (text: string): string =>
+  text.replace(/(\d) (ms|s|min|h)\b/g, '$1\u00a0$2');
+
 /** `1 role`, `1,000 roles`. */
 export const formatCount = (count: number, singular: string, plural = `${singular}s`): string =>
   `${count.toLocaleString('en')} ${count === 1 ? singular : plural}`;
