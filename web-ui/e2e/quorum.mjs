@@ -73,6 +73,7 @@ async function checkStaticFiles() {
     await hasTitle('Move the witness to a separate site, and wait for 39 heartbeats');
     await expectText(byTestId('page-summary'), /Today losing site A leaves Orders down/);
     await press(page.getByRole('button', { name: 'Show all 6' }));
+    await page.getByRole('button', { name: 'Show fewer' }).waitFor();
     for (const { value: threshold, placement, outage, rate } of await datasets('answer')) {
       const detectionS = Number(threshold);
       // After the detection come the witness's 6 s, unless they run meanwhile, and the database's 5

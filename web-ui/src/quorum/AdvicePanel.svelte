@@ -71,7 +71,8 @@
 
     const parts = [humanize(Model)];
     if (hasSites && Model !== 'NodeMajority') parts.push(`witness ${place}`);
-    if (voteless.length > 0) parts.push(`no vote for ${voteless.join(' ')}`);
+    if (voteless.length > 0)
+      parts.push(`no vote for ${new Intl.ListFormat('en-GB').format(voteless)}`);
     return parts.join(', ');
   }
 </script>
@@ -87,7 +88,7 @@
         aria-expanded={showsAll}
         onclick={() => (showsAll = !showsAll)}
       >
-        Show all {candidates.length}
+        {showsAll ? 'Show fewer' : `Show all ${candidates.length}`}
       </button>
     {/if}
   </header>

@@ -34,7 +34,7 @@
       aria-expanded={showsAll}
       onclick={() => (showsAll = !showsAll)}
     >
-      Show all {conclusion.Answers.length}
+      {showsAll ? 'Show fewer' : `Show all ${conclusion.Answers.length}`}
     </button>
     <SaveRuns {run} />
   </header>
