@@ -44,7 +44,8 @@ export interface Toast {
 const MAX_COMMANDS = 50;
 const MAX_TOASTS = 4;
 /** How long a toast stays unless it is dismissed. */
-const TOAST_MS = 12_000;
+const ERROR_TOAST_MS = 12_000;
+const NOTE_TOAST_MS = 6000;
 
 class UiStore {
   #selectionText = $derived(router.query.get('select'));
@@ -184,7 +185,8 @@ class UiStore {
 
   #show(toast: Toast): void {
     this.toasts = [toast, ...this.toasts].slice(0, MAX_TOASTS);
-    if (toast.followUp === undefined) setTimeout(() => this.dismiss(toast.id), TOAST_MS);
+    if (toast.followUp === undefined)
+      setTimeout(() => this.dismiss(toast.id), toast.isError ? ERROR_TOAST_MS : NOTE_TOAST_MS);
   }
 }
 

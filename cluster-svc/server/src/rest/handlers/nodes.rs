@@ -126,11 +126,12 @@ pub(super) async fn stop_service(
         });
     }
 
+    // A forwarded request names the node by its id.
+    let name = api.backend.node_info().name;
     let mut accepted = api.wait_settled(ChangeTarget::Node(node), None).await;
     api.backend.stop();
     accepted.pending = true;
-    accepted.note =
-        Some("The Cluster service of this node releases its groups, then stops.".to_owned());
+    accepted.note = Some(format!("The Cluster service on {name} releases its roles, then stops."));
     Ok(AcceptedResponse(accepted).into_response())
 }
 
