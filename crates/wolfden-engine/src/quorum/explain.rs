@@ -120,9 +120,11 @@ impl Explainer<'_> {
         );
         let tail = match quorum_status(self.votes, self.up, self.access()) {
             QuorumStatus::Quorate => " Quorum is kept.",
-            QuorumStatus::NeedsWitness => " Quorum is kept as long as the witness is owned here.",
+            QuorumStatus::NeedsWitness => {
+                " Quorum is kept as long as an active node owns the witness."
+            }
             QuorumStatus::Lost => {
-                " Quorum is lost: every resource here is terminated (event 1177)."
+                " Quorum is lost: the remaining nodes terminate their resources (event 1177)."
             }
         };
         head + tail

@@ -445,7 +445,7 @@ fn explain_describes_the_votes() {
         expect![[r#"
         1 vote is counted: the disk witness.
         Not currently voting: n1 (only the disk has a vote), n2 (only the disk has a vote).
-        Quorum requires 1 of 1 (more than half). Votes present: 1. Quorum is kept as long as the witness is owned here.
+        Quorum requires 1 of 1 (more than half). Votes present: 1. Quorum is kept as long as an active node owns the witness.
         If n1 or n2 fails next, the cluster keeps running. After that, 1 vote is counted and 1 needed.
         If the disk witness fails next, the cluster stops.
         The cluster cannot currently tolerate the loss of any vote."#]],
@@ -469,7 +469,7 @@ fn explain_describes_the_votes() {
         false,
         expect![[r#"
         3 votes are counted: n1, n2 and n3.
-        Quorum requires 2 of 3 (more than half). Votes present: 1. Quorum is lost: every resource here is terminated (event 1177)."#]],
+        Quorum requires 2 of 3 (more than half). Votes present: 1. Quorum is lost: the remaining nodes terminate their resources (event 1177)."#]],
     );
 }
 

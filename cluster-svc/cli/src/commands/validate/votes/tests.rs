@@ -158,7 +158,7 @@ fn text_output_matches_expected_tables() {
 
               1 vote is counted: the disk witness.
               Not currently voting: node 1 (only the disk has a vote), node 2 (only the disk has a vote).
-              Quorum requires 1 of 1 (more than half). Votes present: 1. Quorum is kept as long as the witness is owned here.
+              Quorum requires 1 of 1 (more than half). Votes present: 1. Quorum is kept as long as an active node owns the witness.
               If node 1 or node 2 fails next, the cluster keeps running. After that, 1 vote is counted and 1 needed.
               If the disk witness fails next, the cluster stops.
               The cluster cannot currently tolerate the loss of any vote.
