@@ -33,7 +33,7 @@ export interface GraphLayout {
   lines: Line[];
 }
 
-export const BOX = { width: 136, height: 50 };
+export const BOX = { width: 156, height: 50 };
 /** For a role with long resource names, which wrap onto several lines. */
 export const LARGE_BOX = { width: 176, height: 80 };
 const GATE = { width: 36, height: 22 };
