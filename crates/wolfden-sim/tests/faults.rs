@@ -64,6 +64,16 @@ fn commands_mean_the_same_as_their_short_verbs() {
 }
 
 #[test]
+fn renamed_network_is_selected_by_its_new_name_or_its_number() {
+    let rename = "cluster network rename 'Cluster Network 2' Backup";
+    for network in ["backup", "2"] {
+        let step = parse(&format!("{rename}\ncut network {network} of n3"));
+        let StepKind::Action(Action::Fault(fault)) = step else { panic!("it is not a fault") };
+        assert_eq!(fault.to_string(), "cut network Backup of n3");
+    }
+}
+
+#[test]
 fn resource_can_be_named_while_no_node_runs() {
     let report = scenario::run(&format!(
         "{SETUP}kill n1 n2 n3\nApp fails online\nstart n1 n2 n3\nuntil App is Failed within 5min\n"

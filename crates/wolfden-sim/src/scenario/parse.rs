@@ -15,7 +15,8 @@ mod sites;
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Millis, Witness};
 use wolfden_engine::state::properties;
-use wolfden_view::admin_command;
+use wolfden_view::admin_command::verbs::ObjectChange;
+use wolfden_view::admin_command::{self, AdminCommand};
 
 pub use self::completion::{Keyword, complete, keywords};
 use super::Failure;
@@ -467,6 +468,7 @@ pub struct Names {
     pub resources: Vec<String>,
     /// Quorum devices.
     pub devices: Vec<(String, Witness)>,
+    /// In the order of their numbers.
     pub networks: Vec<String>,
     /// The sites, with the names of their nodes.
     pub sites: wolfden_engine::Topology<String, String>,
@@ -494,6 +496,7 @@ impl Names {
             Some((Kind::Node, name)) => self.nodes.push(name),
             Some((Kind::Group, name)) => self.groups.push(name),
             Some((Kind::Resource, name)) => self.resources.push(name),
+            Some((Kind::Network, _)) => self.networks = networks_after(step, &self.networks),
             Some(_) | None => {}
         }
     }
@@ -509,12 +512,29 @@ impl SymbolTable {
             Some((Kind::Node, name)) => self.nodes.push(name),
             Some((Kind::Group, name)) => self.groups.push(name),
             Some((Kind::Resource, name)) => self.resources.push(name),
+            Some((Kind::Network, _)) => {
+                self.networks = networks_after(step, &self.networks).into_iter().collect();
+            }
             Some(_) | None => {}
         }
     }
 }
 
-/// The name that an action gives to a node, a group or a resource.
+/// The names of the networks after a step that renames one of them, in the same order.
+fn networks_after(step: &StepKind, before: &[String]) -> Vec<String> {
+    let mut networks = before.to_vec();
+    if let StepKind::Action(Action::Operation(operation)) = step
+        && let Some(line) = operation.commands.first()
+        && let AdminCommand::Object(_, ObjectChange::Rename { name, new_name }) = &line.command
+        && let Some(network) =
+            networks.iter_mut().find(|known| wolfden_api::names::same(known, name))
+    {
+        network.clone_from(new_name);
+    }
+    networks
+}
+
+/// The name that an action gives to an object.
 fn new_name(step: &StepKind) -> Option<(Kind, String)> {
     let StepKind::Action(Action::Operation(operation)) = step else { return None };
     operation.commands.first()?.command.new_name().map(|(kind, name)| (kind, name.to_owned()))

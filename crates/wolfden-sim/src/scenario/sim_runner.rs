@@ -349,6 +349,11 @@ impl SimRunner {
         let Some(state) = world.newest_state() else {
             return Names { nodes, sites, ..Names::default() };
         };
+
+        // Networks are numbered in the order of their addresses.
+        let mut networks: Vec<_> = state.config.networks.iter().collect();
+        networks.sort_by_key(|network| network.subnet.map(|subnet| subnet.address()));
+
         let resources = || state.resources.values();
         Names {
             nodes,
@@ -360,7 +365,7 @@ impl SimRunner {
                     Some((resource.config.name.clone(), world.devices().get(&resource.id)?.kind))
                 })
                 .collect(),
-            networks: state.config.networks.iter().map(|network| network.name.clone()).collect(),
+            networks: networks.iter().map(|network| network.name.clone()).collect(),
         }
     }
 

@@ -49,6 +49,20 @@ impl SymbolTable {
             .map_or(Kind::Network, |(_, kind)| *kind)
     }
 
+    fn network_by_number(&self, number: u8) -> Option<&String> {
+        let default_name = wolfden_engine::NetworkLayout::name;
+        for name in [number.to_string(), default_name(number)] {
+            if let Some(found) = self.networks.find(&name) {
+                return Some(found);
+            }
+        }
+
+        // A renamed network keeps its position in the list.
+        let name = self.networks.get(usize::from(number).checked_sub(1)?)?;
+        let is_renamed = (1..=u8::MAX).all(|other| default_name(other) != *name);
+        is_renamed.then_some(name)
+    }
+
     /// The names before the first line.
     pub(super) fn with_core_groups() -> SymbolTable {
         SymbolTable {
@@ -384,10 +398,11 @@ impl Tokens {
         self.defined_name("a node", &[&symbols.nodes])
     }
 
-    /// Consumes the name of a network. `2` is short for `"Cluster Network 2"`.
+    /// Consumes the name of a network. `2` is short for `"Cluster Network 2"`, even after that
+    /// network has been renamed.
     pub(super) fn network(&mut self, symbols: &SymbolTable) -> Result<String, SyntaxError> {
         if let Some(number) = self.peek().and_then(|word| word.parse().ok())
-            && let Some(name) = symbols.networks.find(&wolfden_engine::NetworkLayout::name(number))
+            && let Some(name) = symbols.network_by_number(number)
         {
             self.position += 1;
             return Ok(name.clone());
