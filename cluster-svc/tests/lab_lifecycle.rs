@@ -522,6 +522,17 @@ fn nodes_in_different_subnets_see_their_cables() {
 
         harness.post("/lab/heal").await;
         harness.wait_until("/network-interfaces", |items| on_subnets(items) == all_up).await;
+
+        for words in [
+            json!(["network", "rename", "Cluster Network 2", "Backup"]),
+            json!(["lab", "cut", "network", "Backup", "of", "n1"]),
+        ] {
+            let body = json!({ "Words": words });
+            let (status, response) =
+                harness.send(reqwest::Method::POST, "/lab/commands", body).await;
+            assert_eq!(status, 202, "{response}");
+        }
+        harness.wait_until("/network-interfaces", |items| on_subnets(items) == one_failed).await;
         harness.lab.stop().await;
     });
 }

@@ -5,7 +5,6 @@ use futures_util::future::join_all;
 use wolfden_api::codes::win32;
 use wolfden_api::{Refusal, RequestError};
 use wolfden_client::rest::{self, Call, Client, NodeAction};
-use wolfden_engine::NetworkLayout;
 use wolfden_sim::fault::{DeviceFault, Fault, ServiceFault, SiteFault, Unhealed};
 use wolfden_sim::scenario::script::{Action, StepKind};
 use wolfden_sim::scenario::{Names, SimError, parse_line};
@@ -25,7 +24,7 @@ use wolfden_view::states::ResourceState;
 pub fn parse(lab: &LabView, command: AdminCommand) -> Result<Fault, Refusal> {
     let mut names = Names {
         nodes: lab.nodes.iter().map(|node| node.name.clone()).collect(),
-        networks: (1..=lab.network_count).map(NetworkLayout::name).collect(),
+        networks: lab.network_names.clone(),
         ..Names::default()
     };
     if let AdminCommand::Lab(LabChange::Start { .. }) = command {
@@ -110,9 +109,9 @@ fn calls(client: &Client, lab: &LabView, fault: &Fault) -> Option<Vec<Call<LabVi
             })]
         }
         Fault::Network { network, part, cut } => {
-            let number =
-                (1..=lab.network_count).find(|number| NetworkLayout::name(*number) == network)?;
-            let network = (lab.network_count > 1).then_some(number);
+            let index = lab.network_names.iter().position(|name| *name == network)?;
+            let number = u8::try_from(index + 1).ok()?;
+            let network = (lab.network_names.len() > 1).then_some(number);
 
             let mut calls = Vec::new();
             for (a, b) in part.links(&all_nodes, cut) {

@@ -88,6 +88,8 @@ pub(super) struct MutableState {
     /// Links that are cut on one network only: network, from, to.
     pub(super) network_cuts: BTreeSet<(u8, String, String)>,
     pub(super) sites: super::sites::Sites,
+    /// The name and the address of each network, as the nodes last reported them.
+    pub(super) networks: Vec<(String, Option<String>)>,
     /// The devices that no node can reach.
     pub(super) cut_devices: Vec<super::storage_faults::Device>,
     /// The cuts that were last recorded in the history.
@@ -376,6 +378,8 @@ impl LabState {
 
     /// What clients see of the lab.
     pub(super) fn view(&self) -> LabView {
+        let network_names =
+            self.layout().networks().map(|number| self.network_name(number)).collect();
         let state = self.state();
         let mut shown = state.ordered_members();
 
@@ -425,7 +429,7 @@ impl LabState {
             process_id: std::process::id(),
             nodes: nodes.collect(),
             evicted_nodes,
-            network_count: self.layout().networks().last().unwrap_or(1),
+            network_names,
             subnets: self.layout().subnet_networks().collect(),
             links: links.collect(),
             sites,

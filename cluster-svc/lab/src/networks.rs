@@ -169,6 +169,16 @@ impl LabState {
         networks.map(|network| (network, address_on(network, member))).collect()
     }
 
+    /// The cluster's name for the network with this number.
+    pub(super) fn network_name(&self, number: u8) -> String {
+        let is_only_network = !self.layout().has_several();
+        let wanted = Some(format!("127.{number}.0.0"));
+        let state = self.state();
+        let found =
+            state.networks.iter().find(|(_, address)| is_only_network || *address == wanted);
+        found.map_or_else(|| NetworkLayout::name(number), |(name, _)| name.clone())
+    }
+
     /// Whether all cables of a node are pulled.
     pub(super) fn is_unplugged(&self, name: &str) -> bool {
         let layout = self.layout();
@@ -202,12 +212,14 @@ impl LabState {
             return;
         }
 
+        // A network may have been renamed since the last poll.
+        self.refresh_sites().await;
         let is_reported = |listed: serde_json::Value| {
             interfaces.iter().all(|&(network, address)| {
                 let mut listed = listed.as_array().into_iter().flatten();
                 listed.any(|interface| {
                     interface["Address"] == address.to_string()
-                        && interface["Network"] == NetworkLayout::name(network)
+                        && interface["Network"] == self.network_name(network)
                 })
             })
         };

@@ -77,8 +77,8 @@ impl LabState {
         join_all(apis.iter().map(|api| self.read_sites_from(api))).await;
     }
 
-    /// Reads the configured sites from one node. If the node does not respond or is behind, the
-    /// known sites remain.
+    /// Reads the configured sites and network names from one node. If the node does not respond or
+    /// is behind, the known ones remain.
     pub(super) async fn read_sites_from(&self, api: &str) {
         let Some(json) = self.get_json(api, SITES_PATH).await else { return };
         let Ok(configured) = serde_json::from_value::<ConfiguredSites>(json) else { return };
@@ -87,7 +87,13 @@ impl LabState {
             .iter()
             .map(|(node, site)| (self.resolve_name(node), site.as_str()))
             .collect();
-        let has_moved = self.state().sites.follow(configured.version, nodes);
+        let has_moved = {
+            let mut state = self.state();
+            if state.sites.version() < Some(configured.version) {
+                state.networks = configured.networks;
+            }
+            state.sites.follow(configured.version, nodes)
+        };
         if !has_moved {
             return;
         }

@@ -61,13 +61,15 @@ pub struct StorageCutRequest {
     pub cut: bool,
 }
 
-/// The sites in a node's local copy of the cluster configuration.
+/// The sites and networks in a node's local copy of the cluster configuration.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct ConfiguredSites {
     pub version: StateVersion,
     /// The name and the site of each node that has a site.
     pub nodes: Vec<(String, String)>,
+    /// The name of each network, and its address if that is known.
+    pub networks: Vec<(String, Option<String>)>,
 }
 
 /// The addresses of the node whose cables are pulled.
@@ -165,7 +167,13 @@ async fn configured_sites(
         .values()
         .filter_map(|node| Some((node.config.name.clone(), cluster.site(node.id)?.to_owned())))
         .collect();
-    Ok(Json(ConfiguredSites { version: StateVersion::of(&cluster), nodes }))
+    let networks = cluster
+        .config
+        .networks
+        .iter()
+        .map(|network| (network.name.clone(), network.subnet.map(|subnet| subnet.address())))
+        .collect();
+    Ok(Json(ConfiguredSites { version: StateVersion::of(&cluster), nodes, networks }))
 }
 
 /// Parses a JSON request body; the error is the 400 response to send.

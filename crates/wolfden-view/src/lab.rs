@@ -20,9 +20,9 @@ pub struct LabView {
     /// The names of the nodes that were evicted from the cluster, and can join it again.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub evicted_nodes: Vec<String>,
-    /// How many networks there are, including the subnets. They are numbered from 1.
+    /// The names of the networks, including the subnets. They are numbered from 1, in this order.
     #[serde(default)]
-    pub network_count: u8,
+    pub network_names: Vec<String>,
     /// The numbers of the networks that only some nodes are on.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schema(value_type = Vec<u32>))]
