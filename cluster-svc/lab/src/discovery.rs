@@ -73,15 +73,6 @@ pub(super) fn withdraw(lab: &LabState) {
     }
 }
 
-/// What selects this lab as the value of `--cluster`: its name, or its address if another lab
-/// answers to that name.
-pub(super) fn selector(lab: &LabState) -> String {
-    let name = lab.cluster_name();
-    let is_ambiguous =
-        running_labs().iter().any(|other| other.url != lab.url && other.has_name(&name));
-    if is_ambiguous { lab.url.clone() } else { name }
-}
-
 fn start_time(pid: u32) -> Option<String> {
     process_info::start_time(i32::try_from(pid).ok()?)
 }

@@ -300,10 +300,9 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     }
 
     let program = banner::program_name();
-    let selector = discovery::selector(&lab.state);
-    print_line!(
-        "The lab is running in the background. To stop it: {program} --cluster {selector} down"
-    );
+    // Unlike the cluster's name, the address is unique and cannot change while the lab runs.
+    let url = lab.url();
+    print_line!("The lab is running in the background. To stop it: {program} --cluster {url} down");
     let detached = DetachedLab {
         name,
         url: lab.url().to_owned(),

@@ -151,19 +151,25 @@ pub(crate) fn ensure_unambiguous_lab(common: &Common) -> Result<()> {
     match (choices.len(), name) {
         (1, _) => Ok(()),
         (0, None) => Err(usage_error("no labs are running.")),
-        (0, Some(name)) => {
-            Err(usage_error(match folder_for_name(name).filter(|folder| folder.exists()) {
-                Some(folder) => format!(
-                    "the lab '{name}' is not running; its files are in {}.",
-                    folder.display()
-                ),
-                None => format!("no lab named '{name}' is running; see `cluster lab list`."),
-            }))
-        }
+        (0, Some(name)) => Err(usage_error(describe_missing_lab(name))),
         _ => Err(usage_error(format!(
             "several labs are running: {}. Choose one with --cluster.",
             choices.join(", ")
         ))),
+    }
+}
+
+/// Explains why no running lab has this name.
+fn describe_missing_lab(name: &str) -> String {
+    let Some(folder) = folder_for_name(name).and_then(|folder| folder.canonicalize().ok()) else {
+        return format!("no lab named '{name}' is running; see `cluster lab list`.");
+    };
+
+    let is_in_folder =
+        |lab: &LabRecord| std::fs::canonicalize(&lab.dir).is_ok_and(|dir| dir == folder);
+    match wolfden_lab::running_labs().into_iter().find(is_in_folder) {
+        Some(lab) => format!("the cluster '{name}' was renamed; use `--cluster {}`.", lab.name),
+        None => format!("the lab '{name}' is not running; its files are in {}.", folder.display()),
     }
 }
 
