@@ -352,6 +352,23 @@ fn role_that_is_taken_offline_is_reported_and_has_no_outage() {
 }
 
 #[test]
+fn empty_group_is_not_reported_as_offline() {
+    for (group, expected) in
+        [("Available Storage", &[][..]), ("Old", &["Old was taken offline"][..])]
+    {
+        let Run { history, .. } = play_checked(&format!(
+            "nodes 1\ngroup Old on n1\ngroup Files on n1\nresource Data in \"{group}\"\n\
+             online Data\nbegin\noffline Data\nafter 2s\n\
+             cluster resource move-group Data Files\nafter 5s\n\
+             cluster resource move-group Data '{group}'\nonline Data\nafter 5s\n"
+        ));
+        assert_eq!(titles(&history), expected);
+        let now = history.headlines.last().expect("there is one").text.to_string();
+        assert!(!now.contains("was offline"), "{now}");
+    }
+}
+
+#[test]
 fn eviction_is_reported_of_a_node_that_is_up_or_down() {
     for (before, expected) in [
         ("", &["n3 was stopped"][..]),

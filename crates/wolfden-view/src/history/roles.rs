@@ -650,6 +650,11 @@ impl HistoryState {
     /// Called when a resource is no longer wanted online. If that takes the whole role offline,
     /// adds the request to an incident.
     fn on_offline_request(&mut self, role: &Role) {
+        // No client uses an available disk, and assigning the disk to a role may take it offline.
+        if role.is_system && role.name == "Available Storage" {
+            return;
+        }
+
         let Some(track) = self.roles.get_mut(&role.id) else { return };
         if track.offline.is_some()
             || track.is_wanted(role)
@@ -871,6 +876,11 @@ impl HistoryState {
 
     /// Notes when a role that was taken offline stops serving, and reports when it serves again.
     fn follow_offline_request(&mut self, id: Guid, track: &mut RoleTrack, placement: &Placement) {
+        // A role without resources is empty rather than offline.
+        if placement.status == RoleStatus::Empty {
+            track.offline = None;
+        }
+
         let is_wanted = self.agreed_role(id).is_some_and(|role| track.is_wanted(role));
         if let Some(request) = &mut track.offline {
             if is_wanted {
