@@ -236,6 +236,11 @@ fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
     if let Some(names) = sentence.strip_prefix("No node can host ") {
         return Some(Subject(names).is_among(names_where(&|role| !role.serves())));
     }
+    if let Some(subject) = Subject::before(sentence, &["is still online", "are still online"]) {
+        let resources = moment.roles.iter().flat_map(|role| &role.resources);
+        let online = resources.filter(|resource| !resource.online_on.is_empty());
+        return Some(subject.is_among(online.map(|resource| &resource.name)));
+    }
 
     // An orphan is a role that still runs on a node whose Cluster service is down or frozen.
     let is_orphan = |role: &Role| {

@@ -381,6 +381,18 @@ fn eviction_is_reported_of_a_node_that_is_up_or_down() {
 }
 
 #[test]
+fn resource_that_keeps_serving_in_a_failed_role_is_reported() {
+    let Run { history, .. } = play_checked(
+        "nodes 3\ngroup Files on n1\nresource Data in Files\n\
+         resource Docs in Files depends [Data]\n\
+         resource Indexer in Files depends [Data] set RestartAction 0\n\
+         online Files\nbegin\nafter 1s\nfail Indexer\nafter 5s\nonline Indexer\nafter 5s\n",
+    );
+    assert_eq!(headline(&history, 4_000).text.to_string(), "Docs is still online.");
+    assert_eq!(history.incidents[0].summary, "Files was left failed; only part of Files was down");
+}
+
+#[test]
 fn renamed_role_is_reported_by_its_new_name() {
     let Run { history, .. } = play("kill n1\nafter 10s\ncluster group rename Web Shop\nafter 1s");
     let now = &history.headlines.last().expect("there is one").title;

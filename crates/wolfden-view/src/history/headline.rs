@@ -13,12 +13,15 @@ use super::WITNESS;
 use super::fold::HistoryState;
 use super::nodes::{Evidence, NodeTrack, Votes};
 use super::output::{
-    Headline, HeadlineSeverity, NodeStatus, QuorumStatus, RoleStatus, Text, WitnessStatus,
+    Headline, HeadlineSeverity, NamedKind, NodeStatus, QuorumStatus, RoleStatus, Text,
+    WitnessStatus,
 };
 use super::record::Process;
 use super::roles::RoleTrack;
 use super::sentences::{describe_length, describe_missing_votes};
-use super::text::{CutStatus, format_duration, list, node, nodes, plural, role, roles, text};
+use super::text::{
+    CutStatus, format_duration, list, names_or_count, node, nodes, plural, role, roles, text,
+};
 
 /// A headline without its time.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -175,6 +178,7 @@ impl HistoryState {
 
         sentences.extend(about_cluster);
         sentences.extend(about_roles);
+        sentences.extend(self.describe_surviving_resources());
         sentences
             .extend(self.describe_paused_owners().or_else(|| self.describe_roles_without_host()));
         sentences.extend(self.describe_unknown_nodes());
@@ -415,6 +419,18 @@ impl HistoryState {
         owners
             .any(is_paused)
             .then(|| text!("*A paused node does not start roles until it is resumed.*"))
+    }
+
+    /// As on Windows, one failed resource makes its role fail, although others may keep serving.
+    fn describe_surviving_resources(&self) -> Option<Text> {
+        let failed = self.with_status(RoleStatus::Failed).filter_map(|id| self.roles.get(id));
+        let names: Vec<&String> = failed.flat_map(RoleTrack::serving_resources).collect();
+        if names.is_empty() {
+            return None;
+        }
+
+        let resources = names_or_count(NamedKind::Resource, "resources", &names);
+        Some(text!("*{} {} still online.*", resources, plural(names.len(), "is", "are")))
     }
 
     fn describe_roles_without_host(&self) -> Option<Text> {

@@ -156,6 +156,8 @@ pub(super) struct Item {
     /// - `Stopped`: the votes after dynamic quorum has adjusted them.
     pub(super) votes: Option<Votes>,
     pub(super) outage: Option<Outage>,
+    /// A part of the role kept serving throughout `outage`.
+    pub(super) is_partial: bool,
     /// The delay that explains a step whose cause is otherwise unknown.
     pub(super) delay: Option<Box<NodeDelay>>,
 }

@@ -149,6 +149,33 @@ impl RoleTrack {
         self.stop_reason == Some(StopReason::NoHost)
     }
 
+    /// The names of the essential resources that are online.
+    pub(super) fn serving_resources(&self) -> impl Iterator<Item = &String> {
+        let is_serving = |resource: &&ResourceTrack| {
+            resource.is_essential
+                && resource.spans.last().is_some_and(|last| last.status == RoleStatus::Online)
+        };
+        self.resources.values().filter(is_serving).map(|resource| &resource.name)
+    }
+
+    /// Whether clients could use an essential resource during the whole time from `since` to `now`.
+    fn has_partly_served(&self, since: u64, now: u64) -> bool {
+        let was_unreachable = self.spans.iter(now).any(|(from, _, placement)| {
+            from >= since && placement.status == RoleStatus::Unreachable
+        });
+        let has_stayed_online = |resource: &ResourceTrack| {
+            resource.spans.iter(now).any(|(from, to, placement)| {
+                from <= since && to == now && placement.status == RoleStatus::Online
+            })
+        };
+        !was_unreachable
+            && self
+                .resources
+                .values()
+                .filter(|resource| resource.is_essential)
+                .any(has_stayed_online)
+    }
+
     /// Whether the role should serve.
     fn is_wanted(&self, role: &Role) -> bool {
         role.resources.iter().any(|resource| resource.is_wanted && self.affects_status(resource))
@@ -1039,12 +1066,13 @@ impl HistoryState {
         self.incidents.end_outage(&track.name, outage);
         let outage = outage.clone();
         let reasons = track.describe_slowest_resource(outage.from, self.now).into_iter().collect();
+        let is_partial = track.has_partly_served(outage.from, self.now);
         let kind = if after.status.is_serving() { StepKind::Back } else { StepKind::TakenOffline };
         self.incidents.add(
             outage.incident,
             self.now,
             kind,
-            Item { outage: Some(outage.clone()), reasons, ..item },
+            Item { outage: Some(outage.clone()), is_partial, reasons, ..item },
         );
 
         self.counts.last_outage = Some((track.name.clone(), outage));

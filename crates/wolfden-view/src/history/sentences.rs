@@ -187,8 +187,13 @@ impl Draft {
                 && !moved.contains(name)
                 && !self.unavailable.contains_key(*name)
         };
-        let restarted: Vec<&String> =
-            self.ended.iter().filter(is_restarted).map(|(name, _)| name).collect();
+        let is_partial = |name: &&String| {
+            let mut returns =
+                self.items(StepKind::Back).filter(|item| item.name == **name).peekable();
+            returns.peek().is_some() && returns.all(|item| item.is_partial)
+        };
+        let (partly_down, restarted): (Vec<&String>, Vec<&String>) =
+            self.ended.iter().filter(is_restarted).map(|(name, _)| name).partition(is_partial);
 
         let is_waiting =
             |item: &&&Item| item.is_paused && self.unavailable.contains_key(&item.name);
@@ -238,6 +243,8 @@ impl Draft {
                 .then(|| text!("no node could host {}", roles(&hostless, system))),
             (!waiting.is_empty())
                 .then(|| text!("{} cannot start on a paused node", roles(&waiting, system))),
+            (!partly_down.is_empty())
+                .then(|| text!("only part of {} was down", roles(&partly_down, system))),
             (!restarted.is_empty()).then(|| {
                 text!(
                     "{} {} restarted",

@@ -18,6 +18,12 @@
   const name = $derived(group.Name);
   const resources = $derived(cluster.resourcesOf(name));
   const hasDependencies = $derived(resources.some((resource) => resource.DependsOn.length > 0));
+  const providers = $derived(new Set(resources.flatMap((resource) => resource.DependsOn)));
+  /** One failed resource makes the role fail, although another top-level resource may still serve. */
+  const isPartlyServing = $derived(
+    group.State === 'Failed' &&
+      resources.some(({ Name, State }) => State === 'Online' && !providers.has(Name)),
+  );
 
   const actions = $derived([
     ...moveTargets(group, cluster.nodes).map((target) => ({
@@ -57,7 +63,9 @@
 </div>
 <div>
   <ObjectIncidents kind="Group" {name} />
-  {#if outageText !== ''}<p><b>Unavailable for {outageText}.</b></p>{/if}
+  {#if outageText !== ''}
+    <p><b>{isPartlyServing ? 'Partly unavailable' : 'Unavailable'} for {outageText}.</b></p>
+  {/if}
   <WaitingReasons reasons={group.Waiting} />
   {#each resources.filter((resource) => resource.State !== 'Online') as resource (resource.Name)}
     {@const at = cluster.dueAt(resource.RestartAt ?? resource.RetryAt)}
