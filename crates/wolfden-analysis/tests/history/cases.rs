@@ -371,7 +371,8 @@ fn empty_group_is_not_reported_as_offline() {
 #[test]
 fn eviction_is_reported_of_a_node_that_is_up_or_down() {
     for (before, expected) in [
-        ("", &["n3 was stopped"][..]),
+        ("", &["n3 was evicted"][..]),
+        ("stop n3\nafter 20s\n", &["n3 was stopped"][..]),
         ("kill n3\nafter 5s\n", &["n3 was killed", "n3 was evicted"][..]),
     ] {
         let Run { history, .. } = play(&format!("{before}evict n3\nafter 10s"));
@@ -526,6 +527,7 @@ fn role_that_loses_a_provider_is_reported_with_it() {
     let Run { history, .. } =
         play_checked(&format!("{setup}cluster resource offline Disk --temporary\nafter 5s\n"));
     assert_eq!(history.incidents[0].kind, IncidentKind::Policy);
+    assert_eq!(history.incidents[0].title, "Disk was taken offline");
     assert_has_step(
         &history,
         "The cluster stopped Web on n1: App depends on Disk, which an administrator has set \
@@ -539,6 +541,15 @@ fn role_that_loses_a_provider_is_reported_with_it() {
         "The cluster stopped Web on n1: App depends on A or B, all of which an administrator has \
          set offline.",
     );
+}
+
+#[test]
+fn failback_is_attributed_to_the_resume_that_follows_a_start() {
+    let Run { history, .. } = play(
+        "drain n1\nafter 5s\nstop n1\nafter 5s\nstart n1\nafter 10s\n\
+         cluster node resume n1 --failback Immediate\nafter 5s",
+    );
+    assert_eq!(titles(&history).last(), Some(&"n1 was started and n1 was resumed"));
 }
 
 #[test]

@@ -136,6 +136,8 @@ pub(super) struct Item {
     /// - `RanTwice`: the second node.
     /// - `BroughtOnline`: how long the role was offline.
     pub(super) detail: String,
+    /// The resources that an administrator has set offline, if the role stops for that reason.
+    pub(super) offline_providers: Vec<String>,
     /// `node` is a preferred owner.
     pub(super) is_preferred: bool,
     /// `node` is paused.

@@ -1091,7 +1091,11 @@ impl HistoryState {
         let is_unhealthy = self.nodes.get(node).is_some_and(NodeTrack::is_unhealthy);
         if !is_unhealthy && let Some(detail) = track.describe_stop_reason() {
             let kind = StepKind::StoppedByPolicy;
-            let item = Item { detail, ..item };
+            let mut item = Item { detail, ..item };
+            if let Some(StopReason::NoProvider { providers, .. }) = &track.stop_reason {
+                item.offline_providers.clone_from(providers);
+            }
+
             let is_preemptor = |other: &&RoleTrack| {
                 matches!(&track.stop_reason, Some(StopReason::Preempted { by })
                     if *by == other.name)

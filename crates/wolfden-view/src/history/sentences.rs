@@ -59,6 +59,17 @@ impl Draft {
             }
         }
 
+        if let [stop] = leading.as_mut_slice()
+            && self.is_part_of_eviction(stop)
+        {
+            stop.kind = StepKind::Evicted;
+        }
+        if first.kind.phase() == IncidentPhase::Repair
+            && leading.iter().all(|step| step.kind != StepKind::Resumed)
+        {
+            leading.extend(self.resume_with_failback().cloned());
+        }
+
         let moves = self.moves();
         let is_move = first.kind == StepKind::MoveAsked && !moves.is_empty();
         let is_restarted = |role: &Item| {
@@ -78,7 +89,7 @@ impl Draft {
             )
         } else {
             let is_separate = |step: &&Step| !leading.iter().any(|other| step.is_part_of(other));
-            list(leading.iter().filter(is_separate).map(|step| step.clause(system)).collect())
+            list(leading.iter().filter(is_separate).map(|step| step.title(system)).collect())
         };
 
         let outage_lengths = self
@@ -132,6 +143,22 @@ impl Draft {
             }
         }
         shown
+    }
+
+    /// Whether a step is the stop with which the eviction of a running node begins.
+    fn is_part_of_eviction(&self, stop: &Step) -> bool {
+        let is_prompt_eviction = |pair: &[Step]| {
+            pair[1].kind == StepKind::Evicted
+                && pair[1].at <= pair[0].at + SAME_INCIDENT_MS
+                && pair[1].names().eq(stop.names())
+        };
+        stop.kind == StepKind::Stopped && self.steps.windows(2).any(is_prompt_eviction)
+    }
+
+    /// The step in which a node was resumed, if that made roles fail back.
+    fn resume_with_failback(&self) -> Option<&Step> {
+        let failback = self.steps.iter().position(|step| step.kind == StepKind::FailingBack)?;
+        self.steps[..failback].last().filter(|step| step.kind == StepKind::Resumed)
     }
 
     fn describe_steps(
@@ -222,8 +249,8 @@ impl Draft {
                 text!("{} answered again before the heartbeat timeout", nodes(&thawed_in_time))
             }),
             clause_of(StepKind::DrainFailed),
-            clause_of(StepKind::Evicted),
             clause_of(StepKind::Quarantined),
+            clause_of(StepKind::Evicted).filter(|_| leading[0].kind != StepKind::Evicted),
             self.is_quorum_lost.then(|| text!("quorum was lost")),
             (has(StepKind::Forced) && leading.iter().all(|step| step.kind != StepKind::Forced))
                 .then(|| text!("quorum was forced")),
@@ -432,6 +459,19 @@ impl Step {
     /// The singular or the plural of a word, according to the number of items.
     fn word(&self, one: &'static str, many: &'static str) -> &'static str {
         plural(self.items.len(), one, many)
+    }
+
+    /// The step's clause in an incident's title. If roles stopped because an administrator took
+    /// their providers offline, the title names that request.
+    fn title(&self, system: &SystemNames) -> Text {
+        if self.items.iter().any(|item| item.offline_providers.is_empty()) {
+            return self.clause(system);
+        }
+
+        let names: Vec<&String> =
+            self.items.iter().flat_map(|item| &item.offline_providers).collect();
+        let providers = names_or_count(NamedKind::Resource, "resources", &names);
+        text!("{} {} taken offline", providers, plural(names.len(), "was", "were"))
     }
 
     /// The gist, without a full stop.
