@@ -292,12 +292,6 @@ fn about_roles(sentence: &str, moment: &Moment) -> Option<bool> {
 /// Checks a sentence that states how many roles are online or stopped.
 fn about_counts(sentence: &str, moment: &Moment) -> Option<bool> {
     let roles = || counted_roles(moment);
-    if let Some(rest) = sentence.strip_suffix(", at least in part") {
-        let is_any_partial =
-            roles().any(|role| role.serves_on.iter().any(|on| !role.is_fully_online_on(on)));
-        return Some(about_counts(rest, moment)? && is_any_partial);
-    }
-
     let total = roles().count();
     let online = roles().filter(|role| role.serves()).count();
     let unwanted = roles().filter(|role| !role.serves() && !role.is_wanted()).count();

@@ -169,7 +169,7 @@ fn new_offline_resource_changes_neither_the_past_nor_the_service() {
         (now.severity, now.title.as_str()),
         (HeadlineSeverity::Warning, "Web is partly online.")
     );
-    assert!(now.text.to_string().contains("online, at least in part."), "{now:?}");
+    assert!(!now.text.to_string().contains("Both roles are online"), "{now:?}");
     assert_eq!(history.incidents, []);
 }
 

@@ -693,18 +693,20 @@ impl HistoryState {
             + offline
             + others.into_iter().map(|status| self.role_count(status)).sum::<usize>();
 
-        let extent =
-            if self.role_count(RoleStatus::Partial) > 0 { ", at least in part" } else { "" };
         let counts = match total {
             0 if self.role_count(RoleStatus::Empty) == 0 => {
                 return text!("The cluster has no roles.");
             }
             0 => return text!("No role has a resource yet."),
-            1 if online == 1 => return text!("The only role is online{}.", extent),
+            // Another sentence already names the roles that are partly online.
+            _ if online == total && self.role_count(RoleStatus::Partial) > 0 => {
+                return Text::default();
+            }
+            1 if online == 1 => return text!("The only role is online."),
             1 if offline == 1 => return text!("The only role is stopped."),
             1 => return Text::default(),
-            2 if online == 2 => return text!("Both roles are online{}.", extent),
-            _ if online == total => format!("All {total} roles are online{extent}"),
+            2 if online == 2 => return text!("Both roles are online."),
+            _ if online == total => format!("All {total} roles are online"),
             _ => format!("{online} of {total} roles {} online", plural(online, "is", "are")),
         };
 
