@@ -137,8 +137,7 @@ impl MutableState {
         let unplugged = self.members.iter().filter(|(_, member)| !member.unplugged.is_empty());
         let cable_notes = unplugged.map(|(name, _)| {
             format!(
-                "In a lab, clients on this computer can still reach the roles on {name} until \
-                 those roles stop."
+                "In a lab, a pulled cable does not disconnect {name} from clients on this computer."
             )
         });
 

@@ -768,6 +768,13 @@ fn outage_is_blamed_on_its_cause_and_not_on_a_later_harmless_fault() {
 }
 
 #[test]
+fn pulled_cable_is_reported_with_its_network() {
+    let Run { history, .. } =
+        play_checked("nodes 3 networks 2\nbegin\ncut network 2 of n3\nafter 5s\n");
+    assert_eq!(titles(&history), ["n3's cable to Cluster Network 2 was pulled"]);
+}
+
+#[test]
 fn manual_restart_is_called_a_restart_however_slow_the_resource_is() {
     let Run { history, .. } =
         play("App takes 3s offline\nApp takes 3s online\nrestart App\nafter 10s");

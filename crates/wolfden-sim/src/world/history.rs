@@ -270,10 +270,21 @@ impl HistoryRecorder {
             .map(|(from, to, _)| (*from, *to))
             .filter(|link| !world.faults.cuts.contains(link));
 
+        let network_name = |id: &Guid| {
+            let networks = &world.newest_state()?.config.networks;
+            networks.iter().find(|network| network.id == *id).map(|network| network.name.clone())
+        };
+        let mut cables: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        for (node, network) in world.faults.unplugged.iter() {
+            if let Some(node) = name(node) {
+                cables.entry(node).or_default().extend(network_name(network));
+            }
+        }
+
         let cuts = Cuts {
             links: world.faults.cuts.iter().copied().filter_map(link_names).collect(),
             partial_links: partial.filter_map(link_names).collect(),
-            cables: world.faults.unplugged.iter().filter_map(|(node, _)| name(node)).collect(),
+            cables,
             storage: world.faults.storage_cuts.iter().filter_map(name).collect(),
             sites: self.cuts.sites.iter().cloned().collect(),
             devices: self.cuts.devices.iter().map(|(_, name)| name.clone()).collect(),

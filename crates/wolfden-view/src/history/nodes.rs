@@ -944,7 +944,7 @@ impl HistoryState {
         };
         let affects_node = |cut: &&ActiveCut| {
             cut.cuts.links.iter().any(is_own_link)
-                || (is_unplugged && cut.cuts.cables.contains(name))
+                || (is_unplugged && cut.cuts.cables.contains_key(name))
         };
         // A cut takes the detection time to be noticed, and as long again to be resolved. The node
         // has survived older ones.
@@ -969,7 +969,7 @@ impl HistoryState {
     fn can_affect_quorum(&self, cuts: &Cuts) -> bool {
         let mut links = cuts.links.iter().chain(&cuts.partial_links);
         let affects_network = links.any(|(from, to)| self.is_running(from) && self.is_running(to))
-            || cuts.cables.iter().any(|node| self.is_running(node));
+            || cuts.cables.keys().any(|node| self.is_running(node));
         let affects_storage =
             !cuts.devices.is_empty() || cuts.storage.iter().any(|node| self.is_running(node));
         let has_witness = self.membership().is_some_and(|membership| membership.witness.is_some());

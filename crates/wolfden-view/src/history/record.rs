@@ -2,7 +2,7 @@
 //! later record of the same object replaces an earlier one, and the latest record of each object is
 //! a complete starting point.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use wolfden_api::Guid;
@@ -286,8 +286,8 @@ pub struct Cuts {
     pub links: BTreeSet<(String, String)>,
     /// Links that are cut on some networks, one direction each.
     pub partial_links: BTreeSet<(String, String)>,
-    /// Nodes with a pulled cable.
-    pub cables: BTreeSet<String>,
+    /// Nodes with a pulled cable, each with the names of those cables' networks.
+    pub cables: BTreeMap<String, BTreeSet<String>>,
     /// Nodes that cannot reach the witness and the disks.
     pub storage: BTreeSet<String>,
     /// Sites without power.
@@ -303,6 +303,8 @@ pub struct Cuts {
 impl From<&LabView> for Cuts {
     fn from(lab: &LabView) -> Cuts {
         let ends = |link: &crate::lab::LinkView| (link.from.clone(), link.to.clone());
+        let network_name =
+            |number: &u8| lab.network_names.get(usize::from(*number).checked_sub(1)?).cloned();
         Cuts {
             links: lab.links.iter().filter(|link| link.cut).map(ends).collect(),
             partial_links: lab
@@ -315,7 +317,9 @@ impl From<&LabView> for Cuts {
                 .nodes
                 .iter()
                 .filter(|node| !node.unplugged.is_empty())
-                .map(|node| node.name.clone())
+                .map(|node| {
+                    (node.name.clone(), node.unplugged.iter().filter_map(network_name).collect())
+                })
                 .collect(),
             storage: lab
                 .nodes

@@ -179,10 +179,12 @@ impl Cuts {
 
     /// What is cut here and not in `other`.
     pub(super) fn without(&self, other: &Cuts) -> Cuts {
+        let mut cables = self.cables.clone();
+        cables.retain(|node, _| !other.cables.contains_key(node));
         Cuts {
             links: &self.links - &other.links,
             partial_links: &(&self.partial_links - &other.partial_links) - &other.links,
-            cables: &self.cables - &other.cables,
+            cables,
             storage: &self.storage - &other.storage,
             sites: &self.sites - &other.sites,
             devices: &self.devices - &other.devices,
@@ -203,7 +205,7 @@ impl Cuts {
     /// The nodes that it touches.
     pub(super) fn nodes(&self) -> BTreeSet<&String> {
         let ends = self.links.iter().chain(&self.partial_links).flat_map(|(from, to)| [from, to]);
-        ends.chain(&self.cables).chain(&self.storage).collect()
+        ends.chain(self.cables.keys()).chain(&self.storage).collect()
     }
 
     /// A clause such as `n1 is cut off from n2 and n3`.
@@ -257,11 +259,15 @@ impl Cuts {
             });
         }
 
-        let count = self.cables.len();
+        let count: usize = self.cables.values().map(|networks| networks.len().max(1)).sum();
         if count > 0 {
-            let cables = plural(count, "a cable", "cables");
-            let verb = word("pulled", "plugged in");
-            clauses.push(text!("{} of {} {} {}", cables, nodes(&self.cables), be(count), verb));
+            let owners = nodes(self.cables.keys());
+            let networks: BTreeSet<&String> = self.cables.values().flatten().collect();
+            let cables = match networks.first() {
+                Some(network) if count == 1 => text!("{}'s cable to {}", owners, network.as_str()),
+                _ => text!("{} of {}", plural(count, "a cable", "cables"), owners),
+            };
+            clauses.push(text!("{} {} {}", cables, be(count), word("pulled", "plugged in")));
         }
 
         let count = self.storage.len();
