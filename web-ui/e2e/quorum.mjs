@@ -91,7 +91,8 @@ async function checkStaticFiles() {
     }
     await byTestId('finding').first().waitFor();
     await expectText(byTestId('findings'), /The witness is at site A: losing A stops the cluster/);
-    await expectText(byTestId('findings'), /Put the witness at a third site/);
+    const weakness = byTestId('finding').filter({ hasText: 'The witness is at site A' });
+    await expectText(weakness, /Put the witness at a third site/);
     check(
       (await download('Save the runs')).trim().split('\n').length === 6 * 4,
       'there is a line for each run',

@@ -1,9 +1,10 @@
 <!-- What a validation has found, the worst first. -->
 <script lang="ts">
   import RichText from '../../learn/RichText.svelte';
+  import { formatCount } from '../../ui/format';
   import Icon from '../../ui/Icon.svelte';
   import { saveFile } from '../../ui/save-file';
-  import type { ValidationRun } from './validation-run.svelte';
+  import { findingText, type ValidationRun } from './validation-run.svelte';
 
   interface Props {
     run: ValidationRun;
@@ -50,12 +51,14 @@
     </p>
   {:else}
     <ul class="findings">
-      {#each findings as { Outcome, Text, Lines, test }, i (i)}
+      {#each findings as finding, i (i)}
+        {@const { Outcome, Lines, test } = finding}
         {@const page = PAGES[test]}
         <li class:failed={Outcome === 'Failed'} data-testid="finding" data-outcome={Outcome}>
           <Icon name={Outcome === 'Failed' ? 'cross' : 'warning'} size={14} />
           <div>
-            <span class="sr-only">{Outcome}:</span> <b><RichText text={Text} /></b><br />{test}
+            <span class="sr-only">{Outcome}:</span>
+            <b><RichText text={findingText(finding)} /></b><br />{test}
           </div>
           {#if Lines !== undefined}
             <button type="button" class="link" onclick={() => onWatch(Lines)}>Simulate</button>
@@ -66,10 +69,7 @@
         </li>
       {/each}
       <li>
-        <Icon name="check" size={14} /><b>
-          {passedCount}
-          {passedCount === 1 ? 'test' : 'tests'} passed.
-        </b>
+        <Icon name="check" size={14} /><b>{formatCount(passedCount, 'test')} passed.</b>
       </li>
     </ul>
   {/if}

@@ -9,7 +9,7 @@
   import { shownSource } from '../quorum-engine';
   import FindingsPanel from './FindingsPanel.svelte';
   import { shownStatus, watchFault } from './shown-cluster';
-  import { ValidationRun } from './validation-run.svelte';
+  import { findingText, ValidationRun } from './validation-run.svelte';
 
   let { failedCount = $bindable() }: { failedCount: number } = $props();
 
@@ -92,7 +92,7 @@
             </summary>
             <ul>
               {#each test.Findings as finding, i (i)}<li>
-                  <RichText text={finding.Text} />
+                  <RichText text={findingText(finding)} />
                 </li>{:else}<li>This test does not apply to this cluster.</li>{/each}
             </ul>
           </details>

@@ -22,6 +22,18 @@ export interface LiveStatus {
   Resources: [string, string][];
 }
 
+/** The text of a finding. That of a simulated fault begins with a scenario line in lower case. */
+export const findingText = ({ Text, Lines }: Finding): string =>
+  Lines === undefined ? Text : Text.charAt(0).toUpperCase() + Text.slice(1);
+
+/** A weakness of the quorum, its cause and the advice are listed and counted as one finding. */
+function listedFindings(test: Test, outcome: Outcome): Finding[] {
+  const findings = test.Findings.filter((finding) => finding.Outcome === outcome);
+  const [first] = findings;
+  if (first === undefined || test.Name !== 'Validate Quorum Configuration') return findings;
+  return [{ ...first, Text: findings.map((finding) => finding.Text).join('\n') }];
+}
+
 export class ValidationRun {
   progress = $state.raw<Progress | null>(null);
   problem = $state<string | null>(null);
@@ -31,10 +43,9 @@ export class ValidationRun {
 
   /** The findings with this outcome, each with the name of its test. */
   findings(outcome: Outcome): (Finding & { test: string })[] {
-    const all = (this.report?.Tests ?? []).flatMap((test) =>
-      test.Findings.map((finding) => ({ ...finding, test: test.Name })),
+    return (this.report?.Tests ?? []).flatMap((test) =>
+      listedFindings(test, outcome).map((finding) => ({ ...finding, test: test.Name })),
     );
-    return all.filter((finding) => finding.Outcome === outcome);
   }
 
   async start(
