@@ -77,6 +77,17 @@ await steps.step('the disk becomes a shared volume, and an ordinary disk again',
   await byTestId('assign-Cluster Disk 4').waitFor();
 });
 
+await steps.step('the disk is renamed, but not to a name that is taken', async () => {
+  await byTestId('resource-menu-Cluster Disk 4').click();
+  await byTestId('resource-menu-Cluster Disk 4-rename').click();
+  await page.getByLabel('New name').fill('Cluster Name');
+  await page.keyboard.press('Enter');
+  await page.getByRole('dialog').getByRole('alert').waitFor();
+  await page.getByLabel('New name').fill('Data');
+  await page.keyboard.press('Enter');
+  await sees('disk-Data', 'Online');
+});
+
 await steps.step('nodes are assigned to sites, and a node leaves its site', async () => {
   async function setSite(node, site) {
     await page.getByLabel(`Site of ${node}`).fill(site);

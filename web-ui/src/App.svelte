@@ -18,6 +18,7 @@
   import CommandBar from './ui/CommandBar.svelte';
   import ConfirmDialog from './ui/ConfirmDialog.svelte';
   import PageHeader from './ui/PageHeader.svelte';
+  import RenameDialog from './ui/RenameDialog.svelte';
   import { findPage, PAGES } from './app/pages';
   import Toasts from './ui/Toasts.svelte';
   import TopBar from './app/TopBar.svelte';
@@ -138,6 +139,7 @@
   {#if hasCluster && page?.section !== 'Learn'}<CommandBar />{/if}
 </div>
 <ConfirmDialog />
+{#if ui.renaming !== null}<RenameDialog object={ui.renaming} />{/if}
 <Toasts />
 
 <style>

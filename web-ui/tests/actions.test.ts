@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import * as allActions from '../src/api/actions';
 import type { Action } from '../src/api/actions';
+import { renameObject } from '../src/api/admin-actions';
 import { assignDisk } from '../src/api/lab-actions';
 import { isConfiguration } from '../src/sim/scenario-lines';
 import { SimRun } from '../src/sim/wasm-run';
@@ -28,6 +29,16 @@ interface Case {
 }
 
 const CASES: Case[] = [
+  {
+    action: renameObject({ kind: 'cluster', name: 'Old' }, 'New'),
+    command: 'cluster rename New',
+    requests: ['PATCH /cluster {"Name":"New"}'],
+  },
+  {
+    action: renameObject({ kind: 'interface', name: 'NIC 1' }, 'Public'),
+    command: "cluster interface rename 'NIC 1' Public",
+    requests: ['PATCH /network-interfaces/NIC%201 {"Name":"Public"}'],
+  },
   {
     action: actions.stopNode('n1'),
     command: 'cluster node stop n1',

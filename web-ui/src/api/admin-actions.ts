@@ -30,6 +30,26 @@ export const request = (
   body,
 });
 
+// ---- renaming
+
+/** An object that can be renamed. Nodes and resource types cannot. */
+export interface Renamable {
+  kind: 'cluster' | 'group' | 'resource' | 'network' | 'interface' | CollectionKind;
+  name: string;
+}
+
+export function renameObject({ kind, name }: Renamable, newName: string): Action {
+  const hint = `Rename ${name} to ${newName}`;
+  const patch = (path: string[]) => request('PATCH', path, { Name: newName });
+  if (kind === 'cluster')
+    return simulated(action('Rename', hint, ['rename', newName], patch(['cluster'])));
+
+  const collection = kind === 'interface' ? 'network-interfaces' : `${kind}s`;
+  return simulated(
+    action('Rename', hint, [`${kind} rename`, name, newName], patch([collection, name])),
+  );
+}
+
 // ---- deleting
 
 export const deleteGroup = (group: string): Action =>

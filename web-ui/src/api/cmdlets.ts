@@ -131,6 +131,7 @@ export function toPowerShell(line: string): string {
 function translate(args: readonly string[]): string | undefined {
   const [noun = '', verb = '', name = '', ...values] = args;
   if (noun === 'properties') return setProperties('Get-Cluster', args.slice(1));
+  if (noun === 'rename') return setProperties('Get-Cluster', [`Name=${args[1]}`]);
 
   const object = GETTERS[noun] && `${GETTERS[noun]} -Name ${quote(name)}`;
   if (object && (verb === 'set' || verb === 'properties')) return setProperties(object, values);

@@ -12,7 +12,7 @@ import { isolatingSides } from '../board/isolating-sides';
 import { moveTargets } from '../board/move-targets';
 import { linkPairs, type Link } from '../quorum/links';
 import { cluster } from '../stores/cluster.svelte';
-import type { MenuItem } from '../ui/menu-items';
+import { renameItem, type MenuItem } from '../ui/menu-items';
 import { href } from '../ui/routes';
 import { nodeStatus, resourceStatus, roleStatus } from '../ui/status';
 
@@ -69,6 +69,7 @@ export function roleMenu(group: Group): MenuItem[] {
     },
     { key: 'storage', icon: 'disk', label: 'Add Storage', href: '#/disks' },
     { key: 'edit', icon: 'edit', label: 'Properties', href: href(['roles', name], { policy: '' }) },
+    renameItem('group', name),
     {
       key: 'delete',
       icon: 'cross',
@@ -118,6 +119,7 @@ export function resourceMenu(resource: Resource): MenuItem[] {
       label: 'Properties',
       href: href(['roles', resource.OwnerGroup], { resource: name }),
     },
+    renameItem('resource', name),
     {
       key: 'delete',
       icon: 'cross',

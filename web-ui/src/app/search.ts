@@ -351,7 +351,7 @@ function candidates(words: readonly string[], extras: SearchExtras): SearchResul
 
 function actionResults(object: string, items: readonly MenuItem[]): SearchResult[] {
   return items.flatMap((item) => {
-    if ('href' in item) return [];
+    if (!('action' in item)) return [];
 
     const label = itemLabel(item);
     const text = ` ${label} `.includes(` ${object} `) ? label : `${object}: ${label}`;

@@ -12,7 +12,7 @@
   import { router } from '../stores/router.svelte';
   import { ui } from '../stores/ui.svelte';
   import ActionMenu from '../ui/ActionMenu.svelte';
-  import type { MenuItem } from '../ui/menu-items';
+  import { renameItem, type MenuItem } from '../ui/menu-items';
   import PageHeader from '../ui/PageHeader.svelte';
   import SubBar from '../ui/SubBar.svelte';
   import NameList from '../ui/NameList.svelte';
@@ -55,13 +55,13 @@
     const action = deleteCollection(kind, Name);
     return [
       ...membership,
+      { ...renameItem(kind, Name), startsSection: true },
       {
         key: 'delete',
         icon: 'cross',
         label: 'Delete…',
         action,
         needsConfirmation: true,
-        startsSection: true,
       },
     ];
   }

@@ -2,6 +2,8 @@
 <script lang="ts">
   import type { NetworkInterface } from '../api/types';
   import { Refreshed } from '../stores/refreshed.svelte';
+  import ActionMenu from '../ui/ActionMenu.svelte';
+  import { renameItem } from '../ui/menu-items';
   import NameLink from '../ui/NameLink.svelte';
   import NodeName from '../ui/NodeName.svelte';
   import StateLabel from '../ui/StateLabel.svelte';
@@ -25,19 +27,34 @@
   <header><h2>Network interfaces</h2></header>
   <table class="table" aria-label="Network interfaces">
     <thead>
-      <tr><th>Node</th><th>Network</th><th>State</th><th class="optional">Address</th></tr>
+      <tr>
+        <th>Node</th>
+        <th>Network</th>
+        <th>State</th>
+        <th class="optional">Address</th>
+        <th class="optional">Name</th>
+        <th><span class="sr-only">Actions</span></th>
+      </tr>
     </thead>
     <tbody>
-      {#each shown as { Id, Node, Network, State, Address } (Id)}
+      {#each shown as { Id, Name, Node, Network, State, Address } (Id)}
         <tr>
           <td><NodeName name={Node} /></td>
-          <td><NameLink kind="Network" name={Network} /></td>
+          <td class="wrap"><NameLink kind="Network" name={Network} /></td>
           <td><StateLabel state={State} isLastKnown={interfaces.problem !== null} /></td>
           <td class="optional"><code>{Address}</code></td>
+          <td class="optional wrap">{Name}</td>
+          <td class="right">
+            <ActionMenu
+              object={Name}
+              testid="interface-menu-{Node}"
+              items={[renameItem('interface', Name)]}
+            />
+          </td>
         </tr>
       {:else}
         <tr>
-          <td colspan="4" class="faint">
+          <td colspan="6" class="faint">
             {interfaces.placeholder('No network interfaces found.')}
           </td>
         </tr>

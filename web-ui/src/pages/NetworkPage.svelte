@@ -9,6 +9,7 @@
   import NotFound from '../ui/NotFound.svelte';
   import ObjectProperties from '../ui/ObjectProperties.svelte';
   import PageHeader from '../ui/PageHeader.svelte';
+  import RenameButton from '../ui/RenameButton.svelte';
   import SubBar from '../ui/SubBar.svelte';
   import InterfaceTable from './InterfaceTable.svelte';
   import { NETWORK_POLL_MS, networkUse } from './networks';
@@ -35,6 +36,7 @@
     {...describeStatus(name, { state: network.State, isLastKnown: networks.problem !== null })}
   >
     Cluster Use: {networkUse(network)}
+    {#snippet actions()}<RenameButton kind="network" {name} />{/snippet}
   </PageHeader>
   <div class="page-body">
     <div class="columns">

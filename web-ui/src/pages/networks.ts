@@ -2,7 +2,7 @@
 import { setNetworkOrder } from '../api/admin-actions';
 import type { Network } from '../api/types';
 import { objectHref } from '../ui/routes';
-import type { MenuItem } from '../ui/menu-items';
+import { renameItem, type MenuItem } from '../ui/menu-items';
 
 /**
  * Networks are polled because their state comes from heartbeats, and can change while the
@@ -26,4 +26,5 @@ export const networkMenu = ({ Name }: Network, all: readonly Network[]): MenuIte
     disabled: all[0]?.Name === Name ? 'already first' : undefined,
   },
   { key: 'edit', icon: 'edit', label: 'Properties', href: objectHref('Network', Name) },
+  renameItem('network', Name),
 ];

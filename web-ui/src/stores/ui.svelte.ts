@@ -2,6 +2,7 @@
 import { errorText } from '../api/error-text';
 import { interceptor, Refusal, send, UnreachableError } from '../api/client';
 import type { Action, FollowUp } from '../api/actions';
+import type { Renamable } from '../api/admin-actions';
 import { router } from './router.svelte';
 
 /** The row of the board that is open. */
@@ -57,6 +58,8 @@ class UiStore {
   toasts = $state.raw<readonly Toast[]>([]);
   /** The action that the user is being asked to confirm. */
   unconfirmed = $state.raw<Action | null>(null);
+  /** The object for which the user is being asked for a new name. */
+  renaming = $state.raw<Renamable | null>(null);
   #nextId = 1;
 
   select(selection: Selection | null): void {

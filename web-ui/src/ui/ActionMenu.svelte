@@ -102,6 +102,7 @@
   function choose(item: MenuItem): void {
     close();
     if ('href' in item) router.go(item.href);
+    else if ('rename' in item) ui.renaming = item.rename;
     else if (item.needsConfirmation === true) ui.unconfirmed = item.action;
     else void ui.perform(item.action);
   }

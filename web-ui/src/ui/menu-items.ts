@@ -1,9 +1,10 @@
 /** The items of a menu. */
 import type { Action } from '../api/actions';
+import type { Renamable } from '../api/admin-actions';
 import { sim } from '../sim/sim.svelte';
 import { cluster } from '../stores/cluster.svelte';
 
-/** An action or a link. */
+/** An action, a link, or an item that opens the Rename dialog. */
 export type MenuItem = {
   key: string;
   icon?: string;
@@ -21,14 +22,23 @@ export type MenuItem = {
       needsConfirmation?: boolean;
     }
   | { href: string; label: string }
+  | { rename: Renamable; label: string }
 );
 
+export const renameItem = (kind: Renamable['kind'], name: string): MenuItem => ({
+  key: 'rename',
+  icon: 'edit',
+  label: 'Rename…',
+  rename: { kind, name },
+});
+
 export const itemLabel = (item: MenuItem): string =>
-  'href' in item ? item.label : (item.label ?? item.action.label);
+  'action' in item ? (item.label ?? item.action.label) : item.label;
 
 /** Why an item cannot be chosen now, if that is so. */
 export function whyDisabled(item: MenuItem): string | undefined {
   if (item.disabled !== undefined || 'href' in item) return item.disabled;
   if (!cluster.canAct) return 'not while viewing the past';
+  if ('rename' in item) return undefined;
   return sim.isActive && item.action.lines === undefined ? 'not in a simulation' : undefined;
 }
