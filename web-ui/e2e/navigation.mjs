@@ -214,6 +214,7 @@ await steps.step(
     await checkAccessibility();
     for (const [word, address] of Object.entries({
       create: 'new/role',
+      'create cluster': 'cluster',
       new: 'new/role',
       role: 'roles',
       group: 'roles',

@@ -69,6 +69,13 @@ const TASKS: SearchResult[] = [
     href: '#/quorum?force=',
     keywords: 'cluster start forcequorum fixquorum disaster recovery',
   },
+  {
+    text: 'Create Cluster',
+    note: 'already created: set its name and address',
+    icon: 'edit',
+    href: '#/cluster',
+    keywords: 'new-cluster',
+  },
   { text: 'Add Node', icon: 'plus', href: '#/nodes', keywords: 'add-clusternode' },
   { text: 'Add Disk', icon: 'plus', href: '#/disks', keywords: 'lab add-disk add-clusterdisk' },
   {
@@ -99,7 +106,7 @@ const PAGES: SearchResult[] = [
     href: '#/disks',
     keywords: 'storage available spare cluster shared volumes csv',
   },
-  { text: 'Cluster properties', href: '#/cluster', keywords: 'property settings heartbeat' },
+  { text: 'Cluster properties', href: '#/cluster', keywords: 'property settings heartbeat rename' },
   {
     text: 'Quorum',
     href: '#/quorum',

@@ -5,14 +5,23 @@
   import ObjectProperties from '../ui/ObjectProperties.svelte';
   import PageHeader from '../ui/PageHeader.svelte';
   import RenameButton from '../ui/RenameButton.svelte';
+  import { href } from '../ui/routes';
   import SubBar from '../ui/SubBar.svelte';
   import { NODE_TABS } from './tabs';
+
+  const nameResource = $derived(
+    cluster.resources.find(({ Core, ResourceType }) => Core && ResourceType === 'Network Name'),
+  );
 </script>
 
 <SubBar crumbs={[['Nodes']]} tabs={NODE_TABS} />
 <PageHeader title="Cluster properties" icon="edit">
+  {#if cluster.lab !== null}A lab creates its cluster when it starts.{/if}
   Select a value to edit it. Properties in bold differ from their defaults.
   {#snippet actions()}
+    {#each nameResource?.DependsOn ?? [] as address (address)}
+      <a class="btn large" href={href(['resources', address, 'properties'])}>Edit {address}</a>
+    {/each}
     {#if cluster.info}<RenameButton kind="cluster" name={cluster.info.Name} />{/if}
   {/snippet}
 </PageHeader>
