@@ -1,6 +1,7 @@
 <!-- All networks, in the order in which the cluster uses them, and the nodes' interfaces. -->
 <script lang="ts">
   import type { Network } from '../api/types';
+  import { cluster } from '../stores/cluster.svelte';
   import { Refreshed } from '../stores/refreshed.svelte';
   import ActionMenu from '../ui/ActionMenu.svelte';
   import NameLink from '../ui/NameLink.svelte';
@@ -9,6 +10,7 @@
   import SubBar from '../ui/SubBar.svelte';
   import InterfaceTable from './InterfaceTable.svelte';
   import { NETWORK_POLL_MS, networkMenu, networkUse } from './networks';
+  import NetworkSubnet from './NetworkSubnet.svelte';
   import { NODE_TABS } from './tabs';
 
   const networks = new Refreshed<Network[]>(() => '/networks', NETWORK_POLL_MS);
@@ -23,9 +25,11 @@
     <table class="table" aria-label="Networks">
       <thead>
         <tr>
-          <th>Network</th><th>State</th><th class="optional">Cluster Use</th><th>
-            <span class="sr-only">Actions</span>
-          </th>
+          <th>Network</th>
+          <th>State</th>
+          <th class="optional">Cluster Use</th>
+          <th class="optional">Subnet</th>
+          <th><span class="sr-only">Actions</span></th>
         </tr>
       </thead>
       <tbody>
@@ -34,6 +38,7 @@
             <th scope="row"><NameLink kind="Network" name={network.Name} /></th>
             <td><StateLabel state={network.State} isLastKnown={networks.problem !== null} /></td>
             <td class="optional">{networkUse(network)}</td>
+            <td class="optional"><NetworkSubnet id={network.Id} /></td>
             <td class="right">
               <ActionMenu
                 object={network.Name}
@@ -43,10 +48,19 @@
             </td>
           </tr>
         {:else}
-          <tr><td colspan="4" class="faint">{networks.placeholder('No networks found.')}</td></tr>
+          <tr><td colspan="5" class="faint">{networks.placeholder('No networks found.')}</td></tr>
         {/each}
       </tbody>
     </table>
+    {#if cluster.lab !== null && cluster.simulated === null}
+      <p class="panel-note">
+        A lab's networks are created with the lab, and have fixed loopback subnets. Use <code>
+          cluster up --networks 2
+        </code>
+        to connect every node to two networks, or <code>--subnet n1,n2 --subnet n3</code> to put nodes
+        in different subnets.
+      </p>
+    {/if}
   </section>
   <InterfaceTable />
 </div>
