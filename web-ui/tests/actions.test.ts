@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import * as allActions from '../src/api/actions';
 import type { Action } from '../src/api/actions';
 import { renameObject } from '../src/api/admin-actions';
-import { assignDisk } from '../src/api/lab-actions';
+import { assignDisk, setCable } from '../src/api/lab-actions';
 import { isConfiguration } from '../src/sim/scenario-lines';
 import { SimRun } from '../src/sim/wasm-run';
 
@@ -269,6 +269,11 @@ const CASES: Case[] = [
     action: actions.partition([['n1'], ['n2', 'n3', 'n 2']]),
     command: "cluster lab partition n1 '|' n2 n3 'n 2'",
     requests: ['PUT /lab/partition {"Sides":[["n1"],["n2","n3","n 2"]]}'],
+  },
+  {
+    action: setCable('n3', 1, true),
+    command: 'cluster lab cut network 1 of n3',
+    requests: ['PUT /lab/cables {"Node":"n3","Network":1,"Cut":true}'],
   },
   { action: actions.healAll(), command: 'cluster lab heal', requests: ['POST /lab/heal'] },
 ];

@@ -45,6 +45,15 @@ export const placeWitness = (site: string): Action =>
     request('POST', ['lab', 'sites', site], { Action: 'Place', Witness: true }),
   );
 
+/** Unplugs or plugs in a node's cable to the lab's network with this number. */
+export const setCable = (node: string, network: number, cut: boolean): Action =>
+  action(
+    cut ? 'Unplug cable' : 'Plug in cable',
+    cut ? `Disconnect ${node} from this network` : `Reconnect ${node} to this network`,
+    [`lab ${cut ? 'cut' : 'restore'} network ${network} of`, node],
+    request('PUT', ['lab', 'cables'], { Node: node, Network: network, Cut: cut }),
+  );
+
 export const attachDisk = (): Action =>
   action(
     'Attach a spare disk',

@@ -145,6 +145,8 @@ export interface Lab {
   }[];
   /** Evicted nodes, which can rejoin. They also appear in `Nodes` while they have processes. */
   EvictedNodes?: string[];
+  /** In the order of the networks' numbers, which start at 1. */
+  NetworkNames?: string[];
   /** The numbers of the networks that only some nodes are on. */
   Subnets?: number[];
   /** The resources, such as the witness, whose device no node can reach. */

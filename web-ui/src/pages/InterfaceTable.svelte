@@ -7,7 +7,7 @@
   import NameLink from '../ui/NameLink.svelte';
   import NodeName from '../ui/NodeName.svelte';
   import StateLabel from '../ui/StateLabel.svelte';
-  import { NETWORK_POLL_MS } from './networks';
+  import { cableItems, NETWORK_POLL_MS } from './networks';
 
   let { node, network }: { node?: string; network?: string } = $props();
 
@@ -48,7 +48,7 @@
             <ActionMenu
               object={Name}
               testid="interface-menu-{Node}"
-              items={[renameItem('interface', Name)]}
+              items={[...cableItems(Node, Address), renameItem('interface', Name)]}
             />
           </td>
         </tr>

@@ -1,6 +1,8 @@
 /** What the list of networks and a network's page share. */
 import { setNetworkOrder } from '../api/admin-actions';
+import { setCable } from '../api/lab-actions';
 import type { Network } from '../api/types';
+import { cluster } from '../stores/cluster.svelte';
 import { objectHref } from '../ui/routes';
 import { renameItem, type MenuItem } from '../ui/menu-items';
 
@@ -28,3 +30,14 @@ export const networkMenu = ({ Name }: Network, all: readonly Network[]): MenuIte
   { key: 'edit', icon: 'edit', label: 'Properties', href: objectHref('Network', Name) },
   renameItem('network', Name),
 ];
+
+/** In a live lab, the item that unplugs or plugs in the node's interface with this address. */
+export function cableItems(node: string, address: string): MenuItem[] {
+  const labNode = cluster.labNode(node);
+  if (labNode === undefined || cluster.simulated !== null) return [];
+
+  // A lab's network has the addresses 127.NUMBER.0.0, unless it is the only network.
+  const network = cluster.lab?.NetworkNames?.length === 1 ? 1 : Number(address.split('.')[1]);
+  const isPluggedIn = !labNode.Unplugged?.includes(network);
+  return [{ key: 'cable', icon: 'plug', action: setCable(node, network, isPluggedIn) }];
+}
