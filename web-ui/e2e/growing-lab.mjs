@@ -88,6 +88,11 @@ await steps.step('the disk is renamed, but not to a name that is taken', async (
   await sees('disk-Data', 'Online');
 });
 
+await steps.step('the online disk is removed, and is a spare disk again', async () => {
+  await chooseAndConfirm('resource-menu-Data', 'delete');
+  await byTestId('add-disk-disk4').waitFor();
+});
+
 await steps.step('nodes are assigned to sites, and a node leaves its site', async () => {
   async function setSite(node, site) {
     await page.getByLabel(`Site of ${node}`).fill(site);

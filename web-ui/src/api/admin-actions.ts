@@ -4,7 +4,14 @@
  */
 import { quote as shellQuote } from 'shlex';
 import { quoteName } from '../sim/scenario-lines';
-import { RESTART_WAIT_S, simulated, type Action } from './actions';
+import {
+  combine,
+  offlineResource,
+  RESTART_WAIT_S,
+  simulated,
+  waiting,
+  type Action,
+} from './actions';
 import { encodeSegment, type ApiRequest, type Method } from './client';
 import type { EntryPointFault } from './types';
 
@@ -73,6 +80,13 @@ export const deleteResource = (resource: string): Action =>
     ),
     `delete ${quoteName(resource)}`,
   );
+
+/** The cluster deletes only a resource that has stopped. */
+export const stopAndDeleteResource = (resource: string): Action =>
+  combine('Remove', `Take ${resource} offline and remove it`, [
+    simulated(waiting(offlineResource(resource))),
+    simulated(deleteResource(resource)),
+  ]);
 
 export const evictNode = (node: string): Action =>
   simulated(

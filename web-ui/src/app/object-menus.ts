@@ -6,7 +6,13 @@
  * left to the cluster.
  */
 import * as actions from '../api/actions';
-import { deleteGroup, deleteResource, evictNode, unregisterType } from '../api/admin-actions';
+import {
+  deleteGroup,
+  deleteResource,
+  evictNode,
+  stopAndDeleteResource,
+  unregisterType,
+} from '../api/admin-actions';
 import type { ClusterNode, Group, Resource, ResourceType } from '../api/types';
 import { isolatingSides } from '../board/isolating-sides';
 import { moveTargets } from '../board/move-targets';
@@ -89,6 +95,15 @@ const failItem = (resource: Resource, key: string): MenuItem => ({
   disabled: when(resource.State === 'Offline' || resource.State === 'Failed', 'not online'),
 });
 
+function removeResource({ Name, State, OwnerGroup }: Resource): actions.Action {
+  const isStopped = State === 'Offline' || State === 'Failed';
+  // The cluster refuses to delete a resource that has dependents, so do not interrupt them.
+  const hasDependents = cluster
+    .resourcesOf(OwnerGroup)
+    .some(({ DependsOn }) => DependsOn.includes(Name));
+  return isStopped || hasDependents ? deleteResource(Name) : stopAndDeleteResource(Name);
+}
+
 export function resourceMenu(resource: Resource): MenuItem[] {
   const { Name: name, State: state } = resource;
   return [
@@ -124,7 +139,7 @@ export function resourceMenu(resource: Resource): MenuItem[] {
       key: 'delete',
       icon: 'cross',
       label: 'Remove…',
-      action: deleteResource(name),
+      action: removeResource(resource),
       needsConfirmation: true,
       disabled: when(resource.Core, 'required by the cluster'),
     },
