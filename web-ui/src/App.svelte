@@ -78,6 +78,7 @@
 
     untrack(() => {
       if (importedFiles.names !== null) importedFiles.close();
+      ui.dismissErrors();
     });
     // Only the board has the handle that leads back to the present.
     if (untrack(() => page?.section) !== 'Board') cluster.rewoundTo = null;

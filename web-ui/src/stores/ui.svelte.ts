@@ -153,6 +153,10 @@ class UiStore {
     this.toasts = this.toasts.filter((toast) => toast.id !== id);
   }
 
+  dismissErrors(): void {
+    this.toasts = this.toasts.filter((toast) => !toast.isError);
+  }
+
   #setOutcome(id: number, outcome: CommandRecord['outcome']): void {
     this.commands = this.commands.map((record) =>
       record.id === id ? { ...record, outcome } : record,
