@@ -18,6 +18,7 @@
   import IncidentSteps from '../timeline/IncidentSteps.svelte';
   import { href } from '../ui/routes';
   import Board from './Board.svelte';
+  import IncidentFooter from './IncidentFooter.svelte';
   import ClientPage from './ClientPage.svelte';
   import { keepFocus } from './keep-focus';
   import StatusHeader from './StatusHeader.svelte';
@@ -71,6 +72,9 @@
               >
                 Events
               </a>
+            {/snippet}
+            {#snippet footer(incident)}
+              {#if !sim.isActive && !isPresented}<IncidentFooter {incident} />{/if}
             {/snippet}
           </IncidentSteps>
           {#if !isPresented}<ForecastVerdict />{/if}

@@ -6,14 +6,12 @@
   import { cluster } from '../stores/cluster.svelte';
   import { router } from '../stores/router.svelte';
   import EventLog from '../timeline/events/EventLog.svelte';
+  import { incidentSpan } from '../timeline/incident-report';
   import { href } from '../ui/routes';
   import { formatTime } from '../ui/format';
   import PageHeader from '../ui/PageHeader.svelte';
   import SubBar from '../ui/SubBar.svelte';
   import ClusterLog from './ClusterLog.svelte';
-
-  /** Lines are stamped by their nodes, slightly before or after the steps of an incident. */
-  const INCIDENT_MARGIN_MS = 250;
 
   const isClusterLog = $derived(router.path[1] === 'cluster');
   const range = $derived({
@@ -26,11 +24,7 @@
     cluster.history?.Incidents.find(({ Number }) => String(Number) === range.incident),
   );
   const span = $derived.by(() => {
-    if (incident !== undefined)
-      return {
-        from: incident.From - INCIDENT_MARGIN_MS,
-        to: (incident.To ?? Infinity) + INCIDENT_MARGIN_MS,
-      };
+    if (incident !== undefined) return incidentSpan(incident);
 
     const from = Number(range.from) || 0;
     const to = Number(range.to) || Infinity;

@@ -16,8 +16,10 @@
     hint?: string;
     /** At the right end of the header. */
     link?: Snippet<[Incident]>;
+    /** Under the steps. */
+    footer?: Snippet<[Incident]>;
   }
-  let { view, hint = '', link }: Props = $props();
+  let { view, hint = '', link, footer }: Props = $props();
 
   const incident = $derived(view.incident);
   const concurrent = $derived(
@@ -90,6 +92,7 @@
         {/each}
       </ol>
     {/if}
+    {@render footer?.(incident)}
   {:else if view.source.incidentNumber !== null}
     <p>
       There is no such incident.

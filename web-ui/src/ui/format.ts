@@ -108,6 +108,10 @@ export function formatTime(at: number, digits = 1): string {
   return `${time}.${fraction}`;
 }
 
+/** A date and time in the browser's time zone: `5 Mar 2026, 14:07:09 CET`. */
+export const formatDateTime = (at: number): string =>
+  new Date(at).toLocaleString('en-GB', { dateStyle: 'medium', timeStyle: 'long' });
+
 /** A time in UTC, as a real cluster's log has it. */
 export const formatUtc = (at: number): string =>
   `${new Date(at).toISOString().replace('T', ' ').slice(0, 21)} UTC`;
