@@ -25,6 +25,7 @@
   const table = $derived(editor.tables[resource.ResourceType]);
   const nodes = $derived(cluster.nodes.map((node) => node.Name));
   const running = $derived(cluster.resources.find((each) => each.Id === resource.Id));
+  const serviceName = $derived(resource.Parameters.ServiceName || 'NAME');
   const description = $derived(
     editor.form?.Types.find((type) => type.Name === resource.ResourceType)?.Description,
   );
@@ -59,6 +60,13 @@
       The resource failed: {running.LastError}
     </p>{/if}
   {#if description}<p class="note">{description}</p>{/if}
+  {#if resource.ResourceType === 'Generic Service' && running?.State !== 'Online' && cluster.lab?.Directory}
+    <p class="note">
+      <b>In a lab, a native service needs a systemd unit file:</b>
+      <code>{cluster.lab.Directory}/shared/services/{serviceName}.service</code>. For a stand-in,
+      add a Generic Application with the command line <code>sleep infinity</code> instead.
+    </p>
+  {/if}
   <div class="form-row">
     <label for={id}>Resource name</label>
     <input
