@@ -174,7 +174,6 @@ export class RoleEditor {
   /** Returns whether the draft has changed. */
   #acceptSuggestions(plan: RolePlan): boolean {
     if (!this.#wantsSuggestions) return false;
-    this.#wantsSuggestions = false;
 
     const before = this.changeText;
     for (const { Resource, Part, Property, Suggestion } of plan.Problems) {
@@ -182,7 +181,11 @@ export class RoleEditor {
       if (resource !== undefined && Part === 'Parameters' && Property != null && Suggestion != null)
         resource.Parameters[Property] ||= Suggestion;
     }
-    return this.changeText !== before;
+
+    // One value can require another: a suggested address may need a subnet mask.
+    const isChanged = this.changeText !== before;
+    this.#wantsSuggestions = isChanged;
+    return isChanged;
   }
 
   /** Returns whether the cluster matches the draft now. */
