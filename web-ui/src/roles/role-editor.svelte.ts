@@ -112,7 +112,7 @@ export class RoleEditor {
       this.start = stored.start;
       this.#refusals = stored.refusals;
       this.interruption = stored.interruption;
-      this.#baseStart = this.#isOnline(stored.draft);
+      this.#baseStart = this.#shouldBeOnline(stored.draft);
     } else if (this.name === null) this.#beginNewRole();
 
     this.#lastName = this.draft?.Name ?? '';
@@ -306,11 +306,15 @@ export class RoleEditor {
     if (JSON.stringify(role) !== JSON.stringify(this.draft)) this.draft = structuredClone(role);
     this.base = role;
     this.#lastName = role.Name;
-    this.start = this.#baseStart = this.#isOnline(role);
+    this.start = this.#baseStart = this.#shouldBeOnline(role);
   }
 
-  #isOnline(role: RoleDraft): boolean {
-    return cluster.groups.some((group) => group.Id === role.Id && group.State === 'Online');
+  /** Whether all of the role's resources are meant to run, even if some have failed. */
+  #shouldBeOnline(role: RoleDraft): boolean {
+    const group = cluster.groups.find(({ Id }) => Id === role.Id);
+    if (group?.State === 'Online') return true;
+    if (!group?.PersistentState) return false;
+    return cluster.resourcesOf(group.Name).every(({ PersistentState }) => PersistentState !== 0);
   }
 
   #loadTable(type: string): Promise<void> {
