@@ -290,7 +290,7 @@ await steps.step('a file server with a share is made with the mouse alone', asyn
   await savePicture(page, 'role-template');
   await apply();
   await byTestId('share-access')
-    .filter({ hasText: /smbclient -A|Samba is not installed/ })
+    .filter({ hasText: /Connecting to \\\\[\w-]+\\share.*smbclient -A|Samba is not installed/ })
     .waitFor();
   await waitOnline('Files 2', 'n1');
   const { resources } = (await configuration()).find((group) => group.name === 'Files 2');

@@ -12,11 +12,14 @@
   const POLL_MS = 5000;
   const trace = new Refreshed<Trace>(() => `/resources/${encodeSegment(resource)}/trace`, POLL_MS);
   const message = $derived(trace.value?.Records.findLast(({ Kind }) => Kind === 'Log')?.Detail);
+  const uncPath = $derived(
+    message?.match(/ is served as (\/\/[^:]+):/)?.[1]?.replaceAll('/', '\\'),
+  );
 </script>
 
 {#if message !== undefined}
   <section class="panel" data-testid="share-access">
-    <header><h2>Connecting to {resource}</h2></header>
+    <header><h2>Connecting to {uncPath ?? resource}</h2></header>
     <p><code>{message}</code></p>
   </section>
 {/if}
