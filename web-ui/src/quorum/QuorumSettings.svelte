@@ -180,7 +180,11 @@
           bind:value={() => path, (text) => (typedPath = text)}
         />
       </label>
-      <p class="soft">Enter an existing folder that every node can write to.</p>
+      <p class="soft">
+        Enter an existing folder that every node can write to.
+        {#if cluster.lab !== null}A lab also accepts a UNC path, such as <code>\\DC1\Witness</code>,
+          and emulates the share with a local folder.{/if}
+      </p>
     {:else if kind === 'cloud'}
       {#if cluster.lab !== null}<label>
           <input type="checkbox" bind:checked={usesLabServer} /> Use the lab's built-in storage service

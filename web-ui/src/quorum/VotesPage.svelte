@@ -135,7 +135,8 @@
               {#if witness !== null}
                 <tr data-testid="voter-witness">
                   <th scope="row">
-                    <NameLink kind="Resource" name={witness.Resource} /> <small>witness</small>
+                    <NameLink kind="Resource" name={witness.Resource} />
+                    {#if !/witness/i.test(witness.Resource)}<small>witness</small>{/if}
                   </th>
                   <td class:error-text={isKnown && witness.DynamicWeight > 0 && !witness.Healthy}>
                     {voteText(witness.DynamicWeight > 0, witness.Healthy)}
