@@ -88,8 +88,8 @@ export const stopAndDeleteResource = (resource: string): Action =>
     simulated(deleteResource(resource)),
   ]);
 
-export const evictNode = (node: string): Action =>
-  simulated(
+export const evictNode = (node: string): Action => ({
+  ...simulated(
     action(
       'Evict',
       `Evict ${node} from the cluster`,
@@ -97,7 +97,9 @@ export const evictNode = (node: string): Action =>
       request('DELETE', ['nodes', node]),
     ),
     `evict ${quoteName(node)}`,
-  );
+  ),
+  warning: `${node} will no longer vote or host roles. To use the node again, add it back to the cluster.`,
+});
 
 // ---- group sets and affinity rules
 

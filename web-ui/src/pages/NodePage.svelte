@@ -32,7 +32,7 @@
   <PageHeader {...describeStatus(name, nodeStatus(node))}>
     {#if labNode?.Trouble}<b class="error-text">{labNode.Trouble}</b>{/if}
     {#if labNode?.StorageCut}This node is disconnected from the quorum device.{/if}
-    Quorum votes: {voteText(node)}.
+    {voteText(node)}
     {#snippet actions()}
       <a class="btn large" href={href(['log', 'cluster'], { node: name })}>View cluster log</a>
       {#if labNode !== undefined && cluster.nodes.length > 1}

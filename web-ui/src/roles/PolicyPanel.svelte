@@ -123,6 +123,7 @@
       Failback: {@render input('AutoFailbackType')}
       {#if allowsFailback || problemsOf(FAILBACK).length > 0}
         between {@render input('FailbackWindowStart')} and {@render input('FailbackWindowEnd')}
+        in the owner node's time zone
       {/if}
     </p>
     <Problems problems={problemsOf(FAILBACK)} />

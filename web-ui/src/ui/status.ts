@@ -113,7 +113,10 @@ export function describeStatus(name: string, status: Status) {
 
 export function voteText(node: ClusterNode): string {
   const voter = cluster.quorum?.Voters.find((voter) => voter.Node === node.Name);
-  if (voter === undefined) return 'not known';
-  if (!voter.Vote) return voter.Why ? `none (${voter.Why.replace(/\.$/, '')})` : 'none';
-  return voter.Up ? 'one' : 'one, which is missing';
+  if (voter === undefined) return "This node's quorum vote is unknown.";
+  if (voter.Vote)
+    return voter.Up ? 'This node has a quorum vote.' : "This node's quorum vote is missing.";
+
+  const reason = voter.Why ? ` (${voter.Why.replace(/\.$/, '')})` : '';
+  return `This node has no quorum vote${reason}.`;
 }
