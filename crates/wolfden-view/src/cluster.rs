@@ -35,6 +35,9 @@ pub struct ClusterView {
     /// This node has no contact with a majority, but keeps its groups running and starts none, for
     /// example while it arbitrates for the witness.
     pub in_grace: bool,
+    /// The node on which quorum was forced. Absent under normal quorum.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub forced_by: Option<String>,
     /// Why this node is no longer a member, and how it can join again. Absent for a member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expulsion: Option<String>,
@@ -80,6 +83,7 @@ impl ClusterView {
             leader: local.leader.map(|id| lookup::node_name(state, id)),
             quorate: local.quorate,
             in_grace: local.in_grace,
+            forced_by: state.quorum.forced_by.map(|id| lookup::node_name(state, id)),
             expulsion: node_info.expulsion.clone(),
             stale: !local.quorate,
             applied: state.applied,

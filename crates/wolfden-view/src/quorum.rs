@@ -354,10 +354,13 @@ fn explanation(
         quorum::explain
     };
     let name_of = |id: NodeId| lookup::node_name(state, id);
-    let mut sentences = if local.quorate {
-        explain(votes, up, healthy, &name_of)
-    } else {
+    let mut sentences = if !local.quorate {
         quorum::explain_last_known(votes, &name_of)
+    } else if state.quorum.forced_by.is_some() {
+        // The votes decide nothing while quorum is forced.
+        Vec::new()
+    } else {
+        explain(votes, up, healthy, &name_of)
     };
 
     for (node, report) in missing_reach(context) {

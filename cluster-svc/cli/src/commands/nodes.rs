@@ -164,8 +164,10 @@ async fn wait_for_state(session: &Session, name: &str, wanted: &str) -> Result<(
     let Some(seconds) = session.wait else { return Ok(()) };
     let deadline = Instant::now() + Duration::from_secs(u64::from(seconds));
     let mut outage = Outage::default();
+    // Stale answers are expected while a node starts or stops, and are not printed.
+    let client = session.client.clone().on_stale_read(|| ());
     loop {
-        let state = match session.client.node(name).await {
+        let state = match client.node(name).await {
             Ok(node) => {
                 outage = Outage::default();
                 node.state.to_string()

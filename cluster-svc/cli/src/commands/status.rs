@@ -55,6 +55,10 @@ pub(super) fn format_screen(
 fn format_header(cluster: &ClusterView) -> String {
     let quorum = if let Some(reason) = &cluster.expulsion {
         format!("{} IS NOT A MEMBER: {}; showing its last known state", cluster.answered_by, reason)
+    } else if cluster.quorate
+        && let Some(node) = &cluster.forced_by
+    {
+        format!("QUORUM FORCED on {node}")
     } else if cluster.quorate {
         format!("quorum ({})", cluster.quorum_type)
     } else if cluster.in_grace {

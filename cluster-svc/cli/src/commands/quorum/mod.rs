@@ -121,8 +121,8 @@ pub(crate) async fn explain(session: &Session) -> Result<()> {
     };
 
     // Without quorum, only the last known state is available, and the node's own explanation
-    // describes it.
-    let sentences = if quorum.quorate {
+    // describes it. Under forced quorum, the votes decide nothing.
+    let sentences = if quorum.quorate && quorum.forced_by.is_none() {
         explain_present(&votes, &up, is_witness_healthy, &name)
     } else {
         quorum.explanation.clone()

@@ -145,7 +145,7 @@ impl ClusterState {
                      (ClusterGroupWaitDelay); move the group to start it elsewhere at once"
                 )),
             Some(node) if node.state != NodeState::Up && !node.fenced => {
-                reasons.push(format!("its owner '{owner}' is down and not fenced yet"));
+                reasons.push(format!("it can move once '{owner}' is certain to have stopped it"));
             }
             Some(node) if node.state != NodeState::Up && self.is_unmonitored(group) => {
                 reasons.push(format!(
