@@ -252,7 +252,7 @@ fn check_quorum_commands(shell: &Shell, lab: &Lab) {
     lab.wait_for_nodes(&["n1", "n2", "n3"], "Up");
     shell
         .run_ok(&["node", "start", other, "--clear-quarantine"])
-        .assert_contains(&["not in quarantine"]);
+        .assert_contains(&["Cleared the quarantine state"]);
 }
 
 fn check_exit_codes(shell: &Shell) {

@@ -6,7 +6,7 @@ use anyhow::Result;
 use wolfden_api::codes::win32;
 use wolfden_client::rest::Call;
 use wolfden_lab::faults;
-use wolfden_sim::fault::{Fault, ServiceFault};
+use wolfden_sim::fault::{Fault, ServiceFault, SiteFault};
 use wolfden_view::admin_command::AdminCommand;
 use wolfden_view::lab::{LabNodeView, LabView, LinkView, NewNode, SiteAction, StartSwitches};
 use wolfden_view::lab_client::{ClientOutage, ClientView};
@@ -21,6 +21,8 @@ use crate::session::Session;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// How long `heal` waits for quorum before it reports what is still failed.
 const QUORUM_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long a start may spend looking for what is still failed.
+const ADVICE_TIMEOUT: Duration = Duration::from_secs(2);
 /// The longest `?wait=`, in seconds.
 const MAX_WAIT_S: u32 = 600;
 
@@ -182,7 +184,27 @@ async fn inject(session: &Session, change: LabChange) -> Result<()> {
     {
         message += &format!("\n{limitation}");
     }
+
+    let is_start = matches!(
+        fault,
+        Fault::Service { kind: ServiceFault::Start, .. }
+            | Fault::Site { fault: SiteFault::Power { is_on: true }, .. }
+    );
+    if is_start && session.wait.is_some() {
+        for problem in remaining_problems(session).await {
+            message += &format!("\n{problem}");
+        }
+    }
     print_response(session, &lab, &message)
+}
+
+/// What is still failed or quarantined. Empty if no node can give a current answer.
+async fn remaining_problems(session: &Session) -> Vec<String> {
+    let client = session.client.clone().with_consistent_reads(true);
+    match tokio::time::timeout(ADVICE_TIMEOUT, faults::find_unhealed(&client)).await {
+        Ok(Ok(unhealed)) => unhealed.sentences(),
+        Ok(Err(_)) | Err(_) => Vec::new(),
+    }
 }
 
 /// Assigns nodes to a site, and warns if failure detection becomes slower: the CrossSite settings

@@ -14,7 +14,7 @@ use wolfden_view::request::{Pause, Resume};
 use wolfden_view::states::NodeState;
 
 use super::objects;
-use crate::args::{Node, NodeChange, StartNode};
+use crate::args::{CommonVerb, Node, NodeChange, StartNode};
 use crate::error::state_not_reached;
 use crate::output;
 use crate::session::{Outage, RETRY_INTERVAL, Session, result_unreadable};
@@ -31,6 +31,13 @@ pub(crate) async fn run(session: &Session, verb: Node) -> Result<()> {
             Ok(())
         }
         Node::Change(verb) => change(session, verb).await,
+        Node::Each(CommonVerb::Show(named)) if !session.json && !session.is_legacy => {
+            session.show(Kind::Node, &named.name).await?;
+            match quarantine_advice(&session.client.node(&named.name).await?) {
+                Some(advice) => session.print_text(&format!("\n{advice}")),
+                None => Ok(()),
+            }
+        }
         Node::Each(verb) => objects::run_common_verb(session, Kind::Node, verb).await,
     }
 }
@@ -126,7 +133,7 @@ async fn start_node(session: &Session, start: StartNode) -> Result<()> {
     let mut messages = Vec::new();
     if clear_quarantine {
         let response = session.client.clear_quarantine(&name).await?;
-        messages.push(format!("{name} is not in quarantine."));
+        messages.push(format!("Cleared the quarantine state of {name}."));
         // A service that is still running retries the join by itself.
         let may_be_running = lab_node(session, &name).await.is_none_or(|node| !node.is_stopped());
         if may_be_running && !force_quorum && !prevent_quorum {
@@ -170,7 +177,11 @@ async fn wait_for_state(session: &Session, name: &str, wanted: &str) -> Result<(
         let state = match client.node(name).await {
             Ok(node) => {
                 outage = Outage::default();
-                node.state.to_string()
+                if wanted == UP && node.status_information == "Quarantined" {
+                    "quarantined; use --clear-quarantine".to_owned()
+                } else {
+                    node.state.to_string()
+                }
             }
             // The node that was responding is the one that stopped.
             Err(rest::Error::NoResponse(_)) if wanted == DOWN => DOWN.to_owned(),
@@ -194,6 +205,23 @@ async fn wait_for_state(session: &Session, name: &str, wanted: &str) -> Result<(
     }
 }
 
+/// The cause, remaining time and cure of the node's quarantine, if it is quarantined.
+pub(super) fn quarantine_advice(node: &NodeView) -> Option<String> {
+    if node.status_information != "Quarantined" {
+        return None;
+    }
+
+    let name = &node.name;
+    let duration = match node.quarantine_ends_ms {
+        Some(ms) => format!("for another {} min", ms.div_ceil(60_000)),
+        None => "indefinitely".to_owned(),
+    };
+    Some(format!(
+        "{name} is quarantined {duration} because it failed too often (QuarantineThreshold).\n\
+         To let it join now, run: cluster node start {name} --clear-quarantine\n"
+    ))
+}
+
 /// A node's state for a table. `Down` and `Joining` are known to be current even without quorum.
 pub(super) fn state_text(node: &NodeView, state_prefix: &str) -> String {
     match node.state {
@@ -212,4 +240,28 @@ pub(crate) fn table(nodes: &[NodeView], state_prefix: &str) -> String {
         [n.name.clone(), n.id.clone(), state_text(n, state_prefix), version(n), status(n)]
     };
     output::table(&["Name", "ID", "State", "Version", ""], nodes.iter().map(row))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn quarantined_node() -> NodeView {
+        let node = json!({
+            "Name": "n2", "Id": "2", "State": "Down", "Leader": false, "QuorumOwner": false,
+            "NodeWeight": 1, "DynamicWeight": 0, "StatusInformation": "Quarantined",
+            "QuarantineEndsMs": 61_000, "NeedsPreventQuorum": 0, "DrainStatus": "NotInitiated",
+            "Address": "", "Groups": [],
+        });
+        serde_json::from_value(node).expect("a node")
+    }
+
+    #[test]
+    fn quarantine_advice_gives_the_time_and_the_cure() {
+        let advice = quarantine_advice(&quarantined_node()).expect("advice");
+        assert!(advice.contains("for another 2 min"), "{advice}");
+        assert!(advice.contains("cluster node start n2 --clear-quarantine"), "{advice}");
+    }
 }

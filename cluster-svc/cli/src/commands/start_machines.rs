@@ -152,7 +152,7 @@ impl LocalNode {
         }
 
         let cleared = if *clear_quarantine {
-            format!("{name} is not in quarantine.\n")
+            format!("Cleared the quarantine state of {name}.\n")
         } else {
             String::new()
         };

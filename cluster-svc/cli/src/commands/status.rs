@@ -2,6 +2,7 @@
 
 use anyhow::Result;
 use serde_json::json;
+use wolfden_view::states::ResourceState;
 use wolfden_view::{ClusterView, GroupView, NodeView, ResourceView};
 
 use crate::output;
@@ -49,7 +50,22 @@ pub(super) fn format_screen(
     let prefix = if is_current(cluster) { "" } else { "was " };
     let state = |state: &str| format!("{prefix}{state}");
     let header = format_header(cluster);
-    [header, nodes_table(nodes, prefix), groups_table(groups, resources, state)].join("\n")
+    let mut sections =
+        vec![header, nodes_table(nodes, prefix), groups_table(groups, resources, state)];
+    if is_current(cluster) {
+        sections.extend(nodes.iter().filter_map(super::nodes::quarantine_advice));
+        sections.extend(witness_advice(cluster, resources));
+    }
+    sections.join("\n")
+}
+
+/// How to restart the witness, if it has failed.
+fn witness_advice(cluster: &ClusterView, resources: &[ResourceView]) -> Option<String> {
+    let name = cluster.quorum_resource.as_deref()?;
+    let witness = resources.iter().find(|resource| resource.name == name)?;
+    (witness.state == ResourceState::Failed).then(|| {
+        format!("The witness has failed. To restart it, run: cluster resource online \"{name}\"\n")
+    })
 }
 
 fn format_header(cluster: &ClusterView) -> String {

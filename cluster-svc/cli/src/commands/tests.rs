@@ -438,7 +438,7 @@ fn invalid_quorum_arguments_are_refused() {
             $ cluster node start n1 -FQ
             [2] This is the address of a node, not of a lab. Faults can be injected at the address that `cluster demo` or `cluster up` printed. Nodes on several machines are started by `cluster start` or `cluster node start NAME` on one of those machines, without --cluster. (code 2 ERROR_FILE_NOT_FOUND)
             $ cluster node start n1 --clear-quarantine
-            n1 is not in quarantine.
+            Cleared the quarantine state of n1.
             $ cluster node start n9 --clear-quarantine
             [1] There is no node 'n9'. There are: n1, n2, n3. (code 5042 ERROR_CLUSTER_NODE_NOT_FOUND)
         "#]],
