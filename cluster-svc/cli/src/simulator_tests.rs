@@ -296,8 +296,7 @@ fn validate_prints_details_on_request() {
 
 #[test]
 fn what_if_answers_for_a_file() {
-    let text =
-        "nodes 2\ngroup DB on n1\nresource SQL in DB\nonline DB\nSQL takes 6s offline\nbegin\n";
+    let text = "nodes 2\ngroup DB on n1\nresource SQL in DB\nonline DB\nSQL takes 6s offline\n";
     let folder = temp_dir_with(&[("my cluster", text.as_bytes())]);
     let path = folder.path().join("my cluster").display().to_string();
     let answer =

@@ -314,8 +314,21 @@ pub fn state_from_scenario(text: &str) -> Result<ClusterState, Vec<Failure>> {
     run_setup(&parse_setup(text, None)?)?.newest_state().cloned().ok_or_else(no_cluster)
 }
 
+/// Appends `begin` to a scenario that consists only of a setup.
+pub(crate) fn with_begin(text: &str) -> String {
+    let script = scenario::golden::split(text).0;
+    let statements = || script.lines().map(scenario::strip_comment).map(str::trim);
+    if statements().all(str::is_empty)
+        || statements().any(|line| line.eq_ignore_ascii_case("begin"))
+    {
+        text.to_owned()
+    } else {
+        format!("{script}\nbegin\n")
+    }
+}
+
 fn parse_setup(text: &str, windows: Option<WindowsVersion>) -> Result<Script, Vec<Failure>> {
-    let mut script = scenario::parse_file(text)?;
+    let mut script = scenario::parse_file(&with_begin(text))?;
     if let Some(profile) = script.profile_mut() {
         profile.windows = windows.or(profile.windows);
     }

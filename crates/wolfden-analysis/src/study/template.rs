@@ -180,7 +180,7 @@ fn parse_with_placeholders(text: &str, settings: &mut Vec<Setting>) -> Result<Sc
         settings.extract_if(.., |setting| text.contains(&placeholder(setting))).collect();
     let text = fill_placeholders(&text, &used);
 
-    scenario::parse(&text).map_err(|failures| StudyError::Scenario {
+    scenario::parse(&crate::sweep::with_begin(&text)).map_err(|failures| StudyError::Scenario {
         settings: used,
         message: scenario::join_failures(&failures),
     })
