@@ -36,8 +36,8 @@ pub const MAX_NODES: usize = limits::NODES;
 /// Most resources: each fails once, and the whole cluster is simulated for it.
 pub const MAX_RESOURCES: usize = 1024;
 
-const LAB_TIMING: &str =
-    "The scenario uses the short lab timeouts. To use the Windows timeouts, pass --timing real.";
+const LAB_TIMING: &str = "The scenario uses the short lab timeouts, which do not apply between \
+    sites. To use the Windows timeouts everywhere, pass --timing real.";
 const PACKET_LOSS: &str = "Windows tolerates less packet loss than Wolfden does; `cluster \
     validate` gives the threshold that Windows needs.";
 

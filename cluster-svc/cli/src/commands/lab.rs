@@ -219,9 +219,9 @@ async fn place(session: &Session, site: &str, nodes: Vec<String>, witness: bool)
         && !session.json
     {
         session.print_text(&format!(
-            "With several sites, an unresponsive node is declared down after {} ms instead of {}. \
-             For the shortest timeout that Windows allows, run: cluster properties \
-             CrossSiteDelay=250 CrossSiteThreshold=10",
+            "Between sites, an unresponsive node is detected after {} ms instead of {}. The \
+             timeout within a site is unchanged. For the shortest timeout that Windows allows, \
+             run: cluster properties CrossSiteDelay=250 CrossSiteThreshold=10",
             after.detection_ms, before.detection_ms
         ))?;
     }
