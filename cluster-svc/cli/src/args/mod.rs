@@ -145,6 +145,9 @@ pub struct Repair {
 #[derive(Subcommand, Debug, Clone, PartialEq)]
 pub enum Command {
     /// Show the state of the cluster's nodes, groups and resources
+    ///
+    /// The exit code is 0 even if the cluster is unhealthy. For monitoring, see "Health checks" in
+    /// the command-line reference.
     Status {
         /// Refresh continuously and show the latest incident. Press q to quit, r to hide resources,
         /// and j or k to scroll
