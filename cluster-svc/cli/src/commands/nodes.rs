@@ -237,9 +237,27 @@ pub(crate) fn table(nodes: &[NodeView], state_prefix: &str) -> String {
     };
     let version = |n: &NodeView| n.version.clone().unwrap_or_default();
     let row = |n: &NodeView| {
-        [n.name.clone(), n.id.clone(), state_text(n, state_prefix), version(n), status(n)]
+        vec![n.name.clone(), n.id.clone(), state_text(n, state_prefix), version(n), status(n)]
     };
-    output::table(&["Name", "ID", "State", "Version", ""], nodes.iter().map(row))
+    table_with_sites(vec!["Name", "ID", "State", "Version", ""], nodes, row)
+}
+
+/// A table of nodes. If any node has a site, a Site column follows the name, ID and state.
+pub(super) fn table_with_sites(
+    mut titles: Vec<&str>,
+    nodes: &[NodeView],
+    row: impl Fn(&NodeView) -> Vec<String>,
+) -> String {
+    const SITE_COLUMN: usize = 3;
+
+    let mut rows: Vec<Vec<String>> = nodes.iter().map(row).collect();
+    if nodes.iter().any(|node| node.site.is_some()) {
+        titles.insert(SITE_COLUMN, "Site");
+        for (cells, node) in rows.iter_mut().zip(nodes) {
+            cells.insert(SITE_COLUMN, node.site.clone().unwrap_or_default());
+        }
+    }
+    output::table(&titles, rows)
 }
 
 #[cfg(test)]
@@ -256,6 +274,14 @@ mod tests {
             "Address": "", "Groups": [],
         });
         serde_json::from_value(node).expect("a node")
+    }
+
+    #[test]
+    fn site_column_appears_only_with_sites() {
+        assert!(!table(&[quarantined_node()], "").contains("Site"));
+
+        let text = table(&[NodeView { site: Some("DR".to_owned()), ..quarantined_node() }], "");
+        assert!(text.contains("State Site") && text.contains("Down  DR"), "{text}");
     }
 
     #[test]

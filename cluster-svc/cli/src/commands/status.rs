@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use serde_json::json;
-use wolfden_view::states::ResourceState;
+use wolfden_view::states::{NodeState, ResourceState};
 use wolfden_view::{ClusterView, GroupView, NodeView, ResourceView};
 
 use crate::output;
@@ -56,6 +56,12 @@ pub(super) fn format_screen(
         sections.extend(nodes.iter().filter_map(super::nodes::quarantine_advice));
         sections.extend(witness_advice(cluster, resources));
     }
+    if nodes.iter().any(|node| node.name == cluster.answered_by && node.state == NodeState::Down) {
+        sections.push(format!(
+            "{} answers requests, but is listed as Down because it is not an active member.\n",
+            cluster.answered_by
+        ));
+    }
     sections.join("\n")
 }
 
@@ -92,7 +98,7 @@ fn nodes_table(nodes: &[NodeView], state_prefix: &str) -> String {
     let row = |n: &NodeView| {
         let mut notes = Vec::new();
         if n.quorum_owner {
-            notes.push("witness".to_owned());
+            notes.push("node owns the witness resource".to_owned());
         }
         if n.node_weight == 0 || n.dynamic_weight == 0 {
             notes.push("node has no vote".to_owned());
@@ -106,7 +112,7 @@ fn nodes_table(nodes: &[NodeView], state_prefix: &str) -> String {
 
         let notes =
             if notes.is_empty() { String::new() } else { format!("({})", notes.join(", ")) };
-        [
+        vec![
             n.name.clone(),
             n.id.clone(),
             super::nodes::state_text(n, state_prefix),
@@ -114,7 +120,7 @@ fn nodes_table(nodes: &[NodeView], state_prefix: &str) -> String {
             notes,
         ]
     };
-    output::table(&["Node", "ID", "State", "Groups", ""], nodes.iter().map(row))
+    super::nodes::table_with_sites(vec!["Node", "ID", "State", "Groups", ""], nodes, row)
 }
 
 /// Lists as many of the sorted names as fit into half a line, as in "A, B and 3 more".

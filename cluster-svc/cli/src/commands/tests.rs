@@ -353,7 +353,7 @@ fn quorum_is_shown_explained_and_set() {
 
             Node ID State Groups
             ---- -- ----- ------
-            n1   1  Up    Available Storage, Cluster Group, Storage, Web (witness)
+            n1   1  Up    Available Storage, Cluster Group, Storage, Web (node owns the witness resource)
             n2   2  Up
             n3   3  Up                                                   (node has no vote)
 
