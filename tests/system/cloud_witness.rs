@@ -237,7 +237,7 @@ fn lab_has_a_cloud_witness_of_its_own() {
         &test_dir,
         &["quorum", "set", "-CloudWitness", "-AccountName", "example", "-AccessKey", "none"],
     );
-    assert!(shown.contains("Cloud Witness (cloud witness)"), "{shown}");
+    assert!(shown.contains("and the cloud witness"), "{shown}");
     lab.wait_until("/quorum", has_three_votes);
     lab.shutdown();
 

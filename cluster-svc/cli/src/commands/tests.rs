@@ -333,8 +333,8 @@ fn quorum_is_shown_explained_and_set() {
             -----                 ---------- ------------- ---- -----
             n1                    1          1             1    Up
             n2                    1          1             1    Up
-            n3                    1          0             0    Up     vote removed to keep the total odd
-            Disk 1 (disk witness)            1             1    Online votes on n1, epoch 4
+            n3                    1          0             0    Up     (vote removed to keep the total odd)
+            Disk 1 (disk witness)            1             1    Online (votes on n1, epoch 4)
 
             The cluster has quorum.
             3 votes are counted: n1, n2 and the disk witness.
@@ -376,8 +376,8 @@ fn quorum_is_shown_explained_and_set() {
             -----                      ---------- ------------- ---- -----
             n1                         1          1             1    Up
             n2                         1          1             1    Up
-            n3                         1          0             0    Up     vote removed to keep the total odd
-            Share (file share witness)            0             0    Online not voting; not usable
+            n3                         1          0             0    Up     (vote removed to keep the total odd)
+            Share (file share witness)            0             0    Online (not voting; not usable)
 
             The cluster has quorum.
             2 votes are counted: n1 and n2.
@@ -396,7 +396,7 @@ fn quorum_is_shown_explained_and_set() {
             ----- ---------- ------------- ---- -----
             n1    1          1             1    Up
             n2    1          1             1    Up
-            n3    1          0             0    Up    vote removed to keep the total odd
+            n3    1          0             0    Up    (vote removed to keep the total odd)
 
             The cluster has quorum.
             2 votes are counted: n1 and n2.

@@ -49,7 +49,7 @@ fn voters_table(quorum: &QuorumView) -> String {
             dynamic,
             vote,
             up.to_owned(),
-            voter.why.clone().unwrap_or_default(),
+            voter.why.as_ref().map(|why| format!("({why})")).unwrap_or_default(),
         ]);
     }
 
@@ -63,14 +63,18 @@ fn voters_table(quorum: &QuorumView) -> String {
             (Some(_) | None, _) => "not voting".to_owned(),
         };
         let reason = witness.why.as_ref().map(|reason| format!("; {reason}")).unwrap_or_default();
-        let name = format!("{} ({})", witness.resource, witness.kind);
+        let name = if witness.resource.eq_ignore_ascii_case(&witness.kind.to_string()) {
+            witness.resource.clone()
+        } else {
+            format!("{} ({})", witness.resource, witness.kind)
+        };
         rows.push([
             name,
             String::new(),
             dynamic.clone(),
             dynamic,
             witness.state.to_string(),
-            format!("{location}{reason}"),
+            format!("({location}{reason})"),
         ]);
     }
 
