@@ -46,7 +46,16 @@ async fn change(session: &Session, verb: GroupChange) -> Result<()> {
             if nodes.is_empty() && !clear {
                 return show_owners(session, &name).await;
             }
-            session.change(client.set_preferred_owners(&name, &nodes)).await
+            let call = client.set_preferred_owners(&name, &nodes);
+            if session.json || session.is_legacy {
+                return session.change(call).await;
+            }
+
+            let accepted = session.send_and_wait(call, session.wait).await?;
+            if let Some(group) = &accepted.group {
+                objects::print_owners(session, &group.name, &group.preferred_owners)?;
+            }
+            session.check_settled(&accepted)
         }
     }
 }

@@ -57,7 +57,11 @@ async fn change(session: &Session, verb: NodeChange) -> Result<()> {
         NodeChange::Stop(node) => {
             let response = session.client.stop_node(&node.name).await?;
             session.print(&response, || format!("{} is stopping.\n", node.name))?;
-            wait_for_state(session, &node.name, DOWN).await
+            wait_for_state(session, &node.name, DOWN).await?;
+            if session.wait.is_some() && !session.json && !session.is_legacy {
+                session.print_text(&format!("{} has stopped.\n", node.name))?;
+            }
+            Ok(())
         }
         NodeChange::Evict(node) => evict(session, &node.name).await,
     }
