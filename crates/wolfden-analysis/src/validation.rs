@@ -45,7 +45,7 @@ const DAY_MS: f64 = 86_400_000.0;
 /// The RestartAction with which a resource's failure moves its group.
 const RESTART_AND_FAIL_OVER: u32 = 2;
 
-/// What every report says of its limits.
+/// What a report on faults says of its limits.
 pub const SCOPE: &str = "The faults were injected into simulated copies of the cluster. Hardware, \
     drivers and resource code were not tested.\n\
     Each fault was run once; `cluster what-if` gives the range of its downtime.\n\
@@ -548,7 +548,8 @@ fn network_redundancy(state: &ClusterState) -> Vec<Finding> {
             let b = state.node_name(b);
             let others = match pairs.count() {
                 0 => String::new(),
-                count => format!(" The same applies to {count} other pair(s) of nodes."),
+                1 => " The same applies to 1 other pair of nodes.".to_owned(),
+                count => format!(" The same applies to {count} other pairs of nodes."),
             };
             let text = format!(
                 "{a} and {b} are connected by only one network, which is a single point of \
@@ -748,6 +749,11 @@ impl Report {
                 text += &format!("  {label}{}\n", lines.replace('\n', "\n    "));
             }
         }
-        format!("{text}\n{SCOPE}\n")
+        if self.has_fault_tests() { format!("{text}\n{SCOPE}\n") } else { text }
+    }
+
+    /// Whether the report includes a test to which [`SCOPE`] applies.
+    pub(crate) fn has_fault_tests(&self) -> bool {
+        self.tests.iter().any(|test| test.category == "Failover" || test.name == QUORUM)
     }
 }

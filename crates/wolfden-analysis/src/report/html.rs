@@ -152,7 +152,10 @@ pub fn validation_page(report: &validation::Report) -> String {
         html.push_str("</section>\n");
     }
 
-    let _ = writeln!(html, "<section>\n<h2>Scope</h2>\n<p>{}</p>\n</section>", validation::SCOPE);
+    if report.has_fault_tests() {
+        let _ =
+            writeln!(html, "<section>\n<h2>Scope</h2>\n<p>{}</p>\n</section>", validation::SCOPE);
+    }
     results_page(&format!("Validation of {}: {}", report.cluster, report.outcome.as_str()), &html)
 }
 
