@@ -430,6 +430,7 @@ pub(super) fn check_online(accepted: &Accepted) -> Result<()> {
         return Ok(());
     }
 
+    let cause = cause.filter(|cause| !waiting.iter().any(|reason| reason.contains(cause.as_str())));
     let reasons: Vec<&str> = cause.iter().chain(waiting).map(String::as_str).collect();
     let reason =
         if reasons.is_empty() { String::new() } else { format!(": {}", reasons.join("; ")) };
