@@ -323,6 +323,10 @@ fn survivor_forces_quorum_and_the_others_return() {
         if name == "n2" {
             wait_until_online(&cluster.machines[0]);
             cluster.machines[0].run_ok("cluster registry set 'Software\\App' Note written-alone");
+
+            let text = cluster.machines[0].run_ok("cluster status\ncluster quorum show");
+            assert!(text.contains("QUORUM FORCED on n1"), "{text}");
+            assert!(!text.contains("Quorum is lost"), "{text}");
         }
     });
     cluster.assert_recovered();
