@@ -363,6 +363,19 @@ fn explanation(
         explain(votes, up, healthy, &name_of)
     };
 
+    let possible_voters =
+        up.iter().filter(|id| votes.nodes.get(id).is_some_and(|vote| vote.weight)).count();
+    if healthy
+        && votes.dynamic_quorum
+        && votes.total() == 3
+        && possible_voters == 2
+        && state.quorum.forced_by.is_none()
+    {
+        let text = "With two voting nodes and a witness, the next to fail keeps its vote, so the \
+            total stays at 3.";
+        sentences.push(text.to_owned());
+    }
+
     for (node, report) in missing_reach(context) {
         let name = lookup::node_name(state, node);
         if let Some(problem) = report.problem {
