@@ -204,7 +204,11 @@ impl ClusterState {
             if let Some(group) = self.groups.get_mut(&id) {
                 group.moving = None;
             }
-            reasons.extend(decision.reasons());
+            for reason in decision.reasons() {
+                if !reasons.contains(&reason) {
+                    reasons.push(reason);
+                }
+            }
             effects.log_event::<RCM_EVENT_EXITED_QUEUING>(&[&name, &to_name]).reasons = reasons;
             effects.touch(id);
             self.update_drain_status(owner, effects);
