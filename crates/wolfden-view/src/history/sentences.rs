@@ -214,10 +214,13 @@ impl Draft {
                 && !moved.contains(name)
                 && !self.unavailable.contains_key(*name)
         };
+        // A restart by the cluster is reported as such. An imported log has no dependencies, so a
+        // disk that stayed online there would pass for a part of the service.
         let is_partial = |name: &&String| {
+            let was_left_failed = self.items(StepKind::LeftFailed).any(|item| item.name == **name);
             let mut returns =
                 self.items(StepKind::Back).filter(|item| item.name == **name).peekable();
-            returns.peek().is_some() && returns.all(|item| item.is_partial)
+            was_left_failed && returns.peek().is_some() && returns.all(|item| item.is_partial)
         };
         let (partly_down, restarted): (Vec<&String>, Vec<&String>) =
             self.ended.iter().filter(is_restarted).map(|(name, _)| name).partition(is_partial);
