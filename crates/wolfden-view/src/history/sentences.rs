@@ -177,7 +177,7 @@ impl Draft {
         {
             let length = format_duration(self.stalled_ms);
             last.text.add(text!(
-                "The downtime includes {} in which the lab's computer was stalled.",
+                "The incident includes {} in which the lab's computer was stalled.",
                 length
             ));
         }
