@@ -124,14 +124,14 @@ export class HistoryView {
   /** As in Failover Cluster Manager, the core groups and shared volumes are not roles. */
   roles = $derived(this.#groups.filter((lane) => !lane.IsSystem));
   systemGroups = $derived(this.#groups.filter((lane) => lane.IsSystem));
-  /** How many roles with resources each node runs. */
+  /** How many roles with resources each node runs. Part of a failed role may still be running. */
   roleCounts = $derived.by(() => {
     const counts = new Map<string, number>();
     for (const lane of this.roles) {
       const span = spanAt(lane.Spans, this.at);
       if (
         span?.Node != null &&
-        ['Online', 'Partial', 'Stopping', 'Unreachable', 'Starting'].includes(span.State)
+        ['Online', 'Partial', 'Stopping', 'Unreachable', 'Starting', 'Failed'].includes(span.State)
       )
         for (const node of [span.Node, ...span.AlsoOn])
           counts.set(node, (counts.get(node) ?? 0) + 1);
