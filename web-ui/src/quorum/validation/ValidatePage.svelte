@@ -72,7 +72,7 @@
   </PageHeader>
 {:else}
   <PageHeader {...verdict(run.report.Cluster)} {actions}>
-    {run.progress?.Scope}
+    <RichText text={run.progress?.Scope ?? ''} />
   </PageHeader>
   <div class="page-body">
     <div class="columns">
