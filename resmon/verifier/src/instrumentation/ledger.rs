@@ -32,6 +32,7 @@ pub(super) struct Ledger {
     pub(super) released: BTreeMap<(Kind, usize), Release>,
 }
 
+#[cfg_attr(windows, expect(dead_code, reason = "only the Linux hooks read `actor` and `at`"))]
 pub(super) struct Release {
     pub(super) site: Arc<Site>,
     pub(super) actor: ActorId,
