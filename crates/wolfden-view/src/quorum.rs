@@ -371,8 +371,8 @@ fn explanation(
         && possible_voters == 2
         && state.quorum.forced_by.is_none()
     {
-        let text = "With two voting nodes and a witness, the next to fail keeps its vote, so the \
-            total stays at 3.";
+        let text = "With two voting nodes and a witness, dynamic quorum does not reduce the \
+            total below 3.";
         sentences.push(text.to_owned());
     }
 
