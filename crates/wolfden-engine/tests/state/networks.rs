@@ -100,6 +100,14 @@ fn metric_decides_the_network_order() {
 }
 
 #[test]
+fn renaming_a_network_keeps_the_order() {
+    let mut cluster = two_network_cluster();
+    let object = Object::Network(cluster.state.config.networks[1].id);
+    cluster.apply(Operation::Rename { object, name: "Backup".to_owned() });
+    assert_eq!(network_order(&cluster), "1 Backup");
+}
+
+#[test]
 fn network_and_interface_states_follow_lost_links() {
     let check = |lost: &[(u32, u32)], network: &str, interfaces: [&str; 3]| {
         let mut cluster = two_network_cluster();

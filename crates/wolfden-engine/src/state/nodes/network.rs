@@ -169,8 +169,8 @@ fn format_ipv4(address: u32) -> String {
     address.to_be_bytes().map(|part| part.to_string()).join(".")
 }
 
-/// The networks in the order in which they are used.
-pub(in crate::state) fn read_networks(hive: &Hive) -> Vec<Network> {
+/// The networks in the order in which they are used: by priority, then by metric, then by number.
+pub(in crate::state) fn read_networks(hive: &Hive, cluster: Guid) -> Vec<Network> {
     let folder = |name| {
         hive.key(name)
             .into_iter()
@@ -232,7 +232,8 @@ pub(in crate::state) fn read_networks(hive: &Hive) -> Vec<Network> {
         networks.push(((priority, metric), network));
     }
 
-    networks.sort_by_key(|(order, network)| (*order, network.name.clone()));
+    // Removing the cluster id leaves the network's number; see `network_id`.
+    networks.sort_by_key(|(order, network)| (*order, network.id.0 ^ cluster.0));
     networks.into_iter().map(|(_, network)| network).collect()
 }
 

@@ -181,10 +181,11 @@ impl ClusterConfig {
             delay: heartbeat_delay,
             threshold: heartbeat_threshold,
         } = HeartbeatSettings::read(hive, fault_domains::widest_heartbeat_span(hive));
+        let id = values.sz("ClusterInstanceID").and_then(|t| t.parse().ok()).unwrap_or(Guid(0));
 
         ClusterConfig {
             name: values.sz("ClusterName").unwrap_or_default(),
-            id: values.sz("ClusterInstanceID").and_then(|t| t.parse().ok()).unwrap_or(Guid(0)),
+            id,
             heartbeat_delay,
             heartbeat_threshold,
             enforced_anti_affinity: number(cluster::CLUSTER_ENFORCED_ANTIAFFINITY) == 1,
@@ -233,7 +234,7 @@ impl ClusterConfig {
             resiliency_default: seconds(cluster::RESILIENCY_DEFAULT_PERIOD),
             balancer_mode: number(cluster::AUTO_BALANCER_MODE),
             balancer_level: number(cluster::AUTO_BALANCER_LEVEL),
-            networks: network::read_networks(hive),
+            networks: network::read_networks(hive, id),
         }
     }
 }
