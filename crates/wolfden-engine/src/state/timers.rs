@@ -31,7 +31,8 @@ impl Timers {
         let resources = self.resources.refresh(&state.resources, |r| {
             (r.id, [r.restart_at.or(r.offline_retry_at), r.retry_at])
         });
-        let groups = self.groups.refresh(&state.groups, |g| (g.id, [g.start_at, g.failback_at]));
+        let groups =
+            self.groups.refresh(&state.groups, |g| (g.id, [g.start_at, g.failback_deadline()]));
         self.next =
             [resources, groups, state.next_node_or_cluster_deadline()].into_iter().flatten().min();
     }

@@ -610,7 +610,7 @@ impl ClusterState {
                 );
             }
 
-            if due(self.groups.get(&id).and_then(|g| g.failback_at)) {
+            if due(self.groups.get(&id).and_then(Group::failback_deadline)) {
                 if let Some(group) = self.groups.get_mut(&id) {
                     group.failback_at = None;
                 }

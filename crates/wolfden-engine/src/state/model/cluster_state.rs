@@ -212,7 +212,7 @@ pub struct Group {
     pub starting_since: Option<Time>,
     /// A manual move put it where it is: no failback until a node comes up.
     pub failback_suspended: bool,
-    /// Failback waits for the window, until this time.
+    /// Failback waits until this time, and for the end of any move.
     pub failback_at: Option<Time>,
     /// A drain awaiting its resources' answers.
     pub drain: Option<DrainCheck>,

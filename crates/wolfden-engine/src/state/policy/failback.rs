@@ -8,13 +8,20 @@
 //! Local time is that of the node that has the group. Each node reports its offset from UTC, and
 //! again when daylight saving time begins or ends, so that all nodes decide alike.
 
-use wolfden_api::{Guid, Level, Millis, NodeId};
+use wolfden_api::{Guid, Level, Millis, NodeId, Time};
 
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, Group, MoveKind};
 
 const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
+
+impl Group {
+    /// When failback is next considered. Nothing is due while the group moves.
+    pub(in crate::state) fn failback_deadline(&self) -> Option<Time> {
+        self.failback_at.filter(|_| self.moving.is_none())
+    }
+}
 
 impl ClusterState {
     /// After a node has come up, ends all failback suspensions and considers every group for
@@ -53,12 +60,17 @@ impl ClusterState {
     }
 
     /// Fails the group back now if its policy allows, or schedules that for the start of its
-    /// failback window.
+    /// failback window. A group that is moving is considered when its move ends.
     pub(in crate::state) fn consider_failback(&mut self, id: Guid, effects: &mut Effects) {
         let Some(group) = self.groups.get(&id) else { return };
-        let is_blocked =
-            group.failback_suspended || group.moving.is_some() || group.config.locked_from_moving;
+        let is_blocked = group.failback_suspended || group.config.locked_from_moving;
         if !group.config.auto_failback || is_blocked {
+            return;
+        }
+        if group.moving.is_some() {
+            if let Some(group) = self.groups.get_mut(&id) {
+                group.failback_at = Some(effects.at);
+            }
             return;
         }
 
