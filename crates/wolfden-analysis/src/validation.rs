@@ -277,7 +277,8 @@ impl Validation {
             advice::conclude(&self.advice, &self.sweep, self.advised.as_ref()),
         );
 
-        for name in [NODE_FAILURE, NETWORK_FAILURE, STORAGE_FAILURE, SITE_FAILURE] {
+        for name in [NODE_FAILURE, NETWORK_FAILURE, STORAGE_FAILURE, WITNESS_FAILURE, SITE_FAILURE]
+        {
             let severity = |case: &Case| {
                 // Windows only warns of a missing witness, which cannot be added before the cluster
                 // exists.
@@ -334,7 +335,8 @@ const QUORUM: &str = "Validate Quorum Configuration";
 const HEARTBEATS: &str = "Validate Heartbeat Settings";
 const NODE_FAILURE: &str = "Validate Node Failure";
 const NETWORK_FAILURE: &str = "Validate Network Failure";
-const STORAGE_FAILURE: &str = "Validate Witness Failure";
+const STORAGE_FAILURE: &str = "Validate Storage Failure";
+const WITNESS_FAILURE: &str = "Validate Witness Failure";
 const SITE_FAILURE: &str = "Validate Site Failure";
 
 /// The test to which a fault belongs. A resource that fails on every node says nothing about the
@@ -343,7 +345,8 @@ fn failover_test(fault: &Fault) -> Option<&'static str> {
     match fault {
         Fault::Service { .. } => Some(NODE_FAILURE),
         Fault::Link { .. } | Fault::Cables { .. } => Some(NETWORK_FAILURE),
-        Fault::Storage { .. } | Fault::Witness { .. } => Some(STORAGE_FAILURE),
+        Fault::Storage { .. } => Some(STORAGE_FAILURE),
+        Fault::Witness { .. } => Some(WITNESS_FAILURE),
         Fault::Site { .. } => Some(SITE_FAILURE),
         _ => None,
     }

@@ -247,6 +247,14 @@ fn validation_finds_what_one_failure_takes_down() {
 }
 
 #[test]
+fn witness_failure_does_not_apply_without_a_witness() {
+    let report = validate(&format!("nodes 3\nshare Unused\n{WEB}"));
+    let test = report.tests.iter().find(|test| test.name == "Validate Witness Failure");
+    assert_eq!(test.map(|test| test.outcome), Some(Outcome::NotApplicable));
+    assert_finding(&report, "Validate Storage Failure", Outcome::Success, "no outage");
+}
+
+#[test]
 fn validation_warns_of_sites_and_their_links() {
     let stretch = format!("{TWO_AND_TWO}{FAST}share W at site A\nquorum node and share W\n{WEB}");
     let report = validate(&format!("{stretch}link A B loss 20%\n"));
