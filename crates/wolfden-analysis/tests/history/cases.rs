@@ -553,6 +553,16 @@ fn failback_is_attributed_to_the_resume_that_follows_a_start() {
 }
 
 #[test]
+fn failover_that_ends_in_a_failback_is_not_a_restart() {
+    let Run { history, .. } = play_checked(
+        "nodes 3\ngroup Web on n1 preferred n1 set AutoFailbackType 1\nresource App in Web\n\
+         online Web\nbegin\nApp takes 20s online\nkill n1\nuntil Web is Pending on n2\n\
+         start n1\nuntil Web is Online on n1\n",
+    );
+    assert_eq!(history.incidents[0].summary, "Web moved and failed back");
+}
+
+#[test]
 fn preemption_is_a_step_of_the_failover_that_needs_it() {
     let Run { history, .. } = play_checked(
         "nodes 2\ngroup Small on n2 set Priority 1000\ngroup Large on n1 set Priority 3000\n\
@@ -798,6 +808,16 @@ fn node_rejoins_before_its_role_fails_back() {
     let labels: Vec<&str> =
         history.incidents[1].steps.iter().map(|step| step.label.as_str()).collect();
     assert_eq!(labels[..3], ["n1 started", "n1 joined", "failback"]);
+}
+
+#[test]
+fn witness_at_a_site_without_power_cannot_be_won() {
+    let Run { history, .. } = play_checked(
+        "nodes 4\nsite A n1 n2\nsite B n3 n4\nshare W at site A\nquorum node and share W\n\
+         group Web on n1\nresource App in Web\nonline Web\nbegin\nkill site A\nafter 5s\n",
+    );
+    let text = headline(&history, 4_000).text.to_string();
+    assert!(text.contains("Too few votes are present"), "{text}");
 }
 
 #[test]

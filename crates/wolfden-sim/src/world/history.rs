@@ -281,6 +281,10 @@ impl HistoryRecorder {
             }
         }
 
+        let unpowered_devices = world.devices.keys().filter(|id| {
+            world.sites.site_of_device(id).is_some_and(|site| world.sites.is_down(site))
+        });
+
         let cuts = Cuts {
             links: world.faults.cuts.iter().copied().filter_map(link_names).collect(),
             partial_links: partial.filter_map(link_names).collect(),
@@ -288,6 +292,7 @@ impl HistoryRecorder {
             storage: world.faults.storage_cuts.iter().filter_map(name).collect(),
             sites: self.cuts.sites.iter().cloned().collect(),
             devices: self.cuts.devices.iter().map(|(_, name)| name.clone()).collect(),
+            unpowered_devices: unpowered_devices.map(|id| world.resource_name(*id)).collect(),
             limitations: BTreeSet::new(),
         };
         self.add(world.now, Fact::Cuts(cuts));

@@ -1068,8 +1068,9 @@ impl HistoryState {
         let Some(cuts) = self.cuts.last() else { return false };
         let name =
             self.membership().and_then(|membership| membership.witness.as_ref()?.name.as_ref());
-        name.is_some_and(|name| cuts.devices.contains(name))
-            || votes.present.iter().all(|voter| cuts.storage.contains(voter))
+        name.is_some_and(|name| {
+            cuts.devices.contains(name) || cuts.unpowered_devices.contains(name)
+        }) || votes.present.iter().all(|voter| cuts.storage.contains(voter))
     }
 
     /// The status of the witness, and the node that holds it or held it last.

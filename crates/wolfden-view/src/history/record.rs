@@ -295,6 +295,10 @@ pub struct Cuts {
     /// Resources, such as the witness, whose device no node can reach.
     #[serde(default)]
     pub devices: BTreeSet<String>,
+    /// Resources whose device is at one of `sites`. A lab keeps all its devices at one site, and
+    /// lists the nodes under `storage` instead.
+    #[serde(default)]
+    pub unpowered_devices: BTreeSet<String>,
     /// As in [`LabView::limitations`].
     #[serde(default)]
     pub limitations: BTreeSet<String>,
@@ -328,6 +332,7 @@ impl From<&LabView> for Cuts {
                 .map(|node| node.name.clone())
                 .collect(),
             devices: lab.cut_devices.iter().cloned().collect(),
+            unpowered_devices: BTreeSet::new(),
             limitations: lab.limitations.iter().cloned().collect(),
             sites: lab
                 .sites
