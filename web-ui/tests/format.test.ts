@@ -12,6 +12,7 @@ import {
   keepUnitsTogether,
   formatDependencies,
   formatDuration,
+  formatOffset,
   stateTone,
   parseValue,
 } from '../src/ui/format';
@@ -40,6 +41,11 @@ describe('formatting', () => {
     [9_000_000, '2.5 h'],
     [-5, '0 ms'],
   ])('%i is %s', (ms, expected) => expect(formatDuration(ms)).toBe(expected));
+  test.each([
+    [1600, '+1.6 s'],
+    [-1600, '−1.6 s'],
+    [-20, '+0.0 s'],
+  ])('an offset of %i is %s', (ms, expected) => expect(formatOffset(ms)).toBe(expected));
   test('an invalid time is shown as dashes', () => expect(formatTime(NaN)).toBe('--:--:--'));
   test.each([
     ['Online', 'good'],

@@ -120,7 +120,7 @@ export const formatUtc = (at: number): string =>
 export function formatOffset(ms: number): string {
   const length = Math.abs(ms);
   const text = length < 100_000 ? `${(length / 1000).toFixed(1)} s` : formatDuration(length);
-  return `${ms < 0 ? '−' : '+'}${text}`;
+  return `${ms < 0 && text !== '0.0 s' ? '−' : '+'}${text}`;
 }
 
 /** Joins each duration's number and unit with a no-break space. */
