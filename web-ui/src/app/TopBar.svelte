@@ -13,7 +13,7 @@
   import { router } from '../stores/router.svelte';
   import Icon from '../ui/Icon.svelte';
   import { SECTIONS, type Section } from './pages';
-  import { unhealthyNodes, unhealthyRoles } from '../ui/status';
+  import { isSystemGroup, unhealthyNodes, unhealthyRoles } from '../ui/status';
   import SearchBox from './SearchBox.svelte';
 
   let { section, onSkip }: { section: Section | undefined; onSkip: () => void } = $props();
@@ -24,7 +24,10 @@
     cluster.connection.kind === 'live' && !cluster.isUnreachable && !cluster.quorumLost,
   );
   const problems = $derived<Partial<Record<Section, { count: number; text: string }>>>({
-    Roles: { count: unhealthyRoles().length, text: 'unhealthy' },
+    Roles: {
+      count: unhealthyRoles().filter(({ name }) => !isSystemGroup(name)).length,
+      text: 'unhealthy',
+    },
     Nodes: { count: unhealthyNodes().length, text: 'unhealthy' },
     Types: {
       count: sim.isActive || playground.isStandalone !== false ? 0 : libraryFindings.serious.length,
