@@ -26,6 +26,8 @@ export interface CommandRecord {
   id: number;
   command: string;
   outcome: 'sent' | 'accepted' | 'refused' | 'unreachable';
+  /** The command went to a simulation, and not to the live cluster. */
+  isSimulated: boolean;
 }
 
 /** Why an action failed, or what the cluster has noted about one that it accepted. */
@@ -127,7 +129,11 @@ class UiStore {
   /** Adds a command to the recent ones. Returns the id of its record. */
   record(command: string, outcome: CommandRecord['outcome']): number {
     const id = this.#nextId++;
-    this.commands = [{ id, command, outcome }, ...this.commands].slice(0, MAX_COMMANDS);
+    const isSimulated = interceptor.handler !== null;
+    this.commands = [{ id, command, outcome, isSimulated }, ...this.commands].slice(
+      0,
+      MAX_COMMANDS,
+    );
     return id;
   }
 

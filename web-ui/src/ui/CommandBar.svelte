@@ -18,7 +18,8 @@
     unreachable: { icon: 'alert', tone: 'bad', text: 'no response' },
   };
 
-  const last = $derived(ui.commands[0]);
+  const commands = $derived(ui.commands.filter((record) => record.isSimulated === sim.isActive));
+  const last = $derived(commands[0]);
   const line = $derived(
     ui.commandPreview ?? (sim.isActive ? sim.actions.at(-1)?.text : last?.command) ?? null,
   );
@@ -41,7 +42,7 @@
 <footer>
   {#if isOpen}
     <ol class="past" aria-label="Earlier commands">
-      {#each ui.commands as record (record.id)}
+      {#each commands as record (record.id)}
         <li data-tone={OUTCOMES[record.outcome].tone}>
           <Icon name={OUTCOMES[record.outcome].icon} size={12} /><code class="mono">
             {appearance.command(record.command)}
@@ -85,10 +86,10 @@
           type="button"
           class="btn"
           aria-expanded={isOpen}
-          aria-label="{ui.commands.length} earlier commands"
+          aria-label="{commands.length} earlier commands"
           onclick={() => (isOpen = !isOpen)}
         >
-          {ui.commands.length}<Icon name="down" size={11} />
+          {commands.length}<Icon name="down" size={11} />
         </button>
       {/if}
       {#if !sim.isActive}<span class="segmented" role="group" aria-label="Command syntax">
