@@ -27,9 +27,13 @@ impl Addresses {
 
     /// Confirms the reservations of the lab's resources. Returns only if the socket fails.
     pub(super) async fn serve(&self) {
-        while let Ok((_, sender)) = self.socket.recv_from(&mut [0]).await {
-            let confirmed =
-                self.reservations.lock().unwrap_or_else(PoisonError::into_inner).confirm();
+        let mut octets = [0; 4];
+        while let Ok((_, sender)) = self.socket.recv_from(&mut octets).await {
+            let confirmed = self
+                .reservations
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner)
+                .confirm(octets.into());
             match confirmed {
                 // If the reply is lost, the resource asks again.
                 Ok(()) => drop(self.socket.send_to(&[], sender).await),

@@ -54,8 +54,8 @@ pub(crate) fn dhcp_lease(instance: &Instance) -> io::Result<Ipv4Addr> {
 
 /// Whether `address` is this resource's [`dhcp_lease`], which needs no mapping.
 pub(crate) fn is_dhcp_lease(instance: &Instance, address: IpAddr) -> bool {
-    address_reservations::find(&instance.env.shared_dir, instance.file_key())
-        .is_some_and(|lease| lease == address)
+    let IpAddr::V4(address) = address else { return false };
+    address_reservations::is_reserved_for(&instance.env.shared_dir, instance.file_key(), address)
 }
 
 /// The addresses that a resource hands to its programs.

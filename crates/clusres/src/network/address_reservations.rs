@@ -5,12 +5,14 @@
 //! a UDP socket to that address. The socket excludes other labs, whoever runs them, and is released
 //! however the lab ends.
 //!
-//! 1. A resource creates the file, and sends the lab an empty datagram.
-//! 2. The lab binds a socket for each new file, or removes the file if another lab has the address.
-//!    Then it replies.
+//! 1. A resource creates the file, and sends the lab a datagram with the four bytes of the address.
+//! 2. The lab binds a socket, or removes the file if another lab has the address. Then it replies.
 //! 3. If the file is still there, the address is reserved.
 //!
-//! The datagram carries no request, so it needs no authentication.
+//! The lab ignores an address that has no file, so the datagram needs no authentication.
+//!
+//! A holder that did not get its first choice notes its address in a file `HOLDER.assigned`. No
+//! resource therefore has to list the folder, which may have thousands of entries.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -22,7 +24,7 @@ use std::{fs, io};
 use wolfden_os::lab_clock::Instant;
 use wolfden_os::{atomic_files, private_files};
 
-use crate::environment::addresses_dir;
+use crate::environment::{addresses_dir, encode_file_name};
 
 /// Binding this UDP port reserves the whole address. Nothing is ever sent to it.
 const LOCK_PORT: u16 = 7820;
@@ -54,20 +56,21 @@ impl LabReservations {
         private_files::create_dir(&folder)?;
         private_files::write(&folder.join(LAB_PORT_FILE), lab_port.to_string())?;
         let mut reservations = LabReservations { folder, sockets: BTreeMap::new() };
-        reservations.confirm()?;
+        for address in reserved_addresses(&reservations.folder) {
+            reservations.confirm(address)?;
+        }
         Ok(reservations)
     }
 
-    /// Binds a socket for each reservation file, or removes the file if another lab has the
-    /// address.
+    /// Binds a socket if `address` has a reservation file, or removes the file if another lab has
+    /// the address.
     ///
     /// # Errors
     /// File system errors.
-    pub fn confirm(&mut self) -> io::Result<()> {
-        for address in reserved_addresses(&self.folder) {
-            if !self.hold((address, LOCK_PORT).into()) {
-                fs::remove_file(reservation_file(&self.folder, address))?;
-            }
+    pub fn confirm(&mut self, address: Ipv4Addr) -> io::Result<()> {
+        let file = reservation_file(&self.folder, address);
+        if file.exists() && !self.hold((address, LOCK_PORT).into()) {
+            fs::remove_file(file)?;
         }
         Ok(())
     }
@@ -87,12 +90,8 @@ impl LabReservations {
     }
 }
 
-/// The address that is reserved for `holder`, if any.
-pub(super) fn find(shared_dir: &Path, holder: &str) -> Option<Ipv4Addr> {
-    let folder = addresses_dir(shared_dir);
-    reserved_addresses(&folder)
-        .into_iter()
-        .find(|address| is_held_by(&reservation_file(&folder, *address), holder))
+pub(super) fn is_reserved_for(shared_dir: &Path, holder: &str, address: Ipv4Addr) -> bool {
+    is_held_by(&reservation_file(&addresses_dir(shared_dir), address), holder)
 }
 
 /// The address that is reserved for `holder`, or else the first free one from `start` on. Blocks
@@ -101,10 +100,13 @@ pub(super) fn find(shared_dir: &Path, holder: &str) -> Option<Ipv4Addr> {
 /// # Errors
 /// `AddrInUse` if no address is free, `TimedOut` if the lab does not reply, and file system errors.
 pub(super) fn reserve(shared_dir: &Path, holder: &str, start: Ipv4Addr) -> io::Result<Ipv4Addr> {
-    if let Some(address) = find(shared_dir, holder) {
-        return Ok(address);
-    }
     let folder = addresses_dir(shared_dir);
+    let assignment = folder.join(format!("{}.assigned", encode_file_name(holder)));
+    let previous =
+        fs::read_to_string(&assignment).ok().and_then(|text| text.parse().ok()).unwrap_or(start);
+    if is_reserved_for(shared_dir, holder, previous) {
+        return Ok(previous);
+    }
     private_files::create_dir(&folder)?;
 
     let candidates =
@@ -112,9 +114,12 @@ pub(super) fn reserve(shared_dir: &Path, holder: &str, start: Ipv4Addr) -> io::R
     for candidate in candidates.filter(Ipv4Addr::is_loopback) {
         let file = reservation_file(&folder, candidate);
         if !file.exists() && atomic_files::publish_new(&file, holder.as_bytes())? {
-            ask_lab(&folder).inspect_err(|_| drop(fs::remove_file(&file)))?;
+            ask_lab(&folder, candidate).inspect_err(|_| drop(fs::remove_file(&file)))?;
         }
         if is_held_by(&file, holder) {
+            if candidate != previous {
+                atomic_files::replace(&assignment, candidate.to_string().as_bytes())?;
+            }
             return Ok(candidate);
         }
     }
@@ -127,8 +132,8 @@ pub(super) fn reserve(shared_dir: &Path, holder: &str, start: Ipv4Addr) -> io::R
     Err(io::Error::new(io::ErrorKind::AddrInUse, text))
 }
 
-/// Asks the lab to process new reservation files, and waits for its reply.
-fn ask_lab(folder: &Path) -> io::Result<()> {
+/// Asks the lab to process a new reservation file, and waits for its reply.
+fn ask_lab(folder: &Path, address: Ipv4Addr) -> io::Result<()> {
     let port: u16 = match fs::read_to_string(folder.join(LAB_PORT_FILE)) {
         // The resource is hosted by a test, without a lab process.
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
@@ -140,7 +145,7 @@ fn ask_lab(folder: &Path) -> io::Result<()> {
 
     let started = Instant::now();
     while started.elapsed() < CONFIRMATION_TIMEOUT {
-        socket.send(&[])?;
+        socket.send(&address.octets())?;
         match socket.recv(&mut [0]) {
             Err(error)
                 if matches!(
@@ -169,4 +174,30 @@ fn reservation_file(folder: &Path, address: Ipv4Addr) -> PathBuf {
 
 fn is_held_by(file: &Path, holder: &str) -> bool {
     fs::read(file).is_ok_and(|content| content == holder.as_bytes())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn holder_keeps_its_address_when_its_first_choice_becomes_free() -> io::Result<()> {
+        let shared = tempfile::tempdir()?;
+        let [first, second] = [1, 2].map(|last| Ipv4Addr::new(127, 10, 0, last));
+        assert_eq!(reserve(shared.path(), "A", first)?, first);
+        assert_eq!(reserve(shared.path(), "B", first)?, second);
+
+        fs::remove_file(reservation_file(&addresses_dir(shared.path()), first))?;
+        assert_eq!(reserve(shared.path(), "B", first)?, second);
+        Ok(())
+    }
+
+    #[test]
+    fn lab_ignores_an_address_without_a_file() -> io::Result<()> {
+        let shared = tempfile::tempdir()?;
+        let mut lab = LabReservations::new(shared.path(), 0)?;
+        lab.confirm(Ipv4Addr::new(127, 10, 0, 1))?;
+        assert!(lab.sockets.is_empty());
+        Ok(())
+    }
 }
