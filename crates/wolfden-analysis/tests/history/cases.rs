@@ -559,7 +559,7 @@ fn failover_that_ends_in_a_failback_is_not_a_restart() {
          online Web\nbegin\nApp takes 20s online\nkill n1\nuntil Web is Pending on n2\n\
          start n1\nuntil Web is Online on n1\n",
     );
-    assert_eq!(history.incidents[0].summary, "Web moved and failed back");
+    assert_eq!(history.incidents[0].summary, "Web moved away and back");
 }
 
 #[test]

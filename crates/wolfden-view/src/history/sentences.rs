@@ -224,10 +224,13 @@ impl Draft {
         };
         let (partly_down, restarted): (Vec<&String>, Vec<&String>) =
             self.ended.iter().filter(is_restarted).map(|(name, _)| name).partition(is_partial);
-        let has_failed_back =
-            |name: &&String| self.items(StepKind::FailingBack).any(|item| item.name == **name);
-        let (failed_back, restarted): (Vec<&String>, Vec<&String>) =
-            restarted.into_iter().partition(has_failed_back);
+        let was_elsewhere = |name: &&String| {
+            let home = &self.ended[*name].from_node;
+            self.items(StepKind::Assigned)
+                .any(|item| item.name == **name && item.node != *home && !item.has_no_host)
+        };
+        let (returned, restarted): (Vec<&String>, Vec<&String>) =
+            restarted.into_iter().partition(was_elsewhere);
 
         let is_waiting =
             |item: &&&Item| item.is_paused && self.unavailable.contains_key(&item.name);
@@ -279,8 +282,8 @@ impl Draft {
                 .then(|| text!("{} cannot start on a paused node", roles(&waiting, system))),
             (!partly_down.is_empty())
                 .then(|| text!("only part of {} was down", roles(&partly_down, system))),
-            (!failed_back.is_empty())
-                .then(|| text!("{} moved and failed back", roles(&failed_back, system))),
+            (!returned.is_empty())
+                .then(|| text!("{} moved away and back", roles(&returned, system))),
             (!restarted.is_empty()).then(|| {
                 text!(
                     "{} {} restarted",
