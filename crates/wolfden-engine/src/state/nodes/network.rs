@@ -232,10 +232,15 @@ pub(in crate::state) fn read_networks(hive: &Hive, cluster: Guid) -> Vec<Network
         networks.push(((priority, metric), network));
     }
 
-    // Removing the cluster id leaves the network's number; see `network_id`.
-    networks.sort_by_key(|(order, network)| (*order, network.id.0 ^ cluster.0));
+    // Removing the cluster id leaves the network's number; see `network_id`. Imported networks
+    // have unrelated ids, so they follow in the order of their names.
+    let rank = |id: Guid| (id.0 ^ cluster.0).min(1 << DERIVED_ID_BITS);
+    networks.sort_by_key(|(order, network)| (*order, rank(network.id), network.name.clone()));
     networks.into_iter().map(|(_, network)| network).collect()
 }
+
+/// Derived ids differ from the cluster id only in this many low bits.
+const DERIVED_ID_BITS: u32 = 50;
 
 /// The id of the network with this number, from 0. It is the cluster id with some bits flipped: bit
 /// 48 marks a network, and the number starts at bit 40.
@@ -316,8 +321,7 @@ pub(in crate::state) fn rekey_for_cluster(
 ) -> Batch {
     let rekey = |id: &str| {
         let id: Guid = id.parse().ok()?;
-        // Derived ids differ from the cluster id only in the low 50 bits.
-        ((id.0 ^ old.0) >> 50 == 0).then(|| Guid(id.0 ^ old.0 ^ new.0).to_string())
+        ((id.0 ^ old.0) >> DERIVED_ID_BITS == 0).then(|| Guid(id.0 ^ old.0 ^ new.0).to_string())
     };
 
     for folder in ["Networks", "NetworkInterfaces"] {
