@@ -111,7 +111,8 @@ await steps.step(
     const { OwnerNode: owner } = await get('/groups/Ledger');
     const others = ['n1', 'n2', 'n3'].filter((node) => node !== owner);
     const roles = (await get('/groups')).filter(
-      (group) => group.OwnerNode === owner && group.State === 'Online',
+      (group) =>
+        group.OwnerNode === owner && group.State === 'Online' && group.Name !== 'Cluster Group',
     );
     for (const node of others) await run('node', 'pause', node);
     await run('lab', 'kill', owner);
