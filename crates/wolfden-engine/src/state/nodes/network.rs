@@ -537,3 +537,24 @@ impl ClusterState {
         })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn order_of_imported_networks_does_not_depend_on_the_cluster_id() {
+        let mut hive = Hive::new();
+        for (id, name) in [(Guid(1 << 100), "Public"), (Guid(2 << 100), "Backup")] {
+            let batch = Batch::at("")
+                .create_key(format!("Networks\\{id}"))
+                .set_value("Name", Value::sz(name));
+            hive.apply(&batch, Default::default()).expect("the batch is valid");
+        }
+        for cluster in [Guid(0), Guid(u128::MAX)] {
+            let networks = read_networks(&hive, cluster);
+            let names: Vec<&str> = networks.iter().map(|network| network.name.as_str()).collect();
+            assert_eq!(names, ["Backup", "Public"], "{cluster}");
+        }
+    }
+}
