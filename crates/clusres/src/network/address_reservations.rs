@@ -57,7 +57,13 @@ impl LabReservations {
         private_files::write(&folder.join(LAB_PORT_FILE), lab_port.to_string())?;
         let mut reservations = LabReservations { folder, sockets: BTreeMap::new() };
         for address in reserved_addresses(&reservations.folder) {
-            reservations.confirm(address)?;
+            // The files are not flushed, so a power failure can leave one without its holder.
+            let file = reservation_file(&reservations.folder, address);
+            if fs::metadata(&file)?.len() == 0 {
+                fs::remove_file(file)?;
+            } else {
+                reservations.confirm(address)?;
+            }
         }
         Ok(reservations)
     }
@@ -113,12 +119,12 @@ pub(super) fn reserve(shared_dir: &Path, holder: &str, start: Ipv4Addr) -> io::R
         (0..MAX_CANDIDATES).map(|offset| Ipv4Addr::from_bits(start.to_bits() + offset));
     for candidate in candidates.filter(Ipv4Addr::is_loopback) {
         let file = reservation_file(&folder, candidate);
-        if !file.exists() && atomic_files::publish_new(&file, holder.as_bytes())? {
+        if !file.exists() && atomic_files::publish_new_without_sync(&file, holder.as_bytes())? {
             ask_lab(&folder, candidate).inspect_err(|_| drop(fs::remove_file(&file)))?;
         }
         if is_held_by(&file, holder) {
             if candidate != previous {
-                atomic_files::replace(&assignment, candidate.to_string().as_bytes())?;
+                atomic_files::replace_without_sync(&assignment, candidate.to_string().as_bytes())?;
             }
             return Ok(candidate);
         }
@@ -198,6 +204,18 @@ mod tests {
         let mut lab = LabReservations::new(shared.path(), 0)?;
         lab.confirm(Ipv4Addr::new(127, 10, 0, 1))?;
         assert!(lab.sockets.is_empty());
+        Ok(())
+    }
+
+    #[test]
+    fn lab_frees_an_address_whose_file_is_empty() -> io::Result<()> {
+        let shared = tempfile::tempdir()?;
+        let address = reserve(shared.path(), "A", Ipv4Addr::new(127, 10, 0, 2))?;
+        let file = reservation_file(&addresses_dir(shared.path()), address);
+        fs::write(&file, "")?;
+
+        LabReservations::new(shared.path(), 0)?;
+        assert!(!file.exists());
         Ok(())
     }
 }
