@@ -811,13 +811,19 @@ fn node_rejoins_before_its_role_fails_back() {
 }
 
 #[test]
-fn witness_at_a_site_without_power_cannot_be_won() {
-    let Run { history, .. } = play_checked(
-        "nodes 4\nsite A n1 n2\nsite B n3 n4\nshare W at site A\nquorum node and share W\n\
-         group Web on n1\nresource App in Web\nonline Web\nbegin\nkill site A\nafter 5s\n",
-    );
-    let text = headline(&history, 4_000).text.to_string();
-    assert!(text.contains("Too few votes are present"), "{text}");
+fn witness_at_an_unreachable_site_cannot_be_won() {
+    for (faults, expected) in [
+        ("kill site C\nkill site A", "Too few votes are present"),
+        ("cut site B C\nkill site A", "Too few votes are present"),
+        ("cut site A C\nkill site A", "n3 and n4 may still win the witness"),
+    ] {
+        let Run { history, .. } = play_checked(&format!(
+            "nodes 4\nsite A n1 n2\nsite B n3 n4\nshare W at site C\nquorum node and share W\n\
+             group Web on n1\nresource App in Web\nonline Web\nbegin\n{faults}\nafter 5s\n",
+        ));
+        let text = headline(&history, 4_000).text.to_string();
+        assert!(text.contains(expected), "{faults}: {text}");
+    }
 }
 
 #[test]

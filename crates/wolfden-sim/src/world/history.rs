@@ -281,9 +281,13 @@ impl HistoryRecorder {
             }
         }
 
-        let unpowered_devices = world.devices.keys().filter(|id| {
-            world.sites.site_of_device(id).is_some_and(|site| world.sites.is_down(site))
-        });
+        let mut device_paths: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
+        for device in world.devices.keys() {
+            let is_cut_off = |node: &&NodeId| world.sites.path_to_device(node, device).is_none();
+            for node in world.machines.keys().filter(is_cut_off).filter_map(name) {
+                device_paths.entry(world.resource_name(*device)).or_default().insert(node);
+            }
+        }
 
         let cuts = Cuts {
             links: world.faults.cuts.iter().copied().filter_map(link_names).collect(),
@@ -292,7 +296,7 @@ impl HistoryRecorder {
             storage: world.faults.storage_cuts.iter().filter_map(name).collect(),
             sites: self.cuts.sites.iter().cloned().collect(),
             devices: self.cuts.devices.iter().map(|(_, name)| name.clone()).collect(),
-            unpowered_devices: unpowered_devices.map(|id| world.resource_name(*id)).collect(),
+            device_paths,
             limitations: BTreeSet::new(),
         };
         self.add(world.now, Fact::Cuts(cuts));

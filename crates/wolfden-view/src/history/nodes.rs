@@ -1068,9 +1068,11 @@ impl HistoryState {
         let Some(cuts) = self.cuts.last() else { return false };
         let name =
             self.membership().and_then(|membership| membership.witness.as_ref()?.name.as_ref());
-        name.is_some_and(|name| {
-            cuts.devices.contains(name) || cuts.unpowered_devices.contains(name)
-        }) || votes.present.iter().all(|voter| cuts.storage.contains(voter))
+        let without_path = name.and_then(|name| cuts.device_paths.get(name));
+        let is_cut_off = |voter: &String| {
+            cuts.storage.contains(voter) || without_path.is_some_and(|nodes| nodes.contains(voter))
+        };
+        name.is_some_and(|name| cuts.devices.contains(name)) || votes.present.iter().all(is_cut_off)
     }
 
     /// The status of the witness, and the node that holds it or held it last.

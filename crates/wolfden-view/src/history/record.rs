@@ -295,10 +295,11 @@ pub struct Cuts {
     /// Resources, such as the witness, whose device no node can reach.
     #[serde(default)]
     pub devices: BTreeSet<String>,
-    /// Resources whose device is at one of `sites`. A lab keeps all its devices at one site, and
-    /// lists the nodes under `storage` instead.
+    /// Resources whose device is at a site without power or behind a cut site link, each with the
+    /// nodes that cannot reach it. A lab keeps all its devices at one site, and lists the nodes
+    /// under `storage` instead.
     #[serde(default)]
-    pub unpowered_devices: BTreeSet<String>,
+    pub device_paths: BTreeMap<String, BTreeSet<String>>,
     /// As in [`LabView::limitations`].
     #[serde(default)]
     pub limitations: BTreeSet<String>,
@@ -332,7 +333,7 @@ impl From<&LabView> for Cuts {
                 .map(|node| node.name.clone())
                 .collect(),
             devices: lab.cut_devices.iter().cloned().collect(),
-            unpowered_devices: BTreeSet::new(),
+            device_paths: BTreeMap::new(),
             limitations: lab.limitations.iter().cloned().collect(),
             sites: lab
                 .sites

@@ -188,8 +188,8 @@ impl Cuts {
             storage: &self.storage - &other.storage,
             sites: &self.sites - &other.sites,
             devices: &self.devices - &other.devices,
-            // They are a consequence of `sites`, and not a separate cut.
-            unpowered_devices: BTreeSet::new(),
+            // They are a consequence of `sites` and `links`, and not a separate cut.
+            device_paths: BTreeMap::new(),
             limitations: &self.limitations - &other.limitations,
         }
     }
