@@ -167,8 +167,8 @@ pub struct Machine {
     /// Resources that failed spontaneously since they last came online. The cluster finds out
     /// shortly afterwards.
     pub unreported_failures: clusreg::VecSet<Guid>,
-    /// Resources in monitors.
-    pub instances: VecMap<Guid, Instance>,
+    /// Resources in monitors. They are boxed because each insertion shifts the later entries.
+    pub instances: VecMap<Guid, Box<Instance>>,
     /// The resources that have outlived the service, and when their monitors' leases expire, in
     /// world time.
     pub isolated_until: VecMap<Guid, Time>,
@@ -383,7 +383,7 @@ impl Machine {
                     let message = "the simulated library cannot be loaded".to_owned();
                     return vec![(1, Status::OpenFailed { code: ERROR_MOD_NOT_FOUND, message })];
                 }
-                self.instances.insert(resource, Instance::new(monitor, spec.timing));
+                self.instances.insert(resource, Box::new(Instance::new(monitor, spec.timing)));
                 vec![(1, Status::Opened)]
             }
             // A simulated resource completes every call that it has begun, and never vetoes.

@@ -437,7 +437,7 @@ fn role(
             .filter(is_alive)
             .filter(|machine| !exposed.contains(&(machine.id, id)));
         machines
-            .filter(|machine| machine.instances.get(&id).is_some_and(condition))
+            .filter(|machine| machine.instances.get(&id).map(Box::as_ref).is_some_and(condition))
             .map(|m| m.name.clone())
             .collect()
     };

@@ -11,7 +11,6 @@ use wolfden_api::{Guid, Millis, NodeId, Time};
 use wolfden_engine::state::NodeState;
 
 use super::{CheckContext, Violation};
-use crate::machine::Instance;
 use crate::world::effects::DEADLOCK_TIMEOUT;
 
 const CHECK_INTERVAL: Millis = Millis(200);
@@ -54,8 +53,9 @@ impl PendingBounded {
 
             let owned = state.groups.values().filter(|group| group.owner == machine.id);
             for resource in owned.flat_map(|group| state.resources_of(group.id)) {
-                let is_blocked =
-                    || machine.instances.get(&resource.id).is_some_and(Instance::is_hung);
+                let is_blocked = || {
+                    machine.instances.get(&resource.id).is_some_and(|instance| instance.is_hung())
+                };
                 if !resource.state.has_call()
                     || world.hosted().contains(&resource.id)
                     || is_blocked()

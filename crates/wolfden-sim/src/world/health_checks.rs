@@ -165,7 +165,7 @@ impl World {
     }
 
     pub(super) fn instance_mut(&mut self, node: NodeId, resource: Guid) -> Option<&mut Instance> {
-        self.machines.get_mut(&node)?.instances.get_mut(&resource)
+        self.machines.get_mut(&node)?.instances.get_mut(&resource).map(Box::as_mut)
     }
 }
 
