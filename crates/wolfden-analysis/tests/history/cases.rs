@@ -549,7 +549,7 @@ fn failback_is_attributed_to_the_resume_that_follows_a_start() {
         "drain n1\nafter 5s\nstop n1\nafter 5s\nstart n1\nafter 10s\n\
          cluster node resume n1 --failback Immediate\nafter 5s",
     );
-    assert_eq!(titles(&history).last(), Some(&"n1 was started and n1 was resumed"));
+    assert_eq!(titles(&history).last(), Some(&"n1 was started and resumed"));
 }
 
 #[test]

@@ -87,6 +87,11 @@ impl Draft {
                 leading[0].subject(system),
                 leading[0].word("was", "were")
             )
+        } else if let [start, resume] = leading.as_slice()
+            && (start.kind, resume.kind) == (StepKind::Started, StepKind::Resumed)
+            && start.subject(system) == resume.subject(system)
+        {
+            text!("{} and resumed", start.title(system))
         } else {
             let is_separate = |step: &&Step| !leading.iter().any(|other| step.is_part_of(other));
             list(leading.iter().filter(is_separate).map(|step| step.title(system)).collect())
