@@ -35,6 +35,16 @@ fn node_sees_a_short_loss_of_its_only_link() {
 }
 
 #[test]
+fn no_interface_is_blamed_while_the_rest_of_its_network_falls_silent() {
+    for (delay, expected) in [("400ms", "no event"), ("700ms", "no event"), ("3s", "event")] {
+        check(&format!(
+            "nodes 3 networks 2\nbegin\ncut network 2 n1 n2\ncut network 2 n1 n3\nwait {delay}\n\
+             cut network 2 n2 n3\nuntil network 2 Down\nexpect {expected} 1127\n"
+        ));
+    }
+}
+
+#[test]
 fn short_loss_of_the_only_link_fails_nothing_whichever_node_leads() {
     for node in ["n1", "n2"] {
         let steps = format!(

@@ -371,13 +371,17 @@ impl Links {
         cx: &Context,
         membership: &LocalMembership,
     ) -> Option<VecSet<LostLink>> {
-        let lost = self.lost_links(cx, membership);
+        let lost = self.links_silent_for(cx, membership, cx.detection_time());
         if lost == cx.state().lost_links {
             self.candidate_lost = None;
             return None;
         }
 
-        let wait = Millis(cx.state().heartbeat_delay().0 * REPORT_HEARTBEATS);
+        // Links that fail together can reach the detection time several heartbeats apart, so a
+        // link that is already silent gets the time to be lost as well.
+        let is_complete = self.links_silent_for(cx, membership, link_timeout(cx)) == lost;
+        let extra = if is_complete { 0 } else { cx.detection_time().0 };
+        let wait = Millis(cx.state().heartbeat_delay().0 * REPORT_HEARTBEATS + extra);
         let since = self
             .candidate_lost
             .take()
@@ -387,12 +391,16 @@ impl Links {
         (cx.now().since(since) >= wait).then_some(lost)
     }
 
-    /// The lost links according to all nodes' reports. Links of nodes that have not reported yet
-    /// keep their recorded state.
-    fn lost_links(&self, cx: &Context, membership: &LocalMembership) -> VecSet<LostLink> {
+    /// The links that have been silent for at least `span`, according to all nodes' reports. Links
+    /// of nodes that have not reported yet keep their recorded state.
+    fn links_silent_for(
+        &self,
+        cx: &Context,
+        membership: &LocalMembership,
+        span: Millis,
+    ) -> VecSet<LostLink> {
         let state = cx.state();
         let local = cx.node();
-        let detection = cx.detection_time();
         if state.config.networks.len() < 2 {
             return VecSet::new();
         }
@@ -406,8 +414,8 @@ impl Links {
             .iter()
             .flat_map(|(node, missed)| missed.iter().map(|missed| (*node, missed)));
         let reports = reported.chain(own_links.iter().map(|missed| (local, missed)));
-        let lost = reports.filter(|(_, missed)| missed.span >= detection);
-        let lost = lost
+        let silent = reports
+            .filter(|(_, missed)| missed.span >= span)
             .map(|(node, missed)| (node.min(missed.node), node.max(missed.node), missed.network));
 
         let previous = state
@@ -415,7 +423,7 @@ impl Links {
             .iter()
             .copied()
             .filter(|(a, b, _)| !has_reported(*a) || !has_reported(*b));
-        lost.chain(previous).filter(|(a, b, _)| is_up(*a) && is_up(*b)).collect()
+        silent.chain(previous).filter(|(a, b, _)| is_up(*a) && is_up(*b)).collect()
     }
 }
 
