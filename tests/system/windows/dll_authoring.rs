@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use wolfden_api::codes::win32::ERROR_INVALID_PARAMETER;
 use wolfden_test_requirements::requires;
 use wolfden_test_wait::holds_within;
-use wolfden_tests::lab::{Lab, run_cli};
+use wolfden_tests::lab::Lab;
 use wolfden_tests::processes::combined_output;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::windows::{self, WINE_START_TIMEOUT};
@@ -116,11 +116,22 @@ fn windows_build_names_missing_tools() {
 fn dlls_are_inspected_and_tested_under_wine() {
     let windows_dir = windows::build_dir();
     let test_dir = TestDir::new();
+    // The user's cache also holds the Wine prefixes of the tests that run at the same time.
+    let cache = test_dir.path().join("cache");
+    let run = |args: &[&str]| {
+        Command::new(artifacts::cluster())
+            .args(args)
+            .env("XDG_STATE_HOME", test_dir.state_dir())
+            .env("XDG_CACHE_HOME", &cache)
+            .env_remove("CLUSTER_ENDPOINT")
+            .output()
+            .expect("the command can be started")
+    };
     let root = artifacts::root();
     let misbehave = windows::c_dll(&root.join("examples/misbehave/misbehave.c"), test_dir.path());
     let hello = windows_dir.join("hello_resource.dll");
     let text = |path: &Path| path.display().to_string();
-    let inspected = run_cli(&test_dir, &["dll", "inspect", &text(&hello), "--json"]);
+    let inspected = run(&["dll", "inspect", &text(&hello), "--json"]);
     let report: Value = serde_json::from_slice(&inspected.stdout)
         .unwrap_or_else(|_| panic!("{}", combined_output(&inspected)));
     assert!(inspected.status.success(), "{report}");
@@ -129,7 +140,7 @@ fn dlls_are_inspected_and_tested_under_wine() {
 
     let property = format!(r"Path=Z:{}\hello-{{}}.txt", text(test_dir.path()).replace('/', "\\"));
     let test_args = ["dll", "test", &text(&hello), "--type", "Hello", "--property", &property];
-    let tested = run_cli(&test_dir, &test_args);
+    let tested = run(&test_args);
     assert_eq!(tested.status.code(), Some(0), "{}", combined_output(&tested));
     assert!(
         combined_output(&tested).contains("failover after a crash"),
@@ -156,7 +167,7 @@ fn dlls_are_inspected_and_tested_under_wine() {
             "--only",
             only,
         ];
-        let tested = run_cli(&test_dir, &args);
+        let tested = run(&args);
         assert_eq!(tested.status.code(), Some(1), "{fault}: {}", combined_output(&tested));
         assert!(
             combined_output(&tested).contains(expected),
@@ -175,14 +186,14 @@ fn dlls_are_inspected_and_tested_under_wine() {
         (windows::dll_with_missing_import(test_dir.path(), library), "NoSuchFunction")
     });
     for (dll, expected) in [(arm, "ARM64")].into_iter().chain(invented) {
-        let inspected = run_cli(&test_dir, &["dll", "inspect", &text(&dll)]);
+        let inspected = run(&["dll", "inspect", &text(&dll)]);
         assert_eq!(inspected.status.code(), Some(1), "{}", combined_output(&inspected));
         assert!(
             combined_output(&inspected).contains(expected),
             "{expected}: {}",
             combined_output(&inspected)
         );
-        let tested = run_cli(&test_dir, &["dll", "test", &text(&dll), "--type", "Misbehave"]);
+        let tested = run(&["dll", "test", &text(&dll), "--type", "Misbehave"]);
         assert_eq!(tested.status.code(), Some(2), "{}", combined_output(&tested));
         assert!(
             combined_output(&tested).contains(expected),
@@ -196,8 +207,7 @@ fn dlls_are_inspected_and_tested_under_wine() {
     {
         let delay_loading_dll = windows::c_dll(&root.join("examples/c/counter.c"), test_dir.path());
         windows::add_delayed_import(&delay_loading_dll, library);
-        let inspected =
-            run_cli(&test_dir, &["dll", "inspect", &text(&delay_loading_dll), "--type", "Counter"]);
+        let inspected = run(&["dll", "inspect", &text(&delay_loading_dll), "--type", "Counter"]);
         assert!(inspected.status.success(), "{}", combined_output(&inspected));
         let warnings = combined_output(&inspected);
         let warnings: Vec<&str> =
@@ -208,10 +218,7 @@ fn dlls_are_inspected_and_tested_under_wine() {
             combined_output(&inspected)
         );
     }
-    let cache = std::env::var_os("XDG_CACHE_HOME").filter(|dir| !dir.is_empty()).map(PathBuf::from);
-    let cache =
-        cache.or_else(|| std::env::var_os("HOME").map(|home| Path::new(&home).join(".cache")));
-    let folders = cache.expect("a cache").join("wolfden/wine/commands");
+    let folders = cache.join("wolfden/wine/commands");
     let leftovers = std::fs::read_dir(&folders)
         .expect("the folder is readable")
         .flatten()
