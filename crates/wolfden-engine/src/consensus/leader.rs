@@ -277,6 +277,12 @@ impl Leadership {
         witness_lost_at: Option<Time>,
     ) -> Option<VoterChange> {
         let contact = membership.leader_contact(cx, replicas, self.start_index);
+        // A node that leads through the witness may still be catching up with the witness's log.
+        // Until then, the stores of nodes that it has not heard of would look like orphans.
+        if !contact.may_grant_leases() {
+            return None;
+        }
+
         let mut health = contact.witness_health(self.clock.set_at(), witness_lost_at);
         if let Some(reports) = &cx.reach_reports {
             health = limit_health(health, cx.state(), reports);

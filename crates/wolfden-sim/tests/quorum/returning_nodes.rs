@@ -42,3 +42,26 @@ fn replaced_node_is_a_new_peer() {
 fn restored_node_is_a_new_peer() {
     assert_n3_is_an_ordinary_member("store of n3 is rolled back\nafter 10s");
 }
+
+#[test]
+fn leader_that_missed_a_return_keeps_the_new_store() {
+    assert_passes(
+        "nodes 3
+         disk Q
+         quorum disk only Q
+         begin
+         kill n2
+         until settled
+         evict n3
+         until settled
+         join n3
+         until settled
+         kill n3
+         until settled
+         kill n1
+         start n2
+         until quorum kept at n2
+         start n3
+         until n3 is Up",
+    );
+}
