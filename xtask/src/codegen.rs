@@ -15,7 +15,7 @@ mod cmrp_rules;
 mod conformance;
 mod constants;
 mod properties;
-mod simulated_types;
+mod resource_types;
 mod statements;
 
 /// Objects with control codes, in numeric order: their name in the CSV, the name of the Rust table,
@@ -48,12 +48,9 @@ fn generate(root: &Path) -> Result<Vec<(PathBuf, String)>> {
     let files = [
         (
             "crates/clusres/src/types/simulated/table.rs",
-            simulated_types::render_table(&types, &private),
+            resource_types::render_table(&types, &private),
         ),
-        (
-            "crates/wolfden-view/src/implemented_types.rs",
-            simulated_types::render_implemented(&types),
-        ),
+        ("crates/wolfden-api/src/built_in_types/table.rs", resource_types::render_built_in(&types)),
         (
             "crates/wolfden-api/src/codes/events.rs",
             render_events_rs(&read_csv(root, "events.csv")?),

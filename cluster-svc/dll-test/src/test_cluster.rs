@@ -15,6 +15,7 @@ use std::time::Instant;
 use anyhow::{Context, Result, anyhow, bail};
 use resapi_sys_mock::abi::ClusterResourceOnline;
 use tokio::sync::oneshot;
+use wolfden_api::built_in_types;
 use wolfden_api::codes::win32::ERROR_IO_PENDING;
 use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
@@ -174,15 +175,27 @@ impl TestCluster {
         let [disk, address, name] =
             ["disk", "address", "name"].map(|kind| format!("test {kind} {number}"));
         let providers = [
-            (&disk, "Physical Disk", "DiskPath", device.display().to_string(), String::new()),
+            (
+                &disk,
+                built_in_types::PHYSICAL_DISK,
+                "DiskPath",
+                device.display().to_string(),
+                String::new(),
+            ),
             (
                 &address,
-                "IP Address",
+                built_in_types::IP_ADDRESS,
                 "Address",
                 provider_address(number.try_into()?).to_string(),
                 String::new(),
             ),
-            (&name, "Network Name", "Name", format!("TEST{number}"), format!("[{address}]")),
+            (
+                &name,
+                built_in_types::NETWORK_NAME,
+                "Name",
+                format!("TEST{number}"),
+                format!("[{address}]"),
+            ),
         ];
 
         for (name, type_name, property, value, expression) in providers {

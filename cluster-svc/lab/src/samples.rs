@@ -18,6 +18,7 @@ use std::time::Duration;
 
 use clusres::network::address_mapping::map_to_loopback;
 use serde_json::Value;
+use wolfden_api::built_in_types;
 use wolfden_api::codes::win32;
 use wolfden_api::rpc::Kind;
 use wolfden_client::rest;
@@ -168,10 +169,10 @@ async fn create_ledger_group(lab: &LabState) -> Result<(), SampleError> {
     create_group(lab, LEDGER).await?;
     let mut disk = vec![("DiskPath", "ledger".into())];
     disk.extend(arbitration_interval(lab));
-    create_resource(lab, LEDGER, "Ledger Disk", "Physical Disk", &disk).await?;
+    create_resource(lab, LEDGER, "Ledger Disk", built_in_types::PHYSICAL_DISK, &disk).await?;
 
     let address = [("Address", LEDGER_ADDRESS.into()), ("SubnetMask", "255.0.0.0".into())];
-    create_resource(lab, LEDGER, "Ledger IP", "IP Address", &address).await?;
+    create_resource(lab, LEDGER, "Ledger IP", built_in_types::IP_ADDRESS, &address).await?;
 
     let server = [
         (
@@ -180,7 +181,8 @@ async fn create_ledger_group(lab: &LabState) -> Result<(), SampleError> {
         ),
         ("CurrentDirectory", "%WOLFDEN_MOUNT_DIR%/ledger".into()),
     ];
-    create_resource(lab, LEDGER, LEDGER_SERVER, "Generic Application", &server).await?;
+    create_resource(lab, LEDGER, LEDGER_SERVER, built_in_types::GENERIC_APPLICATION, &server)
+        .await?;
     set_dependencies(lab, LEDGER_SERVER, "[Ledger Disk] and [Ledger IP]").await?;
     Ok(bring_online(lab, LEDGER, 0).await?)
 }
@@ -240,17 +242,25 @@ async fn create_web_group(lab: &LabState) -> Result<(), SampleError> {
         lab,
         "Web",
         "Web IP",
-        "IP Address",
+        built_in_types::IP_ADDRESS,
         &[("Address", WEB_ADDRESS.into()), ("SubnetMask", "255.0.0.0".into())],
     )
     .await?;
-    create_resource(lab, "Web", "Network Name", "Network Name", &[("Name", "WEB".into())]).await?;
+    create_resource(
+        lab,
+        "Web",
+        "Network Name",
+        built_in_types::NETWORK_NAME,
+        &[("Name", "WEB".into())],
+    )
+    .await?;
 
     let parameters = [
         ("CommandLine", command.into()),
         ("CurrentDirectory", lab.directory.display().to_string().into()),
     ];
-    create_resource(lab, "Web", WEB_SERVER, "Generic Application", &parameters).await?;
+    create_resource(lab, "Web", WEB_SERVER, built_in_types::GENERIC_APPLICATION, &parameters)
+        .await?;
 
     set_dependencies(lab, "Network Name", "[Web IP]").await?;
     set_dependencies(lab, WEB_SERVER, "[Network Name]").await?;
@@ -268,7 +278,7 @@ async fn create_script_group(lab: &LabState) -> Result<(), SampleError> {
         lab,
         "Backup",
         "Sample Script",
-        "Generic Script",
+        built_in_types::GENERIC_SCRIPT,
         &[("ScriptFilepath", path.as_str().into())],
     )
     .await?;
@@ -289,7 +299,7 @@ async fn create_listener_group(lab: &LabState) -> Result<(), SampleError> {
             ("SubnetMask", "255.255.0.0".into()),
             ("Network", NetworkLayout::name(network).into()),
         ];
-        create_resource(lab, "Listener", &name, "IP Address", &parameters).await?;
+        create_resource(lab, "Listener", &name, built_in_types::IP_ADDRESS, &parameters).await?;
         providers.push(format!("[{name}]"));
     }
 
@@ -297,7 +307,7 @@ async fn create_listener_group(lab: &LabState) -> Result<(), SampleError> {
         lab,
         "Listener",
         "Listener Name",
-        "Network Name",
+        built_in_types::NETWORK_NAME,
         &[("Name", "LISTENER".into())],
     )
     .await?;
@@ -325,7 +335,7 @@ async fn create_disk_witness(lab: &LabState) -> Result<(), SampleError> {
     if !send(|| lab.rest.resources()).await?.iter().any(|resource| resource.name == DISK) {
         let mut parameters = vec![("DiskPath", "witness".into())];
         parameters.extend(arbitration_interval(lab));
-        create_resource(lab, STORAGE, DISK, "Physical Disk", &parameters).await?;
+        create_resource(lab, STORAGE, DISK, built_in_types::PHYSICAL_DISK, &parameters).await?;
         send(|| lab.rest.online_resource(DISK, &Locks::default()).wait(ONLINE_SECONDS)).await?;
 
         let quorum = SetQuorum {

@@ -15,6 +15,7 @@ use axum::extract::State;
 use axum::response::{IntoResponse, Response};
 use clusres::storage::device::{CUT_FILE, StoragePath};
 use clusres::storage::mounts::NodeMounts;
+use wolfden_api::built_in_types::Class;
 use wolfden_api::codes::win32;
 use wolfden_api::{Refusal, names};
 use wolfden_client::rest;
@@ -26,10 +27,6 @@ use wolfden_view::lab::StorageChange;
 
 use super::lab_state::{LabState, MutableState};
 use super::routes::to_response;
-
-/// The built-in types that have a device.
-const DEVICE_TYPES: [&str; 4] =
-    ["Physical Disk", "Storage Pool", "File Share Witness", "Cloud Witness"];
 
 /// The device of a resource.
 #[derive(Clone, Debug)]
@@ -131,7 +128,8 @@ impl LabState {
         let is_witness =
             self.rest.quorum().await.map_err(refusal)?.quorum_resource.as_ref() == Some(&view.name);
 
-        let is_custom = !DEVICE_TYPES.iter().any(|name| names::same(name, &view.resource_type));
+        let class = Class::of(&view.resource_type);
+        let is_custom = class.witness().is_none() && class != Class::Pool;
         if is_custom && !is_witness {
             let text = format!("'{resource}' is neither a disk nor a witness");
             return Err(

@@ -99,6 +99,12 @@ macro_rules! built_in {
         /// All built-in types.
         pub const TYPES: &[TypeInfo] =
             &[$(type_info::<$resource_type>($dll_name)),+, $(simulated_type_info($number)),+];
+        #[cfg(test)]
+        const TABLE_RENDERERS: &[fn() -> String] = &[
+            $(tests::render_table::<$resource_type>,)+
+            $(tests::render_table::<Simulated<$number>>),+
+        ];
+
         /// The numbers listed must cover the whole table of simulated types.
         const _: () = assert!([$($number),+].len() == simulated::COUNT);
 
@@ -181,4 +187,58 @@ fn check_syntax<T: resapi::ResourceType>(name: &str, value: &resapi::Value) -> r
         texts.iter().try_for_each(|text| wolfden_api::built_in_values::check(T::NAME, name, text));
     checked
         .map_err(|reason| resapi::Error::new(resapi::codes::win32::ERROR_INVALID_PARAMETER, reason))
+}
+
+#[cfg(test)]
+mod tests {
+    use resapi::property_list::{Description, Format};
+    use resapi::{Properties, ResourceType};
+
+    /// The simulator and `cluster apply` cannot load this library, so they use a generated copy.
+    #[test]
+    fn generated_property_tables_are_current() {
+        let tables: String = super::TABLE_RENDERERS.iter().map(|render| render()).collect();
+        let text = format!(
+            "//! Made from the built-in types by `UPDATE_EXPECT=1 cargo test -p clusres --lib`.\n\n\
+             use super::{{Access, PropertyTable, row}};\nuse crate::registry::ValueType;\n\n\
+             #[rustfmt::skip]\npub(super) const ALL: &[PropertyTable] = &[\n{tables}];\n"
+        );
+        expect_test::expect_file!["../../wolfden-api/src/built_in_types/property_tables.rs"]
+            .assert_eq(&text);
+    }
+
+    pub(super) fn render_table<T: ResourceType>() -> String {
+        let rows: String =
+            T::Properties::TABLE.iter().map(|row| render_row(row.description())).collect();
+        format!(
+            "    PropertyTable {{ type_name: {:?}, accepts_unknown: {}, properties: &[\n\
+             {rows}    ] }},\n",
+            T::NAME,
+            T::Properties::ACCEPTS_UNKNOWN
+        )
+    }
+
+    fn render_row(property: Description) -> String {
+        let kind = match property.format {
+            Format::Sz => "SZ",
+            Format::ExpandSz => "EXPAND_SZ",
+            Format::MultiSz => "MULTI_SZ",
+            Format::Dword => "DWORD",
+            Format::Binary => "BINARY",
+            Format::FileTime | Format::ULargeInteger => "QWORD",
+            other => panic!("PropertyTable cannot check the format {other:?}"),
+        };
+        let access = match (property.is_read_only, property.is_required) {
+            (true, _) => "ReadOnly",
+            (false, true) => "Required",
+            (false, false) => "Optional",
+        };
+        let range = property.range.map(std::ops::RangeInclusive::into_inner);
+        let choices = property.choices.into_iter();
+        let named: Vec<_> = choices.map(|choice| (choice.name, choice.number.unwrap())).collect();
+        format!(
+            "        row({:?}, ValueType::{kind}, Access::{access}, {range:?}, &{named:?}),\n",
+            property.name
+        )
+    }
 }

@@ -7,6 +7,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::{Component, Path};
 
 use crate::names::same;
+use crate::{Guid, built_in_types};
 
 /// The longest NetBIOS name.
 const MAX_NETWORK_NAME_CHARS: usize = 15;
@@ -31,27 +32,31 @@ pub fn check(resource_type: &str, property: &str, text: &str) -> Result<(), Stri
 
     let result = if text.is_empty() {
         Ok(())
-    } else if is("IP Address", "Address") {
+    } else if is(built_in_types::IP_ADDRESS, "Address") {
         ipv4_address(text).map(drop)
-    } else if is("IP Address", "SubnetMask") {
+    } else if is(built_in_types::IP_ADDRESS, "SubnetMask") {
         subnet_mask(text).map(drop)
-    } else if is("IPv6 Address", "Address") {
+    } else if is(built_in_types::IPV6_ADDRESS, "Address") {
         ipv6_address(text).map(drop)
-    } else if is("Network Name", "Name") || is("Distributed Network Name", "Name") {
+    } else if is(built_in_types::NETWORK_NAME, "Name")
+        || is(built_in_types::DISTRIBUTED_NETWORK_NAME, "Name")
+    {
         network_name(text).map(drop)
-    } else if is("Distributed Network Name", "NodeAddresses") {
+    } else if is(built_in_types::DISTRIBUTED_NETWORK_NAME, "NodeAddresses") {
         node_address(text)
-    } else if is("File Share", "ShareName") {
+    } else if is(built_in_types::FILE_SHARE, "ShareName") {
         share_name(text).map(drop)
-    } else if is("Physical Disk", "Drive") {
+    } else if is(built_in_types::PHYSICAL_DISK, "Drive") {
         drive_letter(text).map(drop)
-    } else if is("Generic Application", "Environment") {
+    } else if is(built_in_types::PHYSICAL_DISK, "DiskIdGuid") {
+        text.parse::<Guid>().map(drop).map_err(|_| "write the Id that `cluster disk list` shows")
+    } else if is(built_in_types::GENERIC_APPLICATION, "Environment") {
         variable(text).map(drop)
-    } else if is("Physical Disk", "DiskPath")
-        || is("Storage Pool", "PoolPath")
-        || is("File Share", "Path")
-        || is("Local Quorum", "Path")
-        || is("File Share Witness", "SharePath")
+    } else if is(built_in_types::PHYSICAL_DISK, "DiskPath")
+        || is(built_in_types::STORAGE_POOL, "PoolPath")
+        || is(built_in_types::FILE_SHARE, "Path")
+        || is(built_in_types::LOCAL_QUORUM, "Path")
+        || is(built_in_types::FILE_SHARE_WITNESS, "SharePath")
     {
         folder(text)
     } else {

@@ -13,6 +13,7 @@
 //! | [`fields`] | values as text, without serde |
 //! | [`link`] | latency, jitter and loss between sites |
 //! | [`simulation`] | how the simulator runs a quorum-capable type |
+//! | [`built_in_types`] | the class and private properties of each built-in resource type |
 //! | [`call`] | resource entry points, call outcomes, failure causes |
 //! | [`Operation`] | every change that a client can ask for |
 //! | [`object`] | objects by id, and their keys in the cluster registry |
@@ -26,7 +27,6 @@
 // A pure crate: see clippy.toml.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
-pub mod built_in_values;
 pub mod checkpoint;
 pub mod codes;
 pub mod device;
@@ -36,6 +36,10 @@ pub mod flags;
 pub mod names;
 pub mod simulation;
 
+#[cfg(feature = "messages")]
+pub mod built_in_types;
+#[cfg(feature = "messages")]
+pub mod built_in_values;
 #[cfg(feature = "messages")]
 pub mod call;
 #[cfg(feature = "messages")]

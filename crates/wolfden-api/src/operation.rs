@@ -346,11 +346,6 @@ pub enum Witness {
     Cloud,
 }
 
-impl Witness {
-    /// The built-in resource type of a cloud witness.
-    pub const CLOUD_TYPE: &str = "Cloud Witness";
-}
-
 impl fmt::Display for Witness {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {

@@ -11,6 +11,7 @@ mod dependencies;
 use std::collections::BTreeMap;
 
 use clusreg::{Hive, Key};
+use wolfden_api::built_in_types::Class;
 use wolfden_api::checkpoint::{CONTENT_VALUE, KEY_VALUE};
 use wolfden_api::names::same;
 use wolfden_api::object::folder;
@@ -56,9 +57,6 @@ const NON_PROPERTY_VALUES: [&str; 17] = [
 ];
 /// Maximum depth of keys below the private properties of a resource.
 const MAX_DEPTH: usize = 8;
-/// Types whose resources are a witness without being a disk.
-pub(crate) const SHARE_WITNESSES: [&str; 3] =
-    ["File Share Witness", "Cloud Witness", "Simulated Share"];
 
 /// The whole configuration of a cluster. Equal configurations give equal documents.
 #[must_use]
@@ -328,7 +326,7 @@ impl HiveReader<'_> {
             self.read_subkeys(&parameters, "", &mut keys);
         }
         let mut parameters = self.read_parameters(key);
-        if crate::is_address_type(&type_name) {
+        if Class::of(&type_name) == Class::Address {
             parameters.remove(crate::MAPPED_ADDRESS);
         }
 
@@ -470,7 +468,7 @@ impl HiveReader<'_> {
             return Quorum { model: Model::NodeMajority.name().to_owned(), witness: None };
         };
 
-        let is_share = SHARE_WITNESSES.iter().any(|type_name| same(type_name, &resource.type_name));
+        let is_share = Class::of(&resource.type_name).is_witness_only();
         let (kind, model) = match is_share {
             true => (Witness::FileShare, Model::NodeAndFileShareMajority),
             false => (Witness::Disk, Model::NodeAndDiskMajority),

@@ -64,11 +64,6 @@ pub(crate) const ORDINARY_GROUP: u32 = 9999;
 /// not configuration.
 pub(crate) const MAPPED_ADDRESS: &str = "MappedAddress";
 
-/// Whether resources of this type have the property [`MAPPED_ADDRESS`].
-pub(crate) fn is_address_type(type_name: &str) -> bool {
-    ["IP Address", "IPv6 Address"].iter().any(|name| wolfden_api::names::same(name, type_name))
-}
-
 /// Common properties whose value is a node id. A document has the node's name instead.
 pub(crate) const NODE_ID_PROPERTIES: [&str; 2] =
     [common::group::DEFAULT_OWNER, common::cluster::LOWER_QUORUM_PRIORITY_NODE_ID];

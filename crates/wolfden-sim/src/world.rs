@@ -30,6 +30,7 @@ use std::sync::Arc;
 
 use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};
+use wolfden_api::built_in_types::{SIMULATED, SIMULATED_DISK, SIMULATED_SHARE};
 use wolfden_api::call::Status;
 use wolfden_api::{Guid, Millis, NodeId, RequestError, Time, Witness};
 use wolfden_engine::replica::StoredState;
@@ -48,7 +49,7 @@ use self::invariant_facts::Fact;
 use self::outages::OutageMeter;
 use self::sites::Sites;
 use crate::machine::{Machine, StatusReport};
-use crate::quorum_device::{ArbitrationTiming, DISK_TYPE, Device, SHARE_TYPE};
+use crate::quorum_device::{ArbitrationTiming, Device};
 use crate::rng::Rng;
 use crate::sabotage::Sabotage;
 
@@ -270,7 +271,7 @@ pub const fn numbered_guid(number: u128) -> Guid {
 }
 
 /// Resource types of simulated clusters.
-pub const TYPES: [&str; 3] = ["Simulated", DISK_TYPE, SHARE_TYPE];
+pub const TYPES: [&str; 3] = [SIMULATED, SIMULATED_DISK, SIMULATED_SHARE];
 
 fn resource_type(name: &str) -> FormType {
     let [name, display_name, dll_name] = [name, name, "simulated.dll"].map(str::to_owned);

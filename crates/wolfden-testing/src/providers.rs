@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use resapi::testing::mock_cluster::MockProvider;
+use wolfden_api::built_in_types;
 use wolfden_api::object::Object;
 use wolfden_api::{Guid, NodeId, Witness, names};
 use wolfden_engine::state::ClusterState;
@@ -17,8 +18,8 @@ use wolfden_os::node_paths::{self, NodePaths};
 use wolfden_sim::World;
 use wolfden_sim::quorum_device::Device;
 
-pub(crate) const DISK_TYPE: &str = "Physical Disk";
-pub(crate) const ADDRESS_TYPE: &str = "IP Address";
+pub(crate) const DISK_TYPE: &str = built_in_types::PHYSICAL_DISK;
+pub(crate) const ADDRESS_TYPE: &str = built_in_types::IP_ADDRESS;
 /// The types that every cluster has, unless the test brings its own of that name.
 pub(crate) const TYPES: [&str; 2] = [DISK_TYPE, ADDRESS_TYPE];
 

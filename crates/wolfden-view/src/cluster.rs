@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use wolfden_api::built_in_types::Class;
 use wolfden_api::names::same;
 use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;
@@ -253,9 +254,9 @@ impl NameView {
     /// The names that are online.
     #[must_use]
     pub fn all(state: &ClusterState) -> Vec<NameView> {
-        let is_distributed = |r: &Resource| same(&r.config.type_name, "Distributed Network Name");
-        let is_name = |r: &Resource| same(&r.config.type_name, "Network Name") || is_distributed(r);
-        let online = |r: &&Resource| r.state == ResourceState::Online && is_name(r);
+        let is_distributed = |r: &Resource| r.config.class == Class::DistributedName;
+
+        let online = |r: &&Resource| r.state == ResourceState::Online && r.config.class.is_name();
 
         let parameter =
             |id: Guid, name: &str| state.hive.sz(&format!("Resources\\{id}\\Parameters"), name);

@@ -18,7 +18,6 @@ mod disk;
 mod group;
 mod group_sets;
 pub mod history;
-mod implemented_types;
 pub mod lab;
 pub mod lab_client;
 mod library;

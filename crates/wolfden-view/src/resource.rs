@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use wolfden_api::built_in_types;
 use wolfden_api::names::same;
 use wolfden_api::{NodeId, Time};
 use wolfden_engine::state::{ClusterState, Resource, ResourceType};
@@ -217,11 +218,9 @@ impl TypeImplementation {
     #[must_use]
     pub fn of(name: &str, dll_name: &str) -> TypeImplementation {
         let has_built_in_dll = same(dll_name, "clusres.dll") || same(dll_name, "clusres2.dll");
-        let built_in =
-            crate::implemented_types::TYPES.iter().find(|(built_in, _)| same(built_in, name));
-        match built_in {
-            Some((_, true)) if has_built_in_dll => TypeImplementation::BuiltIn,
-            Some((_, false)) if has_built_in_dll => TypeImplementation::StandIn,
+        match built_in_types::find(name).map(|built_in| built_in.is_implemented) {
+            Some(true) if has_built_in_dll => TypeImplementation::BuiltIn,
+            Some(false) if has_built_in_dll => TypeImplementation::StandIn,
             _ if same(dll_name, "simulated.dll") => TypeImplementation::StandIn,
             _ => TypeImplementation::Library,
         }

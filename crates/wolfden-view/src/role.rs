@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
+use wolfden_api::built_in_types::Class;
 use wolfden_api::names::same;
 use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
@@ -230,15 +231,15 @@ impl PropertyTableView {
             }
         }
 
-        let is_type = |name: &str| same(name, &resource_type.config.name);
-        if is_type("Network Name") || is_type("Distributed Network Name") {
+        let class = Class::of(&resource_type.config.name);
+        if class.is_name() {
             // DnsName would do as well, but the editor has to ask for one of the two.
             for field in parameters.iter_mut().filter(|field| field.name == "Name") {
                 field.required = true;
             }
         }
 
-        if is_type("IP Address") || is_type("IPv6 Address") {
+        if class == Class::Address {
             // Only a lab can assign an address, so the editor asks for one and suggests a free one.
             for field in parameters.iter_mut().filter(|field| field.name == "Address") {
                 field.required = true;

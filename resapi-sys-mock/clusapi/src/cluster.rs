@@ -9,6 +9,7 @@ use resapi_sys_mock::export::pointers::{
 use resapi_sys_mock::exports;
 use resapi_sys_mock::wide;
 use wolfden_api::Operation;
+use wolfden_api::built_in_types::Class;
 use wolfden_api::codes::win32::*;
 use wolfden_api::rpc::{Id, Kind, Request, Response};
 
@@ -268,10 +269,10 @@ exports! {
         let name_resource = resources
             .iter()
             .filter(is_core)
-            .find(|object| object.type_name.ends_with("Network Name"));
+            .find(|object| Class::of(&object.type_name).is_name());
         let resource = name_resource.ok_or(ERROR_RESOURCE_NOT_FOUND)?;
 
-        let is_distributed = resource.type_name.starts_with("Distributed");
+        let is_distributed = Class::of(&resource.type_name) == Class::DistributedName;
         let name_type = if is_distributed {
             CLUSTER_MGMT_POINT_RESTYPE_DNN
         } else {

@@ -5,6 +5,7 @@ use resapi_sys_mock::export::pointers::{
     check_non_null, read_bytes, read_optional_string, read_string, write_out, write_string,
 };
 use resapi_sys_mock::exports;
+use wolfden_api::built_in_types::Class;
 use wolfden_api::built_in_values::netbios_name;
 use wolfden_api::codes::win32::*;
 use wolfden_api::rpc::{Kind, Object, Relation, Request, Response};
@@ -452,7 +453,7 @@ fn find_network_name(object: &OpenObject) -> Result<Object, u32> {
                 return Err(RPC_S_CALL_FAILED);
             };
             for provider in providers {
-                if wolfden_api::names::same(&provider.type_name, "Network Name") {
+                if Class::of(&provider.type_name) == Class::Name {
                     return Ok(provider);
                 }
                 next.push(provider.id);

@@ -7,6 +7,7 @@
 //! no clock.
 #![forbid(unsafe_code)]
 
+use wolfden_api::built_in_types;
 use wolfden_api::call::{Timing, TypeSpec};
 use wolfden_api::names;
 
@@ -21,7 +22,7 @@ pub(crate) const MIN_POLL_INTERVAL_MS: u32 = 10;
 pub(crate) fn event_replaces_looks_alive(spec: &TypeSpec) -> bool {
     let is_built_in =
         ["clusres.dll", "clusres2.dll"].iter().any(|name| names::same(name, &spec.dll_name));
-    !is_built_in || names::same(&spec.name, "Generic Application")
+    !is_built_in || names::same(&spec.name, built_in_types::GENERIC_APPLICATION)
 }
 
 /// Which poll is due.

@@ -11,19 +11,9 @@ use resapi_sys_mock::abi::{CLUS_RESCLASS_NETWORK, CLUS_RESCLASS_STORAGE};
 use resapi_sys_mock::host::{DESCRIBE_RESOURCE, ResourceSummary};
 use resapi_sys_mock::property_list::{parse_values, syntax};
 use resapi_sys_mock::wide;
+use wolfden_api::built_in_types::{self, Class};
 use wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO;
 use wolfden_api::names::same;
-
-/// Required types, each with another type that also meets the requirement.
-const SUBSTITUTES: [(&str, &str); 3] = [
-    ("IP Address", "IPv6 Address"),
-    ("IP Address", "IPv6 Tunnel Address"),
-    ("Network Name", "Distributed Network Name"),
-];
-
-/// The name suffix of a type that replaces another in an imported cluster. Such a type has no
-/// class.
-const SIMULATED_SUFFIX: &str = " (simulated)";
 
 /// Sends a code to the resource with an id, `""` for the one that is checked. `None` if it is
 /// refused.
@@ -52,7 +42,7 @@ pub(super) fn find_missing(
     let number = |bytes: &[u8]| bytes.first_chunk().map(|bytes| u32::from_le_bytes(*bytes));
     // A provider that is simulated or does not respond may have the required class.
     let has_class = |class: u32| {
-        types.values().any(|provider| provider.ends_with(SIMULATED_SUFFIX))
+        types.values().any(|provider| provider.ends_with(built_in_types::STAND_IN_SUFFIX))
             || types.keys().any(|id| {
                 query(id, CLUSCTL_RESOURCE_GET_CLASS_INFO)
                     .is_none_or(|info| number(&info) == Some(class))
@@ -81,11 +71,10 @@ pub(super) fn find_missing(
 }
 
 fn is_type(provider: &str, required: &str) -> bool {
-    let provider = provider.strip_suffix(SIMULATED_SUFFIX).unwrap_or(provider);
+    let provider = built_in_types::original_name(provider);
     same(provider, required)
-        || SUBSTITUTES
-            .iter()
-            .any(|(name, substitute)| same(name, required) && same(substitute, provider))
+        || (same(required, built_in_types::IP_ADDRESS) && Class::of(provider) == Class::Address)
+        || (same(required, built_in_types::NETWORK_NAME) && Class::of(provider).is_name())
 }
 
 fn describe_class(class: u32) -> String {

@@ -11,6 +11,7 @@ use serde::Serialize;
 use serde_json::Value;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::spawn_blocking;
+use wolfden_api::built_in_types::Class;
 use wolfden_api::rpc::Kind;
 use wolfden_dll_test::{ADDRESS_VARIABLE, Client};
 
@@ -102,7 +103,9 @@ async fn client_properties(session: &Session, resource: &str) -> Result<BTreeMap
         let address = ["MappedAddress", "Address"]
             .into_iter()
             .find_map(|name| parameters.get(name)?.value.as_str().filter(|text| !text.is_empty()));
-        if let Some(address) = address {
+        if let Some(address) = address
+            && Class::of(&provider.resource_type) == Class::Address
+        {
             properties.insert(ADDRESS_VARIABLE.into(), address.into());
             break;
         }

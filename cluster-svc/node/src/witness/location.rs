@@ -9,6 +9,7 @@ use std::path::{Component, Path, PathBuf};
 use clusreg::Hive;
 use clusres::storage::device::{self, DiskSelector};
 use wolfden_api::Guid;
+use wolfden_api::built_in_types::Class;
 
 use super::cloud_settings::CloudSettings;
 
@@ -73,11 +74,11 @@ impl DeviceSpec {
         let text = |name| hive.sz(&parameters, name).unwrap_or_default();
         let number = |name| hive.dword(&parameters, name).unwrap_or_default();
         let type_name = hive.sz(&format!("Resources\\{resource}"), "Type").unwrap_or_default();
-        let is_type = |name: &str| wolfden_api::names::same(&type_name, name);
+        let class = Class::of(&type_name);
 
-        let device = if is_type("Physical Disk") {
+        let device = if class == Class::Disk {
             DeviceKind::Disk(DiskSelector::read(text, number))
-        } else if is_type("File Share Witness") {
+        } else if class == Class::ShareWitness {
             DeviceKind::Share { path: text("SharePath") }
         } else {
             DeviceKind::Other

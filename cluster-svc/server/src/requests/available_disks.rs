@@ -10,13 +10,13 @@ use clusres::storage::device::{self, DiskSelector};
 use clusres::storage::shared_volumes::common_path;
 use clusres::{Disk, DiskIdentity, FILE_SYSTEM, SHARED_FILE_SYSTEM};
 use resapi_sys_mock::abi::CLUS_RESCLASS_STORAGE;
+use wolfden_api::built_in_types::Class;
 use wolfden_api::built_in_values::drive_letter;
 use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_TYPE_GET_CLASS_INFO, CLUSCTL_RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS,
     CLUSCTL_RESOURCE_TYPE_STORAGE_GET_AVAILABLE_DISKS_EX,
 };
 use wolfden_api::codes::win32;
-use wolfden_api::names::same;
 use wolfden_api::object::Object;
 use wolfden_api::{Guid, Refusal, RequestError};
 use wolfden_engine::state::{ClusterState, Resource};
@@ -24,11 +24,6 @@ use wolfden_node::shared_storage;
 use wolfden_view::{DiskView, SharedVolumeView};
 
 use super::backend::Backend;
-
-/// The resource type that represents a disk.
-pub(crate) const PHYSICAL_DISK: &str = "Physical Disk";
-/// A storage pool is emulated by a folder next to those of the disks, so it also uses a disk.
-const STORAGE_POOL: &str = "Storage Pool";
 
 /// Handles STORAGE_GET_AVAILABLE_DISKS(_EX). `None` for any other code, or if the type is not of
 /// the storage class.
@@ -185,13 +180,14 @@ fn selector(state: &ClusterState, resource: &Resource) -> Option<DiskSelector> {
     let key = Object::Resource(resource.id).parameters_key();
     let text = |name: &str| state.hive.sz(&key, name).unwrap_or_default();
 
-    if same(&resource.config.type_name, STORAGE_POOL) {
+    // A storage pool is emulated by a folder next to those of the disks, so it also uses a disk.
+    if resource.config.class == Class::Pool {
         let path = Some(text("PoolPath"))
             .filter(|path| !path.is_empty())
             .unwrap_or_else(|| resource.config.name.clone());
         return Some(DiskSelector { path, ..DiskSelector::default() });
     }
 
-    same(&resource.config.type_name, PHYSICAL_DISK)
+    (resource.config.class == Class::Disk)
         .then(|| DiskSelector::read(text, |name| state.hive.dword(&key, name).unwrap_or(0)))
 }

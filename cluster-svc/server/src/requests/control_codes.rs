@@ -21,6 +21,7 @@ use resapi_sys_mock::abi::CLUS_FLAG_CORE;
 use resapi_sys_mock::{property_list, wide};
 use resmon::local_registry::LocalRegistry;
 use resmon::protocol::{CONTROL_AS_USER, ControlReply};
+use wolfden_api::built_in_types::Class;
 use wolfden_api::built_in_values::netbios_name;
 use wolfden_api::codes::control::*;
 use wolfden_api::codes::routing::{Fallback, Route, route};
@@ -520,9 +521,6 @@ fn read_control(
 /// CLUSCTL_RESOURCE_GET_NETWORK_NAME without its object.
 const GET_NETWORK_NAME: u32 = operation(CLUSCTL_RESOURCE_GET_NETWORK_NAME);
 
-/// The resource type whose `Name` property GET_NETWORK_NAME returns (reference 09).
-const NETWORK_NAME_TYPE: &str = "Network Name";
-
 /// The name published by the first Network Name that a resource depends on, directly or indirectly.
 fn provider_network_name(state: &ClusterState, resource: &Resource) -> Option<String> {
     let mut stack: Vec<Guid> = resource.config.dependencies.providers().collect();
@@ -533,7 +531,7 @@ fn provider_network_name(state: &ClusterState, resource: &Resource) -> Option<St
             continue;
         }
 
-        if same(&provider.config.type_name, NETWORK_NAME_TYPE) {
+        if provider.config.class == Class::Name {
             let read = |name| {
                 state
                     .hive

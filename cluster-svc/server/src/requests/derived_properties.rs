@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use resapi_sys_mock::property_list::{self, Value};
-use wolfden_api::names::same;
+use wolfden_api::built_in_types::Class;
 use wolfden_api::object::Object;
 use wolfden_engine::state::ClusterState;
 
@@ -33,7 +33,7 @@ pub(crate) async fn of(
 
     if let Object::Resource(id) = object
         && let Some(resource) = state.resources.get(id)
-        && ["IP Address", "IPv6 Address"].iter().any(|name| same(name, &resource.config.type_name))
+        && resource.config.class == Class::Address
         && state.hive.sz(&object.parameters_key(), NETWORK).is_none_or(|stored| stored.is_empty())
         && let Some(network) = state.network_of_address(resource)
     {

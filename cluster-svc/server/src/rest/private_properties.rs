@@ -431,7 +431,9 @@ pub(super) async fn set(
 
     let mut entries = to_entries(properties, &descriptions)?;
     let state = api.backend.snapshot().await?.state;
-    if has_type(&state, object, ["Network Name", "Distributed Network Name"]) {
+    if let Object::Resource(id) = object
+        && state.resources.get(id).is_some_and(|resource| resource.config.class.is_name())
+    {
         complete_network_names(&mut entries);
     }
     check_storable(&state, object, &entries)?;
@@ -475,14 +477,6 @@ pub(super) async fn set(
         )?;
     }
     Ok(note)
-}
-
-fn has_type(state: &ClusterState, object: &Object, types: [&str; 2]) -> bool {
-    let Object::Resource(id) = object else { return false };
-    state
-        .resources
-        .get(id)
-        .is_some_and(|resource| types.iter().any(|name| same(name, &resource.config.type_name)))
 }
 
 /// If only one of Name and DnsName is being set, derives the other from it.

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use tokio::net::TcpListener;
 use tokio::sync::watch;
+use wolfden_api::built_in_types::Class;
 use wolfden_engine::state::ClusterState;
 use wolfden_node::NodeHandle;
 use wolfden_node::clock::Clock;
@@ -126,7 +127,7 @@ fn endpoint_addresses(state: &ClusterState) -> BTreeSet<IpAddr> {
         }
     }
 
-    for resource in state.resources.values() {
+    for resource in state.resources.values().filter(|r| r.config.class == Class::Address) {
         if !state.groups.get(&resource.group).is_some_and(|group| group.is_core()) {
             continue;
         }

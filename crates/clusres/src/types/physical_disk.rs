@@ -28,10 +28,8 @@ use resapi::codes::control::{
 };
 use resapi::codes::{events, win32};
 use resapi::{
-    Context, Control, Error, Properties, QuorumLost, ResourceClass, ResourceType, Result, Value,
-    Worker,
+    Context, Control, Error, Properties, QuorumLost, ResourceClass, ResourceType, Result, Worker,
 };
-use wolfden_api::Guid;
 use wolfden_api::reservation::ArbitrationTiming;
 use wolfden_os::timed_calls::TimedCalls;
 
@@ -62,7 +60,7 @@ pub struct PhysicalDisk {
 
 /// The private properties.
 #[derive(Properties)]
-#[properties(check = check_property)]
+#[properties(check = super::check_syntax::<PhysicalDisk>)]
 pub struct Settings {
     /// The folder that is the disk. A plain name is created among the cluster's shared disks.
     #[property(default = "")]
@@ -387,16 +385,6 @@ impl PhysicalDisk {
         Ok(ReservationStore::on_disk(&self.disk_folder()?)
             .with_storage_path(self.instance.storage_path()))
     }
-}
-
-fn check_property(name: &str, value: &Value) -> Result {
-    if name == "DiskIdGuid"
-        && matches!(value, Value::Sz(id) if !id.is_empty() && id.parse::<Guid>().is_err())
-    {
-        let text = "DiskIdGuid is a GUID: write the Id that `cluster disk list` shows";
-        return Err(Error::new(win32::ERROR_INVALID_PARAMETER, text));
-    }
-    super::check_syntax::<PhysicalDisk>(name, value)
 }
 
 impl Settings {

@@ -203,7 +203,8 @@ impl Property {
         }
     }
 
-    pub(crate) fn description(&self) -> Description {
+    /// What forms and `--help` show about the property.
+    pub fn description(&self) -> Description {
         let range = match self.kind {
             // A description has room only for the limits of an unsigned number.
             Kind::Number { minimum, maximum, .. } => {

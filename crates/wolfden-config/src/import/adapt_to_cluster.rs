@@ -6,6 +6,7 @@
 //! (`hostable_resources`). The real subnets do not exist here, so an address is kept to the nodes
 //! of its subnet by its possible owners.
 
+use wolfden_api::built_in_types::{Class, STAND_IN_SUFFIX};
 use wolfden_api::names::{find, fold, same};
 use wolfden_engine::state::Subnet;
 
@@ -15,9 +16,6 @@ use crate::SIMULATED;
 use crate::document::{Cluster, Document, Network, Resource};
 use crate::findings::{Findings, Treatment, join_names};
 use crate::setting::Setting;
-
-/// Suffix of the name of a simulated resource type.
-const SIMULATED_SUFFIX: &str = " (simulated)";
 
 impl Imported {
     /// Reduces the import to what can be applied to a running cluster with these nodes.
@@ -78,10 +76,12 @@ impl Imported {
             group.properties.retain(|name, _| !crate::NODE_ID_PROPERTIES.contains(&name.as_str()));
             let hosted = hostable_resources(&group);
             for resource in &mut group.resources {
-                keep_to_subnet(resource, &document.networks, &mut self.findings);
+                if Class::of(&resource.type_name) == Class::Address {
+                    keep_to_subnet(resource, &document.networks, &mut self.findings);
+                }
                 translate(&mut resource.possible_owners);
                 if !hosted.contains(&fold(&resource.name)) {
-                    resource.type_name.push_str(SIMULATED_SUFFIX);
+                    resource.type_name.push_str(STAND_IN_SUFFIX);
                 }
             }
             groups.push(group);
@@ -97,7 +97,7 @@ impl Imported {
         };
         let mut only_hosted = Vec::new();
         resource_types.retain(|resource_type| {
-            let is_simulated = is_used(&format!("{}{SIMULATED_SUFFIX}", resource_type.name));
+            let is_simulated = is_used(&format!("{}{STAND_IN_SUFFIX}", resource_type.name));
             if !is_simulated && is_used(&resource_type.name) {
                 only_hosted.push(resource_type.name.clone());
             }
@@ -108,7 +108,7 @@ impl Imported {
         });
 
         for resource_type in &mut resource_types {
-            resource_type.name.push_str(SIMULATED_SUFFIX);
+            resource_type.name.push_str(STAND_IN_SUFFIX);
             resource_type.display_name = None;
             resource_type.library = SIMULATED.to_owned();
         }
@@ -125,7 +125,7 @@ impl Imported {
                 "its resources"
             };
             finding.reason = format!(
-                "{resources_phrase} are simulated; the type is called '...{SIMULATED_SUFFIX}' here"
+                "{resources_phrase} are simulated; the type is called '...{STAND_IN_SUFFIX}' here"
             );
         }
 

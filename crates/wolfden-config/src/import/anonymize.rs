@@ -16,6 +16,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use wolfden_api::Guid;
+use wolfden_api::built_in_types;
 use wolfden_api::codes::win32;
 use wolfden_api::names::{fold, same};
 use wolfden_api::rpc::Kind;
@@ -35,9 +36,7 @@ use crate::findings::{Findings, Treatment};
 use crate::setting::{Setting, Settings};
 use crate::validation::parse_expression;
 
-/// The first column has the resource types of Windows.
-const TYPES_TABLE: &str = include_str!("../../../../docs/reference/data/resource-types.csv");
-/// The second column has their private properties.
+/// The second column has the private properties of the built-in types.
 const PARAMETERS_TABLE: &str =
     include_str!("../../../../docs/reference/data/private-properties.csv");
 const OTHER_TYPES: [&str; 4] =
@@ -127,7 +126,8 @@ impl Pseudonyms {
             Kind::Group => ("Group", find_word(CORE_GROUP_NAMES, name)),
             Kind::Resource => ("Resource", find_word(STANDARD_RESOURCES, name)),
             Kind::ResourceType => {
-                ("Type", find_word(column(TYPES_TABLE, 0).chain(OTHER_TYPES), name))
+                let built_in = built_in_types::ALL.iter().map(|row| row.name);
+                ("Type", find_word(built_in.chain(OTHER_TYPES), name))
             }
             Kind::Network => ("Network", None),
             Kind::NetInterface => ("Interface", None),

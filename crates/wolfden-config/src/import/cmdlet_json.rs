@@ -4,6 +4,7 @@
 //! object may be just its name, because ConvertTo-Json stops at two levels.
 
 use serde_json::{Map, Value as Json};
+use wolfden_api::built_in_types::PHYSICAL_DISK;
 use wolfden_api::checkpoint::KEY_VALUE;
 use wolfden_api::names::{fold, same};
 use wolfden_api::registry::{Batch, Value, ValueType};
@@ -12,7 +13,7 @@ use wolfden_engine::quorum::Model;
 use wolfden_engine::state::{RULE_TYPES, properties};
 
 use super::ImportErrorKind;
-use super::core_objects::{DISK_TYPE, group_containing};
+use super::core_objects::group_containing;
 use super::merge::{MergedInput, UNKNOWN_TYPE, ids_and_names};
 use super::sanitize_names::sanitize;
 use crate::findings::Treatment;
@@ -357,7 +358,7 @@ fn set_location(key: &str, domains: &[String], merged: &mut MergedInput) {
 fn read_shared_volume(object: &Object, name: &str, merged: &mut MergedInput) {
     let disk =
         merged.ensure_object(Kind::Resource, member(object, "Id").and_then(Json::as_str), name);
-    merged.set_if_absent(&disk, "Type", Value::sz(DISK_TYPE));
+    merged.set_if_absent(&disk, "Type", Value::sz(PHYSICAL_DISK));
     read_properties(object, Kind::Resource, &disk, name, merged);
 
     let disk_id = disk.rsplit('\\').next().unwrap_or_default();

@@ -1,7 +1,7 @@
 //! Finds the core groups and the witness where the files do not identify them.
 
 use clusreg::Hive;
-use wolfden_api::names::same;
+use wolfden_api::built_in_types::{self, Class};
 use wolfden_api::registry::Value;
 use wolfden_api::rpc::Kind;
 use wolfden_engine::state::properties::common::group::GROUP_TYPE;
@@ -9,7 +9,6 @@ use wolfden_engine::state::properties::common::group::GROUP_TYPE;
 use super::merge::{CORE_GROUP_NAMES, MergedInput, ids_and_names};
 use crate::CORE_GROUP_TYPES;
 use crate::findings::Treatment;
-use crate::from_registry::SHARE_WITNESSES;
 use crate::name_references::subkeys;
 
 /// [`CORE_GROUP_NAMES`] in other languages.
@@ -22,7 +21,6 @@ const TRANSLATED_NAMES: [[&str; 2]; 6] = [
     ["群集组", "可用存储"],
 ];
 const CLUSTER_GROUP_TYPE: u32 = CORE_GROUP_TYPES[0];
-pub(super) const DISK_TYPE: &str = "Physical Disk";
 
 pub(super) fn identify(merged: &mut MergedInput) {
     mark_groups_by_name(merged);
@@ -73,8 +71,8 @@ fn guess_witness(merged: &mut MergedInput) {
     let mut candidates = ids_and_names(hive, Kind::Resource);
     candidates.retain(|(id, _)| {
         let type_name = hive.sz(&format!("Resources\\{id}"), "Type").unwrap_or_default();
-        SHARE_WITNESSES.iter().any(|witness| same(witness, &type_name))
-            || (same(&type_name, DISK_TYPE) && core_resources.contains(id))
+        let class = Class::of(&type_name);
+        class.is_witness_only() || (class == Class::Disk && core_resources.contains(id))
     });
 
     let reason = if let [(id, name)] = candidates.as_slice() {
@@ -92,8 +90,12 @@ fn complete_witness(id: &str, merged: &mut MergedInput) {
     if merged.hive.value(&key, "Type").is_none() {
         let name = merged.hive.sz(&key, "Name").unwrap_or_default();
         let is_share = merged.quorum_type.as_ref().is_some_and(|model| model.contains("FileShare"));
-        let fallback = if is_share { "File Share Witness" } else { DISK_TYPE };
-        let type_name = SHARE_WITNESSES
+        let fallback = if is_share {
+            built_in_types::FILE_SHARE_WITNESS
+        } else {
+            built_in_types::PHYSICAL_DISK
+        };
+        let type_name = [built_in_types::FILE_SHARE_WITNESS, built_in_types::CLOUD_WITNESS]
             .into_iter()
             .find(|witness| name.starts_with(*witness))
             .unwrap_or(fallback);

@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use core::net::IpAddr;
+use wolfden_api::built_in_types::{self, Class};
 
 use wolfden_api::names::{fold, same};
 
@@ -27,20 +28,21 @@ enum HostingRule {
     Providers,
 }
 
-const RULES: [(&str, HostingRule); 12] = [
-    ("IP Address", HostingRule::Loopback("Address")),
-    ("IPv6 Address", HostingRule::Loopback("Address")),
-    ("Network Name", HostingRule::Providers),
-    ("Distributed Network Name", HostingRule::Named),
-    ("File Server", HostingRule::Providers),
-    ("File Share", HostingRule::LocalPath("Path")),
-    ("Physical Disk", HostingRule::LocalPath("DiskPath")),
-    ("Storage Pool", HostingRule::LocalPath("PoolPath")),
-    ("File Share Witness", HostingRule::LocalPath("SharePath")),
-    ("Generic Application", HostingRule::LocalPath("CommandLine")),
-    ("Generic Script", HostingRule::LocalPath("ScriptFilepath")),
-    ("Local Quorum", HostingRule::LocalPath("Path")),
-];
+impl HostingRule {
+    /// `None` for a type whose imported resources are always simulated.
+    fn of(type_name: &str) -> Option<HostingRule> {
+        let built_in = built_in_types::find(type_name)?;
+        if built_in.class == Class::Name || built_in.name == built_in_types::FILE_SERVER {
+            Some(HostingRule::Providers)
+        } else if built_in.class == Class::DistributedName {
+            Some(HostingRule::Named)
+        } else if built_in.class == Class::Address {
+            built_in.target_property.map(HostingRule::Loopback)
+        } else {
+            built_in.target_property.map(HostingRule::LocalPath)
+        }
+    }
+}
 
 /// The folded names of the resources of a group that can be hosted on this machine.
 pub(super) fn hostable_resources(group: &Group) -> BTreeSet<String> {
@@ -52,9 +54,8 @@ pub(super) fn hostable_resources(group: &Group) -> BTreeSet<String> {
         let before = hostable.len();
         for resource in &group.resources {
             let providers = provider_names(resource);
-            let needs_provider = RULES.iter().any(|(name, rule)| {
-                same(name, &resource.type_name) && matches!(rule, HostingRule::Providers)
-            });
+            let needs_provider =
+                matches!(HostingRule::of(&resource.type_name), Some(HostingRule::Providers));
             if providers.iter().any(|name| !hostable.contains(name))
                 || (needs_provider && providers.is_empty())
             {
@@ -68,7 +69,7 @@ pub(super) fn hostable_resources(group: &Group) -> BTreeSet<String> {
 }
 
 fn has_valid_parameters(resource: &Resource) -> bool {
-    let Some((_, rule)) = RULES.iter().find(|(name, _)| same(name, &resource.type_name)) else {
+    let Some(rule) = HostingRule::of(&resource.type_name) else {
         return false;
     };
     let text = |name: &str| {

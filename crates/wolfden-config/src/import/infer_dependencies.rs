@@ -1,14 +1,12 @@
 //! Guesses missing dependencies from the resource types: a cluster log dump has none, and a
 //! registry may store them in an undocumented form.
 
+use wolfden_api::built_in_types::Class;
 use wolfden_api::names::same;
 
 use crate::document::{Document, Group, Resource};
 use crate::findings::{Findings, Treatment};
 
-pub(super) const ADDRESS_TYPES: [&str; 3] = ["IP Address", "IPv6 Address", "IPv6 Tunnel Address"];
-const NAME_TYPES: [&str; 2] = ["Network Name", "Distributed Network Name"];
-const DISK_TYPES: [&str; 1] = ["Physical Disk"];
 /// Dependent and provider types, for types that do not simply depend on disks and names.
 const TYPE_DEPENDENCIES: [(&str, &str); 2] =
     [("Virtual Machine", "Virtual Machine Configuration"), ("MSMQTriggers", "MSMQ")];
@@ -47,33 +45,31 @@ fn infer_expression(group: &Group, resource: &Resource, witness: Option<&str>) -
     // A witness can neither have nor be a provider. The other core resources are independent of
     // each other, except that the cluster's name needs an address.
     let is_witness = |item: &Resource| witness == Some(item.name.as_str());
-    if is_witness(resource) || (group.is_core() && !same(&resource.type_name, "Network Name")) {
+    let class = Class::of(&resource.type_name);
+    if is_witness(resource) || (group.is_core() && class != Class::Name) {
         return None;
     }
 
-    let has_type = |item: &Resource, types: &[&str]| {
-        types.iter().any(|type_name| same(type_name, &item.type_name))
-    };
-    let references_to = |types: &[&str]| -> Vec<String> {
+    let references_to = |is_provider_type: &dyn Fn(&str) -> bool| -> Vec<String> {
         let others = group.resources.iter().filter(|item| {
-            item.name != resource.name && !is_witness(item) && has_type(item, types)
+            item.name != resource.name && !is_witness(item) && is_provider_type(&item.type_name)
         });
         others.map(|item| format!("[{}]", item.name)).collect()
     };
 
-    let clauses: Vec<String> = if has_type(resource, &ADDRESS_TYPES)
-        || has_type(resource, &DISK_TYPES)
-    {
+    let clauses: Vec<String> = if matches!(class, Class::Address | Class::Disk) {
         Vec::new()
-    } else if has_type(resource, &NAME_TYPES) {
+    } else if class.is_name() {
         // Addresses of several subnets: one of them is enough.
-        let clause = references_to(&ADDRESS_TYPES).join(" or ");
+        let clause = references_to(&|name| Class::of(name) == Class::Address).join(" or ");
         if clause.is_empty() { Vec::new() } else { vec![clause] }
     } else {
         match TYPE_DEPENDENCIES.iter().find(|(dependent, _)| same(dependent, &resource.type_name)) {
-            Some((_, provider)) => references_to(&[*provider]),
+            Some((_, provider)) => references_to(&|name| same(name, provider)),
             None => {
-                references_to(&DISK_TYPES).into_iter().chain(references_to(&NAME_TYPES)).collect()
+                let disks = references_to(&|name| Class::of(name) == Class::Disk);
+                let names = references_to(&|name| Class::of(name).is_name());
+                [disks, names].concat()
             }
         }
     };

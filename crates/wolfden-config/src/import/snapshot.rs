@@ -5,13 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use wolfden_api::built_in_types::Class;
 use wolfden_api::names::{fold, same};
 use wolfden_api::object::folder;
 use wolfden_api::rpc::Kind;
 use wolfden_engine::state::kind_label_and_code;
 use wolfden_engine::state::properties::common::group::PERSISTENT_STATE;
 
-use super::infer_dependencies::ADDRESS_TYPES;
 use super::merge::{MergedInput, ids_and_names};
 use super::sanitize_names::sanitize;
 use crate::document::{Document, Group, Resource};
@@ -95,8 +95,7 @@ fn set_owners(document: &mut Document, merged: &mut MergedInput) {
 /// Derives `PersistentState` from the state of each resource that lacks the property.
 fn set_resource_states(group: &mut Group, snapshot: &Snapshot) {
     let state_of = |resource: &Resource| snapshot.state(Kind::Resource, &resource.name);
-    let is_address =
-        |resource: &Resource| ADDRESS_TYPES.iter().any(|name| same(name, &resource.type_name));
+    let is_address = |resource: &Resource| Class::of(&resource.type_name) == Class::Address;
     let has_online_address = group
         .resources
         .iter()

@@ -1,6 +1,7 @@
 //! Properties of existing objects: the differences, and the commands that apply them.
 
 use clusreg::Key;
+use wolfden_api::built_in_types::Class;
 use wolfden_api::names::same;
 use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
@@ -311,7 +312,7 @@ impl Planner<'_> {
                 .state
                 .resources
                 .get(id)
-                .is_some_and(|resource| crate::is_address_type(&resource.config.type_name))
+                .is_some_and(|resource| resource.config.class == Class::Address)
         {
             existing.retain(|(name, _)| *name != crate::MAPPED_ADDRESS);
         }

@@ -5,6 +5,7 @@
 
 use std::net::Ipv4Addr;
 
+use wolfden_api::built_in_types::{self, Class, IP_ADDRESS};
 use wolfden_api::built_in_values;
 use wolfden_api::names::same;
 use wolfden_api::object::Object;
@@ -13,19 +14,9 @@ use wolfden_view::role::{FieldView, ResourceDraft, RoleFinding, RolePart};
 
 use super::{Assignments, Planner, Subject, finding, to_guid};
 
-const IP_ADDRESS: &str = "IP Address";
 const ADDRESS: &str = "Address";
 const SUBNET_MASK: &str = "SubnetMask";
 const USUAL_MASK: &str = "255.255.255.0";
-
-/// Private properties that no two resources of a type can share, since only one of them could be
-/// online: the type, the property, and what its value is.
-const EXCLUSIVE: [(&str, &str, &str); 4] = [
-    (IP_ADDRESS, ADDRESS, "address"),
-    ("IPv6 Address", ADDRESS, "address"),
-    ("Network Name", "Name", "name"),
-    ("Physical Disk", "DiskPath", "disk"),
-];
 
 /// The search for a free address starts after this one in a cluster without any. Loopback addresses
 /// need no privilege.
@@ -83,12 +74,9 @@ impl Planner<'_> {
             }
         }
 
-        for (_, property, noun) in
-            EXCLUSIVE.into_iter().filter(|(type_name, ..)| same(type_name, &draft.resource_type))
+        if let Some((property, noun)) = exclusive_property(&draft.resource_type)
+            && let Some(value) = edited_value(property).filter(|value| !value.is_empty())
         {
-            let Some(value) = edited_value(property).filter(|value| !value.is_empty()) else {
-                continue;
-            };
             let mut taken = self.taken_values(draft, property).into_iter();
             if let Some((holder, _)) = taken.find(|(_, other)| same(other, value)) {
                 problems.push((property, format!("{holder} already has this {noun}.")));
@@ -275,6 +263,19 @@ impl Planner<'_> {
             .filter(|first| found.len() > 1 && found.iter().all(|other| other == *first))
             .cloned()
     }
+}
+
+/// The private property that no two resources of a type can share, since only one of them could be
+/// online, and what its value is.
+fn exclusive_property(type_name: &str) -> Option<(&'static str, &'static str)> {
+    let built_in = built_in_types::find(type_name)?;
+    let noun = match built_in.class {
+        Class::Address => "address",
+        Class::Name | Class::DistributedName => "name",
+        Class::Disk | Class::Pool => "disk",
+        Class::ShareWitness | Class::CloudWitness | Class::Other => return None,
+    };
+    Some((built_in.target_property?, noun))
 }
 
 /// Why `text` cannot be the value of a field; `None` if it can, or if too little is known of the

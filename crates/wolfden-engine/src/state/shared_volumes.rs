@@ -5,6 +5,7 @@
 //! volume is a function of the state ([`ClusterState::volume_state`]), and the volume's events are
 //! the changes of that function.
 
+use wolfden_api::built_in_types::Class;
 use wolfden_api::codes::{events, win32};
 use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
@@ -21,8 +22,6 @@ use super::policy::placement::choose_node;
 pub const REDIRECTED_ACCESS: &str = "RedirectedAccess";
 /// ClusGroupTypeSharedVolume.
 const GROUP_TYPE: u32 = 4;
-/// The second type is the simulator's Physical Disk.
-const DISK_TYPES: [&str; 2] = ["Physical Disk", "Simulated Disk"];
 /// Derives the id of a volume's group from that of its disk.
 const GROUP_ID_MASK: u128 = 0x0C5F_0000 << 96;
 
@@ -75,10 +74,6 @@ impl Group {
     }
 }
 
-fn is_disk(resource: &Resource) -> bool {
-    DISK_TYPES.iter().any(|name| names::same(name, &resource.config.type_name))
-}
-
 /// Queries.
 impl ClusterState {
     /// All shared volumes, by the ids of their groups.
@@ -92,7 +87,9 @@ impl ClusterState {
         let group = self.groups.get(&group).filter(|group| group.is_shared_volume())?;
         Some(SharedVolume {
             group,
-            disk: self.resources_of(group.id).find(|resource| is_disk(resource))?,
+            disk: self
+                .resources_of(group.id)
+                .find(|resource| resource.config.class == Class::Disk)?,
         })
     }
 
@@ -291,7 +288,7 @@ impl ClusterState {
         let depends_on_disk = |other: &Resource| {
             other.config.dependencies.providers().any(|provider| provider == disk.id)
         };
-        let (code, reason) = if !is_disk(disk) {
+        let (code, reason) = if disk.config.class != Class::Disk {
             (win32::ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED, "it is not a Physical Disk")
         } else if group.is_shared_volume() {
             (win32::ERROR_CLUSTER_INVALID_REQUEST, "it is one already")

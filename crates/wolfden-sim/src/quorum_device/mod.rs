@@ -7,6 +7,7 @@
 //! and when a machine uses the device.
 
 use clusreg::VecMap;
+use wolfden_api::built_in_types::{self, Class};
 use wolfden_api::call::Cause;
 use wolfden_api::codes::events;
 use wolfden_api::codes::win32::ERROR_NOT_READY;
@@ -21,12 +22,6 @@ use wolfden_engine::{DeviceRecord, Lineage};
 
 pub use wolfden_api::reservation::ArbitrationTiming;
 
-/// Name of the simulated disk as a resource type.
-pub const DISK_TYPE: &str = "Simulated Disk";
-/// Name of the simulated share as a resource type.
-pub const SHARE_TYPE: &str = "Simulated Share";
-/// Name of the Cloud Witness type. Views recognize a cloud witness by it.
-pub const CLOUD_TYPE: &str = Witness::CLOUD_TYPE;
 /// Stores retained per voter: the owner's, the previous owner's, and those left by interrupted
 /// takeovers.
 const MAX_STORES: usize = 4;
@@ -136,20 +131,10 @@ impl Device {
         }
     }
 
-    /// The witness kind of the named resource type.
+    /// The witness kind of one of the simulator's own resource types.
     #[must_use]
     pub fn kind_of(type_name: &str) -> Option<Witness> {
-        // Called for every instance of every node; comparing lengths first is cheaper.
-        let is_type = |candidate: &str| {
-            candidate.len() == type_name.len() && wolfden_api::names::same(type_name, candidate)
-        };
-        if is_type(DISK_TYPE) {
-            Some(Witness::Disk)
-        } else if is_type(SHARE_TYPE) {
-            Some(Witness::FileShare)
-        } else {
-            None
-        }
+        Class::of(type_name).witness().filter(|_| built_in_types::find(type_name).is_none())
     }
 
     /// Breaks the reservation, leaving the device with no holder.

@@ -8,6 +8,7 @@ mod sites;
 
 use std::sync::Arc;
 
+use wolfden_api::built_in_types::{CLOUD_WITNESS, SIMULATED, SIMULATED_DISK, SIMULATED_SHARE};
 use wolfden_api::link::LinkQuality;
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
@@ -31,7 +32,7 @@ use super::script::{
 use crate::fault::{Fault, ServiceFault, SiteFault};
 use crate::invariants::{Invariants, Violation, acknowledged_writes};
 use crate::machine::Machine;
-use crate::quorum_device::{ArbitrationTiming, CLOUD_TYPE, DISK_TYPE, SHARE_TYPE};
+use crate::quorum_device::ArbitrationTiming;
 use crate::rng::Rng;
 use crate::world::{Observation, Replicas, START, TRANSFER_TIME, World};
 
@@ -535,7 +536,7 @@ impl SimRunner {
 
         let name = name.to_owned();
         let group = group.into();
-        let type_name = type_name.unwrap_or("Simulated").to_owned().into();
+        let type_name = type_name.unwrap_or(SIMULATED).to_owned().into();
         self.submit_setup(
             Operation::CreateResource { id, group, name, type_name, separate_monitor: false },
             None,
@@ -572,9 +573,9 @@ impl SimRunner {
     ) -> Result<(), SimError> {
         let span = interval.unwrap_or(default_device_interval(kind, self.timing));
         let (type_name, timing) = match kind {
-            Witness::Disk => (DISK_TYPE, ArbitrationTiming::disk(span.0)),
-            Witness::Cloud => (CLOUD_TYPE, ArbitrationTiming::share(span.0)),
-            Witness::FileShare => (SHARE_TYPE, ArbitrationTiming::share(span.0)),
+            Witness::Disk => (SIMULATED_DISK, ArbitrationTiming::disk(span.0)),
+            Witness::Cloud => (CLOUD_WITNESS, ArbitrationTiming::share(span.0)),
+            Witness::FileShare => (SIMULATED_SHARE, ArbitrationTiming::share(span.0)),
         };
 
         // A new cluster lacks the type of a cloud witness, and the copy of a real cluster lacks the

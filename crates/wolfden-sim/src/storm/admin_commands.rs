@@ -1,6 +1,7 @@
 //! Generates random administrative commands: every kind of operation, every property, and writes
 //! into the registry keys of objects, with arguments that are mostly valid.
 
+use wolfden_api::built_in_types::{SIMULATED, SIMULATED_DISK, SIMULATED_SHARE};
 use wolfden_api::object::{Object, folder};
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::rpc::Kind;
@@ -9,12 +10,11 @@ use wolfden_engine::quorum::{HYBRID_SIZE, LEGACY_SIZE};
 use wolfden_engine::state::properties;
 use wolfden_engine::state::{ClusterState, Command, NodeCommand};
 
-use crate::quorum_device::{DISK_TYPE, SHARE_TYPE};
 use crate::rng::Rng;
 
 /// The resource types to choose from. `Simulated` is listed twice to make it more likely. `Own` is
 /// the custom type that `other_command` may create.
-const TYPES: [&str; 4] = ["Simulated", "Simulated", DISK_TYPE, "Own"];
+const TYPES: [&str; 4] = [SIMULATED, SIMULATED, SIMULATED_DISK, "Own"];
 /// The id of a group or resource that does not exist.
 const MISSING_ID: Guid = Guid(0x99);
 const NUMBERS: [u32; 11] = [0, 1, 2, 3, 5, 12, 60, 111, 1_000, 3_000, u32::MAX];
@@ -208,7 +208,7 @@ impl CommandGenerator<'_> {
         let operation = match self.rng.between(0, 14) {
             0 | 1 => {
                 let type_name =
-                    if self.rng.chance_permille(100) { SHARE_TYPE } else { self.pick(&TYPES) }
+                    if self.rng.chance_permille(100) { SIMULATED_SHARE } else { self.pick(&TYPES) }
                         .to_owned();
                 let id = self.new_id();
                 let group = self.group();

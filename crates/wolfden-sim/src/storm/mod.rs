@@ -18,6 +18,7 @@ pub mod shrink;
 
 use std::fmt::Write as _;
 
+use wolfden_api::built_in_types::{SIMULATED, SIMULATED_DISK, SIMULATED_SHARE};
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::reservation::ArbitrationTiming;
@@ -30,7 +31,6 @@ use self::generator::{ActionGenerator, Targets};
 use crate::fault::{DeviceFault, Fault};
 use crate::invariants::{Invariants, Violation, acknowledged_writes, liveness};
 use crate::machine::{Behaviour, MAX_DRIFT, Machine};
-use crate::quorum_device::{DISK_TYPE, SHARE_TYPE};
 use crate::raft_log;
 use crate::rng::Rng;
 use crate::sabotage::Sabotage;
@@ -380,7 +380,7 @@ impl Storm {
 
             let name = format!("G{number}R{index}");
             self.targets.resources.push((id, name.clone()));
-            let type_name = "Simulated".to_owned();
+            let type_name = SIMULATED.to_owned();
             self.submit_setup(Operation::CreateResource {
                 id,
                 group: group.into(),
@@ -436,7 +436,7 @@ impl Storm {
         let id = self.world.next_guid();
         let group = wolfden_api::GroupRef::Name("Available Storage".to_owned());
         let name = name.to_owned();
-        let type_name = DISK_TYPE.to_owned().into();
+        let type_name = SIMULATED_DISK.to_owned().into();
         self.submit_setup(Operation::CreateResource {
             id,
             group,
@@ -462,7 +462,7 @@ impl Storm {
             return;
         };
 
-        let type_name = if kind == Witness::Disk { DISK_TYPE } else { SHARE_TYPE };
+        let type_name = if kind == Witness::Disk { SIMULATED_DISK } else { SIMULATED_SHARE };
         let name = WITNESS.to_owned();
         let type_name = type_name.to_owned();
         self.submit_setup(Operation::CreateResource {

@@ -7,8 +7,9 @@
 //! An *incarnation* is one run of a node's Cluster service. The *conditions* describe the live
 //! cluster beyond its replicated state, such as running nodes, cut links and measured call times.
 
+use wolfden_api::built_in_types;
 use wolfden_api::call::EntryPoint;
-use wolfden_api::{Guid, Millis, NodeId, Witness, names};
+use wolfden_api::{Guid, Millis, NodeId, Witness};
 use wolfden_engine::state::{ClusterState, Network, NodeState, Resource, ResourceState};
 use wolfden_engine::{Engine, Event};
 use wolfden_view::simulation::{ConditionSource, Conditions};
@@ -18,14 +19,8 @@ use super::TRANSFER_TIME;
 use super::World;
 use crate::arbitration::Algorithm;
 use crate::machine::Behaviour;
-use crate::quorum_device::{CLOUD_TYPE, Device};
+use crate::quorum_device::Device;
 
-/// The built-in types that reserve a device before they are online.
-const DEVICE_TYPES: [(&str, Witness); 3] = [
-    ("Physical Disk", Witness::Disk),
-    ("File Share Witness", Witness::FileShare),
-    (CLOUD_TYPE, Witness::Cloud),
-];
 /// The most time between the starts of two members, which would otherwise tick in step.
 const MAX_START_GAP_MS: u64 = 100;
 /// How long the members may take to get their leases.
@@ -312,18 +307,14 @@ impl World {
 
 /// The kind of device that a resource reserves before it is online.
 pub fn device_kind(resource: &Resource) -> Option<Witness> {
-    DEVICE_TYPES
-        .iter()
-        .find(|(name, _)| names::same(name, &resource.config.type_name))
-        .map(|(_, kind)| *kind)
+    built_in_types::find(&resource.config.type_name)?.class.witness()
 }
 
 /// The quorum resource, if its type is not built in.
 #[must_use]
 pub fn custom_witness(state: &ClusterState) -> Option<&Resource> {
     let resource = state.quorum_resource()?;
-    let is_built_in =
-        device_kind(resource).is_some() || Device::kind_of(&resource.config.type_name).is_some();
+    let is_built_in = resource.config.class.witness().is_some();
     (state.quorum.witness.is_some() && !is_built_in).then_some(resource)
 }
 

@@ -79,7 +79,7 @@ fn replacing_the_disk_only_witness_survives_a_full_crash() {
             id: second,
             group: group.into(),
             name: "Second".to_owned(),
-            type_name: wolfden_sim::quorum_device::DISK_TYPE.to_owned().into(),
+            type_name: wolfden_api::built_in_types::SIMULATED_DISK.to_owned().into(),
             separate_monitor: false,
         };
         world.execute(create).expect("created");

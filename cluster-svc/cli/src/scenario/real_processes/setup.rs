@@ -8,6 +8,7 @@ use std::path::Path;
 use anyhow::{Result, anyhow};
 use serde_json::Value;
 use stand_in::behaviour;
+use wolfden_api::built_in_types;
 use wolfden_api::codes::win32;
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Millis, Witness};
@@ -128,7 +129,7 @@ impl ScenarioCluster {
             Witness::Disk => {
                 let interval = span.0;
                 (
-                    "Physical Disk",
+                    built_in_types::PHYSICAL_DISK,
                     [
                         ("DiskPath", format!("quorum-disk-{number}").into()),
                         ("ArbitrationIntervalMs", interval.into()),
@@ -139,7 +140,7 @@ impl ScenarioCluster {
             Witness::FileShare => {
                 let delay = span.0;
                 (
-                    "File Share Witness",
+                    built_in_types::FILE_SHARE_WITNESS,
                     [
                         ("SharePath", format!("quorum-share-{number}").into()),
                         ("ArbitrationDelayMs", delay.into()),

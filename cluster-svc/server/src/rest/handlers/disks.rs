@@ -3,6 +3,7 @@
 
 use axum::Json;
 use axum::extract::State;
+use wolfden_api::built_in_types::PHYSICAL_DISK;
 use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
@@ -12,7 +13,7 @@ use wolfden_view::request::NewDiskResource;
 use wolfden_view::{ChangeTarget, DiskView};
 
 use crate::http::error::ApiResult;
-use crate::requests::available_disks::{self, PHYSICAL_DISK};
+use crate::requests::available_disks;
 use crate::requests::operations::new_id;
 use crate::rest::Api;
 use crate::rest::change_plan::{AcceptedResponse, ChangePlan};

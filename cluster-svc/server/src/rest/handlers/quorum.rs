@@ -8,7 +8,6 @@
 use axum::Json;
 use axum::extract::State;
 use wolfden_api::codes::win32;
-use wolfden_api::names::same;
 use wolfden_api::object::Object;
 use wolfden_api::{Guid, Refusal, Witness};
 use wolfden_engine::state::{ClusterState, ResourceState};
@@ -96,13 +95,10 @@ async fn witness_kind(api: &Api, id: Guid, name: &str, hop: Hop) -> Result<Witne
 
 /// A hint for error messages that lists the online resources that could be the witness.
 fn witness_candidates_hint(state: &ClusterState) -> String {
-    let is_witness_type = |type_name: &str| {
-        ["Physical Disk", "File Share Witness", "Cloud Witness"].iter().any(|t| same(t, type_name))
-    };
     let candidates: Vec<&str> = state
         .resources
         .values()
-        .filter(|r| is_witness_type(&r.config.type_name) && r.state == ResourceState::Online)
+        .filter(|r| r.config.class.witness().is_some() && r.state == ResourceState::Online)
         .map(|r| r.config.name.as_str())
         .collect();
 

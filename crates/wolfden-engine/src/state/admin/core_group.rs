@@ -7,6 +7,7 @@
 use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
+use wolfden_api::built_in_types::{self, Class};
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{Guid, NodeId};
 
@@ -40,7 +41,7 @@ impl ClusterState {
             .flat_map(|core| self.resources_of(core.id));
         resources
             .filter(|resource| resource.state == ResourceState::Online)
-            .filter(|resource| wolfden_api::names::same(&resource.config.type_name, "IP Address"))
+            .filter(|resource| resource.config.class == Class::Address)
             .filter_map(|resource| {
                 self.hive.sz(&format!("Resources\\{}\\Parameters", resource.id), "Address")
             })
@@ -64,9 +65,10 @@ impl ClusterState {
     pub(super) fn create_core_resources(&mut self, group: Guid, core: &CoreSpec) {
         let mut effects = Effects::new(self.applied, self.at);
         let [address, name] = core.ids;
-        for (id, title, type_name) in
-            [(address, "Cluster IP Address", "IP Address"), (name, "Cluster Name", "Network Name")]
-        {
+        for (id, title, type_name) in [
+            (address, "Cluster IP Address", built_in_types::IP_ADDRESS),
+            (name, "Cluster Name", built_in_types::NETWORK_NAME),
+        ] {
             self.create_resource(id, group, title, type_name, false, &mut effects)
                 .expect("names, ids and types are those of a new cluster");
         }

@@ -1,21 +1,17 @@
 //! Refuses features that were introduced after the emulated version of Windows. The sources are in
 //! docs/reference/windows-versions.md. Common properties have their own table of versions.
 
+use wolfden_api::built_in_types;
 use wolfden_api::codes::win32::{ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND, ERROR_NOT_SUPPORTED};
-use wolfden_api::{Refusal, WindowsVersion, Witness, names};
+use wolfden_api::{Refusal, WindowsVersion};
 
 use crate::state::model::cluster_state::ClusterState;
-
-/// The built-in resource types that were introduced in Windows Server 2016.
-const TYPES_SINCE_2016: [&str; 3] = [Witness::CLOUD_TYPE, "Health Service", "Storage Replica"];
 
 impl ClusterState {
     /// Refuses a resource type that this version of Windows lacks.
     pub(super) fn check_version_has_type(&self, type_name: &str) -> Result<(), Refusal> {
-        if !TYPES_SINCE_2016.iter().any(|name| names::same(name, type_name)) {
-            return Ok(());
-        }
-        self.require_version(WindowsVersion::Server2016, &format!("{type_name} resources"))
+        let Some(built_in) = built_in_types::find(type_name) else { return Ok(()) };
+        self.require_version(built_in.since, &format!("{type_name} resources"))
             .map_err(|refusal| refusal.with_code(ERROR_CLUSTER_RESOURCE_TYPE_NOT_FOUND))
     }
 

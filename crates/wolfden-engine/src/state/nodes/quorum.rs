@@ -10,6 +10,7 @@
 
 use clusreg::{VecMap, VecSet};
 use serde::{Deserialize, Serialize};
+use wolfden_api::built_in_types::Class;
 use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
@@ -275,8 +276,7 @@ impl ClusterState {
 
         let name = self.check_quorum_resource(id)?;
         // A library says only whether it is a disk.
-        let is_cloud =
-            wolfden_api::names::same(&self.resource(id)?.config.type_name, Witness::CLOUD_TYPE);
+        let is_cloud = self.resource(id)?.config.class == Class::CloudWitness;
         let kind = if is_cloud && kind == Witness::FileShare { Witness::Cloud } else { kind };
 
         let weights: VecMap<NodeId, bool> =

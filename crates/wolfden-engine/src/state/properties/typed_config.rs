@@ -6,6 +6,7 @@
 
 use clusreg::{Hive, Values};
 use serde::{Deserialize, Serialize};
+use wolfden_api::built_in_types::Class;
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, Millis, NodeId, WindowsVersion};
 
@@ -403,6 +404,9 @@ pub struct ResourceConfig {
     pub dependencies: Expression,
     /// `Characteristics`, as last reported.
     pub characteristics: u32,
+    /// The class of its type.
+    #[serde(skip)]
+    pub class: Class,
     /// `EmbeddedFailureAction`: 0 nothing, 1 an event, 2 the resource fails.
     #[serde(skip)]
     pub embedded_action: u32,
@@ -426,9 +430,11 @@ impl ResourceConfig {
         let parameters = values.subkey_values("Parameters");
         let private = |name| parameters.dword(name).map_or(0, u64::from);
 
+        let type_name = values.sz(resource::TYPE).unwrap_or_default();
         ResourceConfig {
             name: values.sz(resource::NAME).unwrap_or_default(),
-            type_name: values.sz(resource::TYPE).unwrap_or_default(),
+            class: Class::of(&type_name),
+            type_name,
             persistent: match values.dword(resource::PERSISTENT_STATE) {
                 Some(0) => Some(false),
                 Some(1) => Some(true),

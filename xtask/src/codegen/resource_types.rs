@@ -1,5 +1,5 @@
-//! The resource types of the reference: the names of those that are implemented here, and the table
-//! of the simulated others.
+//! The resource types of the reference: the table of all built-in types, and the table from which
+//! the simulated ones are made.
 
 use super::{Rows, push_line};
 
@@ -7,22 +7,38 @@ use super::{Rows, push_line};
 const NAME: usize = 0;
 const IS_IMPLEMENTED: usize = 11;
 
-/// The text of `crates/wolfden-view/src/implemented_types.rs`.
-pub(super) fn render_implemented(types: &Rows) -> String {
-    let mut text = String::from(
-        "//! The built-in types. Made from docs/reference/data/resource-types.csv by `cargo xtask \
-         codegen`.\n\n\
-         /// Each name, and whether the type does real work.\n\
-         #[rustfmt::skip]\npub(crate) const TYPES: &[(&str, bool)] = &[\n",
-    );
+/// The text of `crates/wolfden-api/src/built_in_types/table.rs`.
+pub(super) fn render_built_in(types: &Rows) -> String {
+    const WOLFDEN_CLASS: usize = 13;
+    const TARGET_PROPERTY: usize = 14;
+    const SINCE: usize = 15;
+
+    let mut constants = String::new();
+    let mut rows = String::new();
     for row in types {
+        let name = &row[NAME];
+        let cell = |column: usize| Some(row[column].as_str()).filter(|cell| !cell.is_empty());
+        let is_implemented = row[IS_IMPLEMENTED] == "yes";
+        if is_implemented {
+            let constant = name.to_uppercase().replace(' ', "_");
+            push_line(&mut constants, format_args!("pub const {constant}: &str = {name:?};"));
+        }
         push_line(
-            &mut text,
-            format_args!("    (\"{}\", {}),", row[NAME], row[IS_IMPLEMENTED] == "yes"),
+            &mut rows,
+            format_args!(
+                "    BuiltInType {{ name: {name:?}, class: Class::{}, target_property: {:?}, \
+                 since: WindowsVersion::Server{}, is_implemented: {is_implemented} }},",
+                cell(WOLFDEN_CLASS).unwrap_or("Other"),
+                cell(TARGET_PROPERTY),
+                cell(SINCE).unwrap_or("2012R2"),
+            ),
         );
     }
-    text.push_str("];\n");
-    text
+    format!(
+        "//! Made from docs/reference/data/resource-types.csv by `cargo xtask codegen`.\n\n\
+         use super::{{BuiltInType, Class}};\nuse crate::WindowsVersion;\n\n{constants}\n\
+         /// Every built-in type.\n#[rustfmt::skip]\npub const ALL: &[BuiltInType] = &[\n{rows}];\n"
+    )
 }
 
 /// The text of `crates/clusres/src/types/simulated/table.rs`.
