@@ -14,6 +14,8 @@ use crate::{Refusal, WindowsVersion, Witness, built_in_values};
 
 /// The type of a scenario's resources that name no type.
 pub const SIMULATED: &str = "Simulated";
+/// Takes the place of [`SIMULATED`] when a scenario runs in a lab.
+pub const LAB_STAND_IN: &str = "Stand-in";
 /// The type of a scenario's `disk`.
 pub const SIMULATED_DISK: &str = "Simulated Disk";
 /// The type of a scenario's `share`.
@@ -89,6 +91,12 @@ pub fn find(type_name: &str) -> Option<&'static BuiltInType> {
 #[must_use]
 pub fn original_name(type_name: &str) -> &str {
     type_name.strip_suffix(STAND_IN_SUFFIX).unwrap_or(type_name)
+}
+
+/// Whether this is the type of a scenario's resources that name no type.
+#[must_use]
+pub fn is_untyped(type_name: &str) -> bool {
+    same(type_name, SIMULATED) || same(type_name, LAB_STAND_IN)
 }
 
 impl Class {

@@ -286,8 +286,8 @@ fn invalid_documents_are_reported_as_problems() {
         resource 'x': It depends on 'Nobody', which does not exist.
         resource 'x': There is no resource type 'Unheard Of'. Register it first (cluster restype register).
         resource 'Web IP': it already exists as a 'IP Address'; delete it first to create a 'Physical Disk'
-        group 'Database': 'Database' cannot depend on itself.
-        group set 'Back': The dependency would create a cycle: 'Back' would depend on itself indirectly.
+        group 'Database': The change would create a cycle: 'Database' would depend on itself. Remove a dependency first.
+        group set 'Back': The change would create a cycle: 'Database' would depend on itself. Remove a dependency first.
         affinity rule 'x': 'Together' is not a rule type; use one of SameFaultDomain, SameNode, DifferentFaultDomain, DifferentNode
     "#]].assert_eq(&output);
 }

@@ -2,6 +2,7 @@
 
 mod cables_and_subnets;
 mod clock_skew;
+mod configuration_rules;
 mod conformance;
 mod failover_times;
 mod faults;
@@ -18,3 +19,12 @@ mod state_machine_panics;
 mod store_backups;
 mod storm_shrinking;
 mod storms;
+mod waiting_groups;
+
+/// Runs a scenario and returns its log. Shows the log if an expectation or an invariant fails.
+#[track_caller]
+fn assert_passes(text: &str) -> Vec<String> {
+    let report = wolfden_sim::scenario::run(text);
+    assert!(report.failures.is_empty(), "{:?}\n{}", report.failures, report.log.join("\n"));
+    report.log
+}

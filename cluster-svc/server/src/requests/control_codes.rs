@@ -142,11 +142,12 @@ pub(super) async fn control_as(
         return Ok(no_output(win32::ERROR_INVALID_FUNCTION));
     }
 
-    // The library of an IP address cannot check this, because only the service knows each network's
-    // role.
+    // A library stores its properties one by one, so check them against the cluster's rules first.
     if matches!(operation(code), operation::SET_PRIVATE | operation::VALIDATE_PRIVATE)
+        && matches!(target, Object::Resource(_))
         && let Ok(values) = properties::parse_updates(input)
-        && let Err(refusal) = snapshot.state.check_address_network(target, &values)
+        && let Err(refusal) =
+            snapshot.state.dry_run(Operation::SetPrivate { object: target.clone(), values })
     {
         return Ok(ControlOutcome::Refused(refusal.code, refusal.message));
     }

@@ -5,7 +5,7 @@ use wolfden_api::codes::win32;
 use wolfden_api::names::same;
 use wolfden_api::object::Object;
 use wolfden_api::rpc::{Id, Kind, Object as ObjectInfo, Relation, Response};
-use wolfden_api::{Guid, NodeId, Refusal};
+use wolfden_api::{Guid, NodeId, Operation, Refusal, ResourceRef};
 use wolfden_engine::state::{ClusterState, Group, NodeState, Resource, kind_label_and_code};
 
 use super::lookup;
@@ -251,7 +251,9 @@ pub(super) fn check_can_depend(
     provider: &str,
 ) -> Result<Response, Refusal> {
     let parse = |id: &str| id.parse::<Guid>().map_err(|_| not_found(Kind::Resource, id));
-    state.check_can_depend(parse(dependent)?, parse(provider)?)?;
+    let dependent = ResourceRef::Id(parse(dependent)?);
+    let provider = ResourceRef::Id(parse(provider)?);
+    state.dry_run(Operation::AddDependency { dependent, provider })?;
     Ok(Response::Done)
 }
 

@@ -6,19 +6,21 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use clusreg::VecMap;
+use wolfden_api::Guid;
 use wolfden_api::names::{find, fold, same};
 use wolfden_api::rpc::Kind;
-use wolfden_api::{Guid, WindowsVersion};
 use wolfden_engine::quorum::Model;
 use wolfden_engine::state::limits;
 use wolfden_engine::state::model::dependency::{self, Expression};
+use wolfden_engine::state::properties::common::groupset::IS_GLOBAL;
+use wolfden_engine::state::rules::{Feature, GroupGraph, computer_name};
 
 use super::sanitize_names::unique_name;
-use crate::SIMULATED;
 use crate::document::{Document, Group, Quorum, ResourceType, SimpleObject};
 use crate::findings::{Findings, Treatment, join_names};
 use crate::setting::Setting;
 use crate::validation::parse_expression;
+use crate::{Resource, SIMULATED, derive_id};
 
 /// The number of nodes if the input names none.
 const DEFAULT_NODE_COUNT: usize = 2;
@@ -26,16 +28,14 @@ const DEFAULT_NODE_COUNT: usize = 2;
 const PERSISTENT_STATE: &str = "PersistentState";
 /// The property that says whether a node has a vote.
 const NODE_WEIGHT: &str = "NodeWeight";
-/// Maximum length of a cluster name.
-const MAX_CLUSTER_NAME_CHARS: usize = 15;
 
 pub(super) fn normalize(document: &mut Document, findings: &mut Findings) {
     sanitize_cluster_name(document, findings);
     sanitize_type_and_rule_names(document);
     normalize_nodes(document, findings);
+    remove_later_features(document, findings);
     normalize_types(document, findings);
     remove_malformed_addresses(document, findings);
-    remove_later_features(document, findings);
 
     for group in &mut document.groups {
         break_resource_cycles(group, findings);
@@ -57,14 +57,23 @@ fn remove_later_features(document: &mut Document, findings: &mut Findings) {
     let version = document.cluster.windows.unwrap_or_default();
     let reason = format!("{version} lacks this feature; choose a later version with --windows");
 
-    if version < WindowsVersion::Server2022 {
+    for group in &mut document.groups {
+        let is_too_new =
+            |item: &mut Resource| version < Feature::Resources(&item.type_name).since();
+        for resource in group.resources.extract_if(.., is_too_new) {
+            findings.add(Treatment::LeftOut, format!("resource '{}'", resource.name), &reason);
+        }
+    }
+    if version < Feature::AffinityRules.since() {
         let rules: Vec<String> = document.affinity_rules.drain(..).map(|rule| rule.name).collect();
         findings.add_for_all(Treatment::LeftOut, "the affinity rules", &rules, &reason);
     }
 
-    if version < WindowsVersion::Server2016 {
+    if version < Feature::GroupSets.since() {
         let sets: Vec<String> = document.group_sets.drain(..).map(|set| set.name).collect();
         findings.add_for_all(Treatment::LeftOut, "the group sets", &sets, &reason);
+    }
+    if version < Feature::GroupDependencies.since() {
         for group in &mut document.groups {
             if group.depends_on.take().is_some() {
                 let subject = format!("the dependencies of group '{}'", group.name);
@@ -103,8 +112,7 @@ fn sanitize_type_and_rule_names(document: &mut Document) {
 
 fn sanitize_cluster_name(document: &mut Document, findings: &mut Findings) {
     let Some(name) = &document.cluster.name else { return };
-    let is_allowed = |ch: &char| ch.is_ascii_alphanumeric() || matches!(ch, '-' | '_');
-    let sanitized: String = name.chars().filter(is_allowed).take(MAX_CLUSTER_NAME_CHARS).collect();
+    let sanitized = computer_name(name);
     if sanitized != *name {
         findings.add(
             Treatment::Renamed,
@@ -256,7 +264,7 @@ fn break_resource_cycles(group: &mut Group, findings: &mut Findings) {
             // a cycle.
             let single = Expression::default().with(provider);
             let reason = match name(provider) {
-                None => "the provider is in another group",
+                None => "the provider is not in its group",
                 Some(_)
                     if dependency::check_dependency_graph(Guid(number), &single, &graph)
                         .is_err() =>
@@ -283,53 +291,46 @@ fn break_resource_cycles(group: &mut Group, findings: &mut Findings) {
 
 /// Drops dependencies between groups and group sets that close a cycle.
 fn break_group_cycles(document: &mut Document, findings: &mut Findings) {
-    let mut edges: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    // A separate vertex for a set's dependencies, which each of its groups inherits.
-    let set_vertex = |set: &str| format!("{}\0", fold(set));
-    for set in &document.group_sets {
-        let groups: BTreeSet<String> = set.groups.iter().flatten().map(|name| fold(name)).collect();
-        for group in &groups {
-            edges.entry(group.clone()).or_default().insert(set_vertex(&set.name));
+    // A set can have the name of a group. As a provider, that name means the group.
+    let group_names: BTreeSet<String> =
+        document.groups.iter().map(|group| fold(&group.name)).collect();
+    let set_id = |name: &str| derive_id(Kind::GroupSet, name, 0);
+    let id = |name: &str| {
+        if group_names.contains(&fold(name)) {
+            derive_id(Kind::Group, name, 0)
+        } else {
+            set_id(name)
         }
-        // The direct edge finds the cycles of a set that has no groups.
-        edges
-            .entry(fold(&set.name))
-            .or_default()
-            .extend(groups.into_iter().chain([set_vertex(&set.name)]));
-    }
-
-    let reaches = |edges: &BTreeMap<String, BTreeSet<String>>, from: &str, to: &str| {
-        let mut visited = BTreeSet::new();
-        let mut stack = vec![from.to_owned()];
-        while let Some(name) = stack.pop() {
-            if name == to {
-                return true;
-            }
-            if visited.insert(name.clone()) {
-                stack.extend(edges.get(&name).into_iter().flatten().cloned());
-            }
-        }
-        false
     };
+
+    let mut graph = GroupGraph::default();
+    for set in &document.group_sets {
+        graph
+            .members
+            .insert(set_id(&set.name), set.groups.iter().flatten().map(|name| id(name)).collect());
+        if set.properties.get(IS_GLOBAL) == Some(&Setting::Number(1)) {
+            graph.global_sets.push(set_id(&set.name));
+        }
+    }
 
     let sets = document
         .group_sets
         .iter_mut()
-        .map(|item| (set_vertex(&item.name), &item.name, &mut item.depends_on));
+        .map(|item| (set_id(&item.name), &item.name, &mut item.depends_on));
     let groups =
-        document.groups.iter_mut().map(|item| (fold(&item.name), &item.name, &mut item.depends_on));
+        document.groups.iter_mut().map(|item| (id(&item.name), &item.name, &mut item.depends_on));
     for (dependent, name, providers) in sets.chain(groups) {
         let Some(list) = providers else { continue };
         list.retain(|provider| {
-            let closes_cycle = reaches(&edges, &fold(provider), &dependent);
+            graph.providers.entry(dependent).or_default().push(id(provider));
+            let closes_cycle = graph.find_cycle().is_some();
             if closes_cycle {
                 findings.add(
                     Treatment::LeftOut,
                     format!("the dependency of '{name}' on '{provider}'"),
                     "that would be a circular dependency",
                 );
-            } else {
-                edges.entry(dependent.clone()).or_default().insert(fold(provider));
+                graph.providers.entry(dependent).or_default().pop();
             }
             !closes_cycle
         });
@@ -350,11 +351,13 @@ fn normalize_quorum(document: &mut Document, findings: &mut Findings) {
     let has_dependents = document
         .resources()
         .any(|(_, item)| item.depends_on.as_ref().is_some_and(|text| text.contains(&reference)));
-    if has_dependents {
+    let is_present = document.resources().any(|(_, item)| item.name == name);
+    if has_dependents || !is_present {
+        let reason = if is_present { "other resources depend on it" } else { "it was left out" };
         findings.add(
             Treatment::LeftOut,
             format!("the witness '{name}'"),
-            "other resources depend on it; quorum is node majority",
+            format!("{reason}; quorum is node majority"),
         );
         document.quorum =
             Some(Quorum { model: Model::NodeMajority.name().to_owned(), witness: None });
@@ -370,6 +373,13 @@ fn normalize_quorum(document: &mut Document, findings: &mut Findings) {
                     Treatment::LeftOut,
                     subject,
                     "a witness must be able to run on every node",
+                );
+            }
+            if resource.depends_on.take().is_some() {
+                findings.add(
+                    Treatment::LeftOut,
+                    format!("the dependencies of '{name}'"),
+                    "a witness cannot depend on other resources",
                 );
             }
             resource.parameters.retain(|key, _| !same(key, "MaintenanceMode"));

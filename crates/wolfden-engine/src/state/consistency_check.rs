@@ -7,7 +7,7 @@ use std::fmt;
 use clusreg::Difference;
 use wolfden_api::object::folder;
 use wolfden_api::rpc::Kind;
-use wolfden_api::{Guid, NodeId, names};
+use wolfden_api::{Guid, NodeId, Refusal, names};
 
 use super::model::cluster_state::{ClusterState, Group, Resource};
 
@@ -27,6 +27,8 @@ pub enum Inconsistency {
     RegistryKey { folder: &'static str, id: String },
     #[error("{0} differs from a rebuild from the registry")]
     StaleCache(CachedItem),
+    #[error("the configuration breaks a rule: {0}")]
+    BrokenRule(Refusal),
 }
 
 /// A part of the state that is derived from the registry.
@@ -56,8 +58,8 @@ impl fmt::Display for CachedItem {
 }
 
 impl ClusterState {
-    /// Verifies references between objects, and that everything cached from the registry equals a
-    /// rebuild. Takes time linear in the size of the configuration.
+    /// Verifies references between objects, the [`rules`](super::rules), and that everything cached
+    /// from the registry equals a rebuild. Takes time linear in the size of the configuration.
     ///
     /// # Errors
     /// The first contradiction found.
@@ -170,7 +172,8 @@ impl ClusterState {
         self.check_keys(Kind::Group, self.groups.keys())?;
         self.check_keys(Kind::Resource, self.resources.keys())?;
         self.check_keys(Kind::ResourceType, self.types.keys())?;
-        self.check_caches()
+        self.check_caches()?;
+        self.check_all_rules().map_err(Inconsistency::BrokenRule)
     }
 
     fn check_group(&self, group: &Group) -> Result<(), Inconsistency> {

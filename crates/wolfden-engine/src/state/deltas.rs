@@ -17,7 +17,7 @@ use super::model::group_state::GroupState;
 use crate::{Change, Notice};
 
 /// The kinds of objects that have a folder in the registry.
-const KINDS: [Kind; 8] = [
+pub(super) const KINDS: [Kind; 8] = [
     Kind::Node,
     Kind::Group,
     Kind::Resource,
@@ -257,7 +257,7 @@ impl Update {
 }
 
 /// The object that a registry key belongs to, and the delta that a change of its values means.
-fn classify_key(path: &str) -> Option<(Object, Delta)> {
+pub(super) fn classify_key(path: &str) -> Option<(Object, Delta)> {
     let same = names::same;
     let mut names = path.splitn(3, '\\');
     let top = names.next()?;

@@ -20,15 +20,38 @@ impl ClusterState {
         command: &Command,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
+        if !changes_configuration(command) {
+            return self.execute_unchecked(proposer, command, effects);
+        }
+        self.change_configuration(effects, |state, effects| {
+            state.execute_unchecked(proposer, command, effects)
+        })
+    }
+
+    /// What a client's request would return now. Changes nothing.
+    ///
+    /// # Errors
+    /// The refusal that the request would get.
+    pub fn dry_run(&self, operation: Operation) -> Result<CommandOutput, Refusal> {
+        let proposer = self.nodes.keys().next().copied().unwrap_or(NodeId(1));
+        self.clone().execute(proposer, &operation.into(), &mut Effects::new(self.applied, self.at))
+    }
+
+    fn execute_unchecked(
+        &mut self,
+        proposer: NodeId,
+        command: &Command,
+        effects: &mut Effects,
+    ) -> Result<CommandOutput, Refusal> {
         match command {
             Command::Client(operation) => self.execute_operation(proposer, operation, effects),
             Command::Node(command) => self.execute_node_command(proposer, command, effects),
             // The output is that of the last command.
-            Command::Batch(commands) => self.atomically(effects, |state, effects| {
+            Command::Batch(commands) => {
                 commands.iter().try_fold(CommandOutput::Done, |_, command| {
-                    state.execute(proposer, command, effects)
+                    self.execute_unchecked(proposer, command, effects)
                 })
-            }),
+            }
         }
     }
 
@@ -54,7 +77,16 @@ impl ClusterState {
                     )
                 };
                 let witness = (self.resolve_resource(resource)?, kind.ok_or_else(unknown_kind)?);
-                self.set_quorum(Some(witness), *size, path, effects)
+                self.checked_step(effects, |state, effects| {
+                    state.set_quorum(Some(witness), *size, path, effects)
+                })
+                .map_err(|refusal| match refusal.code {
+                    // This call has its own code for a disk in maintenance mode (MS-CMRP 3.1.4.2.7).
+                    win32::ERROR_CLUSTER_INVALID_REQUEST => {
+                        refusal.with_code(win32::ERROR_INVALID_STATE)
+                    }
+                    _ => refusal,
+                })
             }
             Operation::SetNetworkPriorities { networks } => {
                 let networks = networks.iter().map(|network| self.resolve_network(network));
@@ -295,9 +327,10 @@ impl ClusterState {
             NodeCommand::NodeReturned { node, incarnation, running } => {
                 self.on_node_returned(*node, *incarnation, running, effects)
             }
-            NodeCommand::SetInterfaces { node, addresses } => {
-                self.set_interfaces(*node, addresses, effects)
-            }
+            NodeCommand::SetInterfaces { node, addresses } => self
+                .atomically(effects, |state, _, effects| {
+                    state.set_interfaces(*node, addresses, effects)
+                }),
             NodeCommand::SetDiskConnectivity { node, is_connected } => {
                 self.set_disk_connectivity(*node, *is_connected)
             }
@@ -357,10 +390,15 @@ impl ClusterState {
     }
 
     /// Makes a change of several steps. If it is refused, the state and the effects are as before.
+    /// `change` also gets the earlier state.
     pub(super) fn atomically(
         &mut self,
         effects: &mut Effects,
-        change: impl FnOnce(&mut ClusterState, &mut Effects) -> Result<CommandOutput, Refusal>,
+        change: impl FnOnce(
+            &mut ClusterState,
+            &ClusterState,
+            &mut Effects,
+        ) -> Result<CommandOutput, Refusal>,
     ) -> Result<CommandOutput, Refusal> {
         // The notices are set aside so that they are not cloned. Their count is enough to roll
         // back.
@@ -370,7 +408,7 @@ impl ClusterState {
         let count = notices.len();
         effects.notices = notices;
 
-        let result = change(self, effects);
+        let result = change(self, &before, effects);
         if result.is_err() {
             saved_effects.notices = effects.notices.drain(..count).collect();
             *self = before;
@@ -381,5 +419,26 @@ impl ClusterState {
 
     fn resolve_target(&self, node: Option<&NodeRef>) -> Result<Option<NodeId>, Refusal> {
         node.map(|node| self.resolve_node(node)).transpose()
+    }
+}
+
+/// False for the frequent commands that only start, stop or move something, and for what nodes
+/// report, which must not be refused. Those are spared the copy of the state.
+fn changes_configuration(command: &Command) -> bool {
+    match command {
+        Command::Client(operation) => !matches!(
+            operation,
+            Operation::OnlineGroup { .. }
+                | Operation::OfflineGroup { .. }
+                | Operation::MoveGroup { .. }
+                | Operation::OnlineResource { .. }
+                | Operation::OfflineResource { .. }
+                | Operation::RestartResource { .. }
+                | Operation::FailResource { .. }
+        ),
+        Command::Node(command) => {
+            matches!(command, NodeCommand::AddNode { .. } | NodeCommand::JoinNode { .. })
+        }
+        Command::Batch(_) => true,
     }
 }

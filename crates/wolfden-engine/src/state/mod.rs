@@ -9,6 +9,7 @@
 //! | `model` | nodes, groups, resources, dependency expressions, derived indexes |
 //! | `properties` | common properties: the table, typed configuration, computed values, setting them |
 //! | `admin` | administrative commands: forming, configuring, operating, copying, importing |
+//! | `rules` | what a valid configuration is; every change is checked against it |
 //! | `shared_volumes` | Cluster Shared Volumes: conversion, coordinators, and the state on each node |
 //! | `policy` | start order, restart, failover, failback, placement, affinity, capacity, drain, locks |
 //! | `nodes` | membership, eviction, quarantine, isolation, cluster start and stop, networks, quorum |
@@ -38,6 +39,7 @@ mod panic_containment;
 pub mod policy;
 pub mod properties;
 mod recent_notices;
+pub mod rules;
 mod shared_volumes;
 mod time_correction;
 mod timers;
@@ -45,7 +47,6 @@ mod timers;
 pub use admin::copy_cluster::{ClusterCopy, READ_ONLY_TOKENS_KEY};
 pub use admin::core_group::CoreSpec;
 pub use admin::form_cluster::{FormSpec, FormType};
-pub use admin::groups::check_name;
 pub use admin::import::{ImportItem, ImportOutcome, ImportReport, ImportRow};
 pub use apply::Applied;
 pub use command::{Command, CommandOutput, LogBatch, NodeCommand, Proposal, Removal, RemovalCause};
@@ -71,6 +72,7 @@ pub use properties::typed_config::{
     ClusterConfig, GroupConfig, NodeConfig, ResourceConfig, TypeConfig,
 };
 pub use recent_notices::RecentNotices;
+pub use rules::check_name;
 pub use shared_volumes::{REDIRECTED_ACCESS, SharedVolume, VolumeState};
 pub(crate) use timers::Timers;
 

@@ -188,11 +188,6 @@ impl ClusterState {
                 win32::ERROR_SPECIAL_GROUP,
                 "It has no preferred owners; move it instead",
             ),
-            Operation::CreateResource { group, .. } => (
-                volume_of_group(group),
-                win32::ERROR_CLUSTER_USE_SHARED_VOLUMES_API,
-                "Create the resource in a role instead",
-            ),
             Operation::ChangeResourceGroup { resource, group } => (
                 volume_of_disk(resource).or_else(|| volume_of_group(group)),
                 win32::ERROR_CLUSTER_USE_SHARED_VOLUMES_API,
@@ -260,10 +255,8 @@ impl ClusterState {
 
         let group = Guid(id.0 ^ GROUP_ID_MASK);
         let owner = self.group(self.resource(id)?.group)?.owner;
-        self.atomically(effects, |state, effects| {
-            state.create_group(group, &name.unwrap_or_default(), GROUP_TYPE, owner, effects)?;
-            state.change_resource_group(id, group, effects)
-        })
+        self.create_group(group, &name.unwrap_or_default(), GROUP_TYPE, owner, effects)?;
+        self.change_resource_group(id, group, effects)
     }
 
     /// Like `share_disk`, for a volume whose empty group exists already, as it does while a
@@ -275,10 +268,8 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         self.check_can_be_shared(self.resource(id)?)?;
-        self.atomically(effects, |state, effects| {
-            state.bring_empty_group_to(group, id)?;
-            state.change_resource_group(id, group, effects)
-        })
+        self.bring_empty_group_to(group, id)?;
+        self.change_resource_group(id, group, effects)
     }
 
     /// MS-CMRP 3.1.4.2.122 and .164. A folder has no file system of its own, so
@@ -353,7 +344,7 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         let storage = self.available_storage()?.id;
-        self.atomically(effects, |state, effects| {
+        self.checked_step(effects, |state, effects| {
             state.bring_empty_group_to(storage, disk)?;
             state.change_resource_group(disk, storage, effects)?;
             // The group is empty now, so `force` is false.

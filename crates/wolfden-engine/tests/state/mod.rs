@@ -16,6 +16,7 @@ mod placement;
 mod previous_timeouts;
 mod properties;
 mod replacement;
+mod rules;
 mod stored_format;
 mod test_cluster;
 mod time_correction;

@@ -63,7 +63,7 @@ fn legacy_groups_that_differ_only_in_case_are_found_by_exact_name() {
     assert_eq!((found("Änne"), found("änne")), (Some(first), Some(second)));
     // Either group can be renamed, and no third one can be created.
     assert_eq!(
-        cluster.try_apply(create_group_command(0x30, "ÄNNE")).map_err(|r| r.code),
+        state.dry_run(create_group_command(0x30, "ÄNNE")).map_err(|r| r.code),
         Err(win32::ERROR_OBJECT_ALREADY_EXISTS)
     );
     cluster.apply(Operation::Rename { object: Object::Group(first), name: "Anne".to_owned() });
@@ -120,7 +120,7 @@ fn dot_names_are_refused_by_every_command() {
     let taken = Batch::at(format!("Groups\\{group}")).set_value("Name", Value::sz("MAIL"));
     assert_eq!(
         cluster.try_apply(Operation::Registry { batch: taken }).map_err(|r| r.code),
-        Err(win32::ERROR_OBJECT_ALREADY_EXISTS)
+        Err(win32::ERROR_ALREADY_EXISTS)
     );
     assert_eq!(cluster.state.groups[&group].config.name, "Web");
 }

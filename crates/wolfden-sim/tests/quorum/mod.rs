@@ -18,10 +18,4 @@ mod vote_changes;
 mod witness_backoff;
 mod witness_hosting;
 
-/// Runs a scenario and returns its log. Shows the log if an expectation or an invariant fails.
-#[track_caller]
-fn assert_passes(text: &str) -> Vec<String> {
-    let report = wolfden_sim::scenario::run(text);
-    assert!(report.failures.is_empty(), "{:?}\n{}", report.failures, report.log.join("\n"));
-    report.log
-}
+use crate::assert_passes;

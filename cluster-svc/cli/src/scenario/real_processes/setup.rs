@@ -8,26 +8,23 @@ use std::path::Path;
 use anyhow::{Result, anyhow};
 use serde_json::Value;
 use stand_in::behaviour;
-use wolfden_api::built_in_types;
 use wolfden_api::codes::win32;
 use wolfden_api::rpc::Kind;
-use wolfden_api::{Millis, Witness};
+use wolfden_api::{Millis, Witness, built_in_types};
 use wolfden_client::rest::{Call, Client};
 use wolfden_sim::scenario::script::{Condition, CustomWitness};
 use wolfden_view::Accepted;
-use wolfden_view::admin_command::AdminCommand;
-use wolfden_view::admin_command::assignments;
+use wolfden_view::admin_command::{AdminCommand, assignments};
 use wolfden_view::lab::SiteAction;
 use wolfden_view::request::{Dependencies, Locks, NewGroup, NewResource, NewType, SetQuorum};
 
 use super::cluster_status::CHANGE_TIMEOUT;
 use super::{POLL_INTERVAL, SETTLE_TIMEOUT, ScenarioCluster, resource_folder};
 use crate::arbitration::library::missing_library;
-use crate::error::PathContext;
-use crate::error::invalid_usage;
+use crate::error::{PathContext, invalid_usage};
 
 /// The type of all of a scenario's resources, except quorum devices.
-const STAND_IN: &str = "Stand-in";
+const STAND_IN: &str = built_in_types::LAB_STAND_IN;
 /// The LooksAlive interval of the stand-in type.
 const LOOKS_ALIVE_MS: u32 = 100;
 /// Quorum devices belong to this group.

@@ -110,7 +110,7 @@ impl ClusterCopy {
         if let Some((from, to)) = &self.relocation {
             for batch in relocation_batches(state, from, to) {
                 // A path that has become too long for the registry stays as it was.
-                let _ = state.apply_registry_batch(&batch, &mut effects);
+                let _ = state.try_write_hive(&batch, &effects);
             }
         }
     }

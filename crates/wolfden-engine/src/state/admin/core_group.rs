@@ -14,11 +14,10 @@ use wolfden_api::{Guid, NodeId};
 use super::groups::{AVAILABLE_STORAGE, CORE_GROUP};
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, Group, ResourceState};
+use crate::state::rules::computer_name;
 
 /// The root value that holds the id of the cluster's Network Name resource.
 const NAME_RESOURCE: &str = "ClusterNameResource";
-/// The longest name of a computer, in characters.
-const MAX_COMPUTER_NAME_CHARS: usize = 15;
 
 /// The core resources of a new cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,7 +55,7 @@ impl ClusterState {
         self.is_quorum_resource(id) || self.name_resource() == Some(id)
     }
 
-    fn name_resource(&self) -> Option<Guid> {
+    pub(in crate::state) fn name_resource(&self) -> Option<Guid> {
         self.hive.sz("", NAME_RESOURCE)?.parse().ok()
     }
 
@@ -90,10 +89,10 @@ impl ClusterState {
 
     /// Sets the Network Name resource's name after the cluster was renamed. It takes effect at the
     /// next Online.
-    pub(in crate::state) fn rename_core_network_name(&mut self, name: &str, effects: &mut Effects) {
+    pub(in crate::state) fn rename_core_network_name(&mut self, effects: &mut Effects) {
         if let Some(id) = self.name_resource().filter(|id| self.resources.contains_key(id)) {
             let batch = Batch::at("").create_key(format!("Resources\\{id}\\Parameters"));
-            self.write_hive(set_network_names(batch, name), effects);
+            self.write_hive(set_network_names(batch, &self.config.name), effects);
         }
     }
 
@@ -142,30 +141,7 @@ impl ClusterState {
 
 /// Sets Name and DnsName from the cluster's name.
 fn set_network_names(batch: Batch, cluster: &str) -> Batch {
-    let name = Value::sz(&computer_name(cluster));
+    let name = computer_name(cluster);
+    let name = Value::sz(if name.is_empty() { "CLUSTER" } else { &name });
     batch.set_value("Name", name.clone()).set_value("DnsName", name)
-}
-
-/// Derives a NetBIOS computer name by dropping invalid characters and truncating.
-fn computer_name(name: &str) -> String {
-    let is_valid = |ch: &char| ch.is_ascii_alphanumeric() || *ch == '-' || *ch == '_';
-    let short: String = name.chars().filter(is_valid).take(MAX_COMPUTER_NAME_CHARS).collect();
-    if short.is_empty() { "CLUSTER".to_owned() } else { short }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::computer_name;
-
-    #[test]
-    fn computer_name_is_sanitized_and_truncated() {
-        for (name, expected) in [
-            ("WOLFDEN", "WOLFDEN"),
-            ("My first cluster, again", "Myfirstclustera"),
-            ("Änne", "nne"),
-            ("ÄÖ", "CLUSTER"),
-        ] {
-            assert_eq!(computer_name(name), expected);
-        }
-    }
 }

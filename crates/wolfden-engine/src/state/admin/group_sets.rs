@@ -4,15 +4,14 @@
 //! The `ProviderGroups` value of a group or set lists what it depends on. `group_start_order` reads
 //! these values when groups start.
 
-use clusreg::VecSet;
 use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::rpc::Kind;
-use wolfden_api::{Guid, Level, ProviderChange, Refusal, WindowsVersion, names};
+use wolfden_api::{Guid, Level, ProviderChange, Refusal};
 
-use super::groups::check_name;
 use crate::Component;
+use crate::state::check_name;
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::ClusterState;
@@ -23,9 +22,6 @@ use crate::state::properties::common;
 
 /// Value with the ids of the groups in a set or a rule.
 pub(super) const GROUPS: &str = "Groups";
-/// The greatest kind of affinity rule: None 0, SameFaultDomain, SameNode, DifferentFaultDomain,
-/// DifferentNode 4.
-const MAX_RULE_TYPE: u32 = 4;
 /// How many sets and rules there may be.
 const MAX_SETS: usize = 1024;
 
@@ -46,33 +42,21 @@ impl ClusterState {
                 format!("A {label} is not a set."),
             ));
         }
-        if kind == Kind::GroupSet {
-            self.require_version(WindowsVersion::Server2016, "group sets")?;
-        } else {
-            self.require_version(WindowsVersion::Server2022, "affinity rules")?;
-        }
         check_name(label, name)?;
 
-        let existing = self.objects(kind);
-        if let Some((_, taken)) = existing.iter().find(|(_, other)| names::same(other, name)) {
+        if let Ok(taken) = self.name_of(set) {
             let text = format!("There is already a {label} '{taken}'. Choose another name.");
             return Err(
                 Refusal::new(win32::ERROR_OBJECT_ALREADY_EXISTS, text).with_fact("Name", taken)
             );
         }
-        if existing.len() >= MAX_SETS {
+        if self.objects(kind).len() >= MAX_SETS {
             let text = format!(
                 "A cluster can have at most {MAX_SETS} objects of this kind. Delete one first."
             );
             return Err(
                 Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Maximum", MAX_SETS)
             );
-        }
-
-        if settings.iter().any(|(name, value)| name == "RuleType" && *value > MAX_RULE_TYPE) {
-            let text = "The affinity rule type must be SameFaultDomain (1), SameNode (2), \
-                DifferentFaultDomain (3) or DifferentNode (4).";
-            return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
 
         let batch = Batch::at("")
@@ -115,7 +99,7 @@ impl ClusterState {
         }
 
         self.write_hive(Batch::at("").delete_tree(set.key()), effects);
-        self.touch_all(effects);
+
         effects.log(
             Level::Information,
             Component::Rcm,
@@ -136,21 +120,18 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         let set_name = self.name_of(set)?;
         let group_name = self.group(group)?.config.name.clone();
-        let current = match set.kind() {
-            // A group belongs to one set at most.
-            Kind::GroupSet => self.group_set_of(group),
-            _ => Some(set.clone())
-                .filter(|set| self.read_list(set, GROUPS).contains(&group.to_string())),
-        };
-        if let Some(current) = current {
-            let text = format!("Group '{group_name}' is already in '{}'.", self.name_of(&current)?);
-            let is_same_set = set.kind() == Kind::GroupSet && current == *set;
-            let code =
-                if is_same_set { win32::ERROR_ALREADY_EXISTS } else { win32::ERROR_OBJECT_IN_LIST };
+        let mut groups = self.read_list(set, GROUPS);
+        if groups.contains(&group.to_string()) {
+            let text = format!("Group '{group_name}' is already in '{set_name}'.");
+            let is_group_set = set.kind() == Kind::GroupSet;
+            let code = if is_group_set {
+                win32::ERROR_ALREADY_EXISTS
+            } else {
+                win32::ERROR_OBJECT_IN_LIST
+            };
             return Err(Refusal::new(code, text).with_fact("Group", group_name));
         }
 
-        let mut groups = self.read_list(set, GROUPS);
         groups.push(group.to_string());
         let mut batch =
             Batch::at("").create_key(set.key()).set_value(GROUPS, Value::multi_sz(groups));
@@ -161,7 +142,6 @@ impl ClusterState {
                 .set_value(common::group::UPDATE_DOMAIN, Value::dword(update));
         }
         self.try_write_hive(&batch, effects)?;
-        self.touch_all(effects);
 
         let text = format!("Group '{group_name}' belongs to '{set_name}' now.");
         effects.log_group(Level::Information, &group_name, text);
@@ -196,7 +176,7 @@ impl ClusterState {
         }
 
         self.write_hive(Batch::at(set.key()).set_value(GROUPS, Value::multi_sz(groups)), effects);
-        self.touch_all(effects);
+
         let text = format!("Group '{group_name}' no longer belongs to '{set_name}'.");
         effects.log_group(Level::Information, &group_name, text);
         Ok(CommandOutput::Done)
@@ -210,12 +190,10 @@ impl ClusterState {
         group: Guid,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        self.atomically(effects, |state, effects| {
-            if let Some(current) = state.group_set_of(group) {
-                state.remove_from_set(Some(&current), group, effects)?;
-            }
-            state.add_to_set(set, group, None, effects)
-        })
+        if let Some(current) = self.group_set_of(group) {
+            self.remove_from_set(Some(&current), group, effects)?;
+        }
+        self.add_to_set(set, group, None, effects)
     }
 
     /// Add-, Remove- and SetClusterGroupDependency and related functions, for groups and group sets
@@ -226,7 +204,6 @@ impl ClusterState {
         change: &ProviderChange,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        self.require_version(WindowsVersion::Server2016, "group dependencies")?;
         let name = self.name_of(dependent).map_err(|missing| match (dependent.kind(), change) {
             // MS-CMRP 3.1.4.2.159 has another code for this than the other methods on group sets.
             (Kind::GroupSet, ProviderChange::All(_)) => {
@@ -257,17 +234,14 @@ impl ClusterState {
                 }
                 providers.retain(|id| *id != provider.id());
             }
-            ProviderChange::All(expression) => {
-                providers = self.parse_providers(dependent, expression)?
-            }
+            ProviderChange::All(expression) => providers = self.parse_providers(expression)?,
         }
-        self.check_no_cycle(dependent, &name, &providers)?;
 
         self.try_write_hive(
             &Batch::at(dependent.key()).set_value(PROVIDERS, Value::multi_sz(providers)),
             effects,
         )?;
-        self.touch_all(effects);
+
         effects.log(
             Level::Information,
             Component::Rcm,
@@ -297,7 +271,7 @@ impl ClusterState {
 
     /// The ids that the expression of a group or a group set names. It has no `or`, and its
     /// parentheses mean nothing (MS-CMRP 3.1.4.2.157, 3.1.4.2.159).
-    fn parse_providers(&self, dependent: &Object, text: &str) -> Result<Vec<String>, Refusal> {
+    fn parse_providers(&self, text: &str) -> Result<Vec<String>, Refusal> {
         let find = |name: &str| {
             let find_set = |_| self.find_object(Kind::GroupSet, name);
             match self.find_object(Kind::Group, name).or_else(find_set)? {
@@ -320,54 +294,7 @@ impl ClusterState {
                 not 'or'.";
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
-        if let Object::Group(group) = dependent
-            && let Some(Object::GroupSet(own_set)) = self.group_set_of(*group)
-            && expression.contains(own_set)
-        {
-            let text = format!(
-                "'{}' cannot depend on the group set that it is in.",
-                self.name_of(dependent)?
-            );
-            return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
-        }
-
         Ok(expression.providers().map(|id| id.to_string()).collect())
-    }
-
-    /// Refuses providers that would make `dependent` depend on itself, directly or indirectly.
-    fn check_no_cycle(
-        &self,
-        dependent: &Object,
-        name: &str,
-        providers: &[String],
-    ) -> Result<(), Refusal> {
-        if providers.contains(&dependent.id()) {
-            let text = format!("'{name}' cannot depend on itself.");
-            return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
-        }
-
-        let mut visited = VecSet::new();
-        let mut stack = providers.to_vec();
-        while let Some(id) = stack.pop() {
-            if id == dependent.id() {
-                let text = format!(
-                    "The dependency would create a cycle: '{name}' would depend on itself \
-                     indirectly."
-                );
-                return Err(
-                    Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("Dependent", name)
-                );
-            }
-
-            if visited.insert(id.clone()) {
-                let objects =
-                    [Object::from_id(Kind::Group, &id), Object::from_id(Kind::GroupSet, &id)];
-                stack.extend(
-                    objects.iter().flatten().flat_map(|object| self.read_list(object, PROVIDERS)),
-                );
-            }
-        }
-        Ok(())
     }
 
     /// The group set that a group belongs to.
@@ -407,12 +334,5 @@ impl ClusterState {
 
     fn read_list(&self, object: &Object, name: &str) -> Vec<String> {
         self.hive.multi_sz(&object.key(), name).unwrap_or_default()
-    }
-
-    /// Touches every group, because its dependencies may have changed.
-    fn touch_all(&self, effects: &mut Effects) {
-        for group in self.groups.keys() {
-            effects.touch(*group);
-        }
     }
 }

@@ -1,7 +1,7 @@
 //! Creating, changing and deleting groups and resource types.
 //!
 //! Every change here is a batch on the hive; the typed configuration is then re-read from the hive,
-//! so that there is one source of truth. A command is fully validated before the first change.
+//! so that there is one source of truth. The result is checked by `rules`.
 
 use clusreg::{Change, FileTime};
 use wolfden_api::codes::win32;
@@ -11,11 +11,10 @@ use wolfden_api::{Guid, Level, NodeId, Refusal, names};
 
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
-use crate::state::limits;
 use crate::state::model::cluster_state::{ClusterState, Group, ResourceType};
-use crate::state::policy::group_start_order::SETS;
 use crate::state::properties::typed_config::{GroupConfig, NodeConfig, TypeConfig};
 use crate::state::properties::{self, common};
+use crate::state::{check_name, limits};
 use crate::{Component, Subject};
 
 /// CLUSGROUP_TYPE of the core group.
@@ -24,36 +23,6 @@ pub(in crate::state) const CORE_GROUP: u32 = 1;
 pub(in crate::state) const AVAILABLE_STORAGE: u32 = 2;
 /// CLUSGROUP_TYPE of a group that is created without one (ClusGroupTypeUnknown).
 pub(in crate::state) const ORDINARY_GROUP: u32 = 9999;
-
-/// Validates a display name: not empty or too long, with no control characters, backslashes or
-/// square brackets. `.` and `..` are refused, being special in URLs and file paths.
-///
-/// # Errors
-/// `ERROR_INVALID_NAME` with the reason.
-pub fn check_name(kind: &str, name: &str) -> Result<(), Refusal> {
-    let problem = if matches!(name, "." | "..") {
-        "has a special meaning in a URL"
-    } else if name.trim().is_empty() {
-        "is empty"
-    } else if name.trim() != name {
-        "begins or ends with whitespace"
-    } else if name.chars().count() > limits::NAME_CHARS {
-        "is too long"
-    } else if name.chars().any(char::is_control) {
-        "has control characters"
-    } else if name.contains(['\\', '[', ']']) {
-        "has a backslash or square brackets"
-    } else {
-        return Ok(());
-    };
-
-    Err(Refusal::new(
-        win32::ERROR_INVALID_NAME,
-        format!("The name of a {kind} cannot be '{name}': it {problem}."),
-    )
-    .with_fact("Name", name)
-    .with_fact("MaximumCharacters", limits::NAME_CHARS))
-}
 
 impl ClusterState {
     /// Applies a batch that must not be refused, and reads the configuration again. It may only
@@ -65,9 +34,8 @@ impl ClusterState {
         self.reload_changed_config(&changes);
     }
 
-    /// Reloads the configuration of every object whose key changed. Returns whether there was any.
-    pub(super) fn reload_changed_config(&mut self, changes: &[Change]) -> bool {
-        let mut has_reloaded = false;
+    /// Reloads the configuration of every object whose key changed.
+    pub(super) fn reload_changed_config(&mut self, changes: &[Change]) {
         let mut is_cluster_read = false;
         let mut visited = clusreg::VecSet::new();
         let windows = self.config.windows;
@@ -124,18 +92,14 @@ impl ClusterState {
                 {
                     reload_cluster_config();
                 }
-                // Group sets are read on demand, when a group's dependencies are evaluated.
-                (kind, _) if names::same(kind, SETS) => {}
-                (_, _) => continue,
+                (_, _) => {}
             }
-            has_reloaded = true;
         }
 
         if self.config.windows != windows {
             // Every object has the defaults of the new version.
             self.rebuild_derived_data();
         }
-        has_reloaded
     }
 
     // ---- groups ----
@@ -149,7 +113,7 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         check_name("group", name)?;
-        self.check_group_name_free(name, None)?;
+
         if self.groups.len() >= limits::GROUPS {
             return Err(Refusal::new(
                 win32::ERROR_CLUSTER_MAXNUM_OF_RESOURCES_EXCEEDED,
@@ -192,11 +156,7 @@ impl ClusterState {
             ));
         }
         for resource in self.resources_of(id) {
-            self.check_not_quorum_resource(
-                resource.id,
-                win32::ERROR_CORE_RESOURCE,
-                "deleted with its group",
-            )?;
+            self.check_not_core_resource(resource.id, "deleted with its group")?;
         }
 
         let resources: Vec<String> = self.resources_of(id).map(|r| r.config.name.clone()).collect();
@@ -268,23 +228,6 @@ impl ClusterState {
         }
     }
 
-    pub(in crate::state) fn rename_group(
-        &mut self,
-        id: Guid,
-        name: &str,
-        effects: &mut Effects,
-    ) -> Result<CommandOutput, Refusal> {
-        self.group(id)?;
-        check_name("group", name)?;
-        self.check_group_name_free(name, Some(id))
-            .map_err(|taken| taken.with_code(win32::ERROR_ALREADY_EXISTS))?;
-        self.try_write_hive(
-            &Batch::at(format!("Groups\\{id}")).set_value("Name", Value::sz(name)),
-            effects,
-        )?;
-        Ok(CommandOutput::Done)
-    }
-
     pub(in crate::state) fn set_preferred_owners(
         &mut self,
         id: Guid,
@@ -313,23 +256,6 @@ impl ClusterState {
         let candidates = self.group_names.lookup(name).filter_map(|id| self.groups.get(&id));
         let by_name = names::find(candidates, name, |g| &g.config.name);
         by_name.or_else(|| name.parse().ok().and_then(|id: Guid| self.groups.get(&id)))
-    }
-
-    pub(super) fn check_group_name_free(
-        &self,
-        name: &str,
-        except: Option<Guid>,
-    ) -> Result<(), Refusal> {
-        let taken =
-            self.group_names.lookup(name).chain(name.parse().ok()).find(|id| Some(*id) != except);
-        match taken.and_then(|id| self.groups.get(&id)) {
-            Some(other) => Err(Refusal::new(
-                win32::ERROR_OBJECT_ALREADY_EXISTS,
-                format!("There is already a group '{}'. Choose another name.", other.config.name),
-            )
-            .with_fact("Group", &other.config.name)),
-            None => Ok(()),
-        }
     }
 
     // ---- resource types ----

@@ -10,4 +10,3 @@ mod online_offline_move;
 mod registry_checkpoints;
 mod registry_writes;
 mod resources;
-mod version_features;

@@ -6,21 +6,19 @@
 //!
 //! 1. Leave the engine no room for its own writes, which must always succeed.
 //! 2. Create or delete an object's key: create or delete the object instead.
-//! 3. Give an object a name that is taken or invalid.
-//! 4. Change the identity of the cluster or its nodes, or the node addresses.
-//! 5. Change a value by which objects refer to each other. The commands for those check that what
-//!    is named exists and that there is no cycle, and the engine relies on both.
+//! 3. Change the identity of the cluster or its nodes, or the node addresses.
+//! 4. Change a value by which objects refer to each other. The commands for those also update
+//!    run-time state.
 //!
-//! Any other value may be written. One of the wrong type or range counts as absent
-//! (`properties::typed_config`).
+//! Any other value may be written, if the result obeys the `rules`. A value of the wrong type or
+//! range counts as absent (`properties::typed_config`).
 
 use clusreg::{Change, ChangeKind, FileTime, Hive, limits};
 use wolfden_api::codes::win32;
 use wolfden_api::registry::Batch;
-use wolfden_api::{Guid, Refusal, names};
+use wolfden_api::{Refusal, names};
 
 use super::group_sets::GROUPS;
-use super::groups::check_name;
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::ClusterState;
@@ -59,15 +57,19 @@ const OBJECT_FOLDERS: [(&str, &[(&str, &str)]); 8] = [
 ];
 
 impl ClusterState {
-    /// Applies a client's registry batch.
+    /// Applies a client's registry batch. After a refusal, the caller must roll the state back.
     pub(in crate::state) fn apply_registry_batch(
         &mut self,
         batch: &Batch,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        self.write_checked(batch, effects, |before, after, changes| {
-            changes.iter().try_for_each(|change| check_not_structural_change(before, after, change))
-        })
+        let before = self.hive.clone();
+        let changes = self.apply_batch(batch, effects)?;
+        for change in &changes {
+            check_not_structural_change(&before, &self.hive, change)?;
+        }
+        self.reload_changed_config(&changes);
+        Ok(CommandOutput::Done)
     }
 
     /// ClusterRegDeleteValue. A missing value is refused like the failed first command of a batch.
@@ -84,53 +86,6 @@ impl ClusterState {
             );
         }
         self.apply_registry_batch(&Batch::at(key).delete_value(name), effects)
-    }
-
-    /// Applies an import's batch. The import has already matched objects and translated their
-    /// references.
-    pub(super) fn write_imported(
-        &mut self,
-        batch: &Batch,
-        effects: &mut Effects,
-    ) -> Result<CommandOutput, Refusal> {
-        self.write_checked(batch, effects, |_, _, _| Ok(()))
-    }
-
-    /// Applies a batch and rolls it back if it is invalid. `check` gets the registry before and
-    /// after.
-    fn write_checked(
-        &mut self,
-        batch: &Batch,
-        effects: &mut Effects,
-        check: impl FnOnce(&Hive, &Hive, &[Change]) -> Result<(), Refusal>,
-    ) -> Result<CommandOutput, Refusal> {
-        let before = self.hive.clone();
-        let changes = self.apply_batch(batch, effects)?;
-        if let Err(refusal) = self
-            .check_objects(&before, &changes)
-            .and_then(|()| check(&before, &self.hive, &changes))
-        {
-            self.hive = before;
-            return Err(refusal);
-        }
-
-        let resources_before = self.resources.clone();
-        if self.reload_changed_config(&changes) {
-            // A change to resource values that policy does not read affects only that resource's
-            // group. Any other change yields `None`, and then all groups are touched.
-            let only_affected_group = |change: &Change| {
-                let id: Guid =
-                    change.path.strip_prefix("Resources\\")?.split('\\').next()?.parse().ok()?;
-                let old = resources_before.get(&id)?;
-                let new = self.resources.get(&id)?;
-                (old.config == new.config).then_some(new.group)
-            };
-            let affected: Option<Vec<Guid>> = changes.iter().map(only_affected_group).collect();
-            effects
-                .touched
-                .extend(affected.unwrap_or_else(|| self.groups.keys().copied().collect()));
-        }
-        Ok(CommandOutput::Done)
     }
 
     /// Applies a batch built by the engine that contains client-supplied text, and so may be
@@ -166,62 +121,6 @@ impl ClusterState {
             );
         }
         Ok(changes)
-    }
-
-    /// Refuses changes that delete an object's key, give an object a bad name, or alter the
-    /// identity of the cluster or a node (rules 2 to 4).
-    fn check_objects(&self, before: &Hive, changes: &[Change]) -> Result<(), Refusal> {
-        let is_deletion = |change: &Change| matches!(change.kind, ChangeKind::KeyDeleted);
-        if changes.iter().any(is_deletion)
-            && let Some(lost) = self.find_object_without_key()
-        {
-            let text =
-                format!("The key '{lost}' belongs to a cluster object. Delete the object instead.");
-            return Err(Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Key", lost));
-        }
-
-        for Change { path, kind } in changes {
-            let (ChangeKind::ValueSet { name } | ChangeKind::ValueDeleted { name }) = kind else {
-                continue;
-            };
-            let (top, id) = path.split_once('\\').unwrap_or((path, ""));
-            let is_change_of = |folder: &str, value: &str| {
-                names::same(top, folder)
-                    && names::same(name, value)
-                    && self.hive.value(path, name) != before.value(path, name)
-            };
-
-            if is_change_of("", "ClusterInstanceID")
-                || is_change_of("Nodes", common::node::NODE_NAME)
-                || is_change_of("Nodes", "Address")
-            {
-                let text = format!(
-                    "'{name}' identifies the cluster or its nodes; only the Cluster service can \
-                     set it."
-                );
-                return Err(Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Value", name));
-            }
-
-            let Ok(id) = id.parse::<Guid>() else { continue };
-            let new_name = self.hive.sz(path, "Name").unwrap_or_default();
-            if is_change_of("Groups", "Name") && self.groups.contains_key(&id) {
-                check_name("group", &new_name)?;
-                self.check_group_name_free(&new_name, Some(id))?;
-            } else if is_change_of("Resources", "Name") && self.resources.contains_key(&id) {
-                check_name("resource", &new_name)?;
-                self.check_resource_name_free(&new_name, Some(id))?;
-            }
-        }
-        Ok(())
-    }
-
-    /// The key of an object that is no longer in the hive.
-    fn find_object_without_key(&self) -> Option<String> {
-        let nodes = self.nodes.keys().map(|id| format!("Nodes\\{id}"));
-        let groups = self.groups.keys().map(|id| format!("Groups\\{id}"));
-        let resources = self.resources.keys().map(|id| format!("Resources\\{id}"));
-        let types = self.types.values().map(|t| format!("ResourceTypes\\{}", t.config.name));
-        nodes.chain(groups).chain(resources).chain(types).find(|path| self.hive.key(path).is_none())
     }
 }
 
@@ -261,6 +160,20 @@ fn check_not_structural_change(
         }
         ChangeKind::KeyCreated | ChangeKind::KeyDeleted => return Ok(()),
         ChangeKind::ValueSet { name } | ChangeKind::ValueDeleted { name } => {
+            if before.value(path, name) == after.value(path, name) {
+                return Ok(());
+            }
+            let is_node = same(top, "Nodes") && depth == 1;
+            if (path.is_empty() && same(name, "ClusterInstanceID"))
+                || (is_node && (same(name, common::node::NODE_NAME) || same(name, "Address")))
+            {
+                let text = format!(
+                    "'{name}' identifies the cluster or its nodes; only the Cluster service can \
+                     set it."
+                );
+                return Err(Refusal::new(win32::ERROR_ACCESS_DENIED, text).with_fact("Value", name));
+            }
+
             let protected = protected_values.and_then(|values| {
                 values.iter().find(|(protected_name, _)| same(protected_name, name))
             });
@@ -273,9 +186,6 @@ fn check_not_structural_change(
             } else {
                 return Ok(());
             };
-            if before.value(path, name) == after.value(path, name) {
-                return Ok(());
-            }
 
             format!(
                 "Only the Cluster service can write '{name}' of '{path}'. See `cluster {command} \

@@ -7,15 +7,14 @@ use wolfden_api::codes::win32;
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{Guid, Level, Millis, NodeId, Refusal, Time, names};
 
-use super::groups::check_name;
 use crate::Change;
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
-use crate::state::limits;
 use crate::state::model::cluster_state::{ClusterState, Group, Resource, ResourceState};
-use crate::state::model::dependency::{self, Expression};
+use crate::state::model::dependency::Expression;
 use crate::state::properties::common;
 use crate::state::properties::typed_config::ResourceConfig;
+use crate::state::{check_name, limits};
 
 impl ClusterState {
     pub(in crate::state) fn create_resource(
@@ -34,9 +33,6 @@ impl ClusterState {
             self.group(group).map_err(|refusal| refusal.with_code(win32::ERROR_GROUP_NOT_FOUND))?;
         self.check_group_not_deleting(group)?;
         let type_name = self.find_type(type_name)?.config.name.clone();
-        self.check_version_has_type(&type_name)?;
-        self.check_resource_name_free(name, None)?;
-        self.check_single_instance(&type_name, group, None)?;
         if self.resources.contains_key(&id) {
             return Err(Refusal::new(
                 win32::ERROR_OBJECT_ALREADY_EXISTS,
@@ -87,13 +83,7 @@ impl ClusterState {
         let group = resource.group;
         let state = resource.state;
 
-        self.check_not_quorum_resource(id, win32::ERROR_CORE_RESOURCE, "deleted")?;
-        if self.is_core_resource(id) {
-            let text = format!(
-                "'{name}' is the cluster's name and cannot be deleted. You can take it offline."
-            );
-            return Err(Refusal::new(win32::ERROR_CORE_RESOURCE, text).with_fact("Resource", name));
-        }
+        self.check_not_core_resource(id, "deleted")?;
         if let Some(dependent) =
             self.resources_of(group).find(|r| r.config.dependencies.contains(id))
         {
@@ -135,23 +125,6 @@ impl ClusterState {
         Ok(CommandOutput::Done)
     }
 
-    pub(in crate::state) fn rename_resource(
-        &mut self,
-        id: Guid,
-        name: &str,
-        effects: &mut Effects,
-    ) -> Result<CommandOutput, Refusal> {
-        self.resource(id)?;
-        check_name("resource", name)?;
-        self.check_resource_name_free(name, Some(id))
-            .map_err(|taken| taken.with_code(win32::ERROR_ALREADY_EXISTS))?;
-        self.try_write_hive(
-            &Batch::at(format!("Resources\\{id}")).set_value("Name", Value::sz(name)),
-            effects,
-        )?;
-        Ok(CommandOutput::Done)
-    }
-
     /// ChangeClusterResourceGroup: moves the resource and its whole dependency tree to another
     /// group.
     pub(in crate::state) fn change_resource_group(
@@ -188,10 +161,6 @@ impl ClusterState {
         let tree = self.dependency_tree(id, from);
         if old.owner != new.owner {
             self.check_can_change_node(&tree, old, new)?;
-        }
-        for member in &tree {
-            let type_name = &self.resource(*member)?.config.type_name;
-            self.check_single_instance(type_name, to, Some(*member))?;
         }
 
         // The owner may be cut off already, and then keeps running these resources for the
@@ -309,17 +278,6 @@ impl ClusterState {
         provider: Guid,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        self.check_can_depend(dependent, provider)?;
-        let expression = self.resource(dependent)?.config.dependencies.with(provider);
-        self.write_dependencies(dependent, &expression, effects)
-    }
-
-    /// CanResourceBeDependent: whether AddClusterResourceDependency would succeed (MS-CMRP
-    /// 3.1.4.2.20, 3.1.4.2.22).
-    ///
-    /// # Errors
-    /// The refusal that adding the dependency would get.
-    pub fn check_can_depend(&self, dependent: Guid, provider: Guid) -> Result<(), Refusal> {
         let resource = self.resource(dependent)?;
         let current = &resource.config.dependencies;
         if current.contains(provider) {
@@ -333,8 +291,8 @@ impl ClusterState {
             ));
         }
 
-        self.check_expression(resource, &current.with(provider))?;
-        self.check_can_gain_providers(resource, &Expression::default().with(provider))
+        let expression = current.with(provider);
+        self.gain_providers(dependent, &expression, &Expression::default().with(provider), effects)
     }
 
     pub(in crate::state) fn remove_dependency(
@@ -376,7 +334,7 @@ impl ClusterState {
         }
 
         let expression = current.without(provider);
-        self.replace_dependencies(dependent, expression, effects)
+        self.write_dependencies(dependent, &expression, effects)
     }
 
     pub(in crate::state) fn set_dependencies(
@@ -395,37 +353,22 @@ impl ClusterState {
             })
         })?;
 
-        let resource = self.resource(dependent)?;
-        self.check_expression(resource, &expression)?;
-        if !expression.sets().is_empty() {
-            self.check_can_gain_providers(resource, &expression)?;
+        if expression.sets().is_empty() {
+            return self.write_dependencies(dependent, &expression, effects);
         }
-        self.write_dependencies(dependent, &expression, effects)
+        self.gain_providers(dependent, &expression, &expression, effects)
     }
 
-    pub(super) fn replace_dependencies(
+    /// Stores an expression with new `providers`. Refuses a resource that is starting, and an online
+    /// one if none of them is online (MS-CMRP 3.1.4.2.20, 3.1.4.2.109).
+    fn gain_providers(
         &mut self,
         dependent: Guid,
-        expression: Expression,
+        expression: &Expression,
+        providers: &Expression,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        self.check_expression(self.resource(dependent)?, &expression)?;
-        self.write_dependencies(dependent, &expression, effects)
-    }
-
-    /// Refuses providers for the quorum resource, for one that is starting, and for an online one
-    /// if none of them is online (MS-CMRP 3.1.4.2.20, 3.1.4.2.109).
-    fn check_can_gain_providers(
-        &self,
-        resource: &Resource,
-        providers: &Expression,
-    ) -> Result<(), Refusal> {
-        self.check_not_quorum_resource(
-            resource.id,
-            win32::ERROR_DEPENDENCY_NOT_ALLOWED,
-            "made dependent",
-        )?;
-
+        let resource = self.resource(dependent)?;
         let is_online =
             |id: Guid| self.resources.get(&id).is_some_and(|r| r.state == ResourceState::Online);
         let advice = if resource.state.is_online_pending() {
@@ -433,61 +376,33 @@ impl ClusterState {
         } else if resource.state == ResourceState::Online && !providers.providers().any(is_online) {
             "Take it offline, or bring its new dependencies online first."
         } else {
-            return Ok(());
+            return self.write_dependencies(dependent, expression, effects);
         };
 
-        let name = &resource.config.name;
+        let name = resource.config.name.clone();
         let state = resource.state.client_name();
+
+        // A dependency that is impossible in any state gets that refusal instead.
+        self.checked_step(effects, |state, effects| {
+            state.write_dependencies(dependent, expression, effects)
+        })?;
         let text = format!("Resource '{name}' is {state}. {advice}");
         Err(Refusal::new(win32::ERROR_RESOURCE_ONLINE, text)
             .with_fact("Resource", name)
             .with_fact("State", state))
     }
 
-    /// Refuses providers that a resource cannot have in any state.
-    fn check_expression(
-        &self,
-        resource: &Resource,
-        expression: &Expression,
-    ) -> Result<(), Refusal> {
-        let dependent = resource.id;
-        let group = resource.group;
-        for provider in expression.providers() {
-            self.check_not_quorum_resource(
-                provider,
-                win32::ERROR_DEPENDENCY_NOT_ALLOWED,
-                "depended on",
-            )?;
-            if self.resource(provider)?.group != group || provider == dependent {
-                return Err(Refusal::new(
-                    win32::ERROR_INVALID_PARAMETER,
-                    format!(
-                        "'{}' cannot depend on '{}': they must be different resources in the same \
-                         group.",
-                        resource.config.name,
-                        self.resource_name(provider)
-                    ),
-                ));
-            }
-        }
-
-        let existing: VecMap<Guid, Expression> =
-            self.resources_of(group).map(|r| (r.id, r.config.dependencies.clone())).collect();
-        dependency::check_dependency_graph(dependent, expression, &existing)
-    }
-
-    fn write_dependencies(
+    pub(super) fn write_dependencies(
         &mut self,
         dependent: Guid,
         expression: &Expression,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        let group = self.resource(dependent)?.group;
+        self.resource(dependent)?;
         let path = format!("Resources\\{dependent}");
         let batch =
             Batch::at(&path).set_value("DependencyExpression", Value::sz(&expression.to_stored()));
         self.try_write_hive(&batch, effects)?;
-        effects.touch(group);
         Ok(CommandOutput::Done)
     }
 
@@ -528,11 +443,6 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         self.node(node)?;
         let resource = self.resource(id)?;
-        self.check_not_quorum_resource(
-            id,
-            win32::ERROR_INVALID_OPERATION_ON_QUORUM,
-            "excluded from a node",
-        )?;
 
         let list = resource
             .config
@@ -551,7 +461,8 @@ impl ClusterState {
         }
 
         let owner = self.group(resource.group)?.owner;
-        if owner == node && !resource.state.is_stopped() {
+        // The quorum resource cannot lose any owner, and the rules say so.
+        if owner == node && !resource.state.is_stopped() && !self.is_quorum_resource(id) {
             return Err(Refusal::new(
                 win32::ERROR_INVALID_STATE,
                 format!(
@@ -585,7 +496,7 @@ impl ClusterState {
         };
 
         self.try_write_hive(&batch, effects)?;
-        effects.touch(self.resource(id)?.group);
+
         Ok(CommandOutput::Done)
     }
 
@@ -647,29 +558,6 @@ impl ClusterState {
             .get(&names::fold(&name))
             .map(|resource_type| resource_type.config.dll_name.clone());
         (name, library.unwrap_or_default())
-    }
-
-    pub(super) fn check_resource_name_free(
-        &self,
-        name: &str,
-        except: Option<Guid>,
-    ) -> Result<(), Refusal> {
-        let taken = self
-            .resource_names
-            .lookup(name)
-            .chain(name.parse().ok())
-            .find(|id| Some(*id) != except);
-        match taken.and_then(|id| self.resources.get(&id)) {
-            Some(other) => Err(Refusal::new(
-                win32::ERROR_OBJECT_ALREADY_EXISTS,
-                format!(
-                    "There is already a resource '{}'. Choose another name.",
-                    other.config.name
-                ),
-            )
-            .with_fact("Resource", &other.config.name)),
-            None => Ok(()),
-        }
     }
 
     /// Rewrites a group's `Contains` value in the registry.

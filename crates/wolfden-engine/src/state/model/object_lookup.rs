@@ -199,7 +199,15 @@ impl ClusterState {
     /// # Errors
     /// `not_available`.
     pub fn name_of(&self, object: &Object) -> Result<String, Refusal> {
-        let found = match object {
+        self.find_name(object).ok_or_else(|| not_available(object))
+    }
+
+    pub(in crate::state) fn has_object(&self, object: &Object) -> bool {
+        self.find_name(object).is_some()
+    }
+
+    fn find_name(&self, object: &Object) -> Option<String> {
+        match object {
             Object::Cluster => Some(self.config.name.clone()),
             Object::Node(id) => self.nodes.get(id).map(|node| node.config.name.clone()),
             Object::Group(id) => self.groups.get(id).map(|group| group.config.name.clone()),
@@ -218,7 +226,6 @@ impl ClusterState {
                 let name = |key: clusreg::Key<'_>| key.value("Name").and_then(Value::as_sz);
                 key.map(|key| name(key).unwrap_or_else(|| object.id()))
             }
-        };
-        found.ok_or_else(|| not_available(object))
+        }
     }
 }

@@ -42,13 +42,6 @@ impl ClusterState {
                 ),
             ));
         }
-        if !self.has_other_voter(id) {
-            let text = format!(
-                "No node would have a vote; give another node NodeWeight 1 before '{name}' is \
-                 evicted."
-            );
-            return Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NODE_WEIGHT, text));
-        }
 
         let is_up = node.state == NodeState::Up;
         let incarnation = node.incarnation;

@@ -56,7 +56,7 @@ impl ClusterState {
         address: &str,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        super::admin::groups::check_name("node", name)?;
+        super::check_name("node", name)?;
         let voter = VoterId(self.next_voter);
         let id = match self.member_named(name)? {
             Some(node) if node.state == NodeState::Up => {
@@ -70,12 +70,6 @@ impl ClusterState {
                 .with_fact("Node", name));
             }
             Some(node) => node.id,
-            None if wolfden_api::names::same(name, &self.config.name) => {
-                let text = format!(
-                    "'{name}' is the name of the cluster. Choose another name for the node."
-                );
-                return Err(Refusal::new(win32::ERROR_INVALID_NAME, text));
-            }
             None => {
                 self.check_add_evict_delay(name, effects)?;
                 let Some(free) =

@@ -8,20 +8,19 @@
 //! never differ. The leader changes it, one vote at a time, towards what the rules of
 //! [`quorum`](crate::quorum) require.
 
-use clusreg::{VecMap, VecSet};
+use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
 use wolfden_api::built_in_types::Class;
 use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
-use wolfden_api::{Guid, Level, NodeId, Refusal, Time, Witness, names};
+use wolfden_api::{Guid, Level, NodeId, Refusal, Time, Witness};
 
 use crate::quorum::{LEGACY_SIZE, Model, NODE_MAJORITY_SIZE, NodeVote, Votes, WitnessVote};
 use crate::replica::{VoterId, Voters};
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, Node, NodeState, ResourceState};
-use crate::state::properties::common;
 use crate::state::{Resource, limits};
 use crate::{ArbitrationStep, Change, Component, Lineage, Subject};
 
@@ -279,12 +278,14 @@ impl ClusterState {
         let is_cloud = self.resource(id)?.config.class == Class::CloudWitness;
         let kind = if is_cloud && kind == Witness::FileShare { Witness::Cloud } else { kind };
 
-        let weights: VecMap<NodeId, bool> =
-            self.nodes.values().map(|n| (n.id, n.config.weight == 1)).collect();
-        if let Err(error) = Votes::new(model, &weights, self.config.dynamic_quorum, None) {
-            return Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NODE_WEIGHT, error.to_string()));
+        // A list that has all nodes since an eviction would exclude the next new node.
+        let resource = self.resource(id)?;
+        if self.nodes.keys().all(|node| resource.has_possible_owner(*node)) {
+            self.write_hive(
+                Batch::at(Object::Resource(id).key()).delete_value("PossibleOwners"),
+                effects,
+            );
         }
-
         if kind == Witness::Disk {
             self.move_disk_to_core_group(id, effects);
         }
@@ -305,7 +306,7 @@ impl ClusterState {
         Ok(CommandOutput::Done)
     }
 
-    /// Validates a candidate quorum resource (reference 7.4) and returns its name. The caller has
+    /// Checks the state of a candidate quorum resource and returns its name. The caller has
     /// checked the characteristics of its type, which only a Resource Monitor knows.
     fn check_quorum_resource(&self, id: Guid) -> Result<String, Refusal> {
         let resource = self.resource(id)?;
@@ -330,32 +331,6 @@ impl ClusterState {
                 .with_fact("Resource", &name));
         }
 
-        let dependent =
-            self.resources.values().find(|r| r.config.dependencies.providers().any(|p| p == id));
-        if let Some(dependent) = dependent {
-            let text = format!(
-                "'{}' depends on '{name}'; nothing may depend on the quorum resource.",
-                dependent.config.name
-            );
-            return Err(Refusal::new(win32::ERROR_DEPENDENCY_NOT_ALLOWED, text)
-                .with_fact("Dependent", &dependent.config.name));
-        }
-
-        let mode = self.hive.dword(&format!("Resources\\{id}\\Parameters"), "MaintenanceMode");
-        if mode.is_some_and(|mode| mode != 0) {
-            let text = format!("'{name}' is in maintenance mode; turn maintenance mode off first.");
-            return Err(Refusal::new(win32::ERROR_INVALID_STATE, text));
-        }
-
-        let possible_owners = resource.config.possible_owners.as_ref();
-        if possible_owners.is_some_and(|list| self.nodes.keys().any(|n| !list.contains(n))) {
-            let text = format!(
-                "Not every node is a possible owner of '{name}'; the quorum resource must be able \
-                 to run on any node."
-            );
-            return Err(Refusal::new(win32::ERROR_INVALID_OPERATION_ON_QUORUM, text)
-                .with_fact("Resource", &name));
-        }
         Ok(name)
     }
 
@@ -385,36 +360,6 @@ impl ClusterState {
              configuration first (cluster quorum set)."
         );
         Err(Refusal::new(code, text).with_fact("Resource", name))
-    }
-
-    /// Whether another node is configured to vote and is not being evicted. Always true under
-    /// disk-only quorum.
-    pub(super) fn has_other_voter(&self, id: NodeId) -> bool {
-        let stays = |other: &Node| other.id != id && !other.evicting;
-        !self.quorum.model.has_node_votes()
-            || self.nodes.values().any(|n| stays(n) && n.config.weight == 1)
-    }
-
-    /// Refuses to take the last NodeWeight of a model in which nodes vote.
-    pub(in crate::state) fn check_not_last_vote(
-        &self,
-        object: &Object,
-        values: &[(String, Option<Value>)],
-    ) -> Result<(), Refusal> {
-        let Object::Node(id) = object else { return Ok(()) };
-        let removes_vote = values.iter().any(|(name, value)| {
-            names::same(name, common::node::NODE_WEIGHT)
-                && value.as_ref().and_then(Value::as_dword) == Some(0)
-        });
-        if removes_vote && !self.has_other_voter(*id) {
-            let text = format!(
-                "No node would have a vote; give another node NodeWeight 1 before '{}' loses its \
-                 vote.",
-                self.node_name(*id)
-            );
-            return Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NODE_WEIGHT, text));
-        }
-        Ok(())
     }
 
     /// Records that `node` hosts the witness, unless the report is out of date.

@@ -6,8 +6,8 @@
 //! are handled here; those that request notifications (an operation, a new owner) are left to the
 //! code that sends them.
 
+use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
-use wolfden_api::{Guid, Refusal, names};
 
 use crate::state::model::cluster_state::{ClusterState, NodeState, Resource};
 
@@ -37,61 +37,6 @@ impl Resource {
 }
 
 impl ClusterState {
-    /// Refuses a second resource of a single-instance type. `except` is a resource that is only
-    /// changing its group, and does not count.
-    ///
-    /// The characteristics of the type and those reported by its existing resources both apply.
-    pub(in crate::state) fn check_single_instance(
-        &self,
-        type_name: &str,
-        group: Guid,
-        except: Option<Guid>,
-    ) -> Result<(), Refusal> {
-        let type_flags = self.find_type(type_name)?.config.characteristics;
-        let others = || {
-            let is_other = move |r: &&Resource| Some(r.id) != except;
-            self.resources
-                .values()
-                .filter(is_other)
-                .filter(|r| names::same(&r.config.type_name, type_name))
-        };
-
-        let flagged = self
-            .single_instance_resources
-            .iter()
-            .filter(|id| Some(**id) != except)
-            .filter_map(|id| self.resources.get(id));
-        let flags = flagged
-            .filter(|r| names::same(&r.config.type_name, type_name))
-            .fold(type_flags, |flags, other| flags | other.config.characteristics);
-
-        if flags & SINGLE_CLUSTER_INSTANCE != 0
-            && except.is_none()
-            && let Some(other) = others().next()
-        {
-            let text = format!(
-                "There can be only one resource of type '{type_name}' in the cluster, and '{}' \
-                 already exists.",
-                other.config.name
-            );
-            return Err(Refusal::new(win32::ERROR_CLUSTER_SINGLETON_RESOURCE, text)
-                .with_fact("Resource", &other.config.name));
-        }
-
-        if flags & SINGLE_GROUP_INSTANCE != 0
-            && let Some(other) = others().find(|r| r.group == group)
-        {
-            let text = format!(
-                "A group can have only one resource of type '{type_name}', and '{}' already \
-                 exists. Choose another group.",
-                other.config.name
-            );
-            return Err(Refusal::new(win32::ERROR_CLUSTER_GROUP_SINGLETON_RESOURCE, text)
-                .with_fact("Resource", &other.config.name));
-        }
-        Ok(())
-    }
-
     /// Refuses to delete a resource with DELETE_REQUIRES_ALL_NODES while any node is not up.
     pub(in crate::state) fn check_all_nodes_up_for_deletion(
         &self,

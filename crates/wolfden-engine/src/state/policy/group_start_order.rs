@@ -296,7 +296,7 @@ fn set_key(id: Guid) -> String {
     format!("{SETS}\\{id}")
 }
 
-fn read_id_list(state: &ClusterState, key: &str, name: &str) -> Vec<Guid> {
+pub(in crate::state) fn read_id_list(state: &ClusterState, key: &str, name: &str) -> Vec<Guid> {
     let listed = state.hive.multi_sz(key, name).unwrap_or_default();
     listed.iter().filter_map(|id| id.parse().ok()).collect()
 }

@@ -239,11 +239,12 @@ impl ClusterState {
         self.schedule_balancing(effects.at);
     }
 
-    /// Schedules the next periodic balancing, if enabled.
+    /// Schedules the next periodic balancing, if enabled. One that is pending keeps its time.
     pub(in crate::state) fn schedule_balancing(&mut self, now: Time) {
         let is_wanted =
             self.config.balancer_mode >= BALANCE_PERIODICALLY && self.is_memory_tracked();
-        self.capacity.balance_at = is_wanted.then(|| now + BALANCE_INTERVAL);
+        let pending = self.capacity.balance_at.filter(|at| *at > now);
+        self.capacity.balance_at = is_wanted.then(|| pending.unwrap_or(now + BALANCE_INTERVAL));
     }
 
     pub(in crate::state) fn balance(&mut self, effects: &mut Effects) {

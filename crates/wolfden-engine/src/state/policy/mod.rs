@@ -18,6 +18,7 @@ pub(crate) mod memory_capacity;
 mod offline_declined;
 mod or_dependencies;
 pub mod placement;
+mod reconfiguration;
 pub(crate) mod required_library;
 mod required_network;
 mod restart;

@@ -8,12 +8,13 @@
 //! A network whose Role does not admit clients takes no address. One that is there already fails
 //! when it is next brought online.
 
+use wolfden_api::built_in_types::{self, Class, STAND_IN_SUFFIX};
 use wolfden_api::call::Cause;
 use wolfden_api::codes::events::RES_IPADDR_INVALID_NETWORK_ROLE;
 use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
-use wolfden_api::registry::Value;
-use wolfden_api::{Guid, NodeId, Refusal, names};
+use wolfden_api::registry::{Batch, Value};
+use wolfden_api::{Guid, NodeId, names};
 
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, Resource, ResourceState};
@@ -25,6 +26,13 @@ impl ClusterState {
     /// that contains its `Address`. A network without interfaces, as from imported registry text,
     /// is ignored.
     fn required_network(&self, resource: &Resource) -> Option<&Network> {
+        // Placement asks often, and a healthy single network keeps no address from any node.
+        if let [only] = self.config.networks.as_slice()
+            && only.is_open_to_clients()
+            && self.disconnected.is_empty()
+        {
+            return None;
+        }
         self.configured_network(resource).filter(|network| !network.interfaces.is_empty())
     }
 
@@ -36,66 +44,58 @@ impl ClusterState {
             .or_else(|| self.config.networks.iter().find(|network| network.is_open_to_clients()))
     }
 
-    fn configured_network(&self, resource: &Resource) -> Option<&Network> {
-        self.network_named_by(|name| {
-            self.hive.sz(&Object::Resource(resource.id).parameters_key(), name)
-        })
-    }
-
-    /// The network that a resource's private properties select. `parameter` looks up one property.
-    fn network_named_by(&self, parameter: impl Fn(&str) -> Option<String>) -> Option<&Network> {
-        let networks = &self.config.networks;
-        if networks.len() < 2 {
-            // A single network matters only while some cable is disconnected.
-            let is_address = || parameter("Network").or_else(|| parameter("Address")).is_some();
-            let only = networks.first()?;
-            return (!self.disconnected.is_empty() && is_address()).then_some(only);
+    /// The network that an address's private properties select; `None` for other resources.
+    pub(in crate::state) fn configured_network(&self, resource: &Resource) -> Option<&Network> {
+        let type_name = &resource.config.type_name;
+        let is_address = resource.config.class == Class::Address
+            || type_name.strip_suffix(STAND_IN_SUFFIX).map(Class::of) == Some(Class::Address);
+        // A scenario makes a resource without a type an address by giving it a network.
+        if !is_address && !built_in_types::is_untyped(type_name) {
+            return None;
         }
 
-        if let Some(named) = parameter("Network").filter(|name| !name.is_empty()) {
-            let is_named = |name: &str| names::same(name, &named);
-            return networks
+        let parameters = self.hive.values(&Object::Resource(resource.id).parameters_key());
+        let named = parameters.sz("Network").filter(|name| !name.is_empty());
+        let address = parameters.sz("Address").filter(|_| is_address);
+        match (self.config.networks.as_slice(), named, address) {
+            (_, None, None) => None,
+            ([only], _, _) => Some(only),
+            (networks, Some(named), _) => networks.iter().find(|network| {
+                names::same(&network.name, &named) || names::same(&network.id.to_string(), &named)
+            }),
+            (networks, None, Some(address)) => networks
                 .iter()
-                .find(|network| is_named(&network.name) || is_named(&network.id.to_string()));
+                .find(|network| network.subnet.is_some_and(|subnet| subnet.contains(&address))),
         }
-
-        let address = parameter("Address")?;
-        networks
-            .iter()
-            .find(|network| network.subnet.is_some_and(|subnet| subnet.contains(&address)))
     }
 
-    /// Checks new private properties of an object; `None` deletes one.
-    ///
-    /// # Errors
-    /// `ERROR_CLUSTER_INVALID_NETWORK` if they put an address on a network that is closed to
-    /// clients.
-    pub fn check_address_network(
-        &self,
-        object: &Object,
-        values: &[(String, Option<Value>)],
-    ) -> Result<(), Refusal> {
-        let given = |name: &str| values.iter().find(|(given, _)| names::same(given, name));
-        if !matches!(object, Object::Resource(_)) || given("Network").or(given("Address")).is_none()
-        {
-            return Ok(());
+    /// Updates the addresses that refer to a network by the name that it had in `before`. Libraries
+    /// and clients read that property, so it cannot hold the id instead.
+    pub(super) fn follow_network_rename(
+        &mut self,
+        before: &ClusterState,
+        id: Guid,
+        effects: &mut Effects,
+    ) {
+        let network = Object::Network(id);
+        let (Ok(old_name), Ok(new_name)) = (before.name_of(&network), self.name_of(&network))
+        else {
+            return;
+        };
+        if old_name == new_name {
+            return;
         }
 
-        let network = self.network_named_by(|name| match given(name) {
-            Some((_, value)) => value.as_ref()?.as_sz(),
-            None => self.hive.sz(&object.parameters_key(), name),
-        });
-        let Some(network) = network.filter(|network| !network.is_open_to_clients()) else {
-            return Ok(());
-        };
-
-        let text = format!(
-            "Network '{}' has Role {}, which does not allow client access. Choose an address on \
-             another network, or set its Role to 3.",
-            network.name, network.role
-        );
-        Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NETWORK, text)
-            .with_fact("Network", &network.name))
+        for address in before.resources.values().filter(|r| before.configured_network(r).is_some())
+        {
+            let key = Object::Resource(address.id).parameters_key();
+            let has_old_name = |state: &ClusterState| {
+                state.hive.sz(&key, "Network").is_some_and(|name| names::same(&name, &old_name))
+            };
+            if has_old_name(before) && has_old_name(self) {
+                self.write_hive(Batch::at(key).set_value("Network", Value::sz(&new_name)), effects);
+            }
+        }
     }
 
     /// Why a resource cannot be brought online on its owner because of its network. Logs event 1223

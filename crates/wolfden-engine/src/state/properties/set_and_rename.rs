@@ -7,7 +7,7 @@ use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, Level, Refusal, names};
 
 use crate::Component;
-use crate::state::admin::groups::check_name;
+use crate::state::check_name;
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::ClusterState;
@@ -25,42 +25,20 @@ impl ClusterState {
         let old = self.name_of(object)?;
         let (label, _) = kind_label_and_code(object.kind());
         let value_name = match object {
-            Object::Group(id) => return self.rename_group(*id, name, effects),
-            Object::Resource(id) => return self.rename_resource(*id, name, effects),
             Object::Node(_) | Object::ResourceType(_) => {
                 let text =
                     format!("A {label} cannot be renamed, because it is referred to by name.");
                 return Err(Refusal::new(win32::ERROR_CALL_NOT_IMPLEMENTED, text));
             }
-            Object::Cluster => {
-                check_cluster_name(name)?;
-                if self.nodes.values().any(|node| names::same(&node.config.name, name)) {
-                    let text = format!(
-                        "'{name}' is the name of a node. Choose another name for the cluster."
-                    );
-                    return Err(
-                        Refusal::new(win32::ERROR_INVALID_NAME, text).with_fact("Name", name)
-                    );
-                }
-                "ClusterName"
-            }
-            Object::Network(_)
+            Object::Cluster => "ClusterName",
+            Object::Group(_)
+            | Object::Resource(_)
+            | Object::Network(_)
             | Object::NetInterface(_)
             | Object::GroupSet(_)
             | Object::AffinityRule(_) => {
+                // The registry would cut off a name at a NUL, before the rules could see it.
                 check_name(label, name)?;
-                let existing = self.objects(object.kind());
-                let taken = |(other, other_name): &&(Object, String)| {
-                    other != object
-                        && (names::same(other_name, name) || names::same(&other.id(), name))
-                };
-                if let Some((_, taken)) = existing.iter().find(taken) {
-                    let text =
-                        format!("There is already a {label} '{taken}'. Choose another name.");
-                    return Err(
-                        Refusal::new(win32::ERROR_ALREADY_EXISTS, text).with_fact("Name", taken)
-                    );
-                }
                 "Name"
             }
         };
@@ -69,8 +47,8 @@ impl ClusterState {
             &Batch::at(object.key()).set_value(value_name, Value::sz(name)),
             effects,
         )?;
-        if *object == Object::Cluster {
-            self.rename_core_network_name(name, effects);
+        if matches!(object, Object::Group(_) | Object::Resource(_)) {
+            return Ok(CommandOutput::Done);
         }
         effects.log(
             Level::Information,
@@ -89,7 +67,6 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         self.name_of(object)?;
-        self.check_not_last_vote(object, values)?;
 
         let kind = object.kind();
         let path = object.key();
@@ -106,33 +83,7 @@ impl ClusterState {
             self.check_new_type(*id, values)?;
         }
 
-        let ignored_persistent_state = self.config.ignores_persistent_state;
         self.try_write_hive(&batch, effects)?;
-        if ignored_persistent_state && !self.config.ignores_persistent_state {
-            self.restore_persistent_states(effects);
-        }
-
-        match object {
-            Object::Group(id) => effects.touch(*id),
-            Object::Resource(id) => effects.touch(self.resource(*id)?.group),
-            // A group set's properties determine how long its dependent groups wait.
-            Object::GroupSet(_) => {
-                for group in self.groups.keys() {
-                    effects.touch(*group);
-                }
-            }
-            // Enforced anti-affinity or the capacity settings may have changed, so waiting groups
-            // may start.
-            Object::Cluster => {
-                effects.freed_capacity = true;
-                self.schedule_balancing(effects.at);
-            }
-            Object::Node(_)
-            | Object::ResourceType(_)
-            | Object::Network(_)
-            | Object::NetInterface(_)
-            | Object::AffinityRule(_) => {}
-        }
         Ok(CommandOutput::Done)
     }
 
@@ -147,7 +98,16 @@ impl ClusterState {
         let resource = self.resource(id)?;
         let wanted = value.as_ref().and_then(Value::as_sz).unwrap_or_default();
         self.find_type(&wanted)?;
-        if resource.state.is_active() && !names::same(&wanted, &resource.config.type_name) {
+        if names::same(&wanted, &resource.config.type_name) {
+            return Ok(());
+        }
+        // Only a Resource Monitor knows whether the new type can arbitrate.
+        self.check_not_quorum_resource(
+            id,
+            win32::ERROR_INVALID_OPERATION_ON_QUORUM,
+            "given another type",
+        )?;
+        if resource.state.is_active() {
             let name = &resource.config.name;
             let text = format!(
                 "Resource '{name}' is {}. Take it offline first.",
@@ -168,8 +128,6 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         self.name_of(object)?;
-        self.check_maintenance_mode(object, values)?;
-        self.check_address_network(object, values)?;
 
         let batch = Batch::at("").create_key(object.parameters_key());
         let batch = values.iter().fold(batch, |batch, (name, value)| match value {
@@ -178,37 +136,7 @@ impl ClusterState {
         });
         self.try_write_hive(&batch, effects)?;
 
-        // The network of an address is a private property, and decides whether it stays offline on
-        // its node.
-        if let Object::Resource(id) = object {
-            effects.touched.extend(self.resources.get(id).map(|resource| resource.group));
-        }
-        // The memory of nodes and virtual machines is a private property.
-        effects.freed_capacity = true;
         Ok(CommandOutput::Done)
-    }
-
-    /// The quorum resource cannot be put into maintenance mode (reference 05.5).
-    fn check_maintenance_mode(
-        &self,
-        object: &Object,
-        values: &[(String, Option<Value>)],
-    ) -> Result<(), Refusal> {
-        let begins_maintenance = |(name, value): &(String, Option<Value>)| {
-            names::same(name, "MaintenanceMode")
-                && value.as_ref().and_then(Value::as_dword).is_some_and(|n| n != 0)
-        };
-        let Object::Resource(id) = object else { return Ok(()) };
-        if !self.is_quorum_resource(*id) || !values.iter().any(begins_maintenance) {
-            return Ok(());
-        }
-
-        let name = self.name_of(object)?;
-        let text = format!(
-            "'{name}' is the quorum resource, which has no maintenance mode. Choose another \
-             witness first."
-        );
-        Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_REQUEST, text).with_fact("Resource", name))
     }
 
     /// SetClusterNetworkPriorityOrder: the first one is used first. Networks that are not named
@@ -244,26 +172,6 @@ impl ClusterState {
             .map(|network| (Object::Network(network.id), network.name.clone()))
             .collect()
     }
-}
-
-/// A cluster's name is a computer's name: 1 to 15 letters, digits and hyphens.
-fn check_cluster_name(name: &str) -> Result<(), Refusal> {
-    const MAX_CHARS: usize = 15;
-    /// The longest DNS label. A name beyond it has a code of its own (MS-CMRP 3.1.4.2.3).
-    const MAX_LABEL_CHARS: usize = 63;
-
-    let is_valid = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
-    if name.is_empty() || name.len() > MAX_CHARS || !name.chars().all(is_valid) {
-        let text = format!(
-            "'{name}' is not a valid cluster name; use 1 to {MAX_CHARS} letters, digits and \
-             hyphens."
-        );
-        let is_too_long = name.encode_utf16().count() > MAX_LABEL_CHARS;
-        let code =
-            if is_too_long { win32::RPC_S_STRING_TOO_LONG } else { win32::ERROR_INVALID_NAME };
-        return Err(Refusal::new(code, text).with_fact("Name", name));
-    }
-    Ok(())
 }
 
 /// RetryPeriodOnFailure must not be less than RestartPeriod (reference 2.5).

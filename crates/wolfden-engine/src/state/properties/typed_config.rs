@@ -425,8 +425,10 @@ impl ResourceConfig {
         let values = hive.values(&format!("Resources\\{id}"));
         let windows = properties::windows_version(hive);
         let number = |name| properties::dword(windows, values, Kind::Resource, name);
-        let interval =
-            |name| values.dword(name).filter(|n| *n != u32::MAX).map(|n| Millis(u64::from(n)));
+        let interval = |name| {
+            let stored = values.dword(name).filter(|n| *n != u32::MAX).map(u64::from)?;
+            properties::find(Kind::Resource, name)?.allows(stored).then_some(Millis(stored))
+        };
         let parameters = values.subkey_values("Parameters");
         let private = |name| parameters.dword(name).map_or(0, u64::from);
 

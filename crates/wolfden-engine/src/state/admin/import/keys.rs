@@ -25,7 +25,8 @@ impl Importer<'_> {
             match self.protected_key_reason(&path) {
                 Some(reason) => self.skip(item, reason),
                 None => {
-                    self.state.write_imported(&Batch::at("").delete_tree(path), self.effects)?;
+                    self.state
+                        .apply_registry_batch(&Batch::at("").delete_tree(path), self.effects)?;
                     self.report.add(ImportOutcome::Changed, item, "deleted".to_owned());
                 }
             }
@@ -53,7 +54,7 @@ impl Importer<'_> {
         }
 
         self.delete_values(&mut edits);
-        self.state.write_imported(&edits, self.effects).map(drop)
+        self.state.try_write_hive(&edits, self.effects)
     }
 
     /// Merges only the values of a key whose subkeys have rules of their own.

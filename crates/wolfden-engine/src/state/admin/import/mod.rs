@@ -10,9 +10,8 @@
 //!    copy. Ids inside values are translated, and nodes are matched by name.
 //! 2. Existing objects are never started, stopped or deleted. A new object runs if it ran in the
 //!    source cluster.
-//! 3. The import works on a copy of the state. Either it is refused as a whole, or the copy
-//!    replaces the state, with a report of what was created, changed and skipped. A dry run omits
-//!    the replacement.
+//! 3. An object that cannot be created is skipped. If the rest breaks one of the `rules`, the import
+//!    is refused as a whole. A report lists what was created, changed and skipped.
 //!
 //! | file | purpose |
 //! |---|---|
@@ -30,7 +29,7 @@ mod value_rules;
 
 use clusreg::{Hive, Key, VecSet};
 use wolfden_api::registry::Batch;
-use wolfden_api::{Guid, Level, Refusal};
+use wolfden_api::{Guid, Level, Operation, Refusal};
 
 use self::parsed_reg_text::ImportSource;
 pub use self::report::{ImportItem, ImportOutcome, ImportReport, ImportRow};
@@ -40,38 +39,31 @@ use crate::state::effects::Effects;
 use crate::state::model::cluster_state::ClusterState;
 
 impl ClusterState {
-    /// Carries out an import, or refuses it and changes nothing.
+    /// Carries out an import. After a refusal, the caller must roll the state back.
     pub(in crate::state) fn import(
         &mut self,
         text: &Batch,
         exact: bool,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        let notice_count = effects.notices.len();
-        let mut next = self.clone();
-        match Importer::run(&mut next, effects, text, exact) {
-            Ok(report) => {
-                *self = next;
-                Ok(CommandOutput::Imported(report))
-            }
-            Err(refusal) => {
-                effects.notices.truncate(notice_count);
-                Err(refusal)
-            }
-        }
+        Importer::run(self, effects, text, exact).map(CommandOutput::Imported)
     }
 
     /// A dry run of an import. `text` and `exact` as in
-    /// [`Operation::Import`](wolfden_api::Operation::Import).
+    /// [`Operation::Import`].
     ///
     /// # Errors
     /// When it would be refused, with the same reason.
     pub fn dry_run_import(&self, text: &Batch, exact: bool) -> Result<ImportReport, Refusal> {
-        Importer::run(&mut self.clone(), &mut Effects::new(self.applied, self.at), text, exact)
+        let output = self.dry_run(Operation::Import { text: text.clone(), exact })?;
+        let CommandOutput::Imported(report) = output else {
+            unreachable!("an import has a report")
+        };
+        Ok(report)
     }
 }
 
-/// Runs one import on a copy of the state.
+/// Runs one import.
 struct Importer<'a> {
     state: &'a mut ClusterState,
     effects: &'a mut Effects,
@@ -85,8 +77,7 @@ struct Importer<'a> {
 
 impl Importer<'_> {
     /// Applies the text's deletions, matches or creates its objects, writes their keys and
-    /// dependencies, and finally places the new groups. A refusal can leave `state` partly changed,
-    /// so callers pass a copy.
+    /// dependencies, and finally places the new groups.
     fn run(
         state: &mut ClusterState,
         effects: &mut Effects,

@@ -7,12 +7,12 @@
 
 use clusreg::{Hive, Key, VecSet};
 use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, NodeId, Refusal, names};
 
 use super::{ImportItem, ImportOutcome, Importer, subkeys};
-use crate::state::CommandOutput;
 use crate::state::admin::groups::{AVAILABLE_STORAGE, CORE_GROUP, ORDINARY_GROUP};
 use crate::state::model::cluster_state::MoveKind;
 use crate::state::model::dependency::Expression;
@@ -91,11 +91,14 @@ impl Importer<'_> {
                 None if matches!(group_type, CORE_GROUP | AVAILABLE_STORAGE) => {
                     groups.values().find(|g| g.config.group_type == group_type)
                 }
-                None => names::find(groups.values(), &name, |g| &g.config.name),
+                None => self.state.find_group(&name),
                 existing => existing,
             };
             let Some(group) = existing else {
-                match self.state.create_group(id, &name, group_type, UNASSIGNED, self.effects) {
+                let created = self.state.checked_step(self.effects, |state, effects| {
+                    state.create_group(id, &name, group_type, UNASSIGNED, effects)
+                });
+                match created {
                     Ok(_) => self.record_created(id, "Groups", item, String::new()),
                     Err(refusal) => self.skip_object(id, item, refusal.message),
                 }
@@ -118,8 +121,7 @@ impl Importer<'_> {
                     format!("'{current}' already matches another group in the file"),
                 );
             } else if local == id && current != name {
-                let renamed = self.state.rename_group(id, &name, self.effects);
-                self.record_rename(ImportItem::object(Kind::Group, &current), &name, renamed);
+                self.rename(&Object::Group(id), &current, &name);
             }
         }
         Ok(())
@@ -147,7 +149,7 @@ impl Importer<'_> {
             let type_name = key.value("Type").and_then(Value::as_sz).unwrap_or_default();
 
             let is_taken = taken.contains(&names::fold(&name));
-            let by_name = || names::find(self.state.resources.values(), &name, |r| &r.config.name);
+            let by_name = || self.state.find_resource(&name);
             let existing =
                 self.state.resources.get(&id).or_else(|| if is_taken { by_name() } else { None });
             if let Some(local) = existing.map(|r| r.id) {
@@ -166,7 +168,10 @@ impl Importer<'_> {
             };
 
             // The `false` argument is `separate_monitor`.
-            match self.state.create_resource(id, group_id, &name, &type_name, false, self.effects) {
+            let created = self.state.checked_step(self.effects, |state, effects| {
+                state.create_resource(id, group_id, &name, &type_name, false, effects)
+            });
+            match created {
                 Ok(_) => {
                     let group = self
                         .state
@@ -209,8 +214,7 @@ impl Importer<'_> {
         }
 
         if local == id && current != name && !self.state.is_quorum_resource(local) {
-            let renamed = self.state.rename_resource(id, name, self.effects);
-            self.record_rename(ImportItem::object(Kind::Resource, &current), name, renamed);
+            self.rename(&Object::Resource(id), &current, name);
         }
         if group_id.is_some_and(|group_id| group_id != group) {
             let group =
@@ -272,20 +276,19 @@ impl Importer<'_> {
         self.skip(item, reason);
     }
 
-    fn record_rename(
-        &mut self,
-        item: ImportItem,
-        name: &str,
-        result: Result<CommandOutput, Refusal>,
-    ) {
-        match result {
+    fn rename(&mut self, object: &Object, current: &str, name: &str) {
+        let item = ImportItem::object(object.kind(), current);
+        match self
+            .state
+            .checked_step(self.effects, |state, effects| state.rename(object, name, effects))
+        {
             Ok(_) => self.report.add(ImportOutcome::Changed, item, format!("Name -> {name}")),
             Err(refusal) => self.skip(item, format!("imported name: {}", refusal.message)),
         }
     }
 
-    /// Replaces all dependencies at once: one at a time, old and new ones could temporarily form a
-    /// cycle.
+    /// Replaces the dependencies of the imported resources, without the providers that they cannot
+    /// have here.
     pub(super) fn import_dependencies(&mut self, text: &Hive) -> Result<(), Refusal> {
         let mut changes = Vec::new();
         for key in subkeys(text, "Resources") {
@@ -331,13 +334,8 @@ impl Importer<'_> {
             }
         }
 
-        for (id, _, current, _) in &changes {
-            if *current != Expression::default() {
-                self.state.replace_dependencies(*id, Expression::default(), self.effects)?;
-            }
-        }
         for (id, item, current, expression) in changes {
-            self.state.replace_dependencies(id, expression.clone(), self.effects)?;
+            self.state.write_dependencies(id, &expression, self.effects)?;
             if !self.created.contains(&id) {
                 let [old, new] = [current, expression]
                     .map(|dependencies| dependencies.display(|id| self.state.resource_name(id)));

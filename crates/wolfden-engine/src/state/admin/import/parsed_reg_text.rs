@@ -31,6 +31,8 @@ pub(super) struct ImportSource {
     pub(super) skipped: VecSet<Guid>,
     /// Maps the ids in the text to local ids.
     ids: VecMap<Guid, Guid>,
+    /// The values of `ids`.
+    matched: VecSet<Guid>,
     /// Some object has a different local id.
     has_remapped_ids: bool,
     /// The folded paths of the keys that the text names explicitly, as opposed to their implied
@@ -94,6 +96,7 @@ impl ImportSource {
             is_foreign,
             skipped: VecSet::new(),
             ids: VecMap::new(),
+            matched: VecSet::new(),
             has_remapped_ids: false,
             explicit_keys: named,
             resource_groups,
@@ -104,7 +107,7 @@ impl ImportSource {
     /// that id or was mapped to it first. `kind` is the parent key of such objects.
     pub(super) fn map_id(&mut self, id: Guid, local: Guid, kind: &str) -> bool {
         let is_id_taken = id != local && self.text.key(&format!("{kind}\\{local}")).is_some();
-        if is_id_taken || self.ids.values().any(|mapped| *mapped == local) {
+        if is_id_taken || !self.matched.insert(local) {
             return false;
         }
         self.ids.insert(id, local);

@@ -1,0 +1,105 @@
+//! A group that waits starts or moves as soon as the reason for its wait is gone, and no sooner.
+
+use crate::assert_passes;
+
+#[test]
+fn group_starts_when_its_provider_loses_its_offline_resource() {
+    assert_passes(
+        "nodes 1
+         group A on n1
+         resource RA in A
+         group B on n1
+         resource RB in B
+         begin
+         depend A on B
+         online A
+         after 1s
+         delete RB
+         after 1s
+         expect A Online",
+    );
+}
+
+#[test]
+fn group_starts_when_the_dependency_timeout_is_shortened() {
+    assert_passes(
+        "nodes 1
+         group A on n1
+         resource RA in A
+         group B on n1
+         resource RB in B
+         begin
+         depend A on B
+         online A
+         after 20s
+         set GroupDependencyTimeout 10
+         after 1s
+         expect A Online",
+    );
+}
+
+#[test]
+fn group_starts_when_its_rival_leaves_the_anti_affinity_class() {
+    assert_passes(
+        "nodes 3
+         group A on n1
+         resource RA in A
+         group B on n1
+         resource RB in B
+         set ClusterEnforcedAntiAffinity 1
+         move B to n2
+         until settled
+         set AntiAffinityClassNames X of A
+         set AntiAffinityClassNames X of B
+         online A
+         online B
+         pause n3
+         begin
+         kill n2
+         until settled
+         expect B Offline on n1
+         set AntiAffinityClassNames Y of A
+         after 1s
+         expect B Online",
+    );
+}
+
+#[test]
+fn failback_follows_a_changed_window() {
+    assert_passes(
+        "nodes 3 clock 12:00
+         group G on n1 preferred n1 set AutoFailbackType 1
+         resource R in G
+         set FailbackWindowStart 22 FailbackWindowEnd 23 of G
+         online G
+         begin
+         kill n1
+         until settled
+         start n1
+         until settled
+         expect not G Online on n1
+         set FailbackWindowStart 11 of G
+         after 1s
+         expect G Online on n1",
+    );
+}
+
+#[test]
+fn balancer_runs_once_memory_is_declared() {
+    assert_passes(
+        "nodes 2
+         group A on n1
+         resource RA in A
+         group B on n1
+         resource RB in B
+         online A
+         online B
+         begin
+         set private Memory 1000 of n1
+         set private Memory 1000 of n2
+         set private StartMemory 450 of RA
+         set private StartMemory 450 of RB
+         after 31min
+         expect A Online on n2",
+    );
+}
