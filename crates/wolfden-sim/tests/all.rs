@@ -7,6 +7,7 @@ mod conformance;
 mod failover_times;
 mod faults;
 mod health_checks;
+mod locked_groups;
 mod log_overwrite_and_compaction;
 mod quorum;
 mod rejoin;

@@ -20,6 +20,8 @@ impl ClusterState {
         command: &Command,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
+        // This comes first, because a rollback would discard the event that a lock logs.
+        self.check_locks(command, effects)?;
         if !changes_configuration(command) {
             return self.execute_unchecked(proposer, command, effects);
         }
@@ -49,6 +51,7 @@ impl ClusterState {
             // The output is that of the last command.
             Command::Batch(commands) => {
                 commands.iter().try_fold(CommandOutput::Done, |_, command| {
+                    self.check_locks(command, effects)?;
                     self.execute_unchecked(proposer, command, effects)
                 })
             }
@@ -135,18 +138,12 @@ impl ClusterState {
             Operation::OnlineGroup { group, node, options } => {
                 let group = self.resolve_group(group)?;
                 let node = self.resolve_target(node.as_ref())?;
-                if !options.ignore_locks {
-                    self.check_online_group_locks(group, node, effects)?;
-                }
                 self.with_options(Scope::Group(group), options, |state| {
                     state.online_group(group, node, effects)
                 })
             }
             Operation::OfflineGroup { group, options } => {
                 let group = self.resolve_group(group)?;
-                if !options.ignore_locks {
-                    self.check_group_locks(group, effects)?;
-                }
                 self.with_options(Scope::Group(group), options, |state| {
                     state.offline_group(group, effects)
                 })
@@ -188,18 +185,12 @@ impl ClusterState {
             }
             Operation::OnlineResource { resource, options } => {
                 let resource = self.resolve_resource(resource)?;
-                if !options.ignore_locks {
-                    self.check_provider_locks(resource, effects)?;
-                }
                 self.with_options(Scope::WithProviders(resource), options, |state| {
                     state.online_resource(resource, effects)
                 })
             }
             Operation::OfflineResource { resource, force, options } => {
                 let resource = self.resolve_resource(resource)?;
-                if !options.ignore_locks {
-                    self.check_dependent_locks(resource, effects)?;
-                }
                 self.with_options(Scope::WithDependents(resource), options, |state| {
                     state.offline_resource(resource, *force, options, effects)
                 })
@@ -209,14 +200,11 @@ impl ClusterState {
             }
             Operation::RestartResource { resource } => {
                 let resource = self.resolve_resource(resource)?;
-                self.check_dependent_locks(resource, effects)?;
                 self.restart_on_request(resource, effects)
             }
             Operation::ChangeResourceGroup { resource, group } => {
                 let resource = self.resolve_resource(resource)?;
                 let group = self.resolve_group(group)?;
-                self.check_group_locks(self.resource(resource)?.group, effects)?;
-                self.check_group_locks(group, effects)?;
 
                 if self.group(group)?.is_shared_volume() {
                     return self.share_disk_in(resource, group, effects);
@@ -417,7 +405,7 @@ impl ClusterState {
         result
     }
 
-    fn resolve_target(&self, node: Option<&NodeRef>) -> Result<Option<NodeId>, Refusal> {
+    pub(super) fn resolve_target(&self, node: Option<&NodeRef>) -> Result<Option<NodeId>, Refusal> {
         node.map(|node| self.resolve_node(node)).transpose()
     }
 }

@@ -17,6 +17,7 @@ use super::model::cluster_state::{
     ClusterState, Group, MoveKind, NodeState, Resource, ResourceState,
 };
 use super::policy::placement::choose_node;
+use crate::state::policy::locked_mode::Urgency;
 
 /// The private property of a volume's group that turns redirected access on.
 pub const REDIRECTED_ACCESS: &str = "RedirectedAccess";
@@ -476,11 +477,13 @@ impl ClusterState {
             return;
         };
 
+        let urgency = if is_connected { Urgency::Optional } else { Urgency::Recovery };
         // A handover is not a failover, so FailoverThreshold neither counts nor prevents it.
         self.begin_move(
             id,
             target,
             MoveKind::Manual,
+            urgency,
             [vec![reason], decision.reasons()].concat(),
             effects,
         );

@@ -14,7 +14,6 @@ fn sample_state() -> ClusterState {
     cluster.create_online_group(WEB.0, "Web");
     cluster
         .apply(Operation::SetPreferredOwners { group: WEB.into(), nodes: vec![NodeId(2).into()] });
-    cluster.set_properties(&Object::Group(WEB), &[("LockedFromMoving", 1)]);
     cluster.apply(Operation::PauseNode {
         node: NodeId(3).into(),
         drain: DrainMode::None,
@@ -23,6 +22,7 @@ fn sample_state() -> ClusterState {
     let cold_start_index = cluster.state.applied;
     cluster.fence_node(2);
     cluster.start_node(1, Some(cold_start_index));
+    cluster.set_properties(&Object::Group(WEB), &[("LockedFromMoving", 1)]);
     cluster.state
 }
 

@@ -15,6 +15,7 @@ use crate::state::model::cluster_state::{
 use crate::state::model::group_state::GroupState;
 use crate::state::model::object_lookup::not_available;
 use crate::state::policy::affinity::AffinityConstraints;
+use crate::state::policy::locked_mode::Urgency;
 use crate::state::policy::memory_capacity::MemoryFit;
 use crate::state::policy::placement;
 use crate::state::properties::common;
@@ -177,6 +178,7 @@ impl ClusterState {
                 id,
                 to,
                 MoveKind::Manual,
+                Urgency::Forced,
                 vec!["asked to be brought online there".to_owned()],
                 effects,
             );
@@ -282,7 +284,7 @@ impl ClusterState {
         if is_waiting_for_owner {
             self.change_owner(id, to, MoveKind::Manual, reasons, effects);
         } else {
-            self.begin_move(id, to, MoveKind::Manual, reasons, effects);
+            self.begin_move(id, to, MoveKind::Manual, Urgency::Forced, reasons, effects);
         }
         Ok(CommandOutput::Pending)
     }

@@ -23,6 +23,7 @@ use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{
     ClusterState, Group, MoveKind, NodeState, Resource, ResourceState,
 };
+use crate::state::policy::locked_mode::Urgency;
 use crate::state::policy::placement;
 use crate::{Change, Component};
 
@@ -253,7 +254,7 @@ impl ClusterState {
                     "its node is paused, and none of its resources is running there".to_owned(),
                 ];
                 reasons.extend(decision.reasons());
-                self.begin_move(id, to, MoveKind::Drain, reasons, effects);
+                self.begin_move(id, to, MoveKind::Drain, Urgency::Recovery, reasons, effects);
             }
         }
     }

@@ -14,6 +14,7 @@ use wolfden_api::codes::win32;
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, NodeId, Refusal, names};
 
+use super::locked_mode::Urgency;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, Group, MoveKind};
 
@@ -260,12 +261,9 @@ impl ClusterState {
             else {
                 continue;
             };
-            if self.cannot_take_reason(other, to).is_none()
-                && self.owner_is_up(other_id)
-                && !other.config.locked_from_moving
-            {
+            if self.cannot_take_reason(other, to).is_none() && self.owner_is_up(other_id) {
                 let reasons = vec![format!("an affinity rule keeps it on one node with '{name}'")];
-                self.begin_move(other_id, to, kind, reasons, effects);
+                self.begin_move(other_id, to, kind, Urgency::Optional, reasons, effects);
             }
         }
     }

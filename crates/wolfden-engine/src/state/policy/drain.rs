@@ -19,6 +19,7 @@ use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{DrainMode, Failback, Guid, Level, NodeId, Refusal};
 
 use super::characteristics::VETO_DRAIN;
+use super::locked_mode::Urgency;
 use super::placement;
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
@@ -135,26 +136,13 @@ impl ClusterState {
                 self.record_drained_group(id, group_id);
                 continue;
             }
-            if self.nodes.get(&id).is_some_and(|node| node.leaving) || self.is_drained_by_force(id)
-            {
-                self.drain_group(group_id, target, effects);
-                continue;
-            }
-
-            if group.config.locked_from_moving {
-                self.log_drain_blocked(group_id, "LockedFromMoving is 1".to_owned(), effects);
-                continue;
-            }
-            if let Some(locked) = self.locked_resource_in(group_id) {
-                let reason = format!("'{}' is locked by its library", locked.config.name);
-                self.log_drain_blocked(group_id, reason, effects);
-                continue;
-            }
-
+            let urgency = self.drain_urgency(id);
+            let is_decided =
+                urgency == Urgency::Forced || self.lock_against_move(group, urgency).is_some();
             let may_veto = |r: &&Resource| r.has_characteristic(VETO_DRAIN) && r.state.is_active();
             let waiting: VecSet<Guid> =
                 self.resources_of(group_id).filter(may_veto).map(|r| r.id).collect();
-            if waiting.is_empty() {
+            if is_decided || waiting.is_empty() {
                 self.drain_group(group_id, target, effects);
             } else if let Some(group) = self.groups.get_mut(&group_id) {
                 group.drain = Some(DrainCheck { round: effects.index, waiting });
@@ -173,6 +161,12 @@ impl ClusterState {
     ) {
         let Some(group) = self.groups.get(&group_id) else { return };
         let from = group.owner;
+        let urgency = self.drain_urgency(from);
+        if let Some(lock) = self.lock_against_move(group, urgency) {
+            self.log_drain_blocked(group_id, lock, effects);
+            return;
+        }
+
         let decision = placement::choose_node(self, group, MoveKind::Drain);
         let mut reasons = decision.reasons();
         let (chosen, failure) = match target.map(|to| (to, self.cannot_take_reason(group, to))) {
@@ -193,9 +187,18 @@ impl ClusterState {
         match chosen.or_else(|| self.fallback_owner_for_drain(group, target)) {
             Some(to) => {
                 self.record_drained_group(from, group_id);
-                self.begin_move(group_id, to, MoveKind::Drain, reasons, effects);
+                self.begin_move(group_id, to, MoveKind::Drain, urgency, reasons, effects);
             }
             None => self.log_drain_move_failed(group_id, failure, reasons, effects),
+        }
+    }
+
+    fn drain_urgency(&self, id: NodeId) -> Urgency {
+        let is_stopping = self.nodes.get(&id).is_some_and(|node| node.leaving);
+        if is_stopping || self.is_drained_by_force(id) {
+            Urgency::Forced
+        } else {
+            Urgency::Optional
         }
     }
 
@@ -379,14 +382,19 @@ impl ClusterState {
                     let Some(group) = self.groups.get(&group_id) else { continue };
                     if group.owner != id
                         && group.moving.is_none()
-                        && !group.config.locked_from_moving
-                        && self.locked_resource_in(group_id).is_none()
                         && self.cannot_take_reason(group, id).is_none()
                     {
                         let reasons = vec![format!(
                             "the drain of '{name}' had moved it away; FailbackGroupsImmediately"
                         )];
-                        self.begin_move(group_id, id, MoveKind::Failback, reasons, effects);
+                        self.begin_move(
+                            group_id,
+                            id,
+                            MoveKind::Failback,
+                            Urgency::Optional,
+                            reasons,
+                            effects,
+                        );
                     }
                 }
             }

@@ -10,11 +10,14 @@
 
 use wolfden_api::{Guid, Level, Millis, NodeId, Time};
 
+use super::locked_mode::Urgency;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, Group, MoveKind};
 
 const HOUR_MS: u64 = 3_600_000;
 const DAY_MS: u64 = 24 * HOUR_MS;
+/// How long a library's lock postpones a failback before it is considered again.
+const LOCK_RETRY_DELAY: Millis = Millis::seconds(60);
 
 impl Group {
     /// When failback is next considered. Nothing is due while the group moves.
@@ -63,8 +66,7 @@ impl ClusterState {
     /// failback window. A group that is moving is considered when its move ends.
     pub(in crate::state) fn consider_failback(&mut self, id: Guid, effects: &mut Effects) {
         let Some(group) = self.groups.get(&id) else { return };
-        let is_blocked = group.failback_suspended || group.config.locked_from_moving;
-        if !group.config.auto_failback || is_blocked {
+        if !group.config.auto_failback || group.failback_suspended {
             return;
         }
         if group.moving.is_some() {
@@ -75,6 +77,16 @@ impl ClusterState {
         }
 
         let Some(target) = self.more_preferred_owner(group) else { return };
+        if self.lock_against_move(group, Urgency::Optional).is_some() {
+            // A library releases its lock by itself, as when a backup ends.
+            if self.locked_resource_in(id).is_some()
+                && let Some(group) = self.groups.get_mut(&id)
+            {
+                group.failback_at = Some(effects.at + LOCK_RETRY_DELAY);
+            }
+            return;
+        }
+
         let name = group.config.name.clone();
         let target_name = self.node_name(target);
         let mut reasons = vec![
@@ -103,7 +115,7 @@ impl ClusterState {
             reasons.push(format!("it is between {start}:00 and {end}:00"));
         }
 
-        self.begin_move(id, target, MoveKind::Failback, reasons, effects);
+        self.begin_move(id, target, MoveKind::Failback, Urgency::Optional, reasons, effects);
     }
 
     /// FailbackGroupsPerPolicy (MS-CMRP 3.1.4.2.127): moves to a resumed node the groups whose
@@ -116,10 +128,7 @@ impl ClusterState {
             else {
                 continue;
             };
-            let is_locked =
-                group.config.locked_from_moving || self.locked_resource_in(id).is_some();
-            if is_locked || !self.owner_is_up(id) || self.cannot_take_reason(group, node).is_some()
-            {
+            if !self.owner_is_up(id) || self.cannot_take_reason(group, node).is_some() {
                 continue;
             }
 
@@ -132,7 +141,7 @@ impl ClusterState {
                 continue;
             };
             let reasons = vec![format!("{reason}; FailbackGroupsPerPolicy")];
-            self.begin_move(id, node, MoveKind::Failback, reasons, effects);
+            self.begin_move(id, node, MoveKind::Failback, Urgency::Optional, reasons, effects);
         }
     }
 

@@ -12,6 +12,7 @@ use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{Guid, Level, Millis, NodeId, Refusal};
 
 use super::call_arguments::Scope;
+use super::locked_mode::Urgency;
 use super::placement::{self, PlacementDecision};
 use crate::Change;
 use crate::state::command::CommandOutput;
@@ -62,14 +63,16 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> FailoverResult {
         let threshold = self.groups.get(&id).map_or(0, |group| self.failover_threshold(group));
+        let lock =
+            self.groups.get(&id).and_then(|group| self.lock_against_move(group, Urgency::Recovery));
         let Some(group) = self.groups.get_mut(&id) else {
             return FailoverResult::Refused(Vec::new());
         };
         if group.moving.is_some() {
             return FailoverResult::Moving;
         }
-        if group.config.locked_from_moving {
-            reasons.push("LockedFromMoving is 1".to_owned());
+        if let Some(lock) = lock {
+            reasons.push(lock);
             return FailoverResult::Refused(reasons);
         }
 
@@ -98,19 +101,26 @@ impl ClusterState {
         if let Some(group) = self.groups.get_mut(&id) {
             group.failovers.push_back(effects.at);
         }
-        self.begin_move(id, to, kind, reasons, effects);
+        self.begin_move(id, to, kind, Urgency::Recovery, reasons, effects);
         FailoverResult::Moving
     }
 
-    /// Starts a move: from now on nothing of the group is wanted on its present owner.
+    /// Starts a move, unless a lock prevents it. From now on nothing of the group is wanted on its
+    /// present owner.
     pub(in crate::state) fn begin_move(
         &mut self,
         id: Guid,
         to: NodeId,
         kind: MoveKind,
+        urgency: Urgency,
         reasons: Vec<String>,
         effects: &mut Effects,
     ) {
+        if self.groups.get(&id).is_none_or(|group| self.lock_against_move(group, urgency).is_some())
+        {
+            return;
+        }
+
         let to_name = self.node_name(to);
         self.set_options(Scope::Group(id), None);
         let Some(group) = self.groups.get_mut(&id) else { return };

@@ -15,6 +15,7 @@
 use clusreg::{Hive, VecMap, VecSet};
 use wolfden_api::{Guid, NodeId, names};
 
+use super::locked_mode::Urgency;
 use crate::state::HeartbeatSpan;
 use crate::state::model::cluster_state::{ClusterState, Group};
 use crate::state::properties::common;
@@ -124,8 +125,12 @@ impl ClusterState {
     }
 
     /// The nodes that a group prefers at a cold start: its first preferred owner, else those of its
-    /// preferred site, else those of the cluster's. Empty if it has no preference.
+    /// preferred site, else those of the cluster's. Empty if it has no preference, or must not move.
     pub(in crate::state) fn cold_start_nodes(&self, group: &Group) -> Vec<NodeId> {
+        if self.lock_against_move(group, Urgency::Recovery).is_some() {
+            return Vec::new();
+        }
+
         let nodes_at = |wanted: &str| -> Vec<NodeId> {
             let is_at_site =
                 |id: &NodeId| self.site(*id).is_some_and(|site| names::same(site, wanted));

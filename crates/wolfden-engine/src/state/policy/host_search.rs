@@ -12,6 +12,7 @@
 
 use wolfden_api::{Guid, Level, NodeId};
 
+use super::locked_mode::Urgency;
 use super::memory_capacity::MemoryFit;
 use super::placement;
 use crate::state::effects::Effects;
@@ -84,7 +85,9 @@ impl ClusterState {
         if let Some(obstacle) = self.cannot_take_reason(group, group.owner) {
             reasons.insert(0, format!("{owner} {obstacle}"));
         }
-        self.begin_move(id, to, MoveKind::Drain, reasons, effects);
+        // A group on a fallback owner has not finished leaving its former node.
+        let urgency = if group.awaits_host { Urgency::Forced } else { Urgency::Recovery };
+        self.begin_move(id, to, MoveKind::Drain, urgency, reasons, effects);
     }
 
     /// Whether the group should look for another node now (rule 3).
@@ -107,9 +110,7 @@ impl ClusterState {
                 && self.enforced_anti_affinity_conflict(group, group.owner).is_some()
         };
 
-        !group.config.locked_from_moving
-            && self.may_start(group)
-            && (has_barred_resource() || has_conflict())
+        self.may_start(group) && (has_barred_resource() || has_conflict())
     }
 
     /// Marks the groups on fallback owners for reconciliation. Cheap enough to follow every change

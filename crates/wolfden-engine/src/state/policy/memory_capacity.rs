@@ -23,6 +23,7 @@ use wolfden_api::codes::events::RCM_GROUP_PREEMPTED;
 use wolfden_api::{Guid, Level, Millis, NodeId, Time};
 
 use super::affinity::AffinityConstraints;
+use super::locked_mode::Urgency;
 use super::placement;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, Group, MoveKind, NodeState};
@@ -269,7 +270,7 @@ impl ClusterState {
                         self.config.balancer_mode
                     ),
                 ];
-                self.begin_move(id, to, MoveKind::Drain, reasons, effects);
+                self.begin_move(id, to, MoveKind::Drain, Urgency::Optional, reasons, effects);
             }
         }
     }
@@ -287,7 +288,7 @@ impl ClusterState {
             let is_idle = g.moving.is_none() && g.drain.is_none() && !g.deleting && !g.is_core();
             is_idle
                 && g.owner == from
-                && !g.config.locked_from_moving
+                && self.lock_against_move(g, Urgency::Optional).is_none()
                 && !g.config.is_not_balanced
                 && self.required_memory(g) > 0
         };

@@ -13,7 +13,7 @@ pub(crate) mod fault_domains;
 pub(crate) mod group_start_order;
 mod host_search;
 mod library_status;
-mod locked_mode;
+pub(super) mod locked_mode;
 pub(crate) mod memory_capacity;
 mod offline_declined;
 mod or_dependencies;

@@ -1,11 +1,10 @@
 //! What follows from a change of the configuration, whether a command, a registry write or an
 //! import has made it.
 
-use wolfden_api::Guid;
 use wolfden_api::object::Object;
 
-use crate::state::ClusterState;
 use crate::state::effects::Effects;
+use crate::state::{ClusterState, Group};
 
 impl ClusterState {
     /// `changed` lists the objects that were created, changed or deleted since `before`.
@@ -33,7 +32,7 @@ impl ClusterState {
                     };
                     if old.config != new.config {
                         affects_waiting_groups = true;
-                        self.on_group_changed(*id, effects);
+                        self.on_group_changed(old, effects);
                     }
                 }
                 Object::Network(id) => {
@@ -65,13 +64,16 @@ impl ClusterState {
         }
     }
 
-    fn on_group_changed(&mut self, id: Guid, effects: &mut Effects) {
-        effects.touch(id);
-        let Some(group) = self.groups.get_mut(&id) else { return };
+    fn on_group_changed(&mut self, old: &Group, effects: &mut Effects) {
+        effects.touch(old.id);
+        let Some(group) = self.groups.get_mut(&old.id) else { return };
 
         // The failback window may have moved.
         if group.failback_at.is_some() {
             group.failback_at = Some(effects.at);
+        }
+        if old.config.locked_from_moving && !group.config.locked_from_moving {
+            self.move_stranded_groups_off_paused_nodes(effects);
         }
     }
 }

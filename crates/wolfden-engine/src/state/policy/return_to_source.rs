@@ -4,6 +4,7 @@
 use wolfden_api::{ChangeOptions, Guid, NodeId, Refusal};
 
 use super::call_arguments::Scope;
+use super::locked_mode::Urgency;
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, MoveKind};
@@ -17,10 +18,6 @@ impl ClusterState {
         options: &ChangeOptions,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
-        if !options.ignore_locks {
-            self.check_move_locks(id, to, effects)?;
-        }
-
         let output = self
             .with_options(Scope::Group(id), options, |state| state.move_group(id, to, effects))?;
         if options.return_on_error
@@ -48,7 +45,7 @@ impl ClusterState {
         let reasons = vec![format!(
             "'{failed}' has failed on the destination; RETURN_TO_SOURCE_NODE_ON_ERROR"
         )];
-        self.begin_move(id, source, MoveKind::Manual, reasons, effects);
+        self.begin_move(id, source, MoveKind::Manual, Urgency::Forced, reasons, effects);
         if let Some(moving) = self.groups.get_mut(&id).and_then(|group| group.moving.as_mut()) {
             moving.is_return = true;
         }
