@@ -103,3 +103,46 @@ fn balancer_runs_once_memory_is_declared() {
          expect A Online on n2",
     );
 }
+
+#[test]
+fn groups_of_a_lost_node_do_not_count_on_the_same_memory() {
+    assert_passes(
+        "nodes 3
+         group A on n3 preferred n3 n1 n2
+         resource RA in A
+         group B on n3 preferred n3 n1 n2
+         resource RB in B
+         set private Memory 1000 of n1
+         set private Memory 1000 of n2
+         set private StartMemory 600 of RA
+         set private StartMemory 600 of RB
+         online A
+         online B
+         begin
+         kill n3
+         after 10s
+         expect A Online on n1
+         expect B Online on n2",
+    );
+}
+
+#[test]
+fn preemption_frees_memory_although_offline_groups_count() {
+    assert_passes(
+        "nodes 1
+         group A on n1
+         resource RA in A
+         group B on n1
+         resource RB in B
+         set private Memory 1000 of n1
+         set private StartMemory 600 of RA
+         set private StartMemory 600 of RB
+         set Priority 3000 of A
+         online B
+         begin
+         set PlacementOptions 2
+         online A
+         after 5s
+         expect A Online",
+    );
+}

@@ -7,8 +7,8 @@
 //!    no other node can host it. It gets a *fallback owner*, where all of it stays offline unless
 //!    an administrator starts it.
 //! 3. Such a group moves as soon as a node can host it. So does one with a wanted resource that
-//!    rule 1 keeps offline, and one that enforced anti-affinity keeps offline. These moves are not
-//!    failovers, and cost no budget.
+//!    rule 1 keeps offline, and one that enforced anti-affinity or a lack of memory keeps offline.
+//!    These moves are not failovers, and cost no budget.
 
 use wolfden_api::{Guid, Level, NodeId};
 
@@ -104,10 +104,11 @@ impl ClusterState {
                     || self.group_missing_library_reason(group.id, group.owner).is_some())
         };
         let has_conflict = || {
-            self.config.enforced_anti_affinity
+            (self.config.enforced_anti_affinity || self.is_memory_tracked())
                 && !self.has_active_resource(group.id)
                 && wanted().next().is_some()
-                && self.enforced_anti_affinity_conflict(group, group.owner).is_some()
+                && (self.enforced_anti_affinity_conflict(group, group.owner).is_some()
+                    || matches!(self.memory_fit(group, group.owner), MemoryFit::Insufficient(_)))
         };
 
         self.may_start(group) && (has_barred_resource() || has_conflict())

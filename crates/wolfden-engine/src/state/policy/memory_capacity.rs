@@ -8,7 +8,8 @@
 //! 2. If there is none, it preempts lower-priority groups: they go offline (event 1251) and come
 //!    back when there is room. MinimumPreemptorPriority sets which groups may preempt,
 //!    MinimumNeverPreemptPriority which are exempt.
-//! 3. A group that finds no room waits for it.
+//! 3. A group that finds no room on its owner moves to a node that has some (`host_search`), or
+//!    else waits.
 //! 4. The balancer (AutoBalancerMode) looks at a node that comes up, and at all nodes every half
 //!    hour: where more than 80 % is in use (AutoBalancerLevel 2: 70 %, 3: 60 %), groups move to the
 //!    emptiest node, the smallest first.
@@ -24,7 +25,6 @@ use wolfden_api::{Guid, Level, Millis, NodeId, Time};
 
 use super::affinity::AffinityConstraints;
 use super::locked_mode::Urgency;
-use super::placement;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, Group, MoveKind, NodeState};
 
@@ -73,9 +73,11 @@ impl ClusterState {
         self.groups.values().filter(move |group| {
             let is_on_node = group.effective_owner() == node;
             let is_running = self.has_active_resource(group.id);
+            let counts_while_offline =
+                offline_counts && !self.capacity.preempted.contains_key(&group.id);
             group.id != except
                 && is_on_node
-                && (is_running || offline_counts || group.moving.is_some())
+                && (is_running || counts_while_offline || group.moving.is_some())
         })
     }
 
@@ -205,28 +207,7 @@ impl ClusterState {
         }
 
         let is_stopped = |group: &&Group| !self.has_active_resource(group.id);
-        let stopped =
-            self.in_placement_order(self.groups.values().filter(is_stopped).map(|group| group.id));
-        for id in stopped {
-            effects.touch(id);
-            let Some(group) = self.groups.get(&id).filter(|group| self.is_displaced(group)) else {
-                continue;
-            };
-
-            let decision = placement::choose_node(self, group, MoveKind::Drain);
-            if let Some(to) =
-                decision.chosen.filter(|to| self.memory_fit(group, *to) == MemoryFit::Fits)
-            {
-                self.capacity.preempted.remove(&id);
-                self.change_owner(id, to, MoveKind::Drain, decision.reasons(), effects);
-            }
-        }
-    }
-
-    /// Whether the group was preempted and still does not fit on its owner.
-    fn is_displaced(&self, group: &Group) -> bool {
-        self.capacity.preempted.contains_key(&group.id)
-            && self.memory_fit(group, group.owner) != MemoryFit::Fits
+        effects.touched.extend(self.groups.values().filter(is_stopped).map(|group| group.id));
     }
 
     // ---- the balancer ----
