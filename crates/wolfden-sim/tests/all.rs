@@ -16,6 +16,7 @@ mod scenario_completion;
 mod scenarios;
 mod schedule;
 mod sites;
+mod stale_references;
 mod state_machine_panics;
 mod store_backups;
 mod storm_shrinking;

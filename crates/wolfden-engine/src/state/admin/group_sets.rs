@@ -8,7 +8,7 @@ use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::rpc::Kind;
-use wolfden_api::{Guid, Level, ProviderChange, Refusal};
+use wolfden_api::{Guid, Level, ProviderChange, Refusal, names};
 
 use crate::Component;
 use crate::state::check_name;
@@ -44,6 +44,9 @@ impl ClusterState {
         }
         check_name(label, name)?;
 
+        if kind == Kind::AffinityRule {
+            self.vacate_key_of_renamed_rule(set, effects)?;
+        }
         if let Ok(taken) = self.name_of(set) {
             let text = format!("There is already a {label} '{taken}'. Choose another name.");
             return Err(
@@ -74,6 +77,32 @@ impl ClusterState {
             format!("The {label} '{name}' was created."),
         );
         Ok(CommandOutput::Done)
+    }
+
+    /// An affinity rule is stored under its first name. If that name is used again, the renamed rule
+    /// moves to the key of its present name.
+    fn vacate_key_of_renamed_rule(
+        &mut self,
+        rule: &Object,
+        effects: &Effects,
+    ) -> Result<(), Refusal> {
+        let Some(name) = self.name_of(rule).ok().filter(|name| !names::same(name, &rule.id()))
+        else {
+            return Ok(());
+        };
+
+        let renamed = Object::AffinityRule(name);
+        let mut batch = Batch::at("");
+        for (from, to) in
+            [(rule.key(), renamed.key()), (rule.parameters_key(), renamed.parameters_key())]
+        {
+            let Some(key) = self.hive.key(&from) else { continue };
+            batch = batch.create_key(to);
+            for (name, value) in key.values() {
+                batch = batch.set_value(name, value.clone());
+            }
+        }
+        self.try_write_hive(&batch.delete_tree(rule.key()), effects)
     }
 
     /// DeleteClusterGroupSet, ClusterRemoveAffinityRule. The member groups stay.
@@ -295,6 +324,29 @@ impl ClusterState {
             return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
         }
         Ok(expression.providers().map(|id| id.to_string()).collect())
+    }
+
+    /// Removes a deleted group from every set, rule and list of providers.
+    pub(super) fn remove_group_from_lists(&mut self, group: Guid, effects: &mut Effects) {
+        // Afterwards, a group without other providers would no longer count as a dependent.
+        self.touch_dependents(None, effects);
+
+        let sets = self.objects(Kind::GroupSet).into_iter().chain(self.objects(Kind::AffinityRule));
+        let dependents = self.dependent_groups.iter().copied().map(Object::Group);
+        let holders: Vec<Object> = sets.map(|(set, _)| set).chain(dependents).collect();
+        let id = group.to_string();
+        for holder in holders {
+            for name in [GROUPS, PROVIDERS] {
+                let mut list = self.read_list(&holder, name);
+                if list.contains(&id) {
+                    list.retain(|other| *other != id);
+                    self.write_hive(
+                        Batch::at(holder.key()).set_value(name, Value::multi_sz(list)),
+                        effects,
+                    );
+                }
+            }
+        }
     }
 
     /// The group set that a group belongs to.

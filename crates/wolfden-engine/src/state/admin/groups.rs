@@ -215,7 +215,10 @@ impl ClusterState {
         for resource in resources {
             self.remove_resource(resource);
         }
+        let owner = self.groups[&id].owner;
         self.remove_group(id);
+        self.remove_group_from_lists(id, effects);
+        self.update_drain_status(owner, effects);
         self.cold_start.release(id);
         self.capacity.preempted.remove(&id);
         self.previous_timeouts.resilience.remove(&id);

@@ -6,6 +6,7 @@
 
 use wolfden_api::codes::events::NM_NODE_EVICTED;
 use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
 use wolfden_api::registry::Batch;
 use wolfden_api::{Level, Millis, NodeId, Refusal};
 
@@ -136,8 +137,30 @@ impl ClusterState {
         self.last_eviction_at = Some(effects.at);
         self.remove_node_from_owner_lists(id, effects);
         self.forget_library_errors_of_node(id);
+        self.forget_node_id(id, effects);
 
         effects.log_event::<NM_NODE_EVICTED>(&[&name]).change = Some(Change::Deleted);
+    }
+
+    /// Clears the remaining references to an evicted node, whose id the next new node will get.
+    fn forget_node_id(&mut self, id: NodeId, effects: &mut Effects) {
+        for node in self.nodes.select_mut(|node| node.drain_target == Some(id)) {
+            node.drain_target = None;
+        }
+        for group in self.groups.select_mut(|group| group.source_node == Some(id)) {
+            group.source_node = None;
+        }
+
+        let mut properties =
+            vec![(Object::Cluster, common::cluster::LOWER_QUORUM_PRIORITY_NODE_ID)];
+        properties.extend(
+            self.groups.keys().map(|group| (Object::Group(*group), common::group::DEFAULT_OWNER)),
+        );
+        for (object, name) in properties {
+            if self.hive.dword(&object.key(), name) == Some(id.0) {
+                self.write_hive(Batch::at(object.key()).delete_value(name), effects);
+            }
+        }
     }
 
     /// Refuses a new node within AddEvictDelay of an eviction. With a lab's timing, the delay

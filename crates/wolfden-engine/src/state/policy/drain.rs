@@ -82,8 +82,9 @@ impl ClusterState {
     fn check_can_drain(&self, node: &Node, target: Option<NodeId>) -> Result<(), Refusal> {
         let name = &node.config.name;
         let refuse = |code, text: String| Err(Refusal::new(code, text).with_fact("Node", name));
-        let can_take_groups =
-            |other: &Node| other.id != node.id && other.state == NodeState::Up && !other.paused;
+        let can_take_groups = |other: &Node| {
+            other.id != node.id && other.state == NodeState::Up && !other.paused && !other.leaving
+        };
 
         if node.drain == DrainStatus::InProgress {
             let text = format!(
@@ -318,7 +319,7 @@ impl ClusterState {
         let is_moving = self
             .groups
             .values()
-            .any(|g| g.owner == id && (g.moving.is_some() || g.drain.is_some()));
+            .any(|g| g.owner == id && (g.moving.is_some() || g.drain.is_some() || g.deleting));
         if is_moving {
             return;
         }
