@@ -146,3 +146,75 @@ fn preemption_frees_memory_although_offline_groups_count() {
          expect A Online",
     );
 }
+
+#[test]
+fn group_starts_with_a_set_that_has_no_delay() {
+    assert_passes(
+        "nodes 1
+         group A on n1
+         resource RA in A
+         group B on n1
+         resource RB in B
+         begin
+         cluster group-set create S
+         cluster group-set add S B
+         cluster group-set properties S StartupSetting=1 StartupDelay=0
+         cluster group add-dependency A S
+         RB takes 60s online
+         online A
+         online B
+         after 1s
+         expect A Online",
+    );
+}
+
+#[test]
+fn group_stays_offline_after_a_cold_start_although_it_fails_over() {
+    assert_passes(
+        "nodes 3
+         group G on n3 set ColdStartSetting 1
+         resource R in G
+         online G
+         begin
+         kill n1 n2 n3
+         start n1 n2
+         after 30s
+         expect G Offline",
+    );
+}
+
+#[test]
+fn group_that_waits_for_its_preferred_node_can_be_moved() {
+    assert_passes(
+        "nodes 3
+         group G on n3 preferred n3
+         resource R in G
+         online G
+         begin
+         kill n1 n2 n3
+         start n1 n2
+         after 15s
+         expect G Offline on n3
+         move G to n1
+         after 1s
+         expect G Online on n1",
+    );
+}
+
+#[test]
+fn node_that_a_group_waits_for_can_be_evicted() {
+    assert_passes(
+        "nodes 3
+         group G on n3 preferred n3
+         resource R in G
+         online G
+         begin
+         kill n1 n2 n3
+         start n1 n2
+         after 15s
+         expect G Offline on n3
+         evict n3
+         after 1s
+         expect G Online",
+    );
+}

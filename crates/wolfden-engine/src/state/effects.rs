@@ -20,6 +20,8 @@ pub(super) struct Effects {
     /// A resource has stopped, or capacity settings have changed, so waiting groups may be able to
     /// start.
     pub(super) freed_capacity: bool,
+    /// A group has begun to start, so groups that wait for its set may be able to follow.
+    pub(super) has_started_group: bool,
 }
 
 impl Effects {
@@ -31,6 +33,7 @@ impl Effects {
             touched: VecSet::new(),
             settled: VecSet::new(),
             freed_capacity: false,
+            has_started_group: false,
         }
     }
 

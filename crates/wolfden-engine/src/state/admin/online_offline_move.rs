@@ -245,7 +245,8 @@ impl ClusterState {
         // On an isolated node the group may still be running.
         let is_stopped =
             self.nodes.get(&group.owner).is_some_and(|n| n.fenced) && !self.is_unmonitored(group);
-        let is_waiting_for_owner = self.waits_for_owner(group) && is_stopped;
+        let is_waiting_for_owner =
+            !self.owner_is_up(id) && self.waits_for_a_node(group) && is_stopped;
         if !self.owner_is_up(id) && !is_waiting_for_owner {
             return Err(Refusal::new(
                 win32::ERROR_HOST_NODE_NOT_AVAILABLE,

@@ -41,9 +41,14 @@ pub struct ColdStart {
 }
 
 impl ColdStart {
-    /// Stops holding a group back: it was placed, explicitly started or deleted.
+    /// Stops holding a group back: it was explicitly started or stopped, or deleted.
     pub(in crate::state) fn release(&mut self, group: Guid) {
         self.kept_offline.remove(&group);
+        self.stop_waiting(group);
+    }
+
+    /// Ends the wait for a preferred node. A group that is kept offline stays so on any node.
+    pub(in crate::state) fn stop_waiting(&mut self, group: Guid) {
         self.waiting.remove(&group);
         if self.waiting.is_empty() {
             self.wait_until = None;
@@ -157,7 +162,7 @@ impl ClusterState {
             }
 
             let owner = group.owner;
-            self.cold_start.release(id);
+            self.cold_start.stop_waiting(id);
             if let Some(group) = self.groups.get_mut(&id) {
                 // Priority 0 means no automatic start.
                 group.held |= group.config.priority == 0;

@@ -48,7 +48,7 @@ impl ClusterState {
         let incarnation = node.incarnation;
         // Groups that wait for this node to restart may be placed elsewhere now.
         let is_free =
-            |group: &Group| is_up || (self.waits_for_owner(group) && !self.is_unmonitored(group));
+            |group: &Group| is_up || (self.waits_for_a_node(group) && !self.is_unmonitored(group));
         let can_move = |group: &Group| {
             is_free(group)
                 && (group.awaits_host
@@ -104,9 +104,11 @@ impl ClusterState {
     /// Removes a node that runs nothing, and every reference to it.
     fn remove_node(&mut self, id: NodeId, effects: &mut Effects) {
         let name = self.node_name(id);
-        if self.shutdown.awaited.remove(&id) {
-            self.fail_over_groups_of(id, effects);
+        self.shutdown.awaited.remove(&id);
+        for group in self.groups.values().filter(|group| group.owner == id) {
+            self.cold_start.stop_waiting(group.id);
         }
+        self.fail_over_groups_of(id, effects);
 
         let is_moving_here =
             |group: &&Group| group.moving.as_ref().is_some_and(|moving| moving.to == id);

@@ -85,6 +85,9 @@ impl ClusterState {
     /// 2.6).
     pub(in crate::state) fn reconcile_groups(&mut self, effects: &mut Effects) {
         loop {
+            if std::mem::take(&mut effects.has_started_group) {
+                self.touch_dependents(None, effects);
+            }
             if effects.touched.is_empty() && std::mem::take(&mut effects.freed_capacity) {
                 self.retry_waiting_groups(effects);
             }
@@ -430,7 +433,7 @@ impl ClusterState {
         effects: &mut Effects,
     ) {
         if state == ResourceState::OnlineCallIssued {
-            self.record_group_start(id, effects.at);
+            self.record_group_start(id, effects);
             if let Some(cause) = self.network_failure_at_start(id, effects) {
                 self.on_resource_failed(id, cause, effects);
                 return;

@@ -277,7 +277,7 @@ impl ClusterState {
         }
         self.clear_locks(id);
         self.clear_status_details(id);
-        self.cold_start.release(id);
+        self.cold_start.stop_waiting(id);
 
         if kind == MoveKind::Manual {
             // DefaultOwner is the target of the last manual move.
@@ -347,7 +347,7 @@ impl ClusterState {
     }
 
     /// Whether the group waits for its previous owner or a preferred node to start.
-    fn waits_for_a_node(&self, group: &Group) -> bool {
+    pub(in crate::state) fn waits_for_a_node(&self, group: &Group) -> bool {
         self.waits_for_owner(group) || self.cold_start.waiting.contains(&group.id)
     }
 

@@ -84,14 +84,16 @@ impl ClusterState {
     }
 
     /// Records when the resource's group begins to start. The delays of group sets count from then.
-    pub(super) fn record_group_start(&mut self, resource: Guid, now: Time) {
+    pub(super) fn record_group_start(&mut self, resource: Guid, effects: &mut Effects) {
         let Some(group) = self.resources.get(&resource).map(|r| r.group) else { return };
         let is_running = self.has_active_resource(group);
         if !is_running
             && self.hive.has_key(SETS)
             && let Some(group) = self.groups.get_mut(&group)
         {
-            group.starting_since = Some(now);
+            group.starting_since = Some(effects.at);
+            // A set without a delay has started now, and no timer will say so.
+            effects.has_started_group = true;
         }
     }
 
