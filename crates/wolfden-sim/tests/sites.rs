@@ -261,3 +261,33 @@ fn distant_witness_gives_quorum() {
         }
     }
 }
+
+#[test]
+fn preferred_sites_are_tried_in_order() {
+    crate::assert_passes(
+        "nodes 3
+         site A n1
+         site B n2
+         site C n3
+         group G on n1
+         begin
+         cluster group properties G PreferredSite=C;B
+         move G
+         after 1s
+         expect G Offline on n3",
+    );
+}
+
+#[test]
+fn preferred_site_keeps_its_votes_beside_a_node_without_one() {
+    crate::assert_passes(
+        "nodes 5
+         site A n1 n2
+         site B n3 n4 n5
+         set NodeWeight 0 of n3
+         set PreferredSite A
+         begin
+         after 60s
+         expect votes n1 n2 n5",
+    );
+}

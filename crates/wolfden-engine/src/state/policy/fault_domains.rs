@@ -108,20 +108,14 @@ impl ClusterState {
         self.site(a).zip(self.site(b)).is_some_and(|(a, b)| !names::same(a, b))
     }
 
-    /// Ranks a node's site for a group, best first: the group's preferred site, its current site,
+    /// Ranks a node's site for a group, best first: the group's preferred sites, its current site,
     /// the cluster's preferred site, any other.
-    pub(super) fn site_rank(&self, group: &Group, node: NodeId) -> u8 {
-        let Some(site) = self.site(node) else { return 3 };
-        let is_site = |other: &str| names::same(other, site);
-        if group.config.preferred_site.iter().any(|wanted| is_site(wanted)) {
-            0
-        } else if self.site(group.owner).is_some_and(is_site) {
-            1
-        } else if is_site(&self.config.preferred_site) {
-            2
-        } else {
-            3
-        }
+    pub(super) fn site_rank(&self, group: &Group, node: NodeId) -> usize {
+        let Some(site) = self.site(node) else { return usize::MAX };
+        let preferred = group.config.preferred_site.iter().map(String::as_str);
+        let mut order =
+            preferred.chain(self.site(group.owner)).chain([self.config.preferred_site.as_str()]);
+        order.position(|other| names::same(other, site)).unwrap_or(usize::MAX)
     }
 
     /// The nodes that a group prefers at a cold start: its first preferred owner, else those of its
@@ -157,7 +151,9 @@ impl ClusterState {
         };
         let has_preferred_site = !self.config.preferred_site.is_empty();
         named.or_else(|| {
-            self.up_nodes().into_iter().find(|id| has_preferred_site && is_elsewhere(id))
+            self.up_nodes().into_iter().find(|id| {
+                has_preferred_site && self.nodes[id].config.weight == 1 && is_elsewhere(id)
+            })
         })
     }
 }
