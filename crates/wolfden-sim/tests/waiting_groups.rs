@@ -218,3 +218,18 @@ fn node_that_a_group_waits_for_can_be_evicted() {
          expect G Online",
     );
 }
+
+#[test]
+fn online_is_refused_without_a_possible_owner() {
+    assert_passes(
+        "nodes 3
+         group G on n1
+         resource R in G possible n1
+         online G
+         begin
+         kill n1
+         until settled
+         expect refused 5071: online R
+         expect refused 5015: online G",
+    );
+}

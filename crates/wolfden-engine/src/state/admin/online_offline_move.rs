@@ -67,6 +67,24 @@ impl ClusterState {
         Ok(())
     }
 
+    /// For a resource that excludes its group's owner, refuses unless the group can move to a
+    /// possible owner (KB 313882).
+    fn check_possible_owner_is_up(&self, group: &Group, resource: &str) -> Result<(), Refusal> {
+        let can_own = |node: &NodeId| {
+            !self.nodes[node].paused && self.resource_excluding_node(group.id, *node).is_none()
+        };
+        if self.up_nodes().iter().any(can_own) {
+            return Ok(());
+        }
+        let text = format!(
+            "Node '{}' is not a possible owner of '{resource}', and no other node can host its \
+             group. Start or resume a possible owner, or add one.",
+            self.node_name(group.owner)
+        );
+        Err(Refusal::new(win32::ERROR_NODE_CANT_HOST_RESOURCE, text)
+            .with_fact("Resource", resource))
+    }
+
     /// Refuses a node that cannot be the target of a manual move.
     fn check_move_target(&self, group: &Group, to: NodeId) -> Result<(), Refusal> {
         let node = self.node(to)?;
@@ -150,6 +168,11 @@ impl ClusterState {
             None => {
                 self.check_owner_can_start(group)?;
                 self.check_enforced_anti_affinity(group)?;
+                if let Some(resource) = self.resource_excluding_node(id, group.owner) {
+                    self.check_possible_owner_is_up(group, &resource).map_err(|refusal| {
+                        refusal.with_code(win32::ERROR_HOST_NODE_NOT_RESOURCE_OWNER)
+                    })?;
+                }
             }
         }
 
@@ -331,6 +354,11 @@ impl ClusterState {
         }
         self.check_enforced_anti_affinity(group)?;
         self.check_not_unused_alternative(resource)?;
+        let needed = self.with_providers(id);
+        let is_barred = |r: &&Resource| !r.has_possible_owner(group.owner) && needed.contains(r);
+        if let Some(barred) = self.blocking_resources(group.id, group.owner).find(is_barred) {
+            self.check_possible_owner_is_up(group, &barred.config.name)?;
+        }
 
         let group_id = group.id;
         let unused = self.unused_alternatives(group_id);

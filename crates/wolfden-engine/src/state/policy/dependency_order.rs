@@ -47,7 +47,7 @@ impl ClusterState {
     }
 
     /// A resource and its direct and indirect providers, nearest first.
-    pub(super) fn with_providers(&self, id: Guid) -> Vec<&Resource> {
+    pub(in crate::state) fn with_providers(&self, id: Guid) -> Vec<&Resource> {
         self.reachable(id, |resource| resource.config.dependencies.providers().collect())
     }
 

@@ -24,7 +24,7 @@ impl ClusterState {
     }
 
     /// The resources that keep a group away from a node (rule 1).
-    pub(super) fn blocking_resources(
+    pub(in crate::state) fn blocking_resources(
         &self,
         group: Guid,
         node: NodeId,
