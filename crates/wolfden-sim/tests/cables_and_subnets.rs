@@ -89,3 +89,15 @@ fn pulled_cable_fails_only_the_address_that_was_online() {
         role.replace("on n1", "on n1 preferred n1 n2")
     ));
 }
+
+#[test]
+fn two_unreachable_interfaces_log_a_partition() {
+    crate::assert_passes(
+        "nodes 2 networks 2
+         begin
+         cut network 2 n1 n2
+         after 10s
+         expect event 1126
+         expect event 1129",
+    );
+}

@@ -285,6 +285,17 @@ impl ClusterState {
                 }
             }
             if old_state != new_state {
+                // Windows reports a partition when two nodes lose each other, although MS-CMRP calls
+                // the resulting state Down.
+                if (old_state, new_state) == (NetworkState::Up, NetworkState::Down)
+                    && new_interfaces
+                        .iter()
+                        .filter(|state| **state == InterfaceState::Unreachable)
+                        .count()
+                        == 2
+                {
+                    log_network_state(&network.name, NetworkState::Partitioned, effects);
+                }
                 log_network_state(&network.name, new_state, effects);
             }
         }
