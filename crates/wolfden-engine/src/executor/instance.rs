@@ -182,7 +182,7 @@ impl Instance {
 
     /// Issues the missing calls to an instance that may be running.
     pub(super) fn reconcile_running(&mut self, target: Target<'_>, out: &mut Outbox) {
-        let Target { resource, spec, .. } = target;
+        let resource = target.resource;
         if self.has_new_call(target) {
             self.call_active(target, out);
         }
@@ -193,6 +193,12 @@ impl Instance {
             out.push(self.call(resource.id, call, EntryPoint::Cancel));
         }
 
+        self.update_timing(target, out);
+    }
+
+    /// Passes new intervals and timeouts to an open instance, which need not be reopened for them.
+    fn update_timing(&mut self, target: Target<'_>, out: &mut Outbox) {
+        let Target { resource, spec, .. } = target;
         if self.spec.timing != spec.timing && self.open == OpenState::Open {
             let entry = EntryPoint::Configure(spec.timing);
             Arc::make_mut(&mut self.spec).timing = spec.timing;
@@ -216,6 +222,8 @@ impl Instance {
         if self.spec.name != spec.name {
             spec.name.clone_into(&mut Arc::make_mut(&mut self.spec).name);
         }
+
+        self.update_timing(target, out);
 
         let is_stale = self.is_stale(monitor, spec);
         match &self.open {
