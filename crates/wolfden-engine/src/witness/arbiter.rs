@@ -246,6 +246,8 @@ impl Arbiter {
         if self.backoff_until.is_some_and(|until| until <= cx.now()) {
             self.backoff_until = None;
         }
+        self.host_report.take_if(|(_, sequence)| !env.requests.is_pending(*sequence));
+        self.renew_request.take_if(|sequence| !env.requests.is_pending(*sequence));
         self.release_if_departing(env);
         if cx.state().quorum.witness.is_none() && self.is_settled() && !self.has_challenged {
             return;
