@@ -165,8 +165,11 @@ fn relocate_text(text: &str, from: &str, to: &str) -> String {
         let before = &rest[..index];
         let after = &rest[index + from.len()..];
         let is_name_char = |ch: char| ch.is_alphanumeric() || matches!(ch, '-' | '_' | '.');
-        // `/a/lab` is neither in `/a/lab-2` nor in `/b/a/lab`.
-        let is_full_match = !after.starts_with(is_name_char) && !before.ends_with(is_name_char);
+        // `/a/lab` is neither in `/a/lab-2` nor in `/b/a/lab`, but it is in `-D/a/lab`.
+        let word = before.rsplit([' ', '\t', '"', '\'']).next().unwrap_or_default();
+        let follows_option = word.starts_with('-') && word.chars().all(is_name_char);
+        let is_full_match =
+            !after.starts_with(is_name_char) && (follows_option || !before.ends_with(is_name_char));
 
         relocated.push_str(before);
         relocated.push_str(if is_full_match { to } else { from });
@@ -184,6 +187,7 @@ mod tests {
         let check =
             |text: &str, expected: &str| assert_eq!(relocate_text(text, "/a/lab", "/c"), expected);
         check("/a/lab", "/c");
+        check("postgres -D/a/lab/data -k/b/a/lab", "postgres -D/c/data -k/b/a/lab");
         check("/a/lab/shared/hello.txt", "/c/shared/hello.txt");
         check("\"/a/lab/bin/x\" --dir=/a/lab --to /a/labor", "\"/c/bin/x\" --dir=/c --to /a/labor");
         check("/a/lab-2/x /a/lab.old /b/a/lab/x", "/a/lab-2/x /a/lab.old /b/a/lab/x");
