@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use wolfden_api::rpc::Kind;
 use wolfden_engine::EngineSabotage;
 use wolfden_sim::scenario::script::Script;
 use wolfden_sim::scenario::{self, SimRunner, Verdict, golden};
@@ -440,4 +441,58 @@ fn scenario_fails_when_one_node_applies_an_entry_differently() {
     let sabotage = EngineSabotage { diverge_at: Some(last - 1), ..EngineSabotage::default() };
     let failures = scenario::run_script(&script, &mut SimRunner::sabotaged(sabotage));
     assert!(failures.iter().any(|failure| failure.text.contains("same_state")), "{failures:?}");
+}
+
+/// Renames every object at `begin` by adding `prefix`, and uses the new names from there on. Nodes
+/// and types cannot be renamed.
+fn with_renamed_objects(text: &str, prefix: &str) -> Script {
+    let (setup, rest) = golden::split(text).0.split_once("\nbegin").expect("it has a beginning");
+    let mut setup = format!("{setup}\nbegin");
+    let mut runner = SimRunner::new(Replicas::Shared);
+    scenario::run_script(&scenario::parse_file(&setup).expect("a valid setup"), &mut runner);
+    let state = runner.cluster_state().expect("a node runs");
+
+    let mut rest = format!("{rest}\n");
+    setup += &format!("\ncluster rename {prefix}{}", state.config.name);
+    for (kind, noun) in [
+        (Kind::Group, "group"),
+        (Kind::Resource, "resource"),
+        (Kind::Network, "network"),
+        (Kind::NetInterface, "interface"),
+        (Kind::GroupSet, "group-set"),
+        (Kind::AffinityRule, "affinity-rule"),
+    ] {
+        for (_, name) in state.objects(kind) {
+            setup += &format!("\ncluster {noun} rename \"{name}\" \"{prefix}{name}\"");
+            for (open, close) in [(' ', ' '), (' ', '\n'), ('\n', ' '), ('"', '"'), ('[', ']')] {
+                rest = rest.replace(
+                    &format!("{open}{name}{close}"),
+                    &format!("{open}{prefix}{name}{close}"),
+                );
+            }
+        }
+    }
+    let text = setup + &rest;
+    scenario::parse_file(&text).unwrap_or_else(|failures| panic!("{failures:?}\n{text}"))
+}
+
+#[test]
+fn renaming_every_object_changes_no_owner_or_state() {
+    // A common prefix keeps the order of the names, which breaks ties. The other run renames each
+    // object to its own name, which takes the same time.
+    const PREFIX: &str = "A_";
+
+    let mut differences = Vec::new();
+    for file in scenario_files() {
+        let text = fs::read_to_string(&file).expect("a readable file");
+        let [expected, actual] = ["", PREFIX].map(|prefix| {
+            let facts =
+                outcome(&with_renamed_objects(&text, prefix), SimRunner::new(Replicas::Shared));
+            facts.iter().map(|fact| fact.replace(PREFIX, "")).collect::<BTreeSet<_>>()
+        });
+        if actual != expected {
+            differences.push(format!("{}: {:?}", file.display(), &actual ^ &expected));
+        }
+    }
+    assert!(differences.is_empty(), "{}", differences.join("\n"));
 }

@@ -495,7 +495,10 @@ impl Names {
         match new_name(step) {
             Some((Kind::Node, name)) => self.nodes.push(name),
             Some((Kind::Group, name)) => self.groups.push(name),
-            Some((Kind::Resource, name)) => self.resources.push(name),
+            Some((Kind::Resource, name)) => {
+                self.resources.push(name);
+                rename_device(step, &mut self.devices);
+            }
             Some((Kind::Network, _)) => self.networks = networks_after(step, &self.networks),
             Some(_) | None => {}
         }
@@ -511,7 +514,10 @@ impl SymbolTable {
         match new_name(step) {
             Some((Kind::Node, name)) => self.nodes.push(name),
             Some((Kind::Group, name)) => self.groups.push(name),
-            Some((Kind::Resource, name)) => self.resources.push(name),
+            Some((Kind::Resource, name)) => {
+                self.resources.push(name);
+                rename_device(step, &mut self.devices);
+            }
             Some((Kind::Network, _)) => {
                 self.networks = networks_after(step, &self.networks).into_iter().collect();
             }
@@ -532,6 +538,18 @@ fn networks_after(step: &StepKind, before: &[String]) -> Vec<String> {
         network.clone_from(new_name);
     }
     networks
+}
+
+/// Keeps a renamed disk or share known as a device.
+fn rename_device(step: &StepKind, devices: &mut Vec<(String, Witness)>) {
+    if let StepKind::Action(Action::Operation(operation)) = step
+        && let Some(AdminCommand::Object(_, ObjectChange::Rename { name, new_name })) =
+            operation.single_command()
+        && let Some((_, kind)) =
+            devices.iter().find(|(known, _)| wolfden_api::names::same(known, name))
+    {
+        devices.push((new_name.clone(), *kind));
+    }
 }
 
 /// The name that an action gives to an object.

@@ -73,6 +73,7 @@ pub(super) struct OutageMeter {
 
 #[derive(Clone, Debug)]
 struct MeasuredGroup {
+    id: Guid,
     /// The resources that must be online. Never empty.
     resources: Vec<Guid>,
     has_two_owners: bool,
@@ -108,7 +109,12 @@ impl World {
     #[must_use]
     pub fn outages(&self) -> Outages {
         let mut outages = self.outages_with_core_groups();
-        outages.groups.retain(|group| !CORE_GROUPS.contains(&group.name.as_str()));
+        outages.groups.retain(|outage| {
+            match self.newest_state().and_then(|state| state.find_group(&outage.name)) {
+                Some(group) => !group.is_core() && !group.is_available_storage(),
+                None => !CORE_GROUPS.contains(&outage.name.as_str()),
+            }
+        });
         outages
     }
 
@@ -117,6 +123,13 @@ impl World {
             return Outages::default();
         };
         meter.update(self);
+        for measured in &mut meter.groups {
+            if let Some(group) =
+                self.newest_state().and_then(|state| state.groups.get(&measured.id))
+            {
+                measured.outage.name.clone_from(&group.config.name);
+            }
+        }
         let groups = meter.groups.into_iter().map(|group| group.outage).collect();
         Outages {
             duration_ms: meter.duration_ms,
@@ -249,7 +262,7 @@ impl MeasuredGroup {
         let outage =
             GroupOutage { name: group.config.name.clone(), was_online, ..GroupOutage::default() };
         let mut measured =
-            MeasuredGroup { resources, has_two_owners: false, current_ms: 0, outage };
+            MeasuredGroup { id: group.id, resources, has_two_owners: false, current_ms: 0, outage };
         measured.observe(world);
         Some(measured)
     }
