@@ -136,9 +136,7 @@ built_in!(
 /// Whether this `DllName` means types that are built into the monitor, and no library file.
 #[must_use]
 pub fn is_built_in_dll(dll_name: &str) -> bool {
-    [DLL_NAME, SECOND_DLL_NAME, SIMULATED_DLL_NAME]
-        .iter()
-        .any(|name| wolfden_api::names::same(name, dll_name))
+    wolfden_api::built_in_types::is_built_in_library(dll_name)
 }
 
 /// Whether these names identify the type that a monitor under Wine also provides, for Windows

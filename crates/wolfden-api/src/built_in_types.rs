@@ -99,6 +99,12 @@ pub fn is_untyped(type_name: &str) -> bool {
     same(type_name, SIMULATED) || same(type_name, LAB_STAND_IN)
 }
 
+/// Whether this `DllName` means types that are built into the monitor, and no library file.
+#[must_use]
+pub fn is_built_in_library(dll_name: &str) -> bool {
+    ["clusres.dll", "clusres2.dll", "simulated.dll"].iter().any(|name| same(name, dll_name))
+}
+
 impl Class {
     /// The class of a type. A stand-in has no device, so pass its [`original_name`] where only its
     /// place in the configuration matters.
@@ -217,7 +223,9 @@ impl PropertyTable {
         Ok(())
     }
 
-    fn property(&self, name: &str) -> Option<&PrivateProperty> {
+    /// The property with this name, ignoring case.
+    #[must_use]
+    pub fn property(&self, name: &str) -> Option<&PrivateProperty> {
         self.properties.iter().find(|property| same(property.name, name))
     }
 }

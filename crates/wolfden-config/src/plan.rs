@@ -196,9 +196,15 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
         planner.skip(&Subject::object(Kind::Cluster, ""), reason);
     }
 
+    planner.check_parameters();
+    if !planner.plan.problems.is_empty() {
+        return planner.plan;
+    }
+
     planner.find_replaced();
     planner.remove_sets();
     planner.create_sets();
+    planner.change_closed_networks();
     planner.create();
     if !planner.plan.problems.is_empty() {
         // The later steps would only complain about the objects that could not be created.

@@ -8,12 +8,11 @@ use wolfden_api::names::{find, fold, same};
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, Refusal};
 use wolfden_engine::quorum::Model;
-use wolfden_engine::state::RULE_TYPES;
 use wolfden_engine::state::model::dependency::{self, Expression};
-use wolfden_engine::state::{Subnet, check_name, kind_label_and_code, properties};
+use wolfden_engine::state::{RULE_TYPES, Subnet, check_name, kind_label_and_code, properties};
 
-use crate::document::{Document, Group, Resource};
-use crate::setting::{Setting, Settings};
+use crate::document::{Document, Group};
+use crate::setting::Settings;
 use crate::{NODE_ID_PROPERTIES, derive_id};
 
 /// A part of a document that is invalid or cannot be applied.
@@ -112,32 +111,9 @@ impl Document {
 
         for group in &self.groups {
             validator.check_dependencies(group);
-            for resource in &group.resources {
-                for (_, reason) in malformed_addresses(resource) {
-                    validator.add(Kind::Resource, &resource.name, reason);
-                }
-            }
         }
         validator.problems
     }
-}
-
-/// The private properties of an IP Address that should be IPv4 addresses and are not, each with the
-/// reason.
-///
-/// The built-in types refuse more, but an export of Windows may have `0.0.0.0`, or a name that they
-/// cannot use.
-pub(crate) fn malformed_addresses(resource: &Resource) -> Vec<(String, String)> {
-    if !same(&resource.type_name, "IP Address") {
-        return Vec::new();
-    }
-
-    let malformed = |(name, setting): (&String, &Setting)| {
-        let Setting::Text(text) = setting else { return None };
-        let reason = wolfden_api::built_in_values::check(&resource.type_name, name, text).err()?;
-        text.parse::<std::net::Ipv4Addr>().is_err().then(|| (name.clone(), reason))
-    };
-    resource.parameters.iter().filter_map(malformed).collect()
 }
 
 impl Validator {

@@ -277,25 +277,36 @@ fn node_that_joins_in_a_scenario_can_own_a_role() {
 }
 
 #[test]
-fn malformed_address_is_refused_in_a_document_and_in_a_simulation() {
-    let document = |mask: &str| {
-        let resource = "[[groups.resources]]\nname = 'IP'\ntype = 'IP Address'";
-        let text = format!(
-            "[[groups]]\nname = 'G'\n{resource}\n\
-             parameters = {{ Address = '0.0.0.0', SubnetMask = '{mask}' }}"
-        );
-        wolfden_config::Document::parse(&text).expect("it is TOML")
-    };
-    assert_eq!(
-        document("255.255.255.0").problems(),
-        [],
-        "an address of Windows that waits for DHCP"
-    );
-    assert!(document("banana").problems()[0].reason.starts_with("SubnetMask cannot be"));
+fn invalid_parameter_is_refused_in_a_document_and_in_a_simulation() {
+    for (name, value, error) in [
+        ("SubnetMask", r#""banana""#, Some("SubnetMask cannot be")),
+        ("EnableNetBIOS", "99", Some("EnableNetBIOS cannot be 99: choose 0 to 2")),
+        ("Adress", r#""10.0.0.1""#, Some("There is no property Adress")),
+        ("EnableNetBIOS", "2", None),
+    ] {
+        let check = |found: Option<&String>| match error {
+            Some(error) => assert!(found.is_some_and(|text| text.contains(error)), "{found:?}"),
+            None => assert_eq!(found, None),
+        };
+        let build = |parameters: &str| {
+            let text = format!(
+                "nodes = [{{ name = 'n1' }}]
+                 resource_types = [{{ name = 'IP Address', library = 'clusres.dll' }}]
+                 [[groups]]
+                 name = 'Web'
+                 resources = [{{ name = 'IP', type = 'IP Address', parameters = {parameters} }}]"
+            );
+            wolfden_config::build_cluster(&wolfden_config::Document::parse(&text).unwrap())
+        };
+        let problems = build(&format!("{{ {name} = {value} }}")).err().unwrap_or_default();
+        check(problems.first().map(|problem| &problem.reason));
 
-    let line =
-        r#"cluster resource create IP --group Web --type "IP Address" --param SubnetMask=banana"#;
-    let script = scenario::parse(&format!("{CLUSTER}{line}\n")).expect("it is a scenario");
-    let failures = scenario::run_script(&script, &mut SimRunner::default());
-    assert!(failures[0].text.contains("SubnetMask cannot be"), "{failures:?}");
+        let mut world = wolfden_sim::World::from_state(1, &build("{}").unwrap());
+        let _ = world.settle();
+        let line = format!("cluster resource params IP {name}={}", value.trim_matches('"'));
+        let mut runner = SimRunner::from_copy(world);
+        let steps = scenario::parse_steps(&line, runner.names()).unwrap();
+        let script = scenario::script::Script { steps, ..Default::default() };
+        check(scenario::run_script(&script, &mut runner).first().map(|failure| &failure.text));
+    }
 }

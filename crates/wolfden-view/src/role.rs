@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
-use wolfden_api::built_in_types::Class;
+use wolfden_api::built_in_types::{Class, PrivateProperty};
 use wolfden_api::names::same;
 use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
@@ -197,6 +197,22 @@ pub struct RoleFormView {
     pub types: Vec<TypeView>,
     /// The common properties of a group.
     pub properties: Vec<FieldView>,
+}
+
+/// Only what is needed to convert typed text: the name, the type and the named values.
+impl From<&PrivateProperty> for FieldView {
+    fn from(property: &PrivateProperty) -> FieldView {
+        let choices = property
+            .named_values
+            .iter()
+            .map(|(name, number)| ChoiceView { name: (*name).to_owned(), value: (*number).into() });
+        FieldView {
+            name: property.name.to_owned(),
+            kind: type_name(property.kind),
+            choices: choices.collect(),
+            ..FieldView::default()
+        }
+    }
 }
 
 impl RoleFormView {

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use clusreg::VecMap;
 use wolfden_api::Guid;
+use wolfden_api::built_in_types::PropertyTable;
 use wolfden_api::names::{find, fold, same};
 use wolfden_api::rpc::Kind;
 use wolfden_engine::quorum::Model;
@@ -35,7 +36,7 @@ pub(super) fn normalize(document: &mut Document, findings: &mut Findings) {
     normalize_nodes(document, findings);
     remove_later_features(document, findings);
     normalize_types(document, findings);
-    remove_malformed_addresses(document, findings);
+    remove_invalid_parameters(document, findings);
 
     for group in &mut document.groups {
         break_resource_cycles(group, findings);
@@ -83,12 +84,17 @@ fn remove_later_features(document: &mut Document, findings: &mut Findings) {
     }
 }
 
-fn remove_malformed_addresses(document: &mut Document, findings: &mut Findings) {
+/// Leaves out the private properties whose values a built-in type would refuse.
+fn remove_invalid_parameters(document: &mut Document, findings: &mut Findings) {
     for resource in document.groups.iter_mut().flat_map(|group| &mut group.resources) {
-        for (name, reason) in crate::validation::malformed_addresses(resource) {
-            resource.parameters.remove(&name);
+        let Some(table) = PropertyTable::of(&resource.type_name) else { continue };
+        resource.parameters.retain(|name, setting| {
+            let Ok(value) = setting.to_value(None) else { return true };
+            let Err(refusal) = table.check_value(name, &value) else { return true };
+            let reason = refusal.message.trim_end_matches('.');
             findings.add(Treatment::LeftOut, format!("resource '{}'", resource.name), reason);
-        }
+            false
+        });
     }
 }
 

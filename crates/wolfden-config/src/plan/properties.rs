@@ -1,7 +1,7 @@
 //! Properties of existing objects: the differences, and the commands that apply them.
 
 use clusreg::Key;
-use wolfden_api::built_in_types::Class;
+use wolfden_api::built_in_types::{Class, PropertyTable, is_built_in_library};
 use wolfden_api::names::same;
 use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
@@ -114,6 +114,64 @@ impl Planner<'_> {
                 &item.parameters,
                 details,
             );
+        }
+    }
+
+    /// Plans the networks that admit no clients now. The document may open one for a new address.
+    pub(super) fn change_closed_networks(&mut self) {
+        for network in
+            self.original.config.networks.iter().filter(|network| !network.is_open_to_clients())
+        {
+            if let Some(wanted) =
+                self.document.networks.iter().find(|item| same(&item.name, &network.name))
+            {
+                let subject = Subject::object(Kind::Network, &wanted.name);
+                self.change_properties(
+                    &Object::Network(network.id),
+                    &subject,
+                    &wanted.properties,
+                    &wanted.parameters,
+                    Vec::new(),
+                );
+            }
+        }
+    }
+
+    /// Reports the new private properties that a built-in type would refuse. A plan stores them
+    /// without asking the library.
+    pub(super) fn check_parameters(&mut self) {
+        let state = self.original;
+        for (_, resource) in self.document.resources() {
+            let declared = self
+                .document
+                .resource_types
+                .iter()
+                .find(|item| same(&item.name, &resource.type_name));
+            let library = declared.map_or("", |item| &item.library);
+            let table = match state.find_type(&resource.type_name) {
+                Ok(_) => state.built_in_property_table(&resource.type_name),
+                Err(_) if library.is_empty() || is_built_in_library(library) => {
+                    PropertyTable::of(&resource.type_name)
+                }
+                Err(_) => None,
+            };
+            let Some(table) = table else { continue };
+            let key = state
+                .find_resource(&resource.name)
+                .map(|old| Object::Resource(old.id).parameters_key());
+
+            for (name, setting) in &resource.parameters {
+                let Ok(value) = resolve_value(setting, None, &id_lookup(state)) else { continue };
+                if key.as_ref().is_some_and(|key| state.hive.value(key, name) == Some(&value)) {
+                    continue;
+                }
+                // Windows has more properties than Wolfden, so an imported type keeps unknown ones.
+                let known = if same(library, SIMULATED) { Ok(()) } else { table.check_name(name) };
+                if let Err(refusal) = known.and_then(|()| table.check_value(name, &value)) {
+                    let subject = Subject::object(Kind::Resource, &resource.name).to_string();
+                    self.plan.problems.push(Problem { subject, reason: refusal.message });
+                }
+            }
         }
     }
 

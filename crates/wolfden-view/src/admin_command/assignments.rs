@@ -149,7 +149,12 @@ pub(super) fn set_private(
         let guessed = if is_number { ValueType::DWORD } else { ValueType::SZ };
 
         let kind = declared.or(stored).or(given).unwrap_or(guessed);
-        let value = (!text.is_empty()).then(|| from_json_lenient(name, kind, &json[name]));
+        let choice = field
+            .iter()
+            .flat_map(|field| &field.choices)
+            .find(|choice| wolfden_api::names::same(&choice.name, text));
+        let json = choice.map_or(&json[name], |choice| &choice.value);
+        let value = (!text.is_empty()).then(|| from_json_lenient(name, kind, json));
         values.push((name.to_owned(), value.transpose()?));
     }
     Ok(Operation::SetPrivate { object, values })

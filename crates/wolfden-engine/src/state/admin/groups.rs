@@ -4,6 +4,7 @@
 //! so that there is one source of truth. The result is checked by `rules`.
 
 use clusreg::{Change, FileTime};
+use wolfden_api::built_in_types::{self, PropertyTable};
 use wolfden_api::codes::win32;
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::rpc::Kind;
@@ -361,6 +362,13 @@ impl ClusterState {
             format!("Resource type '{name}' was removed."),
         );
         Ok(CommandOutput::Done)
+    }
+
+    /// The private properties of a registered type, unless a custom library implements it.
+    #[must_use]
+    pub fn built_in_property_table(&self, type_name: &str) -> Option<&'static PropertyTable> {
+        let library = &self.types.get(&names::fold(type_name))?.config.dll_name;
+        PropertyTable::of(type_name).filter(|_| built_in_types::is_built_in_library(library))
     }
 
     /// Finds a resource type by name, ignoring case.

@@ -1,14 +1,16 @@
 //! Runs an administrator's commands in the simulated world.
 
+use wolfden_api::built_in_types::PropertyTable;
 use wolfden_api::codes::win32;
 use wolfden_api::rpc::Kind;
-use wolfden_api::{Guid, Millis, Refusal, RequestError, Time, built_in_values};
+use wolfden_api::{Guid, Millis, Operation, Refusal, RequestError, Time, built_in_values};
 use wolfden_engine::state::{ClusterState, Command};
 use wolfden_view::SettleStatus;
 use wolfden_view::admin_command::verbs::{
     Assign, LabChange, NodeChange, ObjectChange, ResourceChange,
 };
 use wolfden_view::admin_command::{AdminCommand, CommandLine, assignments, is_busy};
+use wolfden_view::role::FieldView;
 
 use super::SimRunner;
 use super::error::SimError;
@@ -138,26 +140,28 @@ fn translate(world: &mut World, command: &AdminCommand) -> Result<Command, Reque
         return Ok(settings.operation(state, device.map(|device| device.kind))?.into());
     }
 
-    check_parameters(state, command)?;
-    let mut operations = command.operations(state, new_id, &[])?;
+    let table = property_table(state, command);
+    let fields: Vec<FieldView> =
+        table.iter().flat_map(|table| table.properties).map(FieldView::from).collect();
+    let mut operations = command.operations(state, new_id, &fields)?;
+    for operation in &operations {
+        if let (Some(table), Operation::SetPrivate { values, .. }) = (table, operation) {
+            values.iter().try_for_each(|(name, value)| table.check_change(name, value.as_ref()))?;
+        }
+    }
     Ok(if operations.len() == 1 { operations.remove(0).into() } else { Command::batch(operations) })
 }
 
-/// Refuses the private properties that the library of the built-in types would refuse.
-fn check_parameters(state: &ClusterState, command: &AdminCommand) -> Result<(), Refusal> {
-    let (type_name, values) = match command {
-        AdminCommand::Resource(ResourceChange::Create { resource_type, parameters, .. }) => {
-            (resource_type, parameters)
+/// The table by which the library of the built-in types would check a command's private properties.
+fn property_table(state: &ClusterState, command: &AdminCommand) -> Option<&'static PropertyTable> {
+    let type_name = match command {
+        AdminCommand::Resource(ResourceChange::Create { resource_type, .. }) => {
+            &state.find_object(Kind::ResourceType, resource_type).ok()?.id()
         }
-        AdminCommand::Object(Kind::Resource, ObjectChange::Params(Assign { name, values })) => {
-            let Some(resource) = state.find_resource(name) else { return Ok(()) };
-            (&resource.config.type_name, values)
+        AdminCommand::Object(Kind::Resource, ObjectChange::Params(Assign { name, .. })) => {
+            &state.find_resource(name)?.config.type_name
         }
-        _ => return Ok(()),
+        _ => return None,
     };
-
-    let checked = assignments::to_pairs(values)
-        .iter()
-        .try_for_each(|(name, text)| built_in_values::check_typed(type_name, name, text));
-    checked.map_err(|reason| Refusal::new(win32::ERROR_INVALID_PARAMETER, format!("{reason}.")))
+    state.built_in_property_table(type_name)
 }

@@ -191,6 +191,7 @@ impl Importer<'_> {
         edits: &mut Batch,
     ) {
         let role = self.key_role(to);
+        let table = self.property_table(to);
         let mut changes = Batch::at("").create_key(to);
         for (name, imported) in from.values() {
             let current = self.state.hive.value(to, name);
@@ -198,7 +199,12 @@ impl Importer<'_> {
                 continue;
             }
 
-            let value = match self.value_action(role, name, Some(imported)) {
+            let action = if table.is_some_and(|table| table.check_value(name, imported).is_err()) {
+                ValueAction::Skip("the resource's type does not accept the value")
+            } else {
+                self.value_action(role, name, Some(imported))
+            };
+            let value = match action {
                 ValueAction::Write(value) => value,
                 ValueAction::WritePartial(value, reason) => {
                     differences.skip(reason, format!("{relative_path}{name}"));

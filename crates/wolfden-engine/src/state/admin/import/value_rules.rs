@@ -1,10 +1,13 @@
 //! Which imported values are accepted or skipped, and why.
 
+use wolfden_api::built_in_types::PropertyTable;
+use wolfden_api::object::Object;
 use wolfden_api::registry::{DEVICE_SIGNATURE, Value, ValueType};
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, NodeId, names};
 
 use super::Importer;
+use crate::state::deltas::{Delta, classify_key};
 use crate::state::policy::arbitration_limits;
 use crate::state::policy::group_start_order::{PROVIDERS, SETS};
 use crate::state::properties::{self, common};
@@ -104,6 +107,14 @@ impl Importer<'_> {
         } else {
             KeyRole::Plain
         }
+    }
+
+    /// The table for this local path, if it holds the private properties of a built-in resource.
+    pub(super) fn property_table(&self, path: &str) -> Option<&'static PropertyTable> {
+        let (Object::Resource(id), Delta::PrivateProperties) = classify_key(path)? else {
+            return None;
+        };
+        self.state.built_in_property_table(&self.state.resources.get(&id)?.config.type_name)
     }
 
     /// Why a key and its subtree are never imported; `None` if they may be.
