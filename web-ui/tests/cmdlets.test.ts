@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { moveGroup, pauseNode } from '../src/api/actions';
 import { CMDLETS, toPowerShell } from '../src/api/cmdlets';
-import { createShare } from '../src/quorum/witness-change';
+import { useShare } from '../src/quorum/witness-change';
 
 const SYNTAX = readFileSync(
   join(import.meta.dirname, '../../docs/reference/data/powershell-cmdlets.csv'),
@@ -41,10 +41,7 @@ test.each([
     'cluster resource create App --group Web --type Hello --property RestartDelay=5',
     "Add-ClusterResource -Name 'App' -Group 'Web' -ResourceType 'Hello'; (Get-ClusterResource -Name 'App').RestartDelay = 5",
   ],
-  [
-    createShare('/srv/a b', 'Cluster Group').action.command,
-    "Set-ClusterQuorum -FileShareWitness '/srv/a b'",
-  ],
+  [useShare('/srv/a b').command, "Set-ClusterQuorum -FileShareWitness '/srv/a b'"],
   [
     'cluster lab heal --wait && cluster group online Web --wait',
     "cluster lab heal --wait; Start-ClusterGroup -Name 'Web'",

@@ -37,6 +37,7 @@ pub mod states;
 pub mod trace;
 pub mod url;
 pub mod values;
+pub mod witness_procedure;
 
 pub use self::accepted_change::{Accepted, ChangeTarget, ImportRowView, ImportView, SettleStatus};
 pub use self::cluster::{ClusterView, InterfaceView, NameView, NetworkView, network_state};

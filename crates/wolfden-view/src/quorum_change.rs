@@ -16,7 +16,10 @@ impl SetQuorum {
     #[must_use]
     pub fn or_current(mut self, state: &ClusterState) -> SetQuorum {
         // A new resource or size selects the model again; the old model may not suit it.
-        if self.quorum_resource.is_none() && self.max_quorum_log_size.is_none() {
+        if self.quorum_resource.is_none()
+            && self.share_path.is_none()
+            && self.max_quorum_log_size.is_none()
+        {
             self.quorum_type.get_or_insert_with(|| format!("{:?}", state.quorum.model));
         }
         if self.path.is_none() && self.has_witness().unwrap_or(false) {
@@ -102,7 +105,7 @@ impl SetQuorum {
         })
     }
 
-    fn model(&self) -> Result<Option<Model>, Refusal> {
+    pub(crate) fn model(&self) -> Result<Option<Model>, Refusal> {
         self.quorum_type.as_deref().map(parse_model).transpose()
     }
 

@@ -318,8 +318,13 @@ pub struct SetQuorum {
     /// `NodeMajority`, `NodeAndDiskMajority`, `NodeAndFileShareMajority` or `DiskOnly`. If omitted,
     /// inferred from the resource kind and `MaxQuorumLogSize`.
     pub quorum_type: Option<String>,
-    /// The witness: name or id of a resource that is online.
+    /// The witness: name or id of a resource, which is brought online if necessary.
     pub quorum_resource: Option<String>,
+    /// Instead of `QuorumResource`: the folder of a file share witness. Its resource is created, or
+    /// the existing one gets this path.
+    pub share_path: Option<String>,
+    /// Keep the resource of the previous file share or cloud witness, instead of deleting it.
+    pub keep_previous: bool,
     /// Path of the quorum log on the device; defaults to `MSCS`.
     pub path: Option<String>,
     /// Quorum log size in bytes, or a special value that selects the model: 0, 1024, 4194304
@@ -332,8 +337,8 @@ pub struct SetQuorum {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase", deny_unknown_fields, default)]
 pub struct CloudWitness {
-    /// The name of a new resource. If omitted, the Cloud Witness that has this account and endpoint
-    /// gets the key, or one is created.
+    /// Only create a resource with this name. If omitted, the Cloud Witness that has this account
+    /// and endpoint gets the key, or one is created, and it becomes the witness.
     pub name: Option<String>,
     /// 3 to 24 lower-case letters and digits; defaults to `wolfden`, which suits
     /// `cluster witness serve`.

@@ -157,6 +157,9 @@ export const setNodeProperty = (node: string, name: string, value: unknown): Act
 /** How long the page waits for the witness to vote, in seconds: it takes one arbitration. */
 export const WITNESS_WAIT_S = 10;
 
+/** Long enough for a witness to fail to come online, and for the change to be undone. */
+export const WITNESS_TIMEOUT_MS = 180_000;
+
 /** The label, `cluster quorum set` option and scenario words of each quorum model. */
 export const QUORUM_MODELS = {
   NodeMajority: ['Node Majority', '--node-majority', 'node majority'],
@@ -186,7 +189,7 @@ export const setQuorum = (model: QuorumModel, witness?: string): Action => {
       method: 'PUT',
       path: `/quorum?wait=${WITNESS_WAIT_S}`,
       body,
-      timeoutMs: WITNESS_WAIT_S * 1000 + REQUEST_TIMEOUT_MS,
+      timeoutMs: WITNESS_TIMEOUT_MS,
     }),
     `quorum ${words}${witness === undefined ? '' : ` ${quoteName(witness)}`}`,
   );

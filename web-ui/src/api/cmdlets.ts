@@ -66,6 +66,7 @@ export const CMDLETS: readonly (readonly [command: string, cmdlet: string])[] = 
   ['quorum set --node-majority', 'Set-ClusterQuorum -NoWitness'],
   ['quorum set --node-and-disk-majority DISK', 'Set-ClusterQuorum -DiskWitness DISK'],
   ['quorum set --disk-only DISK', 'Set-ClusterQuorum -DiskOnly DISK'],
+  ['quorum set --file-share-witness PATH', 'Set-ClusterQuorum -FileShareWitness PATH'],
   ['quorum set --cloud-witness', 'Set-ClusterQuorum -CloudWitness'],
   [
     'quorum set --cloud-witness --account-name ACCOUNT --access-key-file FILE --endpoint URL',
@@ -113,11 +114,6 @@ export function toPowerShell(line: string): string {
   }
   // In a simulation, actions are scenario lines.
   if (commands[0]?.[0] !== 'cluster') return line;
-
-  // The cmdlet takes the path, and creates the witness resource itself.
-  const share = commands.flat().find((argument) => argument.startsWith('SharePath='));
-  if (share !== undefined && commands.flat().includes('--node-and-file-share-majority'))
-    return `Set-ClusterQuorum -FileShareWitness ${quote(share.slice('SharePath='.length))}`;
 
   const statements = commands.map((command) => {
     // Cmdlets wait by default.

@@ -5,9 +5,9 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import type { components } from '../../generated/openapi';
-  import { setQuorum } from '../api/actions';
-  import { encodeSegment, get } from '../api/client';
-  import type { Quorum, Resource } from '../api/types';
+  import { setQuorum, type Action } from '../api/actions';
+  import { encodeSegment } from '../api/client';
+  import type { Quorum } from '../api/types';
   import { unusedName } from '../roles/draft';
   import { sim } from '../sim/sim.svelte';
   import { appearance } from '../stores/appearance.svelte';
@@ -15,16 +15,7 @@
   import { Refreshed } from '../stores/refreshed.svelte';
   import { clusterDisks, isAvailable, isWitness } from '../stores/storage';
   import { ui } from '../stores/ui.svelte';
-  import {
-    CLOUD_TYPE,
-    createCloudWitness,
-    createShare,
-    moveShare,
-    removeWitnessResource,
-    SHARE_TYPE,
-    useDisk,
-    type WitnessChange,
-  } from './witness-change';
+  import { useCloudWitness, useShare, useSpareDisk } from './witness-change';
 
   let { quorum, onclose }: { quorum: Quorum; onclose: () => void } = $props();
 
@@ -51,7 +42,7 @@
   let typedPath = $state<string>();
   let usesLabServer = $state(cluster.lab !== null);
   const account = $state({ AccountName: '', AccessKey: '', Endpoint: 'core.windows.net' });
-  let running = $state.raw<WitnessChange | null>(null);
+  let running = $state.raw<Action | null>(null);
   let problem = $state<string | null>(null);
 
   const names = $derived(cluster.resources.map(({ Name }) => Name));
@@ -74,7 +65,7 @@
   const disk = $derived(disks.find(({ name }) => name === diskName) ?? disks[0]);
 
   const share = $derived(
-    cluster.resources.find(({ ResourceType }) => ResourceType === SHARE_TYPE)?.Name,
+    cluster.resources.find(({ ResourceType }) => ResourceType === 'File Share Witness')?.Name,
   );
   const shareParameters = new Refreshed<{ SharePath?: { Value: string } }>(() =>
     share === undefined ? null : `/resources/${encodeSegment(share)}/parameters`,
@@ -84,26 +75,17 @@
     typedPath ?? currentPath ?? (cluster.lab?.Directory ? `${cluster.lab.Directory}/shared` : ''),
   );
 
-  const change = $derived.by((): WitnessChange | undefined => {
-    if (kind === 'none') return { action: setQuorum('NodeMajority') };
-    if (kind === 'cloud')
-      return createCloudWitness(unusedName(CLOUD_TYPE, names), usesLabServer ? undefined : account);
-    if (kind === 'share') {
-      if (share === undefined) return createShare(path, coreGroup);
-      if (currentPath === undefined) return undefined;
-      return moveShare(path, {
-        name: share,
-        path: currentPath,
-        isWitness: share === quorum.QuorumResource,
-      });
-    }
+  const change = $derived.by((): Action | undefined => {
+    if (kind === 'none') return setQuorum('NodeMajority');
+    if (kind === 'cloud') return useCloudWitness(usesLabServer ? undefined : account);
+    if (kind === 'share') return useShare(path);
 
     const model = isDiskOnly ? 'DiskOnly' : 'NodeAndDiskMajority';
-    if (disk?.isSpare) return useDisk(model, unusedName('Witness Disk', names), disk.name);
-    return disk && useDisk(model, disk.name);
+    if (disk?.isSpare) return useSpareDisk(model, unusedName('Witness Disk', names), disk.name);
+    return disk && setQuorum(model, disk.name);
   });
   const isUnsupported = $derived(
-    sim.isActive && change !== undefined && change.action.lines === undefined,
+    sim.isActive && change !== undefined && change.lines === undefined,
   );
 
   async function apply(event: SubmitEvent): Promise<void> {
@@ -112,33 +94,9 @@
 
     running = change;
     problem = null;
-    problem = await applyOrUndo(running);
+    problem = (await ui.attempt(running)).problem;
     running = null;
     if (problem === null) onclose();
-  }
-
-  /** Returns what went wrong, or null. */
-  async function applyOrUndo({ action, resource, undo }: WitnessChange): Promise<string | null> {
-    const previous = cluster.resources.find(({ Name }) => Name === quorum.QuorumResource);
-    const { problem } = await ui.attempt(action);
-    if (problem === null) {
-      // A disk returns to Available Storage, but a share or an account has no other use.
-      const isPreviousUnused =
-        previous !== undefined &&
-        previous.Name !== resource &&
-        [SHARE_TYPE, CLOUD_TYPE].includes(previous.ResourceType);
-      if (isPreviousUnused) await ui.perform(removeWitnessResource(previous.Name));
-      return null;
-    }
-
-    if (resource === undefined) return problem;
-    const failed = (await get(`/resources/${encodeSegment(resource)}`).catch(
-      () => null,
-    )) as Resource | null;
-    if (failed !== null && undo !== undefined) await ui.perform(undo);
-    return failed?.State !== 'Online' && failed?.LastError
-      ? `The witness could not be brought online: ${failed.LastError}`
-      : problem;
   }
 </script>
 
@@ -217,7 +175,7 @@
     {:else}
       <p class="soft">Only the nodes vote (Node Majority).</p>
     {/if}
-    <code class="soft">{appearance.command((running ?? change)?.action.command ?? '')}</code>
+    <code class="soft">{appearance.command((running ?? change)?.command ?? '')}</code>
     {#if isUnsupported}<p>
         To simulate this kind of witness, add a <code>witness</code> line to a scenario.
       </p>{/if}

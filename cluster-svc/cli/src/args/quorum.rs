@@ -17,9 +17,10 @@ pub enum Quorum {
     Show,
     /// Set the quorum model and the witness
     ///
-    /// The witness must be an online resource: a Physical Disk, a File Share Witness, or any other
-    /// type that implements Arbitrate. The --cloud-witness option creates the witness resource for
-    /// you, and so does --file-share-witness if you specify the path of a folder.
+    /// The witness is a Physical Disk, a File Share Witness, or any other resource that implements
+    /// Arbitrate. An offline witness is brought online. The --cloud-witness option creates the
+    /// witness resource for you, and so does --file-share-witness if you specify the path of a
+    /// folder. The resource of a previous file share or cloud witness is deleted.
     Set(SetQuorum),
     /// Explain how votes are currently assigned and how many votes are needed for quorum
     Explain,

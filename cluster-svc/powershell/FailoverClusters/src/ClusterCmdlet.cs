@@ -428,9 +428,6 @@ public abstract class ClusterCmdlet : PSCmdlet
             }
         );
 
-    protected static JsonNode DeleteResource(ClusterResource it) =>
-        Apply(it, "offline", null).Send("DELETE");
-
     protected const int MaxNetBiosNameLength = 15;
 
     /// Creates a group with addresses, a network name, disks, and optionally a main resource that
@@ -544,22 +541,15 @@ public abstract class ClusterCmdlet : PSCmdlet
             Apply(resource.OwnerGroup, "move", null, new { Node = group.OwnerNode.Name });
     }
 
-    /// Sets the quorum model, after bringing the witness (if any) online on the node of the core
-    /// group.
-    protected static void UseWitness(Cluster cluster, ClusterResource witness, string type)
+    /// The service brings the witness online, and deletes a previous file share or cloud witness.
+    protected void SetQuorum(Cluster cluster, string path, object body)
     {
-        if (witness != null)
-        {
-            BringStorageTo(cluster.CoreGroup, witness);
-            Apply(witness, "online", null);
-        }
-
-        cluster.Connection.Send(
-            "PUT",
-            "/quorum" + WaitQuery(null),
-            new { QuorumType = type, QuorumResource = witness?.Id }
-        );
+        if (cluster.Connection.Send("PUT", path + WaitQuery(null), body)["Note"] is { } note)
+            WriteWarning((string)note);
     }
+
+    protected void UseWitness(Cluster cluster, ClusterResource witness, string type) =>
+        SetQuorum(cluster, "/quorum", new { QuorumType = type, QuorumResource = witness?.Id });
 
     /// The name of a role's main resource. If the name that Windows uses is taken, the role's name
     /// is appended.

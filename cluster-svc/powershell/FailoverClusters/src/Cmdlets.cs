@@ -474,8 +474,6 @@ partial class GetClusterQuorumCommand
     protected override object Run() => Quorum();
 }
 
-/// The API takes a resource that is online. The cmdlet also creates the resource for a file share
-/// or cloud witness, and deletes the previous one.
 partial class SetClusterQuorumCommand
 {
     protected override object Run()
@@ -495,91 +493,23 @@ partial class SetClusterQuorumCommand
         if (!CloudWitness && (AccountName ?? AccessKey ?? Endpoint) != null)
             throw Invalid("-AccountName, -AccessKey and -Endpoint require -CloudWitness.");
 
-        var before = Quorum().QuorumResource;
-        if (FileShareWitness != null)
-            UseShare();
-        else if (CloudWitness)
-            UseCloudWitness();
-        else if (DiskOnly != null)
-            Use(Target.Open<ClusterResource>(DiskOnly), "DiskOnly");
-        else if (DiskWitness != null)
-            Use(Target.Open<ClusterResource>(DiskWitness), "NodeAndDiskMajority");
-        else
-            Use(null, "NodeMajority");
-
-        var after = Quorum();
-        if (
-            before?.ResourceType.Name is "File Share Witness" or "Cloud Witness"
-            && !before.Equals(after.QuorumResource)
-        )
-            DeleteResource(before);
-        return after;
-    }
-
-    void Use(ClusterResource witness, string type = null) => UseWitness(Target, witness, type);
-
-    void UseCloudWitness()
-    {
         var account = new
         {
             AccountName,
             AccessKey,
             Endpoint,
         };
-        var response = Api.Send("PUT", "/quorum/cloud-witness" + WaitQuery(null), account);
-        Use(Target.Open<ClusterResource>(response["Resource"]["Id"]));
-    }
-
-    /// A cluster has at most one File Share Witness. If the new path does not work, the previous
-    /// configuration is restored.
-    void UseShare()
-    {
-        const string type = "File Share Witness";
-        if (Target.All<ClusterResource>().Find(it => it.ResourceType.Equals(type)) is not { } share)
-        {
-            var added = AddResource(
-                Target.CoreGroup,
-                type,
-                type,
-                new { SharePath = FileShareWitness }
-            );
-            try
-            {
-                Use(added);
-            }
-            catch (ClusterCmdletException)
-            {
-                DeleteResource(added);
-                throw;
-            }
-            return;
-        }
-
-        var oldPath = (string)share.GetPrivateProperties().Find(it => it.Name == "SharePath").Value;
-        var isWitness = share.Equals(Quorum().QuorumResource);
-        void SetPath(string path) =>
-            Apply(share, "offline", null).Send("PATCH", "/parameters", new { SharePath = path });
-
-        if (oldPath == FileShareWitness)
-        {
-            Use(share);
-            return;
-        }
-
-        if (isWitness)
-            Use(null, "NodeMajority");
-        try
-        {
-            SetPath(FileShareWitness);
-            Use(share);
-        }
-        catch (ClusterCmdletException)
-        {
-            SetPath(oldPath);
-            if (isWitness)
-                Use(share);
-            throw;
-        }
+        if (FileShareWitness != null)
+            SetQuorum(Target, "/quorum", new { SharePath = FileShareWitness });
+        else if (CloudWitness)
+            SetQuorum(Target, "/quorum/cloud-witness", account);
+        else if (DiskOnly != null)
+            UseWitness(Target, Target.Open<ClusterResource>(DiskOnly), "DiskOnly");
+        else if (DiskWitness != null)
+            UseWitness(Target, Target.Open<ClusterResource>(DiskWitness), "NodeAndDiskMajority");
+        else
+            UseWitness(Target, null, "NodeMajority");
+        return Quorum();
     }
 }
 

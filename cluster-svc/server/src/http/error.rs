@@ -23,6 +23,16 @@ pub struct ApiError {
     status: Option<StatusCode>,
 }
 
+impl From<ApiError> for RequestError {
+    fn from(error: ApiError) -> RequestError {
+        if error.outcome == Outcome::Unknown {
+            RequestError::unknown(error.refusal.message)
+        } else {
+            RequestError::Refused(error.refusal)
+        }
+    }
+}
+
 impl ApiError {
     /// A refusal with an explicit HTTP status.
     #[must_use]

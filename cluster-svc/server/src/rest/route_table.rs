@@ -92,7 +92,7 @@ fn quorum_routes() -> Vec<Route> {
         route(
             Put,
             "/quorum/cloud-witness",
-            "Creates a Cloud Witness or gives one a new key, and brings it online",
+            "Creates a Cloud Witness or gives one a new key, and makes it the witness",
             Consistency::Required,
             cloud_witness::put,
         )

@@ -118,8 +118,8 @@ impl Client {
         self.call(Method::PUT, &["quorum"]).json(body)
     }
 
-    /// Creates a Cloud Witness or gives one a new key, and brings it online; [`Client::set_quorum`]
-    /// then lets it vote.
+    /// Creates a Cloud Witness or gives one a new key, and makes it the witness. With a name, it
+    /// only creates the resource and brings it online.
     pub fn put_cloud_witness(&self, body: &wolfden_view::request::CloudWitness) -> Call<Accepted> {
         self.call(Method::PUT, &["quorum", "cloud-witness"]).json(body)
     }

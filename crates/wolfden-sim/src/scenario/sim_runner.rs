@@ -578,19 +578,7 @@ impl SimRunner {
             Witness::FileShare => (SIMULATED_SHARE, ArbitrationTiming::share(span.0)),
         };
 
-        // A new cluster lacks the type of a cloud witness, and the copy of a real cluster lacks the
-        // simulator's own types.
-        if !self.world()?.current_state()?.types.contains_key(&wolfden_api::names::fold(type_name))
-        {
-            let register = Operation::CreateType {
-                name: type_name.to_owned(),
-                display_name: type_name.to_owned(),
-                dll_name: "simulated.dll".to_owned(),
-                looks_alive_ms: 5_000,
-                is_alive_ms: 60_000,
-            };
-            self.submit_setup(register, None)?;
-        }
+        self.register_missing_type(type_name)?;
 
         let id = self.world()?.next_guid();
         let group = self.find_group(DEVICE_GROUP)?;
@@ -622,6 +610,23 @@ impl SimRunner {
         )?;
         let online = Condition::State { name, state: "Online".to_owned(), on: None };
         self.wait(&online, SETUP_TIMEOUT)
+    }
+
+    /// A new cluster lacks the type of a cloud witness, and the copy of a real cluster lacks the
+    /// simulator's own types.
+    fn register_missing_type(&mut self, type_name: &str) -> Result<(), SimError> {
+        if !self.world()?.current_state()?.types.contains_key(&wolfden_api::names::fold(type_name))
+        {
+            let register = Operation::CreateType {
+                name: type_name.to_owned(),
+                display_name: type_name.to_owned(),
+                dll_name: "simulated.dll".to_owned(),
+                looks_alive_ms: 5_000,
+                is_alive_ms: 60_000,
+            };
+            self.submit_setup(register, None)?;
+        }
+        Ok(())
     }
 
     fn set_properties(

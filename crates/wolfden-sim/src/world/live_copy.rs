@@ -7,16 +7,14 @@
 //! An *incarnation* is one run of a node's Cluster service. The *conditions* describe the live
 //! cluster beyond its replicated state, such as running nodes, cut links and measured call times.
 
-use wolfden_api::built_in_types;
 use wolfden_api::call::EntryPoint;
-use wolfden_api::{Guid, Millis, NodeId, Witness};
+use wolfden_api::{Guid, Millis, NodeId, Witness, built_in_types};
 use wolfden_engine::state::{ClusterState, Network, NodeState, Resource, ResourceState};
 use wolfden_engine::{Engine, Event};
 use wolfden_view::simulation::{ConditionSource, Conditions};
 use wolfden_view::trace::{EntryPointFault, FaultKind};
 
-use super::TRANSFER_TIME;
-use super::World;
+use super::{TRANSFER_TIME, World};
 use crate::arbitration::Algorithm;
 use crate::machine::Behaviour;
 use crate::quorum_device::Device;
@@ -217,6 +215,15 @@ impl World {
         let device = self.devices.entry(resource.id).or_insert_with(|| Device::new(kind, timing));
         device.timing = timing;
         Some(device)
+    }
+
+    /// The type that a new file share witness needs in order to get a device.
+    pub(crate) fn share_type(&self) -> &'static str {
+        if self.is_resumed {
+            built_in_types::FILE_SHARE_WITNESS
+        } else {
+            built_in_types::SIMULATED_SHARE
+        }
     }
 
     /// Creates the disks and shares, and the sites with their distances.

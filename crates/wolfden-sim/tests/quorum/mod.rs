@@ -17,5 +17,6 @@ mod survival_predictions;
 mod vote_changes;
 mod witness_backoff;
 mod witness_hosting;
+mod witness_procedure;
 
 use crate::assert_passes;

@@ -19,8 +19,7 @@ use wolfden_client::rest::{self, ImportOptions};
 use wolfden_config::import::{self, Imported, Source};
 use wolfden_config::{Document, Findings, Format};
 use wolfden_engine::state::ClusterState;
-use wolfden_view::request::{Locks, SetQuorum};
-use wolfden_view::states::ResourceState;
+use wolfden_view::request::SetQuorum;
 use wolfden_view::{ConfigurationView, DifferenceView, RefusalView, WantedQuorum, rfc3339};
 
 use crate::args::{Apply, Export, Import};
@@ -96,7 +95,7 @@ async fn apply_document(
         }
 
         if let Some(quorum) = &view.quorum {
-            try_set_quorum(session, quorum).await?;
+            set_quorum(session, quorum).await?;
         }
         tokio::time::sleep(POLL_INTERVAL).await;
         view = apply().await.map_err(mark_partially_applied)?;
@@ -123,31 +122,12 @@ fn mark_partially_applied(error: rest::Error) -> rest::Error {
     }
 }
 
-/// Sets the quorum configuration if its witness is online. An offline witness is brought online for
-/// the next attempt.
-async fn try_set_quorum(session: &Session, quorum: &WantedQuorum) -> Result<()> {
-    if let Some(name) = &quorum.quorum_resource {
-        let witness = session.client.resource(name).await?;
-        match witness.state {
-            ResourceState::Online => {}
-            ResourceState::Offline => {
-                session.client.online_resource(name, &Locks::default()).await?;
-                return Ok(());
-            }
-            ResourceState::Failed => {
-                let message = format!(
-                    "the witness '{name}' did not come online, so the quorum was not changed"
-                );
-                return Err(state_not_reached(win32::ERROR_QUORUM_RESOURCE_ONLINE_FAILED, message));
-            }
-            // The witness is still pending.
-            _ => return Ok(()),
-        }
-    }
-
+async fn set_quorum(session: &Session, quorum: &WantedQuorum) -> Result<()> {
     let body = SetQuorum {
         quorum_type: Some(quorum.quorum_type.clone()),
         quorum_resource: quorum.quorum_resource.clone(),
+        // The document decides which resources exist.
+        keep_previous: true,
         ..SetQuorum::default()
     };
     session.send_and_wait(session.client.set_quorum(&body), Some(DEFAULT_WAIT_S)).await.map(drop)

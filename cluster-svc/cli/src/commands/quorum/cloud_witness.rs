@@ -4,37 +4,19 @@ use std::io::Write as _;
 use std::net::{SocketAddr, TcpListener};
 use std::path::Path;
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, anyhow};
 use serde_json::json;
 use wolfden_server::witness_server::{KEY_FILE, WitnessServer};
 use wolfden_view::request::CloudWitness;
-use wolfden_view::states::ResourceState;
 
 use crate::args::StorageAccount;
-use crate::session::Session;
 
-/// How long the resource may take to come online, in seconds.
-const ONLINE_WAIT_S: u32 = 60;
-
-/// Creates or updates the resource, and returns its id once it is online.
-pub(super) async fn bring_online(session: &Session, account: StorageAccount) -> Result<String> {
+/// The request for these options. Reads the key from its file.
+pub(super) fn to_request(account: StorageAccount) -> Result<CloudWitness> {
     let StorageAccount { account_name, access_key_file, access_key, storage_endpoint: endpoint } =
         account;
     let access_key = access_key_file.as_deref().map(read_key).transpose()?.or(access_key);
-    let body = CloudWitness { account_name, access_key, endpoint, ..CloudWitness::default() };
-    let accepted = session.client.put_cloud_witness(&body).wait(ONLINE_WAIT_S).await?;
-
-    let resource =
-        accepted.resource.context("the cloud witness was deleted during the operation")?;
-    if resource.state != ResourceState::Online {
-        bail!(
-            "'{}' is {}, so the quorum was not changed; check that every node can reach the \
-             endpoint, and see `cluster log`",
-            resource.name,
-            resource.state
-        );
-    }
-    Ok(resource.id)
+    Ok(CloudWitness { account_name, access_key, endpoint, ..CloudWitness::default() })
 }
 
 fn read_key(file: &Path) -> Result<String> {

@@ -1,9 +1,10 @@
 //! `cluster quorum show`, `set` and `explain`.
 
 pub(crate) mod cloud_witness;
-mod share_witness;
 
-use anyhow::Result;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
 use serde_json::json;
 use wolfden_api::NodeId;
 use wolfden_engine::quorum::explain_present;
@@ -17,6 +18,8 @@ use crate::session::Session;
 /// Default time to wait for the witness to vote, in seconds; that takes one arbitration and two of
 /// its host's heartbeats.
 const WITNESS_WAIT_S: u32 = 15;
+/// Long enough for a witness to fail to come online, and for the change to be undone.
+const WITNESS_TIMEOUT: Duration = Duration::from_secs(180);
 
 pub(crate) async fn show(session: &Session) -> Result<()> {
     let quorum = session.client.quorum().await?;
@@ -81,30 +84,44 @@ fn voters_table(quorum: &QuorumView) -> String {
     output::table(&["Voter", "NodeWeight", "DynamicWeight", "Vote", "State", ""], rows)
 }
 
-/// Changes the quorum configuration, waits for a witness to vote, and prints the result. With
-/// `--cloud-witness` or a folder, the witness resource is brought online first.
+/// Changes the quorum configuration, waits for a witness to vote, and prints the result.
 pub(crate) async fn set(session: &Session, mut options: SetQuorum) -> Result<()> {
     options.check().map_err(usage_error)?;
-    let account = std::mem::take(&mut options.account);
-    if options.cloud_witness {
-        options.resource = Some(cloud_witness::bring_online(session, account).await?);
-    }
-    if let Some(target) = options.node_and_file_share_majority.take() {
-        options.node_and_file_share_majority = Some(share_witness::prepare(session, target).await?);
+    // The nodes do not share this command's working directory.
+    if let Some(target) = &mut options.node_and_file_share_majority
+        && target.contains('/')
+        && !target.starts_with(['/', '\\'])
+        && session.client.resource(target).await.is_err()
+    {
+        let folder = std::fs::canonicalize(&target)
+            .with_context(|| format!("cannot open the folder {target}"))?;
+        *target = folder.display().to_string();
     }
 
     let body = options.to_request();
-    let call = if options.selects_model() {
-        session.client.set_quorum(&body)
+    let client = session.client.clone().with_timeout(WITNESS_TIMEOUT);
+    let call = if options.cloud_witness {
+        client.put_cloud_witness(&cloud_witness::to_request(options.account)?)
+    } else if options.selects_model() {
+        client.set_quorum(&body)
     } else {
-        session.client.patch_quorum(&body)
+        client.patch_quorum(&body)
     };
-    let accepted = call.wait(session.wait.unwrap_or(WITNESS_WAIT_S)).await?;
+    let wait = session.wait.unwrap_or(WITNESS_WAIT_S);
+    let mut accepted = call.wait(wait).await?;
+    if options.cloud_witness && (body.path.is_some() || body.max_quorum_log_size.is_some()) {
+        let note = accepted.note;
+        accepted = client.patch_quorum(&body).wait(wait).await?;
+        accepted.note = note;
+    }
 
     if session.json {
         return session.print(&accepted, String::new);
     }
     show(session).await?;
+    if let Some(note) = &accepted.note {
+        session.print_text(note)?;
+    }
     if accepted.pending {
         session.print_text(
             "No node has acquired the witness yet. Run `cluster quorum show` to check its vote.",

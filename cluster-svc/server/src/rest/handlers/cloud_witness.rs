@@ -5,12 +5,16 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use clusres::CloudWitness;
+use wolfden_api::built_in_types::FILE_SHARE_WITNESS;
 use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
-use wolfden_api::{ChangeOptions, GroupRef, Guid, Operation, Refusal, RequestError, TypeRef};
+use wolfden_api::{
+    ChangeOptions, GroupRef, Guid, Operation, Refusal, RequestError, TypeRef, Witness,
+};
 use wolfden_engine::state::{ClusterState, ResourceState};
 use wolfden_node::cloud_settings::CloudSettings;
+use wolfden_view::witness_procedure::WitnessProcedure;
 use wolfden_view::{ChangeTarget, request};
 
 use crate::http::error::ApiResult;
@@ -19,6 +23,8 @@ use crate::rest::Api;
 use crate::rest::change_plan::{AcceptedResponse, ChangePlan};
 use crate::rest::extract::{JsonBody, QueryParams, WaitQuery};
 
+/// How long the resource may take to come online, in seconds.
+const ONLINE_WAIT_S: u32 = 60;
 const DEFAULT_ACCOUNT: &str = "wolfden";
 /// The default of Set-ClusterQuorum.
 const DEFAULT_ENDPOINT: &str = "core.windows.net";
@@ -69,15 +75,30 @@ pub(in crate::rest) async fn put(
     });
     validation.await.map_err(|panic| RequestError::unknown(panic.to_string()))??;
 
-    api.apply_change(wait, move |state| {
-        let mut operations = Vec::new();
-        if existing.is_none() {
-            operations.push(create(state, id, name)?);
-        }
-        operations.extend(configure(state, &settings, arbitration_delay_ms));
-        Ok(ChangePlan::batch(operations, ChangeTarget::Resource(id)).with_created_id(id))
-    })
-    .await
+    let only_creates = name.is_some();
+    let online_wait = if only_creates { wait } else { Some(ONLINE_WAIT_S) };
+    let configured = api
+        .apply_change(online_wait, move |state| {
+            let mut operations = Vec::new();
+            if existing.is_none() {
+                operations.push(create(state, id, name)?);
+            }
+            operations.extend(configure(state, &settings, arbitration_delay_ms));
+            Ok(ChangePlan::batch(operations, ChangeTarget::Resource(id)).with_created_id(id))
+        })
+        .await?;
+    if only_creates {
+        return Ok(configured);
+    }
+
+    let state = api.backend.snapshot().await?.state;
+    let quorum = request::SetQuorum { quorum_resource: Some(id.to_string()), ..Default::default() };
+    let mut procedure =
+        WitnessProcedure::plan(&state, quorum, Some(Witness::FileShare), FILE_SHARE_WITNESS)?;
+    if existing.is_none() {
+        procedure.delete_on_failure(&state.resource_name(id));
+    }
+    super::quorum::run_procedure(&api, procedure, wait).await
 }
 
 /// The operation that creates the witness resource in the core group. The default name is the first

@@ -1,4 +1,4 @@
-//! `/quorum`: who votes, and SetClusterQuorumResource.
+//! `/quorum`: who votes, and changing the witness.
 //!
 //! A resource can be the quorum resource if its characteristics include CLUS_CHAR_QUORUM, and its
 //! class distinguishes a disk from a share. The state machine knows neither value, so this module
@@ -7,17 +7,21 @@
 
 use axum::Json;
 use axum::extract::State;
+use wolfden_api::built_in_types::FILE_SHARE_WITNESS;
 use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
-use wolfden_api::{Guid, Refusal, Witness};
+use wolfden_api::{Guid, Refusal, RequestError, Witness};
 use wolfden_engine::state::{ClusterState, ResourceState};
 use wolfden_view::request::SetQuorum;
-use wolfden_view::{ChangeTarget, QuorumView};
+use wolfden_view::witness_procedure::{WitnessProcedure, WitnessStep};
+use wolfden_view::{Accepted, ChangeTarget, QuorumView};
 
+use super::commands;
 use crate::http::error::{ApiError, ApiResult};
+use crate::requests::operations::new_id;
 use crate::requests::witness_probe;
 use crate::rest::Api;
-use crate::rest::change_plan::{AcceptedResponse, ChangePlan};
+use crate::rest::change_plan::AcceptedResponse;
 use crate::rest::extract::{Empty, JsonBody, QueryParams, WaitQuery};
 use crate::rest::forward::Hop;
 
@@ -36,9 +40,11 @@ pub(in crate::rest) async fn put(
 ) -> ApiResult<AcceptedResponse> {
     if body.quorum_type.is_none()
         && body.quorum_resource.is_none()
+        && body.share_path.is_none()
         && body.max_quorum_log_size.is_none()
     {
-        let text = "Specify the quorum: QuorumType, QuorumResource, or both. Nothing was changed.";
+        let text =
+            "Specify the quorum: QuorumType, QuorumResource or SharePath. Nothing was changed.";
         return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text).into());
     }
 
@@ -62,14 +68,49 @@ pub(super) async fn set_quorum(
     body: SetQuorum,
 ) -> ApiResult<AcceptedResponse> {
     let state = api.backend.snapshot().await?.state;
-    let kind = match body.witness(&state)? {
+    let kind = match body.named_witness(&state)? {
         Some(witness) => Some(witness_kind(api, witness.id, &witness.config.name, hop).await?),
         None => None,
     };
-    api.apply_change(wait, move |state| {
-        Ok(ChangePlan::new(body.operation(state, kind)?, ChangeTarget::Quorum))
-    })
-    .await
+    run_procedure(api, WitnessProcedure::plan(&state, body, kind, FILE_SHARE_WITNESS)?, wait).await
+}
+
+/// Changes the witness, and then waits up to `wait` seconds for it to vote.
+pub(super) async fn run_procedure(
+    api: &Api,
+    procedure: WitnessProcedure,
+    wait: Option<u32>,
+) -> ApiResult<AcceptedResponse> {
+    // A task of its own finishes or undoes the change even if the client disconnects.
+    let steps = tokio::spawn(run_steps(api.clone(), procedure));
+    let note = steps.await.map_err(|panic| RequestError::unknown(panic.to_string()))??;
+    let accepted = api.wait_settled(ChangeTarget::Quorum, wait).await;
+    Ok(AcceptedResponse(Accepted { note: note.or(accepted.note), ..accepted }))
+}
+
+async fn run_steps(
+    api: Api,
+    mut procedure: WitnessProcedure,
+) -> Result<Option<String>, RequestError> {
+    loop {
+        let snapshot = api
+            .backend
+            .snapshot()
+            .await
+            .map_err(|stopped| RequestError::unknown(Refusal::from(stopped).message))?;
+        match procedure.next_step(&snapshot.state) {
+            Some(WitnessStep::Run(line)) => {
+                if let Err(error) = commands::execute(&api, &line, new_id()).await {
+                    procedure.fail(error.into());
+                }
+            }
+            Some(WitnessStep::Commit { operation, wait }) => match api.submit([operation]).await {
+                Ok(_) => drop(api.wait_settled(ChangeTarget::Quorum, wait).await),
+                Err(error) => procedure.fail(error),
+            },
+            None => return procedure.finish(),
+        }
+    }
 }
 
 /// Asks the resource's library which kind of witness it can be.

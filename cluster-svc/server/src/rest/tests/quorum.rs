@@ -278,6 +278,11 @@ fn quorum_changes_are_validated_and_applied() {
             json!({ "QuorumResource": "Disk 1", "Path": "x".repeat(261) }),
             Err((win32::ERROR_INVALID_PARAMETER, "260")),
         ),
+        (
+            "PUT",
+            json!({ "QuorumType": "DiskOnly", "SharePath": "/srv/share" }),
+            Err((win32::ERROR_INVALID_PARAMETER, "SharePath")),
+        ),
         ("PUT", json!({}), Err((win32::ERROR_INVALID_PARAMETER, "QuorumType"))),
         ("PUT", json!({ "Path": "MSCS" }), Err((win32::ERROR_INVALID_PARAMETER, "QuorumType"))),
         ("PUT", json!({ "Quorum": "Disk 1" }), Err((win32::ERROR_INVALID_PARAMETER, "Quorum"))),
@@ -294,26 +299,13 @@ fn quorum_changes_are_validated_and_applied() {
 }
 
 #[test]
-fn offline_or_depended_on_disk_is_refused_as_witness() {
+fn depended_on_disk_is_refused_as_witness() {
     run_async(async {
         let fake = FakeBackend::with_storage();
         let server = TestServer::start(&fake).await;
         let code = async |body: Json| {
             server.send_json("PUT", "/quorum", body).await.1["Error"]["Code"].clone()
         };
-        fake.must_apply(Operation::OfflineResource {
-            resource: DISK.into(),
-            force: false,
-            options: Default::default(),
-        });
-        assert_eq!(
-            code(json!({ "QuorumResource": "Disk 1" })).await,
-            json!(win32::ERROR_RESOURCE_NOT_ONLINE)
-        );
-        fake.must_apply(Operation::OnlineResource {
-            resource: DISK.into(),
-            options: Default::default(),
-        });
         fake.must_apply(Operation::AddDependency {
             dependent: Guid(0x22).into(),
             provider: DISK.into(),

@@ -1,16 +1,16 @@
 //! Runs an administrator's commands in the simulated world.
 
 use wolfden_api::built_in_types::PropertyTable;
-use wolfden_api::codes::win32;
 use wolfden_api::rpc::Kind;
-use wolfden_api::{Guid, Millis, Operation, Refusal, RequestError, Time, built_in_values};
+use wolfden_api::{Guid, Millis, Operation, RequestError, Time};
 use wolfden_engine::state::{ClusterState, Command};
-use wolfden_view::SettleStatus;
 use wolfden_view::admin_command::verbs::{
-    Assign, LabChange, NodeChange, ObjectChange, ResourceChange,
+    Assign, LabChange, NodeChange, ObjectChange, ResourceChange, SetQuorum,
 };
-use wolfden_view::admin_command::{AdminCommand, CommandLine, assignments, is_busy};
+use wolfden_view::admin_command::{AdminCommand, CommandLine, is_busy};
 use wolfden_view::role::FieldView;
+use wolfden_view::witness_procedure::{WitnessProcedure, WitnessStep};
+use wolfden_view::{ChangeTarget, SettleStatus};
 
 use super::SimRunner;
 use super::error::SimError;
@@ -50,7 +50,11 @@ impl SimRunner {
 
         let wait = Millis(u64::from(line.wait.unwrap_or(0)) * 1000);
         let deadline = self.world()?.now() + wait.min(MAX_WAIT);
-        if let Err(error) = self.submit_command(command, from, deadline)? {
+        let response = match command {
+            AdminCommand::SetQuorum(options) => self.change_witness(options, from)?,
+            _ => self.submit_command(command, from, deadline)?,
+        };
+        if let Err(error) = response {
             return Ok(Err(error));
         }
 
@@ -69,6 +73,48 @@ impl SimRunner {
             })?;
         }
         Ok(Ok(()))
+    }
+
+    /// Runs the [`WitnessProcedure`] of a `quorum set` command.
+    fn change_witness(
+        &mut self,
+        options: &SetQuorum,
+        from: Option<&str>,
+    ) -> Result<Result<(), RequestError>, SimError> {
+        let mut procedure = match plan_witness_change(self.world()?, options) {
+            Ok(procedure) => procedure,
+            Err(error) => return Ok(Err(error)),
+        };
+
+        while let Ok(state) = self.newest_state()
+            && let Some(step) = procedure.next_step(state)
+        {
+            let response = match step {
+                WitnessStep::Run(line) => {
+                    if let AdminCommand::Resource(ResourceChange::Create {
+                        resource_type, ..
+                    }) = &line.command
+                    {
+                        self.register_missing_type(resource_type)?;
+                    }
+                    self.run_command(&line, from)?
+                }
+                WitnessStep::Commit { operation, wait } => {
+                    let response = self.submit(operation.into(), from)?;
+                    if let (Ok(_), Some(seconds)) = (&response, wait) {
+                        let limit = self.world()?.now() + Millis::seconds(seconds.into());
+                        self.run_while(limit, |state| {
+                            ChangeTarget::Quorum.settle_status(state) != SettleStatus::Settled
+                        })?;
+                    }
+                    response.map(drop)
+                }
+            };
+            if let Err(error) = response {
+                procedure.fail(error);
+            }
+        }
+        Ok(procedure.finish().map(drop))
     }
 
     /// Submits a command, and repeats it until `deadline` while its object is busy.
@@ -126,19 +172,35 @@ impl SimRunner {
     }
 }
 
+fn current_state(world: &World) -> Result<&ClusterState, RequestError> {
+    world
+        .current_state()
+        .map_err(|_| RequestError::unknown("No node is running to handle the request."))
+}
+
+fn plan_witness_change(
+    world: &World,
+    options: &SetQuorum,
+) -> Result<WitnessProcedure, RequestError> {
+    let state = current_state(world)?;
+    let settings = options.settings(state);
+
+    // A real cluster asks the resource what kind of witness it is.
+    let mut kind = None;
+    if let Some(witness) = settings.named_witness(state)? {
+        kind = world
+            .devices()
+            .get(&witness.id)
+            .map(|device| device.kind)
+            .or(witness.config.class.witness());
+    }
+    Ok(WitnessProcedure::plan(state, settings, kind, world.share_type())?)
+}
+
 /// Converts an administrator's command to a command of the replicated state machine.
 fn translate(world: &mut World, command: &AdminCommand) -> Result<Command, RequestError> {
     let new_id = if command.new_name().is_some() { world.next_guid() } else { Guid(0) };
-    let state = world
-        .current_state()
-        .map_err(|_| RequestError::unknown("No node is running to handle the request."))?;
-
-    if let AdminCommand::SetQuorum(options) = command {
-        // A real cluster asks the resource what kind of witness it is.
-        let settings = options.settings(state);
-        let device = settings.witness(state)?.and_then(|witness| world.devices().get(&witness.id));
-        return Ok(settings.operation(state, device.map(|device| device.kind))?.into());
-    }
+    let state = current_state(world)?;
 
     let table = property_table(state, command);
     let fields: Vec<FieldView> =

@@ -21,8 +21,9 @@ pub struct SetQuorum {
     /// Use Node and Disk Majority, with this disk as the witness
     #[arg(long, group = "model", value_name = "RESOURCE", visible_alias = "disk-witness")]
     pub node_and_disk_majority: Option<String>,
-    /// Use Node and File Share Majority, with this file share witness
-    #[arg(long, group = "model", value_name = "RESOURCE", visible_alias = "file-share-witness")]
+    /// Use Node and File Share Majority, with this folder as the witness. The path must contain a
+    /// slash. You can also specify an existing witness resource
+    #[arg(long, group = "model", value_name = "FOLDER", visible_alias = "file-share-witness")]
     pub node_and_file_share_majority: Option<String>,
     /// Use the Disk Only model, in which the cluster has quorum as long as one of its nodes owns
     /// this disk
@@ -124,6 +125,7 @@ impl SetQuorum {
             quorum_resource: self.witness().cloned(),
             path: self.path.clone(),
             max_quorum_log_size: self.max_log_size.map(|kb| kb.saturating_mul(1024)),
+            ..request::SetQuorum::default()
         }
     }
 
