@@ -10,6 +10,7 @@ mod health_checks;
 mod locked_groups;
 mod log_overwrite_and_compaction;
 mod quorum;
+mod refusals;
 mod rejoin;
 mod sabotage;
 mod scenario_completion;
