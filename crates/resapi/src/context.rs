@@ -141,9 +141,32 @@ impl Context {
         self.notice().is_armed = false;
     }
 
-    /// Continues the online period after a declined offline.
+    /// Continues the online period after a declined offline, and reports a failure that was
+    /// recorded in the meantime.
     pub(crate) fn rearm_failure_notice(&self) {
-        self.notice().is_armed = true;
+        let mut notice = self.notice();
+        notice.is_armed = true;
+        self.report_failure(notice);
+    }
+
+    /// Logs the recorded failure and wakes the monitor, if the resource is in service.
+    fn report_failure(&self, notice: MutexGuard<'_, NoticeState>) {
+        if !notice.is_armed {
+            return;
+        }
+        let Some(reason) = notice.failure_reason.clone() else { return };
+        let event = notice.event;
+        drop(notice);
+
+        self.log().error(format_args!("failed: {reason}"));
+        if let (Some(event), Some(host)) = (event, self.shared.host)
+            && let Err(code) = host.set_event(event)
+        {
+            self.log().warning(format_args!(
+                "the failure could not be signalled to the host (error {code}): the next poll will \
+                 report it"
+            ));
+        }
     }
 
     /// Creates the event to report with Online; 0 if no failure notice was requested or the host
@@ -216,28 +239,14 @@ pub struct FailureNotice {
 
 impl FailureNotice {
     /// Fails the resource: the monitor wakes and finds it not alive, and the reason is logged. Only
-    /// the first call counts. Does nothing while the resource is not in service.
+    /// the first call counts. A call during an offline takes effect if that offline is declined.
+    /// Has no effect while the resource is not in service.
     pub fn fire(&self, reason: impl Display) {
-        let event = {
-            let mut notice = self.context.notice();
-            let is_current =
-                self.generation.is_none_or(|generation| generation == notice.generation);
-            if !is_current || !notice.is_armed || notice.failure_reason.is_some() {
-                return;
-            }
+        let mut notice = self.context.notice();
+        let is_current = self.generation.is_none_or(|generation| generation == notice.generation);
+        if is_current && notice.failure_reason.is_none() {
             notice.failure_reason = Some(reason.to_string());
-            notice.event
-        };
-
-        self.context.log().error(format_args!("failed: {reason}"));
-        if let (Some(event), Some(host)) = (event, self.context.shared.host)
-            && let Err(code) = host.set_event(event)
-        {
-            let message = format_args!(
-                "the failure could not be signalled to the host (error {code}): the next poll will \
-                 report it"
-            );
-            self.context.log().warning(message);
+            self.context.report_failure(notice);
         }
     }
 }

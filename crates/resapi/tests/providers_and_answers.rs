@@ -13,12 +13,14 @@ use resapi::{Context, Control, Decline, FailureNotice, Lock, ResourceType, Resul
 const LOCK: u32 = 1;
 const UNLOCK: u32 = 2;
 const FAIL: u32 = 3;
+const FAIL_BEFORE_OFFLINE: u32 = 4;
 
 /// Declines its first Offline.
 struct Shop {
     notice: FailureNotice,
     locks: Mutex<Vec<Lock>>,
     was_asked: AtomicBool,
+    fails_before_offline: AtomicBool,
 }
 
 impl ResourceType for Shop {
@@ -27,7 +29,12 @@ impl ResourceType for Shop {
     type Running = ();
 
     fn open(cx: &Context) -> Result<Self> {
-        Ok(Self { notice: cx.failure_notice(), locks: Mutex::default(), was_asked: false.into() })
+        Ok(Self {
+            notice: cx.failure_notice(),
+            locks: Mutex::default(),
+            was_asked: false.into(),
+            fails_before_offline: false.into(),
+        })
     }
 
     fn online(&self, _: (), cx: &Worker) -> Result {
@@ -41,6 +48,9 @@ impl ResourceType for Shop {
     }
 
     fn before_offline(&self, _: &mut (), _: &Worker) -> Result<(), Decline> {
+        if self.fails_before_offline.load(Ordering::SeqCst) {
+            self.notice.fire("the till broke");
+        }
         if self.was_asked.swap(true, Ordering::SeqCst) {
             Ok(())
         } else {
@@ -62,6 +72,7 @@ impl ResourceType for Shop {
         match code {
             LOCK => self.locks.lock().unwrap().push(cx.lock(7).unwrap()),
             UNLOCK => drop(self.locks.lock().unwrap().pop()),
+            FAIL_BEFORE_OFFLINE => self.fails_before_offline.store(true, Ordering::SeqCst),
             _ => self.notice.fire("told to"),
         }
         Ok(Control::done())
@@ -89,6 +100,22 @@ fn a_busy_resource_stays_online_and_watched() {
     assert_eq!((shop.offline(), shop.flags()), (Outcome::Declined, CLUSRESDLL_STATUS_OFFLINE_BUSY));
     shop.control(FAIL, &[]);
     assert!(shop.wait_for_failure(Duration::ZERO));
+}
+
+#[test]
+fn a_failure_during_offline_counts_only_if_the_offline_is_declined() {
+    let shop = online_shop();
+    shop.control(FAIL_BEFORE_OFFLINE, &[]);
+    assert_eq!(shop.offline(), Outcome::Declined);
+    assert!(shop.wait_for_failure(Duration::ZERO) && shop.has_logged("the till broke"));
+    assert!(!shop.is_alive());
+
+    let shop = online_shop();
+    assert_eq!(shop.offline(), Outcome::Declined);
+    shop.control(FAIL_BEFORE_OFFLINE, &[]);
+    assert_eq!(shop.offline(), Outcome::Offline);
+    assert_eq!(shop.online(), Outcome::Online);
+    assert!(shop.is_alive() && !shop.has_logged("the till broke"));
 }
 
 #[test]
