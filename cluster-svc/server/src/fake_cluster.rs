@@ -20,7 +20,7 @@ use wolfden_api::codes::control::{
 };
 use wolfden_api::codes::win32;
 use wolfden_api::registry::{Batch, Value};
-use wolfden_api::{Guid, Millis, NodeId, Operation, Refusal, RequestError};
+use wolfden_api::{Guid, Millis, NodeId, Operation, Refusal, RequestError, Time};
 use wolfden_cluster_fixture::{DISK, Fixture, NOON, SHARE};
 use wolfden_engine::state::{ClusterState, Command, CommandOutput, Update};
 use wolfden_node::NodeStoppedError;
@@ -166,6 +166,11 @@ impl FakeBackend {
             inner.cluster.completes_calls = completes_calls;
             inner.cluster.complete_calls();
         });
+    }
+
+    /// Sets the cluster time without adding a log entry.
+    pub fn set_cluster_time(&self, time: Time) {
+        self.mutate(|inner| inner.status.cluster_time = time);
     }
 
     /// Sets whether the node has quorum.

@@ -14,7 +14,7 @@ use wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO;
 use wolfden_api::codes::win32;
 use wolfden_api::names::{fold, same};
 use wolfden_api::object::Object;
-use wolfden_api::{Guid, NodeId};
+use wolfden_api::{Guid, NodeId, Time};
 use wolfden_engine::quorum::Model;
 use wolfden_engine::state::{Resource, limits};
 use wolfden_node::log::load_stats::BUSY_THRESHOLDS_MS;
@@ -285,10 +285,14 @@ fn resource_metrics(context: ViewContext<'_>, metrics: &mut Metrics, classes: &C
             metrics.gauge("subclass", "Subclass of a resource: CLUS_RESSUBCLASS bits.", subclass);
         }
 
+        // The state drops expired failures only at the next failure. A period of 0 never ends.
+        let period = config.restart_period;
+        let is_recent =
+            |at: &&Time| period.0 == 0 || context.local.cluster_time.since(**at) < period;
         metrics.gauge(
             "failures",
             "Failures within the RestartPeriod on the current owner.",
-            resource.failures.len(),
+            resource.failures.iter().filter(is_recent).count(),
         );
     }
 }

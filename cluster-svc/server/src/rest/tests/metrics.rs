@@ -3,7 +3,7 @@
 
 use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
-use wolfden_api::{Guid, Operation};
+use wolfden_api::{Guid, Millis, Operation};
 use wolfden_cluster_fixture::{IP, WEB};
 
 use crate::fake_cluster::{FakeBackend, TestServer, run_async};
@@ -107,4 +107,28 @@ fn names_that_promtool_rejects_are_exported_on_request() {
         r#"cluster_clus_svc_regroup_tick_in_milliseconds{name="TEST"} 300"#,
     ];
     check("metrics?all_names=true", &originals, &[]);
+}
+
+#[test]
+fn failures_expire_after_the_restart_period() {
+    run_async(async {
+        let fake = FakeBackend::new();
+        fake.must_apply(Operation::OnlineGroup {
+            group: WEB.into(),
+            node: None,
+            options: Default::default(),
+        });
+        fake.must_apply(Operation::FailResource { resource: IP.into() });
+        let failed_at = fake.state().resources[&IP].failures[0];
+        let server = TestServer::start(&fake).await;
+        let metric = r#"resource_failures{type="IP Address",owner_group="Web",name="Web IP"}"#;
+
+        for (period_ms, age_ms, count) in [(2000, 1999, 1), (2000, 2000, 0), (0, 2000, 1)] {
+            let values = vec![("RestartPeriod".to_owned(), Some(Value::dword(period_ms)))];
+            fake.must_apply(Operation::SetProperties { object: Object::Resource(IP), values });
+            fake.set_cluster_time(failed_at + Millis(age_ms));
+            let (_, text) = server.send("GET", "metrics", None).await;
+            assert!(text.contains(&format!("{metric} {count}\n")), "{age_ms} of {period_ms} ms");
+        }
+    });
 }
