@@ -121,21 +121,23 @@ impl Registry {
                 call,
             ),
         };
-        match action {
-            RegistryAction::Respond(response) => response,
-            RegistryAction::Write {
-                command: EngineCommand::Client(Operation::Registry { batch }),
-                created,
-            } => {
-                let refusal = |error: anyhow::Error| {
-                    Refusal::new(win32::ERROR_INVALID_PARAMETER, error.to_string())
-                };
-                self.apply(batch).map(|()| RegistryResponse::Done { created }).map_err(refusal)
+        let (command, created) = match action {
+            RegistryAction::Respond(response) => return response,
+            RegistryAction::Write { command, created } => (command, created),
+        };
+        let batch = match command {
+            EngineCommand::Client(Operation::Registry { batch }) => batch,
+            EngineCommand::Client(Operation::DeleteRegistryValue { key, name }) => {
+                Batch::at(key).delete_value(name)
             }
-            RegistryAction::Write { .. } => {
-                Err(Refusal::new(win32::ERROR_INVALID_FUNCTION, "not a change of the registry"))
+            _ => {
+                let text = "not a change of the registry";
+                return Err(Refusal::new(win32::ERROR_INVALID_FUNCTION, text));
             }
-        }
+        };
+        let refusal =
+            |error: anyhow::Error| Refusal::new(win32::ERROR_INVALID_PARAMETER, error.to_string());
+        self.apply(batch).map(|()| RegistryResponse::Done { created }).map_err(refusal)
     }
 
     /// Answers a question about the resource whose key is `path`, or about one of its providers.

@@ -48,7 +48,10 @@ pub fn evaluate(hive: &Hive, call: RegistryCall) -> RegistryAction {
             false,
         ),
         RegistryCall::Delete { path, name } => match (hive.key(&path), hive.value(&path, &name)) {
-            (Some(_), Some(_)) => write_action(Batch::at(path).delete_value(name), false),
+            (Some(_), Some(_)) => RegistryAction::Write {
+                command: Operation::DeleteRegistryValue { key: path, name }.into(),
+                created: false,
+            },
             (Some(_), None) => RegistryAction::Respond(Err(no_value(&path, &name))),
             (None, _) => RegistryAction::Respond(Err(no_key(&path))),
         },
@@ -161,7 +164,10 @@ mod tests {
         );
         check(
             RegistryCall::Delete { path: path(), name: "port".into() },
-            write_action(Batch::at(path()).delete_value("port"), false),
+            RegistryAction::Write {
+                command: Operation::DeleteRegistryValue { key: path(), name: "port".into() }.into(),
+                created: false,
+            },
         );
         check(
             RegistryCall::DeleteKey { path: path() },

@@ -12,6 +12,7 @@ use resapi_sys_mock::export::pointers::{
     write_string, write_value,
 };
 use resapi_sys_mock::exports;
+use wolfden_api::Operation;
 use wolfden_api::codes::win32::*;
 use wolfden_api::rpc::{Kind, RegCommand, RegKey, RegValue, Request, Response};
 
@@ -457,12 +458,8 @@ fn delete_value(key: HANDLE, name: String) -> Result<(), u32> {
     }
     let key = handles::key(key)?;
     key.check_access(KEY_SET_VALUE)?;
-    // Unlike in a batch, a single DELETE_VALUE fails if the value does not exist.
-    apply_commands(
-        &key.session,
-        key.path.clone(),
-        vec![command(CLUSREG_DELETE_VALUE, name, empty_value())],
-    )
+    let operation = Operation::DeleteRegistryValue { key: key.path.clone(), name };
+    key.session.execute(operation, String::new()).map(drop)
 }
 
 /// # Safety

@@ -67,15 +67,7 @@ pub(super) async fn apply_batch(
         }
     }
 
-    let operation = match batch.commands.as_slice() {
-        // This is how ClusterRegDeleteValue is sent.
-        [Command::DeleteValue { name }] => {
-            Operation::DeleteRegistryValue { key: batch.base, name: name.clone() }
-        }
-        _ => Operation::Registry { batch },
-    };
-
-    match super::execute(backend, [operation]).await {
+    match super::execute(backend, [Operation::Registry { batch }]).await {
         Ok(_) => Ok(Response::Done),
         Err(RequestError::Refused(refusal)) => {
             match refusal.failed_command.and_then(|index| i32::try_from(index).ok()) {

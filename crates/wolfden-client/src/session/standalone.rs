@@ -8,6 +8,7 @@ use resapi_sys_mock::abi::{
     CLUSREG_CREATE_KEY, CLUSREG_DELETE_VALUE, CLUSREG_SET_VALUE, KEY_ALL_ACCESS,
 };
 use resapi_sys_mock::host::{self, HostClient};
+use wolfden_api::Operation;
 use wolfden_api::codes::win32::{
     ERROR_CALL_NOT_IMPLEMENTED, ERROR_FILE_NOT_FOUND, ERROR_NO_MORE_ITEMS, RPC_S_SERVER_UNAVAILABLE,
 };
@@ -34,6 +35,12 @@ impl StandaloneRegistry {
                     Ok(()) => Response::Done,
                     Err((failed, code)) => Response::BatchFailed { failed_index: failed, code },
                 })
+            }
+            Request::Execute {
+                operation: Operation::DeleteRegistryValue { key, name }, ..
+            } => {
+                self.with_key(key, |key| self.monitor.delete_value(key, name))?;
+                Ok(Response::Done)
             }
             _ => Err(RPC_S_SERVER_UNAVAILABLE),
         }
@@ -90,7 +97,10 @@ impl StandaloneRegistry {
                         host::Value { kind: command.value.kind, data: command.value.bytes.clone() };
                     self.monitor.set_value(key, &command.name, &value)
                 }
-                CLUSREG_DELETE_VALUE => self.monitor.delete_value(key, &command.name),
+                CLUSREG_DELETE_VALUE => match self.monitor.delete_value(key, &command.name) {
+                    Err(ERROR_FILE_NOT_FOUND) => Ok(()),
+                    result => result,
+                },
                 _ => Err(ERROR_CALL_NOT_IMPLEMENTED),
             });
             result.map_err(with_index)?;

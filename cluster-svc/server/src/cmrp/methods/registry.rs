@@ -2,6 +2,7 @@
 
 use msrpc::ndr::{Bytes, FileTime, Handle};
 use resapi_sys_mock::abi::{REG_CREATED_NEW_KEY, REG_OPENED_EXISTING_KEY};
+use wolfden_api::Operation;
 use wolfden_api::codes::win32::{
     ERROR_INSUFFICIENT_BUFFER, ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER,
     ERROR_INVALID_SECURITY_DESCR, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS, ERROR_SUCCESS,
@@ -176,12 +177,8 @@ impl Dispatcher {
                 },
             ),
             opnum::DELETE_VALUE => self.invoke(stub, |this, (key, name): (Handle, String)| {
-                this.change_key(
-                    key,
-                    RegCommand::DELETE_VALUE,
-                    name,
-                    RegValue { kind: 0, bytes: Vec::new() },
-                )
+                let path = this.key_path(key);
+                this.execute(path.map(|key| Operation::DeleteRegistryValue { key, name }))
             }),
             // The output array always has the requested size, even on failure.
             opnum::QUERY_VALUE => {
@@ -281,18 +278,8 @@ impl Dispatcher {
                     let commands = batch::parse(&batch.0)
                         .map_err(|_| (NO_FAILED_COMMAND, ERROR_INVALID_PARAMETER));
                     let base = this.key_path(key).map_err(|code| (NO_FAILED_COMMAND, code));
-                    let changed = base.and_then(|base| {
-                        let mut commands = commands?;
-                        // The service treats a lone deletion as ClusterRegDeleteValue, which fails
-                        // if the value is missing. A batch must succeed in that case, so send the
-                        // command twice.
-                        if let [only] = commands.as_slice()
-                            && only.command == RegCommand::DELETE_VALUE
-                        {
-                            commands.push(only.clone());
-                        }
-                        this.session.apply_registry_batch(base, commands)
-                    });
+                    let changed =
+                        base.and_then(|base| this.session.apply_registry_batch(base, commands?));
 
                     let (failed, code) =
                         changed.err().unwrap_or((NO_FAILED_COMMAND, ERROR_SUCCESS));
