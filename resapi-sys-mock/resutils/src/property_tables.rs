@@ -427,7 +427,8 @@ exports! {
 
             let is_stored = stored.is_some();
             let value = stored.unwrap_or_else(|| item.default_value());
-            if !item.allows(&value) {
+            // A required number has no default, and 0 need not be within its range.
+            if is_stored && !item.allows(&value) {
                 return Err(report_item(ERROR_INVALID_DATA));
             }
 
