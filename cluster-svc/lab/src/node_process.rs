@@ -222,7 +222,8 @@ pub(super) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
             let Some(found) = wolfden_api::names::find(names.iter(), wanted, |name| name) else {
                 return Err(LabError::UnknownNode { name: wanted.clone(), nodes: names.clone() });
             };
-            Some(found.clone())
+            // A node without a store has nothing to rebuild, and joins like any new node.
+            has_node(&lab.directory.join(found)).then(|| found.clone())
         }
     };
 

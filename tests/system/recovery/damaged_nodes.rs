@@ -131,6 +131,15 @@ fn lab_skips_damaged_node_and_suggested_command_rebuilds_it() {
 }
 
 #[test]
+fn node_that_does_not_exist_yet_joins_when_it_is_to_be_rebuilt() {
+    let test_dir = TestDir::new();
+    start_lab(&test_dir, &["--nodes", "1"]).shutdown();
+    let lab = start_lab(&test_dir, &["--nodes", "2", "--rebuild", "n2"]);
+    lab.wait_for_nodes(&["n1", "n2"], "Up");
+    lab.shutdown();
+}
+
+#[test]
 fn last_intact_node_can_force_quorum() {
     let test_dir = TestDir::new();
     let lab = start_lab(&test_dir, &[]);
