@@ -790,7 +790,7 @@ function ConvertFrom-Wql {
         '>' = '-gt'
         '<=' = '-le'
         '>=' = '-ge'
-        'like' = '-like'
+        'like' = '-match'
         'is' = '-eq'
         'isnot' = '-ne'
     }
@@ -837,7 +837,24 @@ function ConvertFrom-WqlLiteral {
 
     $text = $Value.Substring(1, $Value.Length - 2).Replace('\\', '\')
     if ($Operator -eq 'like') {
-        $text = $text -replace '[*?`]', '`$0' -replace '%', '*' -replace '_', '?'
+        $text = ConvertFrom-WqlPattern -Pattern $text
     }
     "'$([Management.Automation.Language.CodeGeneration]::EscapeSingleQuotedStringContent($text))'"
+}
+
+# Translates a LIKE pattern to a regular expression. Brackets enclose a set of literal characters,
+# in which a leading ^ negates the set, and a-f or a=f is a range.
+function ConvertFrom-WqlPattern {
+    param([string] $Pattern)
+
+    $parts = foreach ($token in [regex]::Matches($Pattern, '(?s)\[(?<set>[^\]]+)\]|.')) {
+        $set = $token.Groups['set'].Value
+        if ($set) {
+            '[' + ($set -replace '[\\\[]|^\^$', '\$0' -replace '(?<=\w)=(?=\w)', '-') + ']'
+        }
+        else {
+            [regex]::Escape($token.Value).Replace('%', '.*').Replace('_', '.')
+        }
+    }
+    "(?s)^$(-join $parts)\z"
 }
