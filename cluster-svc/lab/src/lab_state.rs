@@ -45,6 +45,8 @@ pub(super) struct LabState {
     layout: Mutex<NetworkLayout>,
     /// Held while a node is added or removed, and while evictions are looked for.
     pub(super) membership_change: tokio::sync::Mutex<()>,
+    /// Held while links are sent to the nodes, so that an older state cannot arrive last.
+    pub(super) link_push: tokio::sync::Mutex<()>,
     /// The request of `POST /lab/end`. There is no receiver if the lab is embedded in another
     /// program, which is then responsible for stopping the lab.
     pub(super) end_request: watch::Sender<Option<EndRequest>>,
@@ -205,6 +207,7 @@ impl LabState {
         Ok(LabState {
             layout: Mutex::new(layout),
             membership_change: tokio::sync::Mutex::new(()),
+            link_push: tokio::sync::Mutex::new(()),
             end_request: watch::channel(None).0,
             options,
             directory: folder.path.clone(),

@@ -20,7 +20,7 @@ use super::node_actions::invalid_state;
 use super::node_list::{self, NodeRecord};
 use super::node_process::{self, LabNode};
 use super::options::MAX_NODES;
-use super::status_poll::NewestNode;
+use super::status_poll::{LinkDelivery, NewestNode};
 use super::{discovery, networks, status_poll};
 
 /// How long nodes that are slow, or are electing a leader, may take to say who the members are.
@@ -177,7 +177,7 @@ impl LabState {
 
         // Nodes identify links and distances by node id, and the new node may have reused an id.
         for member in self.state().members.values_mut() {
-            member.has_current_links = false;
+            member.links = LinkDelivery::Outdated;
         }
         self.finish_join(name).await;
         Ok(())

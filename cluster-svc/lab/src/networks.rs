@@ -30,6 +30,7 @@ use super::node_list::{self, NodeRecord};
 use super::node_process::LabNode;
 use super::options::LabOptions;
 use super::routes::to_response;
+use super::status_poll::LinkDelivery;
 use super::storage_faults::Device;
 
 /// The file in which a lab with subnets keeps its layout, since a node that is rebuilt no longer
@@ -272,7 +273,7 @@ impl LabState {
         if let Some(member) = self.state().members.get_mut(name) {
             member.unplugged = unplugged;
             member.lost_share = lost_share;
-            member.has_current_links = false;
+            member.links = LinkDelivery::Outdated;
         }
 
         let cables = match network {

@@ -22,6 +22,7 @@ use wolfden_view::lab::StartSwitches;
 
 use super::lab_state::LabState;
 use super::node_process::{self, LabNode, ServiceProcess};
+use super::status_poll::LinkDelivery;
 use super::{history, print_line, status_poll};
 
 /// How often it is checked whether processes have exited.
@@ -267,7 +268,7 @@ impl LabState {
             member.processes().resume();
             member.process = ServiceProcess::Running(id);
             // Resend what it may have missed while frozen.
-            member.has_current_links = false;
+            member.links = LinkDelivery::Outdated;
             member.sent_addresses.clear();
         }
 

@@ -44,7 +44,7 @@ use super::lab_state::{LabState, MutableState};
 use super::node_list::NodeRecord;
 use super::options::{DEFAULT_CLUSTER_NAME, Rebuild};
 use super::print_line;
-use super::status_poll::Health;
+use super::status_poll::{Health, LinkDelivery};
 use super::storage_faults::Device;
 
 /// How long a service may take until it is ready; joining may wait for a quorum.
@@ -77,8 +77,7 @@ pub(super) struct LabNode {
     pub(super) lost_share: Option<Device>,
     /// The state of the node's path to the witness, as last reported to the arbitration observer.
     pub(super) is_witness_cut: bool,
-    /// The node knows which of its links are cut, and which cables pulled.
-    pub(super) has_current_links: bool,
+    pub(super) links: LinkDelivery,
     /// The peer addresses last sent to the node.
     pub(super) sent_addresses: BTreeMap<u32, String>,
     /// Why its service did not start, or exited by itself.
@@ -114,7 +113,7 @@ impl LabNode {
             unplugged: BTreeSet::new(),
             lost_share: None,
             is_witness_cut: false,
-            has_current_links: true,
+            links: LinkDelivery::Current,
             sent_addresses: BTreeMap::new(),
             failure: None,
             switches: StartSwitches::default(),
@@ -388,7 +387,7 @@ async fn read_ready_lines(
         {
             member.ready = Some(ready);
             member.sent_addresses.clear();
-            member.has_current_links = false;
+            member.links = LinkDelivery::Outdated;
         }
         lab.notify_watchers();
     }
@@ -456,7 +455,8 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
     }
     // The command line lists only the links that are cut on all networks. Other network faults
     // still have to be sent to the node.
-    member.has_current_links = !has_network_cuts && member.unplugged.is_empty() && !has_site_links;
+    let knows_links = !has_network_cuts && member.unplugged.is_empty() && !has_site_links;
+    member.links = if knows_links { LinkDelivery::Current } else { LinkDelivery::Outdated };
     member.sent_addresses.clear();
     member.switches = StartSwitches::default();
     Ok(child)

@@ -12,6 +12,7 @@ use wolfden_view::lab::PartitionRequest;
 
 use super::lab_state::LabState;
 use super::routes::to_response;
+use super::status_poll::LinkDelivery;
 use wolfden_server::http::error::ApiError;
 
 pub(super) async fn set_partition(State(lab): State<Arc<LabState>>, body: Bytes) -> Response {
@@ -93,7 +94,7 @@ impl LabState {
             state.network_cuts.clear();
             state.sites.repair_links();
             for member in state.members.values_mut() {
-                member.has_current_links = false;
+                member.links = LinkDelivery::Outdated;
             }
         }
         self.write_storage_links()?;

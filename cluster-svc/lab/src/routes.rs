@@ -33,6 +33,7 @@ use wolfden_view::request::PREFIX;
 use super::lab_state::LabState;
 use super::node_actions::invalid_state;
 use super::node_process::ServiceProcess;
+use super::status_poll::LinkDelivery;
 use super::storage_faults;
 use super::{event_stream, history, library_check, networks, partition, proxy, sites};
 
@@ -410,7 +411,7 @@ impl LabState {
             }
             for name in [&from, &to] {
                 if let Some(member) = state.members.get_mut(name) {
-                    member.has_current_links = false;
+                    member.links = LinkDelivery::Outdated;
                 }
             }
         }
@@ -438,7 +439,7 @@ impl LabState {
             state.network_cuts.clear();
             state.sites.repair_links();
             for member in state.members.values_mut() {
-                member.has_current_links = false;
+                member.links = LinkDelivery::Outdated;
             }
             state
                 .members

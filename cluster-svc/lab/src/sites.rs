@@ -27,6 +27,7 @@ use super::lab_state::LabState;
 use super::node_process::{LabNode, ServiceProcess};
 use super::options::MAX_NODES;
 use super::routes::to_response;
+use super::status_poll::LinkDelivery;
 
 /// The lab's topology. Nodes are identified by name, and `()` identifies the only device, which is
 /// the lab's storage.
@@ -107,7 +108,7 @@ impl LabState {
         let has_site_links = self.state().sites.links().next().is_some();
         if has_site_links {
             for member in self.state().members.values_mut() {
-                member.has_current_links = false;
+                member.links = LinkDelivery::Outdated;
             }
             self.push_links().await;
         }
@@ -262,7 +263,7 @@ impl LabState {
     /// Makes a change of the sites known to clients and to the nodes.
     async fn announce_sites(&self, text: String) -> Result<(), Refusal> {
         for member in self.state().members.values_mut() {
-            member.has_current_links = false;
+            member.links = LinkDelivery::Outdated;
         }
         self.emit_info(text, None);
         self.write_storage_links()?;

@@ -31,6 +31,15 @@ pub(super) struct Health {
     pub(super) is_quorate: bool,
 }
 
+/// Whether a node knows which of its links are cut, and which of its cables are pulled.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum LinkDelivery {
+    Outdated,
+    /// The current state was sent, but the node has not confirmed it.
+    Sent,
+    Current,
+}
+
 /// The node with quorum that has applied most of the log.
 pub(super) struct NewestNode {
     pub(super) api: String,
@@ -234,11 +243,17 @@ impl LabState {
 
     /// Sends each running node its cut links and pulled cables, if they have changed.
     pub(super) async fn push_links(&self) {
+        let _guard = self.link_push.lock().await;
         let mut outdated = Vec::new();
         {
-            let state = self.state();
+            let mut state = self.state();
+            for member in state.members.values_mut() {
+                if member.links == LinkDelivery::Outdated && member.api().is_some() {
+                    member.links = LinkDelivery::Sent;
+                }
+            }
             for (name, member) in &state.members {
-                if !member.has_current_links
+                if member.links == LinkDelivery::Sent
                     && let Some(api) = member.api()
                 {
                     let cuts = self.cut_requests(&state, name, member);
@@ -261,11 +276,13 @@ impl LabState {
             (name, is_delivered)
         });
 
+        // A node whose links have changed again in the meantime stays outdated.
         for (name, is_delivered) in join_all(pushes).await {
             if let Some(member) = self.state().members.get_mut(name)
                 && is_delivered
+                && member.links == LinkDelivery::Sent
             {
-                member.has_current_links = true;
+                member.links = LinkDelivery::Current;
             }
         }
     }
@@ -310,4 +327,44 @@ fn peer_addresses(state: &MutableState, name: &str) -> Addresses {
         .filter(|(other, member)| *other != name && member.api().is_some())
         .filter_map(|(_, member)| Some((state.id_of(member)?, member.ready.as_ref()?.peer.clone())))
         .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use wolfden_server::startup::ReadyLine;
+
+    use super::*;
+    use crate::lab_dir::LabDir;
+
+    #[tokio::test]
+    async fn links_that_change_during_a_push_are_sent_again() {
+        let options = crate::LabOptions { nodes: Some(1), ..Default::default() };
+        let temp = tempfile::tempdir().expect("temp dir");
+        let folder = LabDir::acquire(Some(temp.path())).await.expect("free");
+        let mut lab = LabState::new(options, folder, "http://127.0.0.1:1".into()).expect("created");
+        // A token that identifies no certificate authority is sent without TLS.
+        lab.token.text = "plain".into();
+        lab.client = lab.token.client_builder().build().expect("a client");
+
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a free port");
+        let api = format!("http://{}", listener.local_addr().expect("bound"));
+        tokio::spawn(
+            axum::serve(listener, axum::Router::new().fallback(async || ())).into_future(),
+        );
+        if let Some(node) = lab.state().members.get_mut("n1") {
+            node.process = ServiceProcess::Running(0);
+            node.ready =
+                Some(ReadyLine { node: "n1".into(), id: 1, api, peer: String::new(), pid: 0 });
+        }
+        let change_links = async || {
+            lab.state().members.get_mut("n1").expect("a member").links = LinkDelivery::Outdated;
+        };
+
+        change_links().await;
+        // The second change happens while the push waits for the node's response.
+        futures_util::future::join(lab.push_links(), change_links()).await;
+        assert_eq!(lab.state().members["n1"].links, LinkDelivery::Outdated);
+        lab.push_links().await;
+        assert_eq!(lab.state().members["n1"].links, LinkDelivery::Current);
+    }
 }
