@@ -106,7 +106,7 @@ impl Port {
 
     /// Adds a registration and starts watching its session.
     pub(crate) fn register(&self, registration: Registration) -> Result<(), u32> {
-        watch(&registration.session)?;
+        let _watched = watch(&registration.session)?;
         let mut inner = lock(&self.inner);
         if inner.is_closed {
             return Err(ERROR_INVALID_HANDLE);
@@ -252,28 +252,29 @@ pub(crate) fn on_handle_closed(handle: usize) {
 
 /// Starts delivering registry changes to a batch port.
 pub(crate) fn watch_keys(port: &Arc<BatchPort>) -> Result<(), u32> {
-    watch(&port.key.session)?;
+    let _watched = watch(&port.key.session)?;
     lock(&BATCH_PORTS).push(Arc::downgrade(port));
     Ok(())
 }
 
 /// Starts the session's watcher thread unless it is running. No event after the return is missed.
-fn watch(session: &Arc<Session>) -> Result<(), u32> {
+///
+/// Hold the returned guard until the port is subscribed. The watcher cannot exit in the meantime.
+fn watch(session: &Arc<Session>) -> Result<MutexGuard<'static, Vec<Weak<Session>>>, u32> {
     let mut watched = lock(&WATCHED);
     watched.retain(|other| other.strong_count() > 0);
     if watched.iter().filter_map(Weak::upgrade).any(|other| Arc::ptr_eq(&other, session)) {
-        return Ok(());
+        return Ok(watched);
     }
 
     let last = poll_events(session, None)?.last;
-    let session = Arc::clone(session);
-    watched.push(Arc::downgrade(&session));
-
+    let thread_session = Arc::clone(session);
     let builder = std::thread::Builder::new().name("clusapi-notify".into());
     builder
-        .spawn(move || run_watcher(&session, last))
-        .map(drop)
-        .map_err(|_| ERROR_NOT_ENOUGH_MEMORY)
+        .spawn(move || run_watcher(&thread_session, last))
+        .map_err(|_| ERROR_NOT_ENOUGH_MEMORY)?;
+    watched.push(Arc::downgrade(session));
+    Ok(watched)
 }
 
 fn poll_events(session: &Session, after: Option<u64>) -> Result<NotificationBatch, u32> {
@@ -287,7 +288,7 @@ fn poll_events(session: &Session, after: Option<u64>) -> Result<NotificationBatc
 fn run_watcher(session: &Arc<Session>, start_after: u64) {
     let mut last = Some(start_after);
     let mut is_disconnected = false;
-    while has_subscribers(session) {
+    while !stop_watching_if_unused(session) {
         match poll_events(session, last) {
             Ok(batch) => {
                 if is_disconnected {
@@ -323,9 +324,22 @@ fn run_watcher(session: &Arc<Session>, start_after: u64) {
             }
         }
     }
+}
 
-    lock(&WATCHED)
-        .retain(|other| !other.upgrade().is_some_and(|other| Arc::ptr_eq(&other, session)));
+/// Marks the session as having no watcher, and returns true, if no port is subscribed.
+fn stop_watching_if_unused(session: &Arc<Session>) -> bool {
+    // Avoid the lock if possible, because `watch` holds it during a request for another session.
+    if has_subscribers(session) {
+        return false;
+    }
+
+    // Ports subscribe under this lock, so a new port is either seen here or starts a new watcher.
+    let mut watched = lock(&WATCHED);
+    if has_subscribers(session) {
+        return false;
+    }
+    watched.retain(|other| other.as_ptr() != Arc::as_ptr(session));
+    true
 }
 
 /// Whether any port is still registered with the session.
@@ -334,17 +348,8 @@ fn has_subscribers(session: &Arc<Session>) -> bool {
         let inner = lock(&port.inner);
         inner.registrations.iter().any(|registration| Arc::ptr_eq(&registration.session, session))
     };
-    let has_port = || {
-        ports().iter().any(is_subscribed)
-            || batch_ports().iter().any(|port| Arc::ptr_eq(&port.key.session, session))
-    };
-    if has_port() {
-        return true;
-    }
-
-    // The thread starts before the registration is added, so check again after a delay.
-    std::thread::sleep(RETRY_INTERVAL);
-    has_port()
+    ports().iter().any(is_subscribed)
+        || batch_ports().iter().any(|port| Arc::ptr_eq(&port.key.session, session))
 }
 
 fn broadcast(session: &Arc<Session>, event: &Event) {
