@@ -54,6 +54,8 @@ struct Inner {
     drops_responses: bool,
     /// Commands committed elsewhere, applied here only on the next catch-up.
     unapplied: Vec<Command>,
+    /// A command to apply right after the next read of the notices.
+    after_history_read: Option<Command>,
     /// What the server has submitted, whether it was refused or not.
     submitted: Vec<Command>,
     log_path: PathBuf,
@@ -100,6 +102,7 @@ impl FakeBackend {
             stopped: false,
             drops_responses: false,
             unapplied: Vec::new(),
+            after_history_read: None,
             submitted: Vec::new(),
             log_path: PathBuf::from("/nonexistent/cluster.log"),
         };
@@ -152,6 +155,11 @@ impl FakeBackend {
     /// Commits a command as if at another node: this node lags until it catches up.
     pub fn commit_elsewhere(&self, command: impl Into<Command>) {
         self.lock().unapplied.push(command.into());
+    }
+
+    /// Applies a command right after the server next reads the notices.
+    pub fn apply_after_history_read(&self, command: impl Into<Command>) {
+        self.lock().after_history_read = Some(command.into());
     }
 
     /// A copy of the current cluster state.
@@ -288,8 +296,8 @@ impl Backend for FakeBackend {
     }
 
     fn history(&self, after: Option<u64>, limit: usize) -> Vec<NumberedNotice> {
-        let inner = self.lock();
-        match after {
+        let mut inner = self.lock();
+        let notices = match after {
             Some(after) => inner
                 .cluster
                 .history
@@ -301,7 +309,11 @@ impl Backend for FakeBackend {
             None => {
                 inner.cluster.history[inner.cluster.history.len().saturating_sub(limit)..].to_vec()
             }
+        };
+        if let Some(command) = inner.after_history_read.take() {
+            inner.cluster.must_apply(command);
         }
+        notices
     }
 
     /// Returns no records, because the fixture has no engine.

@@ -72,9 +72,10 @@ pub(in crate::rest) async fn subscribe(
     let resume: Option<Cursor> =
         headers.get("last-event-id").and_then(|v| v.to_str().ok()).and_then(|v| v.parse().ok());
     let changes = api.backend.changed();
+    // Read this before the backlog, or a notice that arrives in between would count as sent.
+    let last_sent = Some(api.backend.history(None, 1).last().map_or(0, |(number, _)| *number));
     let mut backlog =
         if resume.is_some() { notices_after(&*api.backend, resume) } else { Vec::new() };
-    let last_sent = Some(api.backend.history(None, 1).last().map_or(0, |(number, _)| *number));
     backlog.reverse();
 
     // Build the first snapshot now, so that a stopped node yields an error response and not an

@@ -137,6 +137,29 @@ fn reconnect_with_last_event_id_replays_missed_notices() {
 }
 
 #[test]
+fn notices_that_arrive_while_a_stream_resumes_are_sent_once() {
+    run_async(async {
+        let fake = FakeBackend::new();
+        let server = TestServer::start(&fake).await;
+        let newest = server.get("/events?limit=1").await;
+        let last = newest[0]["Id"].as_str().expect("an event id");
+
+        fake.apply_after_history_read(Operation::OnlineGroup {
+            group: WEB.into(),
+            node: None,
+            options: Default::default(),
+        });
+        let mut client = SseClient::open(&server, Some(last)).await;
+        client.until_snapshot().await;
+        fake.must_apply(Operation::OfflineGroup { group: WEB.into(), options: Default::default() });
+
+        let (notices, _) = client.until_snapshot().await;
+        let sent: Json = notices.into_iter().map(|event| event.data).collect();
+        assert_eq!(sent, server.get(&format!("/events?after={last}&limit=1000")).await);
+    });
+}
+
+#[test]
 fn snapshots_are_throttled_and_the_last_one_is_never_lost() {
     run_async(async {
         let fake = FakeBackend::new();
