@@ -157,8 +157,8 @@ function Restart-Computer {
             }
 
             if ((Test-Restartable -Node $node) -and $PSCmdlet.ShouldProcess($node)) {
-                $restarted = Stop-ClusterNode -Name $node -Cluster $node -Confirm:$false |
-                    Start-ClusterNode @startOptions
+                $down = Stop-ClusterNode -Name $node -Cluster $node -Unconditional -Confirm:$false
+                $restarted = $down | Start-ClusterNode @startOptions
                 if ($Timeout -and $restarted.State -notin 'Up', 'Paused') {
                     $message = "'$node' is not up after $Timeout seconds."
                     Write-Error -Message $message -Category OperationTimeout
@@ -265,7 +265,7 @@ function Stop-Service {
 
     process {
         Get-NodeService -Name $Name -Computer $MachineName -Status Running | ForEach-Object {
-            $null = Stop-ClusterNode -Name $_ -Cluster $_
+            $null = Stop-ClusterNode -Name $_ -Cluster $_ -Unconditional
         }
     }
 }

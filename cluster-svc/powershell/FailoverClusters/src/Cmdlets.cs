@@ -653,6 +653,10 @@ partial class SuspendClusterNodeCommand
 
 partial class StopClusterNodeCommand
 {
+    /// For Stop-Service and Restart-Computer, which stop a node even if quorum is then lost.
+    [Parameter(DontShow = true)]
+    public SwitchParameter Unconditional { get; set; }
+
     protected override object Run()
     {
         try
@@ -679,7 +683,7 @@ partial class StopClusterNodeCommand
                 if (!Confirmed(it))
                     return null;
 
-                it.Send("POST", "/stop" + WaitQuery(Wait));
+                it.Send("POST", "/stop" + WaitQuery(Wait), new { KeepQuorum = !Unconditional });
                 WaitUntil(
                     $"'{it}' is down",
                     Wait,
