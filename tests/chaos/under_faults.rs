@@ -242,8 +242,9 @@ fn save_artifacts(harness: &ChaosHarness, seed: u64, ops: &[Op], events: &[Event
 /// How long a node may take to sync what it has written.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(10);
 /// Files that need no sync. The sync markers of the store and the journal may lag
-/// (docs/internals/witness.md), and address and name claims are void after a power loss.
-const SYNC_EXEMPT: [&str; 4] = ["/store.flushed", "/journal.synced", "addresses/", "names/"];
+/// (docs/internals/witness.md), and claims are void after a power loss.
+const SYNC_EXEMPT: [&str; 5] =
+    ["/store.flushed", "/journal.synced", "addresses/", "names/", "identifiers/"];
 /// How long clients write while syncs are faked.
 const FAKE_SYNC_DURATION: Duration = Duration::from_secs(2);
 

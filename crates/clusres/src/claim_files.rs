@@ -133,9 +133,14 @@ impl Drop for HeldClaim {
 /// wakes, its claim is no longer intact.
 pub(crate) fn revoke_if_frozen(path: &ClaimPath, holder: u32) {
     if i32::try_from(holder).is_ok_and(process_info::is_frozen) {
-        // If this fails, so does taking the claim, with a message that names the holder.
-        let _ = fs::remove_file(path.lock_path());
+        revoke(path);
     }
+}
+
+/// Frees a claim, whether or not its holder is alive.
+pub(crate) fn revoke(path: &ClaimPath) {
+    // If this fails, so does taking the claim, with a message that names the holder.
+    let _ = fs::remove_file(path.lock_path());
 }
 
 /// The record of the last holder, whether or not it is still alive.

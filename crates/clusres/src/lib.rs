@@ -21,6 +21,7 @@
 
 mod claim_files;
 pub mod environment;
+mod identifier_claims;
 pub mod network;
 pub mod process;
 mod resource_instance;

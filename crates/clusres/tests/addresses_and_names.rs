@@ -318,6 +318,29 @@ fn a_distributed_name_has_the_addresses_of_the_nodes_that_are_up() {
 }
 
 #[test]
+fn dns_names_and_aliases_have_one_owner() {
+    let cluster = TestCluster::new();
+    let names = [("Name", text("SHOP")), ("DnsName", text("store")), ("Aliases", text("till"))];
+    let first = cluster.open::<DistributedNetworkName>("n1", "first", &names);
+    assert_eq!(first.online(), Outcome::Online, "{}", log_text(&first));
+
+    for property in ["Name", "DnsName", "Aliases"] {
+        for taken in ["Shop", "Store", "Till"] {
+            let second =
+                cluster.open::<DistributedNetworkName>("n2", "second", &[("Name", text("OTHER"))]);
+            second.set(property, text(taken));
+            assert_eq!(second.online(), Outcome::Failed, "{property}={taken}");
+            assert_logged(&second, &["duplicate: resource first on node n1"]);
+        }
+    }
+
+    // A node that takes the name from a holder that is still alive takes the aliases too.
+    std::fs::remove_dir_all(cluster.shared_dir().join("names")).expect("removed externally");
+    let moved = cluster.open::<DistributedNetworkName>("n2", "first", &names);
+    assert_eq!(moved.online(), Outcome::Online, "{}", log_text(&moved));
+}
+
+#[test]
 fn duplicate_and_invalid_names_are_refused() {
     let cluster = TestCluster::new();
     let ip = open_address(&cluster, "n1", "ip", &[]);

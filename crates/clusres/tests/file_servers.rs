@@ -111,6 +111,16 @@ fn share_is_served_by_the_node_that_owns_the_group() {
     );
     first.online();
     assert_logged(first.share(), &["is served as //FILES/docs"]);
+
+    let properties = [("Path", text("disk1/other")), ("ShareName", text("DOCS"))];
+    let duplicate = cluster.open::<FileShare>("n1", "duplicate", &properties);
+    let provider = text(&format!("[{}]", id_of("server")));
+    let key = duplicate.registry().expect("a registry");
+    key.set_value("DependencyExpression", &provider).expect("stored");
+    assert_eq!(duplicate.online(), Outcome::Failed);
+    assert_logged(&duplicate, &["duplicate: resource share on node n1"]);
+    duplicate.terminate();
+
     let upload = cluster.path("letter");
     fs::write(&upload, "dear all").expect("written");
     let put = format!("put {} letter", upload.display());

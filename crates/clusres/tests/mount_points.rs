@@ -82,6 +82,28 @@ fn path_follows_the_owner() {
 }
 
 #[test]
+fn two_disks_share_neither_a_drive_letter_nor_a_volume_name() {
+    for (node, path, drive) in [("n1", "c", "q:"), ("n2", "c", "Q"), ("n2", "a-b", "R")] {
+        let cluster = TestCluster::new();
+        fs::create_dir_all(cluster.shared_dir().join("disks/a/b")).expect("created");
+        let open = |node, name, path, drive| {
+            let properties = [("DiskPath", text(path)), ("Drive", text(drive))];
+            cluster.open::<PhysicalDisk>(node, name, &properties)
+        };
+        let first = online(open("n1", "first", "a/b", "Q"));
+        let second = open(node, "second", path, drive);
+
+        assert_eq!(second.online(), Outcome::Failed, "{path} as {drive} on {node}");
+        assert_logged(&second, &["duplicate: resource first on node n1"]);
+        second.terminate();
+        assert!(fs::read_link(cluster.path("n1/drives/q:")).expect("a link").ends_with("a-b"));
+
+        assert_eq!(first.offline(), Outcome::Offline);
+        online(second);
+    }
+}
+
+#[test]
 fn programs_that_use_a_disk_end_however_it_goes() {
     type Disruption = fn(&TestCluster, &Resource);
     let disruptions: [(&str, Disruption); 6] = [

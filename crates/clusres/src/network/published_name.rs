@@ -4,12 +4,16 @@
 //! There is no DNS or NetBIOS to register with. A name is a claim in the shared directory, where
 //! dependent resources find it (see [`crate::network::claim_records`]).
 
+use std::collections::BTreeSet;
+
 use resapi::codes::{events, win32};
 use resapi::properties::Key;
 use resapi::{Context, Error, Result};
 use wolfden_api::built_in_values::netbios_name;
+use wolfden_api::names::fold;
 
 use crate::claim_files::{self, Claim, HeldClaim};
+use crate::identifier_claims::Identifier;
 use crate::network::claim_records::{self, NameRecord};
 use crate::resource_instance::Instance;
 
@@ -18,6 +22,8 @@ const STATUS_REGISTERED: u32 = 0;
 
 /// A name that is online. Dropping it withdraws the name.
 pub struct PublishedName {
+    /// The claims to all of its names. They are released first, while `claim` is still held.
+    _host_names: Vec<HeldClaim>,
     claim: HeldClaim,
     record: NameRecord,
 }
@@ -82,6 +88,9 @@ impl PublishedName {
             Err(other) => return Err(duplicate_failure(&record.name, other.as_ref())),
         };
 
+        let host_names = claim_host_names(instance, &record)
+            .map_err(|failure| failure.with_event(events::RES_NETNAME_CANT_ADD_NAME_STATUS, &[]))?;
+
         for &status in statuses {
             if cx.property(status)? != STATUS_REGISTERED
                 && let Err(failure) = cx.store(status, STATUS_REGISTERED)
@@ -93,7 +102,7 @@ impl PublishedName {
                 ));
             }
         }
-        Ok(PublishedName { claim, record })
+        Ok(PublishedName { _host_names: host_names, claim, record })
     }
 
     /// For IsAlive: publishes the current addresses, and checks that the name is still registered.
@@ -132,6 +141,15 @@ impl PublishedName {
         }
         Ok(())
     }
+}
+
+/// Claims the NetBIOS name, the DNS name and the aliases, which a lookup treats alike.
+fn claim_host_names(instance: &Instance, record: &NameRecord) -> Result<Vec<HeldClaim>> {
+    let names = [&record.name, &record.dns_name].into_iter().chain(&record.aliases);
+    let distinct: BTreeSet<String> =
+        names.filter(|name| !name.is_empty()).map(|name| fold(name)).collect();
+    let target = fold(&record.name);
+    distinct.iter().map(|name| Identifier::HostName(name).claim(instance, &target)).collect()
 }
 
 /// Validates a network name and returns it trimmed.

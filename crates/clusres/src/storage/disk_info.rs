@@ -284,7 +284,7 @@ fn space(folder: &Path) -> (u64, u64) {
 }
 
 /// Derives a GUID from a name with the 128-bit FNV-1a hash.
-fn id_for_name(name: &str) -> Guid {
+pub(crate) fn id_for_name(name: &str) -> Guid {
     const OFFSET_BASIS: u128 = 0x6C62_272E_07BB_0142_62B8_2175_6295_C58D;
     const PRIME: u128 = 0x0100_0000_0000_0000_0000_013B;
     Guid(

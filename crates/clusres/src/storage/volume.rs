@@ -9,6 +9,8 @@ use resapi::codes::win32;
 use resapi::{Error, Result};
 use wolfden_os::{private_files, searchable_dirs};
 
+use crate::claim_files::HeldClaim;
+use crate::identifier_claims::Identifier;
 use crate::resource_instance::Instance;
 use crate::storage::disk_info::DiskIdentity;
 use crate::storage::drive_letter;
@@ -27,6 +29,8 @@ struct Mounted {
     name: String,
     /// Its device names for Windows programs.
     drives: Vec<String>,
+    /// The claims to the name and the drive letter.
+    claims: Vec<HeldClaim>,
 }
 
 impl Volume {
@@ -34,7 +38,11 @@ impl Volume {
     /// behind.
     pub(crate) fn new(instance: &Instance) -> Volume {
         let left_over = fs::read_to_string(instance.run_file(RECORD_EXTENSION)).ok();
-        let mounted = Mutex::new(left_over.map(|name| Mounted { name, drives: Vec::new() }));
+        let mounted = Mutex::new(left_over.map(|name| Mounted {
+            name,
+            drives: Vec::new(),
+            claims: Vec::new(),
+        }));
         let volume = Volume { instance: instance.clone(), mounted };
         volume.unmount();
         volume
@@ -45,7 +53,7 @@ impl Volume {
     /// mounted.
     ///
     /// # Errors
-    /// `ERROR_NOT_READY` if `is_owner` says no; those of
+    /// `ERROR_NOT_READY` if `is_owner` says no; those of [`Identifier::claim`] and
     /// [`NodeMounts::mount`](super::mounts::NodeMounts::mount).
     pub(crate) fn mount(
         &self,
@@ -66,6 +74,15 @@ impl Volume {
         let log = context.log();
         let name = mounts.name_of(device);
         let mount_point = mounts.mount_point(device);
+
+        let identity = DiskIdentity::of_folder(&env.shared_dir, device);
+        let disk_id = identity.id_in_braces();
+        let mut claims = Vec::new();
+        if let Some(letter) = letter {
+            claims.push(Identifier::DriveLetter(letter).claim(&self.instance, &disk_id)?);
+        }
+        claims.push(Identifier::MountPoint(&name).claim(&self.instance, &disk_id)?);
+
         if let Some(moved) = mounts.move_obstacle(device)? {
             log.warning(format_args!(
                 "a program wrote to {} while the disk was not online here; the files were moved to \
@@ -82,12 +99,12 @@ impl Volume {
             ));
         }
 
-        let identity = DiskIdentity::of_folder(&env.shared_dir, device);
         let mut drives = vec![identity.device_name(None)];
         if letter.is_some() {
             drives.push(identity.device_name(letter));
         }
-        let previous = mounted.replace(Mounted { name: name.clone(), drives: drives.clone() });
+        let previous =
+            mounted.replace(Mounted { name: name.clone(), drives: drives.clone(), claims });
         if previous.is_some() {
             return Ok(());
         }
@@ -114,13 +131,14 @@ impl Volume {
     /// Unmounts the volume, if it is mounted, and kills the programs that still use it.
     pub(crate) fn unmount(&self) {
         let mut mounted = self.lock();
-        let Some(Mounted { name, drives }) = mounted.take() else { return };
+        let Some(Mounted { name, drives, claims }) = mounted.take() else { return };
 
         let Instance { context, env, .. } = &self.instance;
         for drive in &drives {
             drive_letter::unmount(&env.run_dir, drive, &env.mounts().folder().join(&name));
         }
         let killed = env.mounts().unmount(&name);
+        drop(claims);
         // A leftover record is harmless, because the mount point that it names no longer exists.
         let _ = fs::remove_file(self.instance.run_file(RECORD_EXTENSION));
 

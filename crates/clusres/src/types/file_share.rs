@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 use resapi::codes::{events, win32};
 use resapi::{Context, Error, Guard, Properties, ResourceType, Result, ResultExt, Worker};
 
+use crate::claim_files::HeldClaim;
+use crate::identifier_claims::Identifier;
 use crate::network::samba::{self, Samba};
 use crate::resource_instance::Instance;
 use crate::storage::shared_folder;
@@ -27,6 +29,8 @@ pub struct ActiveShare {
     folder: PathBuf,
     /// The Samba instance that serves it, if any.
     server: Option<Samba>,
+    /// The claim to its name on that server.
+    _claim: Option<HeldClaim>,
 }
 
 /// The private properties.
@@ -86,7 +90,7 @@ impl ResourceType for FileShare {
     }
 
     fn is_alive(&self, share: &mut Guard<ActiveShare>, _: &Context) -> Result {
-        let ActiveShare { name, folder, server } = &**share;
+        let ActiveShare { name, folder, server, .. } = &**share;
         let readable = std::fs::read_dir(folder).map(drop).map_err(Error::from);
         self.instance.env.storage_path().check().and(readable).map_err(|failure| {
             let folder = folder.display();
@@ -143,9 +147,11 @@ impl FileShare {
                 "it depends on no File Server"
             };
             log.warning(format_args!("{} is checked and not served: {reason}", folder.display()));
-            return Ok(ActiveShare { name, folder, server: None });
+            return Ok(ActiveShare { name, folder, server: None, _claim: None });
         };
 
+        let share = Identifier::Share { server: &server.name, name: &name };
+        let claim = share.claim(&self.instance, self.instance.file_key())?;
         let samba = Samba::from_folder(&server.folder);
         samba.add_share(&name, &Self::config_sections(settings, &name, &folder)?)?;
         let login = samba::login_file(&env.run_dir);
@@ -157,7 +163,7 @@ impl FileShare {
             endpoint.port(),
             endpoint.ip()
         ));
-        Ok(ActiveShare { name, folder, server: Some(samba) })
+        Ok(ActiveShare { name, folder, server: Some(samba), _claim: Some(claim) })
     }
 
     /// The smb.conf sections of the share and, with ShareSubDirs, of its subfolders.
