@@ -301,17 +301,24 @@ fn an_empty_entry_deletes_and_the_default_returns() {
 }
 
 #[test]
-fn invalid_stored_value_reads_as_default_and_can_be_corrected() {
-    let site = open_site();
-    site.set("Port", Value::Sz("eighty".into()));
-    assert_eq!(site.online(), Outcome::Failed);
-    let (code, output) = site.control(CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, &[]);
-    assert_eq!(code, ERROR_SUCCESS);
-    assert!(parse_properties(&output).contains(&pair("Port", Value::Dword(80))));
-    site.terminate();
-    let list = property_list::build([("Port", Value::Dword(81))]);
-    assert_eq!(site.control(CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list).0, ERROR_SUCCESS);
-    assert_eq!(site.online(), Outcome::Online);
+fn invalid_stored_value_is_shown_and_can_be_corrected_or_deleted() {
+    let deletion = Value::Other { syntax: Format::Dword.list_value(), data: Vec::new() };
+    for stored in [Value::Dword(70_000), Value::Sz("many".into())] {
+        for repair in [Value::Dword(80), Value::Dword(81), deletion.clone()] {
+            let site = open_site();
+            site.set("Port", stored.clone());
+            assert_eq!(site.online(), Outcome::Failed);
+            let (code, output) = site.control(CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, &[]);
+            assert_eq!(code, ERROR_SUCCESS);
+            assert!(parse_properties(&output).contains(&pair("Port", stored.clone())));
+
+            site.terminate();
+            let list = property_list::build([("Port", repair.clone())]);
+            let (code, _) = site.control(CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, &list);
+            assert_eq!(code, ERROR_SUCCESS);
+            assert_eq!(site.online(), Outcome::Online, "{stored:?}, {repair:?}");
+        }
+    }
 }
 
 #[test]

@@ -280,9 +280,12 @@ fn to_views(
             choices,
             ..
         } = description;
+        // Clients decode the value by this type, and the registry may hold the wrong type.
+        let kind =
+            value.as_ref().map_or(registry_type(format), |value| ValueType(value.to_registry().0));
         let view = PropertyView {
             value: json(value.as_ref().or(default.as_ref())),
-            kind: type_name(registry_type(format)),
+            kind: type_name(kind),
             default: json(default.as_ref()),
             read_only: is_read_only,
             minimum: range.as_ref().map(|range| *range.start()),

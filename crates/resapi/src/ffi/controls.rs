@@ -68,7 +68,7 @@ pub(super) fn resource_control(
         CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTY_FMTS => Ok(property_formats(properties.table())),
         CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES => properties
             .load_current()
-            .and_then(|current| validate_list(resource, &current, input))
+            .and_then(|current| validate_list(resource, &current.valid, input))
             .map(|_changes| ControlResponse::from_code(ERROR_SUCCESS)),
         CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES => {
             set_properties(resource, properties, is_in_service, on_immediate_change, input)
@@ -115,7 +115,7 @@ pub(super) fn type_control(
 }
 
 fn enum_property_names(properties: &Stored) -> Result<ControlResponse> {
-    let current = properties.load_current()?;
+    let current = properties.load_current()?.valid;
     let mut names: Vec<_> =
         current.table().iter().map(|property| property.name.to_owned()).collect();
     names.extend(current.unknown().into_iter().map(|(name, _)| name));
@@ -124,14 +124,12 @@ fn enum_property_names(properties: &Stored) -> Result<ControlResponse> {
 
 fn get_property_values(properties: &Stored, is_read_only: bool) -> Result<ControlResponse> {
     let current = properties.load_current()?;
-    let table = current.table().iter().filter(|property| property.is_read_only == is_read_only);
+    let table = properties.table().iter().filter(|property| property.is_read_only == is_read_only);
     let mut list: Vec<_> = table
-        .filter_map(|property| {
-            Some((property.name.to_owned(), current.value_or_default(property)?))
-        })
+        .filter_map(|property| Some((property.name.to_owned(), current.shown_value(property)?)))
         .collect();
     if !is_read_only {
-        list.extend(current.unknown());
+        list.extend(current.valid.unknown());
     }
     Ok(ControlResponse::success(property_list::build(list)))
 }
@@ -197,13 +195,13 @@ fn set_properties(
     input: &[u8],
 ) -> Result<ControlResponse> {
     let current = properties.load_current()?;
-    let mut changes = validate_list(resource, &current, input)?;
-    changes.retain(|(name, value)| current.get(name) != *value);
+    let mut changes = validate_list(resource, &current.valid, input)?;
+    changes.retain(|(name, value)| current.is_changed_by(name, value.as_ref()));
     if changes.is_empty() {
         return Ok(ControlResponse::from_code(ERROR_SUCCESS));
     }
 
-    current.write(&changes)?;
+    current.valid.write(&changes)?;
     if !is_in_service {
         // The resource is not running with the former values, so it may see the new ones at once.
         let _ = properties.refresh();

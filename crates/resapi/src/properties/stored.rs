@@ -34,6 +34,37 @@ struct Inner {
 /// Values found in the registry, by upper-cased name, with the name as stored.
 type Values = BTreeMap<String, (String, Value)>;
 
+/// What the registry holds now, for control codes.
+pub(crate) struct Current {
+    /// The valid values. A type's code never sees any others.
+    pub(crate) valid: Stored,
+    invalid: Vec<Invalid>,
+}
+
+/// A stored value that its property does not allow.
+struct Invalid {
+    property: &'static Property,
+    value: Value,
+    error: Error,
+}
+
+impl Current {
+    /// The value to report, even if it is invalid.
+    pub(crate) fn shown_value(&self, property: &Property) -> Option<Value> {
+        let invalid = self.find_invalid(property.name).map(|invalid| invalid.value.clone());
+        invalid.or_else(|| self.valid.value_or_default(property))
+    }
+
+    /// Whether storing a valid `value`, or deleting the value for `None`, changes the registry.
+    pub(crate) fn is_changed_by(&self, name: &str, value: Option<&Value>) -> bool {
+        self.find_invalid(name).is_some() || self.valid.get(name).as_ref() != value
+    }
+
+    fn find_invalid(&self, name: &str) -> Option<&Invalid> {
+        self.invalid.iter().find(|invalid| invalid.property.has_name(name))
+    }
+}
+
 impl Stored {
     pub(crate) fn new(
         table: &'static [Property],
@@ -79,19 +110,19 @@ impl Stored {
             return Ok(());
         }
 
-        let (stored, first_error) = self.load()?;
-        if let Some(failure) = first_error {
-            return Err(failure);
+        let (stored, invalid) = self.load()?;
+        if let Some(first) = invalid.into_iter().next() {
+            return Err(first.error);
         }
         *self.inner.stored.write().unwrap_or_else(PoisonError::into_inner) = stored;
         Ok(())
     }
 
-    /// Reads the valid values from the registry, and returns the error of the first invalid one.
-    fn load(&self) -> Result<(Values, Option<Error>)> {
+    /// Reads the valid and the invalid values from the registry.
+    fn load(&self) -> Result<(Values, Vec<Invalid>)> {
         let mut stored = Values::new();
-        let mut first_error = None;
-        let Some(parameters) = self.parameters_key()? else { return Ok((stored, first_error)) };
+        let mut invalid = Vec::new();
+        let Some(parameters) = self.parameters_key()? else { return Ok((stored, invalid)) };
 
         // One request to the Cluster service, not one for each property.
         let all = parameters.raw_values()?;
@@ -99,14 +130,21 @@ impl Stored {
             let Some((_, raw)) = all.iter().find(|(name, _)| property.has_name(name)) else {
                 continue;
             };
-            match property.decode_stored(raw) {
+            let decoded = property.decode_stored(raw);
+            match decoded.clone().and_then(|value| property.check(value)) {
                 Ok(value) => {
                     stored.insert(
                         wolfden_api::names::fold(property.name),
                         (property.name.to_owned(), value),
                     );
                 }
-                Err(failure) => first_error = first_error.or(Some(failure)),
+                Err(error) => {
+                    let value = decoded
+                        .ok()
+                        .or_else(|| Value::from_registry(raw.kind, &raw.data))
+                        .unwrap_or_else(|| Value::Binary(raw.data.clone()));
+                    invalid.push(Invalid { property, value, error });
+                }
             }
         }
 
@@ -117,7 +155,7 @@ impl Stored {
                 }
             }
         }
-        Ok((stored, first_error))
+        Ok((stored, invalid))
     }
 
     /// Checks that every required property has a value.
@@ -169,15 +207,13 @@ impl Stored {
         };
     }
 
-    /// A snapshot of what the registry holds now, for control codes; this handle keeps the former
-    /// values. An invalid value reads as its default here, so that the others can be read and it
-    /// can be corrected.
-    pub(crate) fn load_current(&self) -> Result<Self> {
-        let current =
-            Self::new(self.inner.table, self.inner.accepts_unknown, self.inner.key.clone());
-        let (stored, _first_error) = current.load()?;
-        *current.inner.stored.write().unwrap_or_else(PoisonError::into_inner) = stored;
-        Ok(current)
+    /// Reads the registry; this handle keeps the former values. An invalid value is no error here,
+    /// so that it can be shown and corrected.
+    pub(crate) fn load_current(&self) -> Result<Current> {
+        let valid = Self::new(self.inner.table, self.inner.accepts_unknown, self.inner.key.clone());
+        let (stored, invalid) = valid.load()?;
+        *valid.inner.stored.write().unwrap_or_else(PoisonError::into_inner) = stored;
+        Ok(Current { valid, invalid })
     }
 
     /// A copy with these changes, through which nothing can be stored. `None` deletes a value.

@@ -279,7 +279,8 @@ impl Property {
         Ok(Some(value))
     }
 
-    /// Decodes and validates a value from the registry, which anybody may have written.
+    /// Decodes a value from the registry. Anybody may have written it, so [`Property::check`] it
+    /// before use.
     pub(crate) fn decode_stored(&self, stored: &host::Value) -> Result<Value> {
         let is_expand_for_text =
             matches!(self.kind, Kind::Text { .. }) && stored.kind == REG_EXPAND_SZ;
@@ -299,16 +300,14 @@ impl Property {
             return Err(self.failure(ERROR_CLUSTER_PROPERTY_DATA_TYPE_MISMATCH, &problem));
         }
 
-        let value =
-            Value::from_bytes(self.format().list_value(), &stored.data).ok_or_else(|| {
-                let problem = if stored.kind == REG_DWORD {
-                    "is stored with a wrong size: set it again"
-                } else {
-                    "is stored with half a character: set it again"
-                };
-                self.failure(ERROR_INVALID_DATA, problem)
-            })?;
-        self.check(value)
+        Value::from_bytes(self.format().list_value(), &stored.data).ok_or_else(|| {
+            let problem = if stored.kind == REG_DWORD {
+                "is stored with a wrong size: set it again"
+            } else {
+                "is stored with half a character: set it again"
+            };
+            self.failure(ERROR_INVALID_DATA, problem)
+        })
     }
 
     /// True when an expandable text is stored as plain text.

@@ -2,6 +2,7 @@
 
 use serde_json::json;
 use wolfden_api::object::Object;
+use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{NodeId, Operation};
 use wolfden_cluster_fixture::{SITE, WEB};
 
@@ -74,7 +75,7 @@ fn one_request_reads_the_properties_of_all_resources() {
 fn stored_properties_are_shown_when_the_owner_cannot_be_reached() {
     run_async(async {
         let fake = FakeBackend::on_node(NodeId(2));
-        let values = vec![("Port".to_owned(), Some(wolfden_api::registry::Value::dword(81)))];
+        let values = vec![("Port".to_owned(), Some(Value::dword(81)))];
         fake.must_apply(Operation::SetPrivate { object: Object::Resource(SITE), values });
         let resource =
             TestServer::start(&fake).await.get("/resources/Web%20Site?with=parameters").await;
@@ -86,5 +87,23 @@ fn stored_properties_are_shown_when_the_owner_cannot_be_reached() {
             resource["ParametersNote"].as_str().is_some_and(|note| note.contains("Only stored")),
             "{resource}"
         );
+    });
+}
+
+#[test]
+fn value_of_the_wrong_type_is_shown_with_that_type_and_can_be_corrected() {
+    run_async(async {
+        let fake = FakeBackend::new();
+        let batch = Batch::at("").create_key(format!("Resources\\{SITE}\\Parameters"));
+        fake.must_apply(Operation::Registry { batch: batch.set_value("Port", Value::sz("many")) });
+        let server = TestServer::start(&fake).await;
+        let port = async || {
+            let port = &server.get(PATH).await["Port"];
+            json!([port["Value"], port["Type"]])
+        };
+
+        assert_eq!(port().await, json!(["many", "REG_SZ"]));
+        server.send_json("PATCH", PATH, json!({ "Port": "81" })).await;
+        assert_eq!(port().await, json!([81, "REG_DWORD"]));
     });
 }
