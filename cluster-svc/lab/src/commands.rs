@@ -61,7 +61,7 @@ pub(super) async fn run(
                 }
             }
         }
-        // The `wait` query parameter only tells the lab's proxy how long the response may take.
+        // The command line says how long the node waits. This only extends the client's timeout.
         _ => respond(client.run_command(&body).wait(commands::MAX_WAIT_S).await),
     }
 }

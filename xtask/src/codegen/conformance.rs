@@ -36,7 +36,7 @@ Wolfden follows published sources for Windows Server 2012 R2 to 2025. It has nev
 |---|---|---|
 | Developing resource logic | The order, arguments and timeouts of entry point calls; pending states, health checks, properties and checkpoints; the [listed functions and control codes](api-coverage.md) | The Windows around your DLL: accounts, drivers, WMI and block storage. [Test on Windows](../guides/resource-types/shipping.md) before you ship. |
 | Failover demos | Restart, failover, failback, drain and dependency rules; states, error codes and the IDs of the main events; the [listed cmdlets](parity.md#cmdlets) | The node that Windows would choose at random, the wording of logs, and [simulated types](parity.md#resource-types) such as virtual machines. [About half](#first-try-rate) of other people's programs fail at first, mostly because they need other parts of Windows. |
-| Quorum experiments | Votes, dynamic quorum, and which side survives a failure or a clean split; [failover times](../concepts/failover-times.md) to within about 2 s if no arbitration is needed | The duration of arbitration or of a large cluster's regroup, the winner of a race, and faults in real storage or network drivers |
+| Quorum experiments | Votes, dynamic quorum, and which side survives a failure or a clean split; [failover times](../concepts/failover-times.md) to within about a tenth of the heartbeat timeout if no arbitration is needed | The duration of arbitration or of a large cluster's regroup, the winner of a race, and faults in real storage or network drivers |
 ";
 
 const CASES_INTRODUCTION: &str = "
