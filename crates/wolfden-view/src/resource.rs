@@ -3,15 +3,13 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use wolfden_api::built_in_types;
 use wolfden_api::names::same;
-use wolfden_api::{NodeId, Time};
+use wolfden_api::{NodeId, Time, built_in_types};
 use wolfden_engine::state::{ClusterState, Resource, ResourceType};
 
 use super::ViewContext;
 use crate::context::monitor_process_id;
-use crate::states;
-use crate::{PropertyView, lookup};
+use crate::{PropertyView, lookup, states};
 
 /// A resource.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -119,7 +117,7 @@ impl ResourceView {
             persistent_state: config.persistent.map(u32::from),
             restart_action: config.restart_action,
             restart_threshold: config.restart_threshold,
-            failures: resource.failures.len(),
+            failures: resource.recent_failures(context.local.cluster_time),
             last_error: resource.last_cause.as_ref().map(ToString::to_string),
             restart_at: remaining_ms(resource.restart_at),
             retry_at: remaining_ms(resource.retry_at),

@@ -285,14 +285,10 @@ fn resource_metrics(context: ViewContext<'_>, metrics: &mut Metrics, classes: &C
             metrics.gauge("subclass", "Subclass of a resource: CLUS_RESSUBCLASS bits.", subclass);
         }
 
-        // The state drops expired failures only at the next failure. A period of 0 never ends.
-        let period = config.restart_period;
-        let is_recent =
-            |at: &&Time| period.0 == 0 || context.local.cluster_time.since(**at) < period;
         metrics.gauge(
             "failures",
             "Failures within the RestartPeriod on the current owner.",
-            resource.failures.iter().filter(is_recent).count(),
+            resource.recent_failures(context.local.cluster_time),
         );
     }
 }

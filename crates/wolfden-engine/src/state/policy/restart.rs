@@ -58,17 +58,18 @@ impl RuledOut {
 }
 
 impl Resource {
+    /// The number of failures within RestartPeriod before `now`. A period of 0 never ends.
+    #[must_use]
+    pub fn recent_failures(&self, now: Time) -> usize {
+        let period = self.config.restart_period;
+        self.failures.iter().filter(|at| period.0 == 0 || now.since(**at) < period).count()
+    }
+
     /// Records a failure, and returns the number of failures within RestartPeriod.
     fn record_failure(&mut self, at: Time) -> usize {
-        let window = self.config.restart_period;
-        let is_expired = |failure: &Time| at.since(*failure) >= window && window.0 > 0;
-
         self.failures.push_back(at);
-        while self.failures.front().is_some_and(is_expired)
-            || self.failures.len() > limits::FAILURE_HISTORY
-        {
-            self.failures.pop_front();
-        }
+        let count = self.recent_failures(at).min(limits::FAILURE_HISTORY);
+        self.failures.drain(..self.failures.len() - count);
         self.failures.len()
     }
 }
