@@ -233,3 +233,24 @@ fn online_is_refused_without_a_possible_owner() {
          expect refused 5015: online G",
     );
 }
+
+#[test]
+fn groups_that_fit_on_no_node_together_do_not_chase_each_other() {
+    assert_passes(
+        "nodes 2
+         group A on n1
+         resource RA in A
+         group B on n1
+         resource RB in B
+         set private Memory 1000 of n1
+         set private Memory 1000 of n2
+         set private StartMemory 600 of RA
+         set private StartMemory 600 of RB
+         rule Together SameNode A B
+         online A
+         begin
+         online B
+         after 5s
+         expect outage of A 0s",
+    );
+}

@@ -168,7 +168,7 @@ impl AffinityConstraints {
     }
 
     /// Groups that have to be on the same node.
-    fn colocated_groups(&self) -> impl Iterator<Item = Guid> + '_ {
+    pub(super) fn colocated_groups(&self) -> impl Iterator<Item = Guid> + '_ {
         self.constraints
             .iter()
             .filter(|constraint| constraint.kind == ConstraintKind::SameNode)

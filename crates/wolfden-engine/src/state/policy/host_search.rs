@@ -12,6 +12,7 @@
 
 use wolfden_api::{Guid, Level, NodeId};
 
+use super::affinity::AffinityConstraints;
 use super::locked_mode::Urgency;
 use super::memory_capacity::MemoryFit;
 use super::placement;
@@ -103,12 +104,17 @@ impl ClusterState {
                 && (self.resource_excluding_node(group.id, group.owner).is_some()
                     || self.group_missing_library_reason(group.id, group.owner).is_some())
         };
+        // Groups that a rule keeps on one node would follow each other from node to node.
+        let needs_more_memory = || {
+            matches!(self.memory_fit(group, group.owner), MemoryFit::Insufficient(_))
+                && AffinityConstraints::for_group(self, group).colocated_groups().next().is_none()
+        };
         let has_conflict = || {
             (self.config.enforced_anti_affinity || self.is_memory_tracked())
                 && !self.has_active_resource(group.id)
                 && wanted().next().is_some()
                 && (self.enforced_anti_affinity_conflict(group, group.owner).is_some()
-                    || matches!(self.memory_fit(group, group.owner), MemoryFit::Insufficient(_)))
+                    || needs_more_memory())
         };
 
         self.may_start(group) && (has_barred_resource() || has_conflict())
