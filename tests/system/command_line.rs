@@ -306,7 +306,7 @@ fn mistakes_in_a_lab_with_real_timing_are_explained() {
     let run = |args: &[&str]| combined_output(&shell.command(args).output().expect("it starts"));
 
     let refusal = run(&["lab", "add", "den"]);
-    assert!(refusal.contains("is the name of the cluster"), "{refusal}");
+    assert!(refusal.contains("cannot be the name of the cluster"), "{refusal}");
     let set_delay =
         |value| run(&["registry", "set", "", "SameSubnetDelay", value, "--type", "REG_DWORD"]);
     assert!(set_delay("0").contains("not valid for this property"));

@@ -396,3 +396,16 @@ fn disabled_affinity_rule_survives_an_export() {
     converge(&mut copy, &export(&cluster(&document(""))), true);
     assert!(!is_disabled(&copy), "an exact apply restores the default");
 }
+
+#[test]
+fn group_can_join_the_set_that_it_no_longer_depends_on() {
+    let document = |members: &str, providers: &str| {
+        parse(&format!(
+            "nodes = [{{ name = 'n1' }}]
+             group_sets = [{{ name = 'S', groups = [{members}] }}]
+             groups = [{{ name = 'A', depends_on = [{providers}] }}]"
+        ))
+    };
+    let state = wolfden_config::build_cluster(&document("", "'S'")).unwrap();
+    assert_eq!(plan(&state, &document("'A'", ""), false).problems, []);
+}

@@ -102,7 +102,7 @@ impl Salvage {
             .map_err(|_| StoredStateError::Unreadable(snapshot))?;
         // An inconsistency that came with the snapshot is no reason to give up the entries after
         // it.
-        let was_consistent = state.check().is_ok();
+        let was_consistent = matches!(state.check(), Ok(()) | Err(Inconsistency::BrokenRule(_)));
 
         let mut entries = Vec::new();
         for entry in
@@ -211,8 +211,12 @@ fn replay(
 
     let batch = LogBatch::from_bytes(bytes).map_err(|_| ReplayError::Undecodable)?;
     let applied = state.apply_without_updates(index, &batch);
-    if check_consistency {
-        state.check()?;
+    // A cluster can live with a broken rule, such as a name that it was formed with.
+    if check_consistency
+        && let Err(damage) = state.check()
+        && !matches!(damage, Inconsistency::BrokenRule(_))
+    {
+        return Err(damage.into());
     }
 
     let commands =

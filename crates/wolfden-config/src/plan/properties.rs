@@ -166,7 +166,12 @@ impl Planner<'_> {
                     continue;
                 }
                 // Windows has more properties than Wolfden, so an imported type keeps unknown ones.
-                let known = if same(library, SIMULATED) { Ok(()) } else { table.check_name(name) };
+                // The cluster itself reads StartMemory, whatever the type.
+                let known = if same(library, SIMULATED) || same(name, "StartMemory") {
+                    Ok(())
+                } else {
+                    table.check_name(name)
+                };
                 if let Err(refusal) = known.and_then(|()| table.check_value(name, &value)) {
                     let subject = Subject::object(Kind::Resource, &resource.name).to_string();
                     self.plan.problems.push(Problem { subject, reason: refusal.message });

@@ -23,6 +23,14 @@ use crate::name_references::id_lookup;
 impl Planner<'_> {
     /// Group sets, affinity rules, and what groups and sets depend on.
     pub(super) fn change_sets(&mut self) {
+        // An old dependency could close a cycle with a new member or provider.
+        for set in &self.document.group_sets {
+            self.remove_old_providers(Kind::GroupSet, &set.name, set.depends_on.as_deref());
+        }
+        for group in &self.document.groups {
+            self.remove_old_providers(Kind::Group, &group.name, group.depends_on.as_deref());
+        }
+
         for set in &self.document.group_sets {
             let Some(object) = find_object(&self.scratch.state, Kind::GroupSet, &set.name) else {
                 continue;
@@ -185,6 +193,32 @@ impl Planner<'_> {
                 subject,
                 vec![format!("depends on {}", format_names(wanted.to_vec()))],
             );
+        }
+    }
+
+    fn remove_old_providers(&mut self, kind: Kind, name: &str, wanted: Option<&[String]>) {
+        if wanted.is_none() && !self.exact {
+            return;
+        }
+        let Some(dependent) = find_object(&self.scratch.state, kind, name) else { return };
+
+        let subject = Subject::object(kind, name);
+        for provider in self.scratch.state.providers(&dependent) {
+            let provider_name = self.scratch.state.name_of(&provider).unwrap_or_default();
+            if wanted.unwrap_or_default().iter().any(|name| same(name, &provider_name)) {
+                continue;
+            }
+            let change = ProviderChange::Remove(provider);
+            if self.try_operation(
+                &subject,
+                Operation::SetProviders { dependent: dependent.clone(), change },
+            ) {
+                self.record_difference(
+                    DiffAction::Change,
+                    &subject,
+                    vec![format!("no longer depends on {provider_name}")],
+                );
+            }
         }
     }
 

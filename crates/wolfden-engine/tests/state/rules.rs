@@ -167,7 +167,7 @@ fn sets_and_rules_are_well_formed() {
     );
     check(ERROR_OBJECT_ALREADY_EXISTS, [Operation::create_affinity_rule("APART".to_owned(), 2)]);
 
-    let text = Batch::at("").delete_tree(FRONT.key());
+    let text = Batch::at("").delete_tree("Networks");
     check(
         ERROR_ACCESS_DENIED,
         [Operation::Registry { batch: text.clone() }, Operation::Import { text, exact: false }],

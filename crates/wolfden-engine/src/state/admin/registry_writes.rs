@@ -20,6 +20,7 @@ use wolfden_api::{Refusal, names};
 
 use super::group_sets::GROUPS;
 use crate::state::command::CommandOutput;
+use crate::state::deltas::classify_key;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::ClusterState;
 use crate::state::policy::group_start_order::{PROVIDERS, SETS};
@@ -154,6 +155,12 @@ fn check_not_structural_change(
                 "The key '{path}' refers to an object that does not exist. Create the object \
                  instead."
             )
+        }
+        ChangeKind::KeyCreated
+            if is_object_key(path)
+                && classify_key(path).is_some_and(|(object, _)| !same(&object.key(), path)) =>
+        {
+            format!("The key '{path}' must be named by a GUID without braces.")
         }
         ChangeKind::KeyDeleted if is_quorum || (is_in_object_folder && depth <= 1) => {
             format!("The key '{path}' belongs to a cluster object. Delete the object instead.")

@@ -502,7 +502,12 @@ impl ClusterState {
                     Kind::Cluster,
                     common::cluster::DEFAULT_NETWORK_ROLE,
                 );
-                let network = format!("Cluster Network {}", number + 1);
+                // An administrator may have given another network the usual name.
+                let mut candidates =
+                    (number + 1..).map(|number| format!("Cluster Network {number}"));
+                let network = candidates
+                    .find(|name| self.find_object(Kind::Network, name).is_err())
+                    .expect("few names are taken");
                 batch = batch
                     .create_key(&key)
                     .set_value("Name", Value::sz(&network))

@@ -2,6 +2,7 @@
 //! differences. An *exact* import also deletes the values and subkeys that an imported key lacks.
 
 use clusreg::{Hive, Key};
+use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, Refusal, names};
@@ -10,11 +11,12 @@ use super::report::{self, Differences};
 use super::value_rules::{KeyRole, ValueAction, holds_objects};
 use super::{ImportItem, ImportOutcome, Importer, subkeys};
 use crate::state::admin::registry_writes::is_object_key;
+use crate::state::deltas::{Delta, classify_key};
 use crate::state::properties::common;
 
 impl Importer<'_> {
     /// Deletes the keys marked `[-key]`. The registry refuses to delete the key of an existing
-    /// object.
+    /// object, but a set or rule is deleted as by its command.
     pub(super) fn delete_keys(&mut self) -> Result<(), Refusal> {
         for path in std::mem::take(&mut self.source.deleted) {
             if self.state.hive.key(&path).is_none() {
@@ -25,8 +27,15 @@ impl Importer<'_> {
             match self.protected_key_reason(&path) {
                 Some(reason) => self.skip(item, reason),
                 None => {
-                    self.state
-                        .apply_registry_batch(&Batch::at("").delete_tree(path), self.effects)?;
+                    match classify_key(&path) {
+                        Some((
+                            set @ (Object::GroupSet(_) | Object::AffinityRule(_)),
+                            Delta::Properties,
+                        )) => self.state.delete_set(&set, self.effects)?,
+                        _ => self
+                            .state
+                            .apply_registry_batch(&Batch::at("").delete_tree(path), self.effects)?,
+                    };
                     self.report.add(ImportOutcome::Changed, item, "deleted".to_owned());
                 }
             }
@@ -111,6 +120,13 @@ impl Importer<'_> {
                 format!("ResourceTypes\\{local}"),
                 ImportItem::object(Kind::ResourceType, &local),
             ));
+        }
+
+        if names::same(top, "AffinityRules")
+            && let Some(name) = string_value("Name")
+            && let Ok(rule) = self.state.find_object(Kind::AffinityRule, &name)
+        {
+            return Some((rule.key(), ImportItem::object(Kind::AffinityRule, &name)));
         }
 
         let Ok(id) = key.name().parse::<Guid>() else {
