@@ -5,8 +5,7 @@ import { describe, expect, test } from 'vitest';
 import * as allActions from '../src/api/actions';
 import type { Action } from '../src/api/actions';
 import { renameObject } from '../src/api/admin-actions';
-import { assignDisk, setCable } from '../src/api/lab-actions';
-import { isConfiguration } from '../src/sim/scenario-lines';
+import { setCable } from '../src/api/lab-actions';
 import { SimRun } from '../src/sim/wasm-run';
 
 /** The action builders that the table below calls. */
@@ -317,9 +316,3 @@ describe('actions', () => {
 
 test('a command keeps the characters that a shell would expand', () =>
   expect(actions.killNode('Pa55! $HOME').command).toBe("cluster lab kill 'Pa55! $HOME'"));
-
-test('a simulation treats no step of assigning a running disk as a fault', () => {
-  const disk = { Name: 'Disk', State: 'Online', OwnerNode: 'n1' } as const;
-  const { lines } = assignDisk(disk, { Name: 'SQL', OwnerNode: 'n2' });
-  expect(lines?.map(isConfiguration)).toEqual([true, true, true]);
-});

@@ -15,9 +15,8 @@ import {
 } from '../src/api/admin-actions';
 import { summarizeTimeline, divergence, describeActions } from '../src/sim/timeline-branches';
 import { describeFault, suggestFaults } from '../src/sim/suggested-faults';
-import { SimRun, type Progress } from '../src/sim/wasm-run';
+import { SimRun, type Meaning, type Progress } from '../src/sim/wasm-run';
 import { encodeLink, decodeLink } from '../src/sim/share-link';
-import { dangerousLines, describeAction } from '../src/sim/scenario-lines';
 
 const ROOT = join(import.meta.dirname, '../..');
 const module = new WebAssembly.Module(readFileSync(join(ROOT, 'web-ui/public/engine.wasm')));
@@ -51,6 +50,11 @@ function runToEnd(
     end = progress.Steps.at(-1)?.To ?? end;
   }
   return { log: run.call<{ Log: string[] }>('Export').Log, failures: progress.Failures, end };
+}
+
+function describeAction(line: string): string {
+  const names = { nodes: ['n1', 'n2', 'n3', 'n4'] };
+  return new SimRun(module).call<Meaning>({ Describe: { line, names } }).Description;
 }
 
 /** Yield between long synchronous tests, so that vitest's worker can report. */
@@ -113,33 +117,13 @@ describe('SimRun', () => {
 });
 
 describe('what-if questions', () => {
-  test.each([
-    [actions.killNodes(['n1', 'n2']), 'n1 and n2 die together'],
-    [actions.freezeNode('n1'), 'n1 freezes'],
-    [actions.pauseNode('n1', true), 'n1 is drained'],
-    [actions.failResource('Web IP'), 'Web IP fails'],
-    [actions.offlineGroup('Web'), 'Web is taken offline'],
-    [actions.restartResource('Web IP'), 'Web IP is restarted'],
-    [terminateResource('Web IP'), 'Web IP is terminated'],
-    [actions.moveGroup('Web', 'n2'), 'Web moves to n2'],
-    [actions.setStorage('n1', true), 'n1 cannot reach the disk'],
-    [actions.setQuorum('DiskOnly', 'Disk 1'), 'only Disk 1 votes'],
-  ])('stand beside dangerous action %#', (action, expected) =>
-    expect(describeFault(dangerousLines(action.lines) ?? [], 3)).toBe(expected),
-  );
-  test('do not stand beside repairs', () => {
-    for (const action of [
-      actions.startNode('n1'),
-      actions.setLink('n1', 'n2', false),
-      actions.onlineGroup('Web'),
-    ])
-      expect(dangerousLines(action.lines)).toBeNull();
-  });
   test('cut a node off from those that are down too', () => {
     const split = suggestFaults(['n1', 'n2', 'n4'], ['n1', 'n2', 'n3', 'n4']).at(-1) ?? [];
     expect(split).toEqual(['cut n1 n2', 'cut n1 n3', 'cut n1 n4']);
-    expect(describeFault(split, 4)).toBe('n1 is cut off');
-    expect(describeFault(split, 5)).toMatch(/^n1 and n2 cannot reach each other and /);
+    expect(describeFault(split, 4, describeAction)).toBe('n1 is cut off');
+    expect(describeFault(split, 5, describeAction)).toMatch(
+      /^n1 and n2 cannot reach each other and /,
+    );
   });
 });
 
@@ -186,13 +170,10 @@ describe('scenario lines', () => {
       expect(outcome(command.split(' && '))).toEqual(outcome(action.lines ?? ['no line']));
     },
   );
-  test.each([
-    ['kill n1', 'n1 dies'],
-    ['kill n1 n2', 'n1 and n2 die together'],
-    ['fail "Web Server"', 'Web Server fails'],
-    ['cut n1 n2', 'n1 and n2 cannot reach each other'],
-    ['set X 1', 'set X 1'],
-  ])('%s means %s', (line, expected) => expect(describeAction(line)).toBe(expected));
+  test('a timeline has the meaning of a line whose object no longer exists', () => {
+    const { steps } = new SimRun(module).open({ Open: { text: `${THREE_NODES}evict n3\n` } });
+    expect(steps).toMatchObject([{ Text: 'evict n3', Meaning: { Description: 'n3 is evicted' } }]);
+  });
   test('a scenario survives encoding as a link', async () => {
     const source = script('quorum/two-nodes-with-disk.scenario');
     const code = await encodeLink(source);
@@ -234,8 +215,10 @@ describe('branches', () => {
       actions: second,
       hasSharedPrefix: true,
     });
-    expect(describeActions(divergence(first, second))).toBe('n1 dies');
-    expect(describeActions(divergence(first, [...first, ...second]))).toBe('nothing more happens');
+    expect(describeActions(divergence(first, second), describeAction)).toBe('n1 dies');
+    expect(describeActions(divergence(first, [...first, ...second]), describeAction)).toBe(
+      'nothing more happens',
+    );
   });
   test('have a short summary of their outcome', () => {
     expect(summarizeTimeline(killN1, 700)).toMatch(/^Web unavailable for [\d.]+ s$/);

@@ -4,6 +4,7 @@
 //! memory, so no glue code is needed. The page rewinds a simulation by restoring a copy of that
 //! memory. Everything behind these functions also runs natively.
 
+pub mod meaning;
 mod node_votes;
 mod quorum;
 pub mod request;

@@ -17,6 +17,7 @@ use wolfden_view::history::History;
 use wolfden_view::role::{PropertyTables, RoleChange};
 use wolfden_view::simulation::Conditions;
 
+use crate::meaning::{Meaning, PageNames};
 use crate::node_votes;
 use crate::session::Session;
 
@@ -97,6 +98,8 @@ enum SimulatorRequest {
     /// Returns why a scenario cannot be opened: `Line` and `Column` from 1, and `Text`, for each
     /// mistake.
     Check { text: String },
+    /// Returns the [`Meaning`] of a scenario line, or null. Needs no session.
+    Describe { line: String, names: PageNames },
 }
 
 /// A file that somebody dropped on the page.
@@ -190,6 +193,7 @@ fn dispatch(request: SimulatorRequest, slot: &mut Option<Session>) -> Result<Jso
         }
         SimulatorRequest::Complete { text } => to_json(&wolfden_sim::scenario::complete(&text)),
         SimulatorRequest::Check { text } => Ok(scenario_errors(&text)),
+        SimulatorRequest::Describe { line, names } => to_json(&Meaning::of_line(&line, names)),
         SimulatorRequest::Quorum(request) => crate::quorum::handle(request, slot.as_ref()),
         SimulatorRequest::PlanRole { change, tables } => {
             to_json(&require_session(slot)?.plan_role(&change, &tables)?)

@@ -14,6 +14,7 @@ use wolfden_sim::scenario::script::{Action, Condition, Moment, Script, Step, Ste
 use wolfden_sim::scenario::{self, Failure, Report, Runner, SimError, SimRunner};
 use wolfden_view::NoticeView;
 
+use crate::meaning::Meaning;
 use crate::request::invalid_parameter;
 
 /// The source named in the notices of the script's actions.
@@ -44,6 +45,9 @@ pub struct Session {
 pub struct CompletedStep {
     /// Its line, from 1.
     pub line: usize,
+    pub text: String,
+    /// `None` if it is not an action.
+    pub meaning: Option<Meaning>,
     /// When it started, in ms after `begin`.
     pub from: u64,
     /// When it completed.
@@ -182,7 +186,7 @@ impl Session {
             self.failures.extend(failure.clone());
             self.next_step += 1;
             let failure = failure.map(|failure| failure.text);
-            self.record_step(step.line, failure);
+            self.record_step(&step, failure);
             if self.now() > to {
                 self.collect_notices();
                 return;
@@ -197,10 +201,17 @@ impl Session {
         self.collect_notices();
     }
 
-    fn record_step(&mut self, line: usize, failure: Option<String>) {
+    fn record_step(&mut self, step: &Step, failure: Option<String>) {
         let from = self.last_step_ms;
         let to = self.now();
-        self.steps.push(CompletedStep { line, from, to, failure });
+        self.steps.push(CompletedStep {
+            line: step.line,
+            text: step.text.clone(),
+            meaning: Meaning::of_step(&step.kind),
+            from,
+            to,
+            failure,
+        });
         self.last_step_ms = to;
     }
 
@@ -310,7 +321,7 @@ impl Session {
             )),
         };
 
-        self.record_step(step.line, None);
+        self.record_step(&step, None);
         self.collect_notices();
         result
     }

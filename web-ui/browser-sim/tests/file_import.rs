@@ -1,5 +1,6 @@
 //! Importing files that were dropped on the page.
 
+mod meanings;
 mod quorum;
 mod schemas;
 

@@ -87,7 +87,6 @@ export function assignDisk(
 
   // A running resource cannot join a group that is on another node.
   const stop = simulated(waiting(offlineResource(disk.Name)));
-  // A simulation applies a command at once, but would forecast an `online` line as a fault.
   const start = simulated(onlineResource(disk.Name));
   return combine(move.label, move.hint, [stop, move, start]);
 }

@@ -2,6 +2,7 @@
  * The simulation store: the current run, its time and playback. It feeds the cluster store like the
  * live stream does and handles the same requests, so every component works on both.
  */
+import { SvelteSet } from 'svelte/reactivity';
 import { errorText } from '../api/error-text';
 import { interceptor, Refusal, type ApiRequest } from '../api/client';
 import { parseLab, parseNotices, parseSnapshot } from '../api/parse-responses';
@@ -16,8 +17,8 @@ import { EngineWorker } from './engine-worker';
 import type { Forecast } from './forecast';
 import { forecasts } from './forecasts.svelte';
 import type { SimTimeline, OpenRequest } from './wasm-run';
-import { describeFault, runningNodes, suggestFaults } from './suggested-faults';
-import { isConfiguration } from './scenario-lines';
+import { runningNodes, suggestFaults } from './suggested-faults';
+import { meanings } from './meanings.svelte';
 
 const FRAME_MS = 50;
 /** How long the copy is shown before the fault. */
@@ -72,6 +73,9 @@ class SimStore {
    */
   #refused = $state.raw<{ at: number; lines: string[] } | null>(null);
 
+  /** The steps of configuration changes. Some, such as `offline`, are faults on their own. */
+  #configuredLines = new SvelteSet<string>();
+
   end = $derived(this.timeline?.end ?? 0);
   text = $derived(this.timeline?.text ?? '');
   /** The actions performed, oldest first. */
@@ -91,14 +95,14 @@ class SimStore {
   });
 
   /** The lines that have changed the copy's configuration. Each new what-if starts from them. */
-  #configuration = $derived(this.actions.filter((action) => isConfiguration(action.text)));
+  #configuration = $derived(this.actions.filter((action) => this.#isSetup(action)));
 
   /**
    * The fault that the headline describes: the latest one up to now, or else the first. `setup` has
    * the scenario lines for everything that happened before it.
    */
   currentFault = $derived.by(() => {
-    const faults = this.actions.filter((action) => !isConfiguration(action.text));
+    const faults = this.actions.filter((action) => !this.#isSetup(action));
     const lastAt = faults.findLast((action) => action.at <= this.now)?.at ?? faults[0]?.at;
     if (lastAt === undefined) return null;
 
@@ -109,7 +113,7 @@ class SimStore {
     const at = related[0]?.at ?? lastAt;
 
     const earlier = this.actions.filter((action) => action.at <= at && !related.includes(action));
-    const setup = earlier.every((action) => isConfiguration(action.text))
+    const setup = earlier.every((action) => this.#isSetup(action))
       ? setupLines(earlier)
       : withWaits(earlier);
     return { at, texts: related.map((action) => action.text), lines: withWaits(related), setup };
@@ -129,7 +133,7 @@ class SimStore {
     if (!this.isActive || !this.isClusterCopy || this.currentFault === null) return null;
 
     const { texts, setup } = this.currentFault;
-    const question = `If ${describeFault(texts, cluster.nodes.length)}${setup.length > 0 ? ' after that' : ''}`;
+    const question = `If ${meanings.describeFault(texts)}${setup.length > 0 ? ' after that' : ''}`;
     if (this.forecast !== null) return { title: `${question}, ${this.forecast.Summary}`, text: '' };
 
     const text =
@@ -422,6 +426,7 @@ class SimStore {
     this.branches = [];
     this.comparedBranch = null;
     if (copy !== this.copy) this.#answers = {};
+    this.#configuredLines.clear();
     this.copy = copy;
     this.#refused = null;
     this.#setTimeline(timeline);
@@ -438,6 +443,7 @@ class SimStore {
   }
 
   #setTimeline(timeline: SimTimeline): void {
+    meanings.learn(timeline.steps);
     this.timeline = timeline;
     this.#notices = mergeNotices([], parseNotices(timeline.notices), Infinity);
   }
@@ -458,8 +464,11 @@ class SimStore {
 
   /** Runs configuration lines atomically, then seeks to the time when the cluster has settled. */
   async configure(lines: string[]): Promise<void> {
-    await this.#perform(lines);
-    await this.seek(this.end);
+    await this.#perform(lines, () => true);
+  }
+
+  #isSetup({ text }: SimAction): boolean {
+    return this.#configuredLines.has(text) || isConfiguration(text);
   }
 
   /** Reapplies configuration changes, and gives each new node time to join. */
@@ -485,14 +494,17 @@ class SimStore {
   }
 
   async #runAction(lines: string[]): Promise<void> {
-    if (lines.every(isConfiguration)) await this.configure(lines);
-    else await this.#perform(lines);
+    await this.#perform(lines, () => lines.some(isConfiguration));
 
     // A copy of a cluster stays paused, so that several faults can be combined in one forecast.
     if (!this.isClusterCopy && this.now < this.end) this.play();
   }
 
-  async #perform(actions: string[]): Promise<void> {
+  /**
+   * `isChange` says whether the actions form one configuration change. It is called after they have
+   * run, when their meanings are known.
+   */
+  async #perform(actions: string[], isChange = () => false): Promise<void> {
     this.pause();
 
     // Acting before the end of the timeline forks it; the old one is kept as a branch.
@@ -505,7 +517,9 @@ class SimStore {
     this.#setTimeline(
       await this.#engine(SIMULATION_WORKER).call<SimTimeline>({ perform: actions }),
     );
-    await this.seek(this.now);
+    const isSetup = isChange();
+    if (isSetup) for (const line of actions) this.#configuredLines.add(line);
+    await this.seek(isSetup ? this.end : this.now);
     if (previous !== null) this.#keepBranch(previous, this.branches);
   }
 
@@ -521,6 +535,7 @@ interface Question {
 }
 const questionKey = ({ setup, lines }: Question) => JSON.stringify([setup, lines]);
 
+const isConfiguration = (line: string) => meanings.of(line)?.Class === 'Configuration';
 const isJoin = (line: string) => line.startsWith('join ');
 /** Configuration changes as scenario lines, without the time that passed between them. */
 const setupLines = (actions: readonly SimAction[]) =>

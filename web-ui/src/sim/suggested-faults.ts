@@ -1,6 +1,6 @@
 /** The faults suggested as "what if" questions, as scenario lines. */
 import type { Snapshot } from '../api/types';
-import { describeAction, quoteName } from './scenario-lines';
+import { quoteName } from './scenario-lines';
 
 /** Further nodes have the button only in their rows. */
 const MAX_KILL_SUGGESTIONS = 5;
@@ -28,7 +28,11 @@ export function suggestFaults(running: readonly string[], all: readonly string[]
 }
 
 /** `n1 dies`; the cuts of all links of one node are named as one fault. */
-export function describeFault(lines: readonly string[], nodeCount: number): string {
+export function describeFault(
+  lines: readonly string[],
+  nodeCount: number,
+  describeAction: (line: string) => string,
+): string {
   const cutNodes = lines.map(
     (line) => /^cut (?!storage |site |network )(\S+) \S+$/.exec(line)?.[1],
   );

@@ -4,7 +4,6 @@
  */
 import { formatDuration } from '../ui/format';
 import type { SimTimeline } from './wasm-run';
-import { describeAction } from './scenario-lines';
 
 /** An action in the simulation; `at` is ms since its start. */
 export interface SimAction {
@@ -40,13 +39,16 @@ export function divergence(
 }
 
 /** For example `n2 dies, then n3 freezes`. */
-export function describeActions({
-  actions,
-  hasSharedPrefix,
-}: {
-  actions: readonly SimAction[];
-  hasSharedPrefix: boolean;
-}): string {
+export function describeActions(
+  {
+    actions,
+    hasSharedPrefix,
+  }: {
+    actions: readonly SimAction[];
+    hasSharedPrefix: boolean;
+  },
+  describeAction: (line: string) => string,
+): string {
   const descriptions = actions.map((action) => describeAction(action.text));
   if (descriptions.length === 0) return `nothing ${hasSharedPrefix ? 'more ' : ''}happens`;
   if (descriptions.length > 3)

@@ -7,6 +7,7 @@
  */
 
 import type { History } from '../timeline/history';
+import { simulatorStatus, UNAVAILABLE_TITLES } from './simulator-status';
 
 /** The engine's response: its current time, and what happened since the previous call. */
 export interface Progress {
@@ -18,9 +19,16 @@ export interface Progress {
   Steps: StepResult[];
   Failures: string[];
 }
+/** What an action does (browser-sim/src/meaning.rs). */
+export interface Meaning {
+  Class: 'Dangerous' | 'Harmless' | 'Configuration';
+  Description: string;
+}
 /** An executed scenario line; times are ms since the scenario began. */
 export interface StepResult {
   Line: number;
+  Text: string;
+  Meaning: Meaning | null;
   From: number;
   To: number;
   Failure: string | null;
@@ -41,7 +49,7 @@ export type OpenRequest =
   | { Open: { text: string } }
   | { OpenState: { state: string; conditions?: unknown; seed: number; scenario: string } };
 
-interface EngineExports {
+export interface EngineExports {
   memory: WebAssembly.Memory;
   /** Allocates a buffer for a request; returns its address. */
   allocate_request(length: number): number;
@@ -80,6 +88,32 @@ export class EngineError extends Error {
   }
 }
 
+export async function compileEngine(url: URL | string): Promise<WebAssembly.Module> {
+  const response = await fetch(url);
+  const status = simulatorStatus(response) ?? 'ready';
+  if (status !== 'ready') throw new Error(`${UNAVAILABLE_TITLES[status]}.`);
+
+  // Only this type can be streamed, and not every file server knows it.
+  if (response.headers.get('content-type') === 'application/wasm')
+    return WebAssembly.compileStreaming(response);
+  return WebAssembly.compile(await response.arrayBuffer());
+}
+
+export function callEngine<T>(engine: EngineExports, request: unknown): T {
+  const bytes = new TextEncoder().encode(JSON.stringify(request));
+  const { memory, allocate_request, handle_request, response_address } = engine;
+  const pointer = allocate_request(bytes.length);
+  new Uint8Array(memory.buffer, pointer, bytes.length).set(bytes);
+
+  const length = handle_request();
+  const reply = JSON.parse(
+    new TextDecoder().decode(new Uint8Array(memory.buffer, response_address(), length)),
+  );
+  if (reply?.error !== undefined)
+    throw new EngineError(reply.error.message, reply.error.code, reply.error.name);
+  return reply as T;
+}
+
 export class SimRun {
   #exports: EngineExports;
   #snapshots: MemorySnapshot[] = [];
@@ -96,18 +130,7 @@ export class SimRun {
   }
 
   call<T>(request: unknown): T {
-    const bytes = new TextEncoder().encode(JSON.stringify(request));
-    const { memory, allocate_request, handle_request, response_address } = this.#exports;
-    const pointer = allocate_request(bytes.length);
-    new Uint8Array(memory.buffer, pointer, bytes.length).set(bytes);
-
-    const length = handle_request();
-    const reply = JSON.parse(
-      new TextDecoder().decode(new Uint8Array(memory.buffer, response_address(), length)),
-    );
-    if (reply?.error !== undefined)
-      throw new EngineError(reply.error.message, reply.error.code, reply.error.name);
-    return reply as T;
+    return callEngine<T>(this.#exports, request);
   }
 
   /**

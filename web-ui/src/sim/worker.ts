@@ -1,7 +1,6 @@
 /** The web worker that runs the engine, so that long runs never block the page. */
 import { errorText } from '../api/error-text';
-import { simulatorStatus, UNAVAILABLE_TITLES } from './simulator-status';
-import { EngineError, SimRun, type OpenRequest } from './wasm-run';
+import { compileEngine, EngineError, SimRun, type OpenRequest } from './wasm-run';
 import { toBase64 } from './share-link';
 
 export type Job =
@@ -18,21 +17,10 @@ export type JobResult =
 let run: SimRun | null = null;
 let engine: WebAssembly.Module | null = null;
 
-async function compileEngine(): Promise<WebAssembly.Module> {
-  // engine.wasm is next to index.html, one folder above the built worker.
-  const response = await fetch(new URL('../engine.wasm', self.location.href));
-  const status = simulatorStatus(response) ?? 'ready';
-  if (status !== 'ready') throw new Error(`${UNAVAILABLE_TITLES[status]}.`);
-
-  // Only this type can be streamed, and not every file server knows it.
-  if (response.headers.get('content-type') === 'application/wasm')
-    return WebAssembly.compileStreaming(response);
-  return WebAssembly.compile(await response.arrayBuffer());
-}
-
 async function runJob(job: Job): Promise<unknown> {
+  // engine.wasm is next to index.html, one folder above the built worker.
   // If this fails, the next job tries again.
-  engine ??= await compileEngine();
+  engine ??= await compileEngine(new URL('../engine.wasm', self.location.href));
 
   if ('read' in job) {
     const files = job.read.map(async (file) => ({

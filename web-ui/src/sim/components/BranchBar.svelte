@@ -3,6 +3,7 @@
 -->
 <script lang="ts">
   import { summarizeTimeline, divergence, describeActions } from '../timeline-branches';
+  import { meanings } from '../meanings.svelte';
   import { sim } from '../sim.svelte';
   import Icon from '../../ui/Icon.svelte';
 
@@ -20,7 +21,7 @@
       {Number.isFinite(current.at) ? `From ${formatOffset(current.at)}` : 'Branches'}
     </span>
     <span class="one">
-      <i></i><b>{describeActions(current)}</b>
+      <i></i><b>{describeActions(current, meanings.describe)}</b>
       <span>{summarizeTimeline(sim.timeline, current.at)}</span>
     </span>
     {#each sim.branches as branch (branch.id)}
@@ -35,7 +36,7 @@
         title={isShown ? 'Hide this branch' : 'Compare with the current branch'}
         onclick={() => sim.compare(isShown ? null : branch)}
       >
-        <i class="dashed"></i><b>{describeActions(difference)}</b>
+        <i class="dashed"></i><b>{describeActions(difference, meanings.describe)}</b>
         <span>{summarizeTimeline(branch.timeline, difference.at)}</span>
       </button>
       {#if isShown}<button

@@ -4,9 +4,8 @@
 -->
 <script lang="ts">
   import type { Forecast, GroupForecast } from '../forecast';
-  import { describeFault } from '../suggested-faults';
+  import { meanings } from '../meanings.svelte';
   import { sim } from '../sim.svelte';
-  import { cluster } from '../../stores/cluster.svelte';
   import Icon from '../../ui/Icon.svelte';
 
   const QUORUM_LABELS: Record<Forecast['Quorum'], string> = {
@@ -66,7 +65,7 @@
             title="Simulate this fault"
             onclick={() => sim.whatIf(forecast.Lines)}
           >
-            {describeFault(forecast.Lines, cluster.nodes.length)}
+            {meanings.describeFault(forecast.Lines)}
           </button>
           <span class="status-label" class:bad={isAtRisk}>
             <Icon name={isAtRisk ? 'cross' : 'check'} size={13} />{QUORUM_LABELS[forecast.Quorum]}

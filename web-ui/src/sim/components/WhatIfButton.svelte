@@ -6,7 +6,7 @@
   import type { Action } from '../../api/actions';
   import { cluster } from '../../stores/cluster.svelte';
   import { sim } from '../sim.svelte';
-  import { describeFault } from '../suggested-faults';
+  import { meanings } from '../meanings.svelte';
   import { whatIfLines } from '../what-if';
 
   interface Props {
@@ -30,11 +30,8 @@
     type="button"
     class="btn what-if compact"
     {role}
-    title="What if {describeFault(
-      lines,
-      cluster.nodes.length,
-    )}? Simulate this action on a copy of the cluster."
-    aria-label="What if? {describeFault(lines, cluster.nodes.length)}"
+    title="What if {meanings.describeFault(lines)}? Simulate this action on a copy of the cluster."
+    aria-label="What if? {meanings.describeFault(lines)}"
     data-testid="whatif-{lines.join(', ')}"
     disabled={sim.isBusy || !cluster.canAct}
     onclick={() => ask(lines)}

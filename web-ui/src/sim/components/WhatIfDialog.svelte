@@ -4,7 +4,8 @@
   import { MAX_PICTURE_NODES } from '../../picture/picture';
   import { linkPairs } from '../../quorum/links';
   import { cluster } from '../../stores/cluster.svelte';
-  import { describeAction, quoteName } from '../scenario-lines';
+  import { meanings } from '../meanings.svelte';
+  import { quoteName } from '../scenario-lines';
   import { sim } from '../sim.svelte';
   import { runningNodes } from '../suggested-faults';
 
@@ -66,7 +67,7 @@
         <summary>{title}</summary>
         {#each lines as line (line)}
           <label>
-            <input type="checkbox" bind:checked={isChosen[line]} />{describeAction(line)}
+            <input type="checkbox" bind:checked={isChosen[line]} />{meanings.describe(line)}
           </label>
         {/each}
       </details>

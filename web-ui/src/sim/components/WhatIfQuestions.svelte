@@ -8,11 +8,12 @@
   import Icon from '../../ui/Icon.svelte';
   import { unhealthyRoles } from '../../ui/status';
   import { forecasts } from '../forecasts.svelte';
+  import { meanings } from '../meanings.svelte';
   import { quoteName } from '../scenario-lines';
   import { sim } from '../sim.svelte';
   import { simulator } from '../simulator-availability.svelte';
   import { UNAVAILABLE_TITLES } from '../simulator-status';
-  import { describeFault, runningNodes, suggestFaults } from '../suggested-faults';
+  import { runningNodes, suggestFaults } from '../suggested-faults';
   import WhatIfDialog from './WhatIfDialog.svelte';
 
   let isChoosing = $state(false);
@@ -33,6 +34,7 @@
     return result?.Critical.length === 0 && unhealthyRoles().length > 0 ? null : result;
   });
 
+  const isDescribed = (lines: string[]) => lines.every((line) => meanings.of(line) !== null);
   const isAsked = (lines: string[]) =>
     sim.isActive && sim.currentFault?.texts.join() === lines.join();
 </script>
@@ -45,7 +47,7 @@
 {:else if simulator.isAvailable && faults.length > 0 && (!sim.isActive || sim.isClusterCopy)}
   {#if !appearance.isPresenting}
     <span class="lead">What if</span>
-    {#each faults as lines (lines.join())}
+    {#each faults.filter(isDescribed) as lines (lines.join())}
       <button
         type="button"
         class="btn what-if"
@@ -54,7 +56,7 @@
         data-testid="what-if-{lines[0]}"
         onclick={() => sim.whatIf(lines)}
       >
-        {describeFault(lines, cluster.nodes.length)}?
+        {meanings.describeFault(lines)}?
       </button>
     {/each}
   {/if}
