@@ -129,18 +129,12 @@ const CASES: Case[] = [
   {
     action: actions.restartResource('IP'),
     command: 'cluster resource restart IP',
-    requests: [
-      'POST /resources/IP/offline?wait=60 {"Temporary":true}',
-      'POST /resources/IP/online {}',
-    ],
+    requests: ['POST /commands {"Words":["resource","restart","--","IP"]}'],
   },
   {
     action: actions.restartForNewProperties('Web IP'),
     command: "cluster resource restart 'Web IP'",
-    requests: [
-      'POST /resources/Web%20IP/offline?wait=60 {"Temporary":true}',
-      'POST /resources/Web%20IP/online {}',
-    ],
+    requests: ['POST /commands {"Words":["resource","restart","--","Web IP"]}'],
   },
   {
     action: actions.setResourceProperty('IP', 'RestartThreshold', 3),
@@ -309,8 +303,8 @@ describe('actions', () => {
   });
 
   test('the request timeout exceeds the wait parameter', () => {
-    const [offline] = actions.restartResource('IP').requests;
-    expect(offline?.timeoutMs).toBeGreaterThan(actions.RESTART_WAIT_S * 1000);
+    const [restart] = actions.restartResource('IP').requests;
+    expect(restart?.timeoutMs).toBeGreaterThan(actions.RESTART_WAIT_S * 1000);
   });
 });
 

@@ -312,12 +312,9 @@ export const restartResource = (resource: string): Action =>
       `Take ${resource} offline, then bring it online`,
       ['resource restart', shellQuote(resource)],
       {
-        ...post(`/resources/${encodeSegment(resource)}/offline?wait=${RESTART_WAIT_S}`, {
-          Temporary: true,
-        }),
-        timeoutMs: (RESTART_WAIT_S + 5) * 1000,
+        ...post('/commands', { Words: ['resource', 'restart', '--', resource] }),
+        timeoutMs: RESTART_WAIT_S * 1000 + REQUEST_TIMEOUT_MS,
       },
-      post(`/resources/${encodeSegment(resource)}/online`, {}),
     ),
     `restart ${quoteName(resource)}`,
   );

@@ -8,24 +8,21 @@ use wolfden_api::Refusal;
 use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_QUERY_MAINTENANCE_MODE, CLUSCTL_RESOURCE_SET_MAINTENANCE_MODE,
 };
-use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_IO_PENDING, ERROR_SUCCESS};
+use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_SUCCESS};
 use wolfden_api::rpc::Kind;
 use wolfden_client::rest;
-use wolfden_view::admin_command::assignments;
+use wolfden_server::rest::handlers::commands::MAX_WAIT_S;
+use wolfden_view::admin_command::{AdminCommand, CommandLine, assignments};
 use wolfden_view::request::{
-    Checkpoint, Control, Dependencies, Locks, NewResource, Offline, Regroup,
+    Checkpoint, Control, Dependencies, Locks, NewResource, Offline, Regroup, RunCommand,
 };
 use wolfden_view::{RefusalView, ResourceView};
 
 use super::{entry_points, objects, resource_debug, trace};
 use crate::args::{Resource, ResourceChange, SwitchArg};
 use crate::error::invalid_usage;
-use crate::error::state_not_reached;
 use crate::output;
 use crate::session::Session;
-
-/// Default time for which `restart` waits for the resource to go offline, in seconds.
-const RESTART_WAIT_S: u32 = 60;
 
 pub(crate) async fn run(session: &Session, verb: Resource) -> Result<()> {
     let client = &session.client;
@@ -102,7 +99,7 @@ async fn change(session: &Session, verb: ResourceChange) -> Result<()> {
             session.change(client.offline_resource(&name, &offline)).await
         }
         ResourceChange::Fail(resource) => fail(session, &resource.name).await,
-        ResourceChange::Restart(resource) => restart(session, &resource.name).await,
+        change @ ResourceChange::Restart(_) => restart(session, change).await,
         ResourceChange::Call { name, entry_point } => {
             entry_points::call(session, &name, entry_point).await
         }
@@ -155,20 +152,12 @@ async fn fail(session: &Session, name: &str) -> Result<()> {
     }
 }
 
-/// Takes the resource offline, waits until it has settled, then brings it online.
-async fn restart(session: &Session, name: &str) -> Result<()> {
-    let wait = Some(session.wait.unwrap_or(RESTART_WAIT_S));
-    let offline = Offline { temporary: true, ..Offline::default() };
-    let accepted =
-        session.send_and_wait(session.client.offline_resource(name, &offline), wait).await?;
-    if accepted.pending {
-        let state = accepted.resource.map(|r| r.state.to_string()).unwrap_or_default();
-        let message =
-            format!("'{name}' did not go offline in time (state {state}), so it was not restarted");
-        return Err(state_not_reached(ERROR_IO_PENDING, message));
-    }
-
-    session.bring_online(session.client.online_resource(name, &Locks::default())).await
+/// The service takes the resource offline, waits until it has settled, then brings it online.
+async fn restart(session: &Session, change: ResourceChange) -> Result<()> {
+    let line = CommandLine { command: AdminCommand::Resource(change), wait: session.wait };
+    let call = session.client.run_command(&RunCommand { words: line.words() });
+    // This only extends the client's timeout, to cover both halves.
+    session.bring_online(call.wait(2 * MAX_WAIT_S)).await
 }
 
 /// Switches or shows the maintenance mode, by its control codes.
