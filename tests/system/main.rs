@@ -47,3 +47,4 @@ mod time_zone;
 mod unshared_disks;
 mod user_files;
 mod windows;
+mod witness_parity;

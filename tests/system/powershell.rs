@@ -37,17 +37,17 @@ pub(crate) const DOTNET_SETTINGS: [(&str, &str); 4] = [
 ];
 
 /// A folder in which pwsh runs with the modules. Labs that a script has left in it end with it.
-struct Shell(TestDir);
+pub(crate) struct Shell(pub(crate) TestDir);
 
 impl Shell {
-    fn new() -> Shell {
+    pub(crate) fn new() -> Shell {
         let shell = Shell(TestDir::new());
         create_cache(&shell.0);
         shell
     }
 
     /// Runs a script that must succeed, after the words of `wrapper`, and returns what it prints.
-    fn run(&self, wrapper: &[&str], script: &Path, arguments: &[&Path]) -> String {
+    pub(crate) fn run(&self, wrapper: &[&str], script: &Path, arguments: &[&Path]) -> String {
         let words = [wrapper, &["pwsh", "-NoProfile", "-NonInteractive", "-File"]].concat();
         let program = artifacts::cluster();
         let folders = [self.0.path().join("bin"), program.parent().expect("a folder").to_owned()];
@@ -92,7 +92,7 @@ impl Shell {
         Lab::start(&self.0, command)
     }
 
-    fn write(&self, name: &str, text: &str) -> PathBuf {
+    pub(crate) fn write(&self, name: &str, text: &str) -> PathBuf {
         let file = self.0.path().join(name);
         fs::create_dir_all(file.parent().expect("a folder")).expect("the folder can be created");
         fs::write(&file, text).expect("the file can be written");
