@@ -205,7 +205,7 @@ fn waiting_for_a_drain_fails_if_a_group_stays_unless_it_is_forced() {
     );
     assert!(!forced.contains("[1]"), "{forced}");
     let online = run_lines(&fake, &[&["group", "online", "Web", "--wait"]]);
-    let reason = "[1] 'Web' ended in state Offline: 'n2' is not a possible owner of 'Web Site'";
+    let reason = "Node 'n2' is not a possible owner of 'Web Site', and no other node can host";
     assert!(online.contains(reason), "{online}");
 }
 
