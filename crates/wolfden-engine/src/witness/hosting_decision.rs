@@ -148,7 +148,7 @@ impl HostingInputs<'_> {
             WitnessAccess::Reachable
         };
 
-        match quorum_status(&votes, &partition, access) {
+        match partition_status(state, &partition, access) {
             QuorumStatus::Quorate if self.is_blocking_quorum_device(state) => {
                 let reason = "no leader was elected, so the votes may have changed; the quorum \
                     resource runs here";
@@ -163,10 +163,12 @@ impl HostingInputs<'_> {
                     cx.now().since(self.contact.peers.started()) >= cx.detection_time();
                 let is_elsewhere =
                     self.contact.witness_host().is_some_and(|(host, _)| host != cx.node());
+                // An orphaned voter can keep a leader in office, but does not count for its lease.
+                let awaits_lease = self.may_get_lease() && !has_orphaned_voter(state);
                 if self.membership.lineage().is_quorum_prevented()
                     || is_elsewhere
                     || !has_waited
-                    || self.may_get_lease()
+                    || awaits_lease
                 {
                     return WitnessIntent::Keep;
                 }
@@ -261,6 +263,30 @@ pub(super) fn is_witness_needed(contact: Contact<'_>) -> bool {
     let state = contact.cx.state();
     state.quorum.witness.is_some()
         && !contact.is_quorate()
-        && quorum_status(&state.votes_in_force(), &contact.electors(), WitnessAccess::Reachable)
+        && partition_status(state, &contact.electors(), WitnessAccess::Reachable)
             == QuorumStatus::NeedsWitness
+}
+
+/// Like [`quorum_status`], but the majority without the witness includes orphaned voters.
+fn partition_status(
+    state: &ClusterState,
+    partition: &VecSet<NodeId>,
+    access: WitnessAccess,
+) -> QuorumStatus {
+    let votes = state.votes_in_force();
+    let status = quorum_status(&votes, partition, access);
+    let available = partition.iter().filter(|node| votes.has_vote(**node)).count();
+    let is_short = 2 * available <= state.quorum.voters.voters.len();
+    let can_win_vote = access == WitnessAccess::Reachable && votes.witness_has_vote();
+    if status == QuorumStatus::Quorate && is_short && can_win_vote {
+        QuorumStatus::NeedsWitness
+    } else {
+        status
+    }
+}
+
+/// Whether the log still counts the vote of an evicted node or a replaced witness. Removing that
+/// vote takes quorum.
+fn has_orphaned_voter(state: &ClusterState) -> bool {
+    state.quorum.voters.voters.len() > state.votes_in_force().total()
 }

@@ -64,3 +64,35 @@ fn witness_stays_with_its_host_while_online_fails_on_the_next_owner() {
     });
     assert_eq!(disk(world).map(|after| after.state), Some(ResourceState::Online));
 }
+
+/// The witness is lost during an eviction, which the evicted node later helps to commit. Its vote
+/// remains until the others have quorum, and for that they need the witness again.
+#[test]
+fn witness_is_won_back_while_an_evicted_node_has_a_vote() {
+    for (last, cuts) in [(2, ""), (3, "cut storage of n2")] {
+        let script = format!(
+            "nodes {last}
+             disk Q
+             quorum node and disk Q
+             dynamic quorum off
+             begin
+             kill n{last}
+             after 60s
+             cut storage of n1
+             {cuts}
+             expect refused 5925: evict n{last}
+             after 60s
+             start n{last}
+             until event 1011
+             after 30s
+             restore storage of n1
+             until quorum kept at n1"
+        );
+
+        // The eviction is not refused: it times out. Unlike a command, the expectation lets the
+        // scenario continue after that.
+        let failures = wolfden_sim::scenario::run(&script).failures;
+        assert_eq!(failures.len(), 1, "{failures:?}");
+        assert!(failures[0].text.contains("The request timed out"), "{failures:?}");
+    }
+}
