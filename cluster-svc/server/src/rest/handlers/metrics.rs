@@ -14,7 +14,7 @@ use wolfden_api::codes::control::CLUSCTL_RESOURCE_GET_CLASS_INFO;
 use wolfden_api::codes::win32;
 use wolfden_api::names::{fold, same};
 use wolfden_api::object::Object;
-use wolfden_api::{Guid, NodeId, Time};
+use wolfden_api::{Guid, NodeId};
 use wolfden_engine::quorum::Model;
 use wolfden_engine::state::{Resource, limits};
 use wolfden_node::log::load_stats::BUSY_THRESHOLDS_MS;
