@@ -162,23 +162,23 @@ exports! {
         update_dependency(group, Kind::Group, provider, Kind::GroupSet, ProviderChange::Remove)
     }
 
-    notes "every provider in the expression is required; OR is treated as AND"
+    notes "every provider in the expression is required; OR is refused"
     fn SetGroupDependencyExpression(group: HGROUP, expression: LPCWSTR) -> Code {
         set_expression(group, Kind::Group, &read_optional_string(expression))
     }
 
-    notes "every provider in the expression is required; OR is treated as AND"
+    notes "every provider in the expression is required; OR is refused"
     fn SetGroupDependencyExpressionEx(group: HGROUP, expression: LPCWSTR, reason: LPCWSTR) -> Code {
         read_optional_string(reason);
         set_expression(group, Kind::Group, &read_optional_string(expression))
     }
 
-    notes "every provider in the expression is required; OR is treated as AND"
+    notes "every provider in the expression is required; OR is refused"
     fn SetClusterGroupSetDependencyExpression(set: HGROUPSET, expression: LPCWSTR) -> Code {
         set_expression(set, Kind::GroupSet, &read_optional_string(expression))
     }
 
-    notes "every provider in the expression is required; OR is treated as AND"
+    notes "every provider in the expression is required; OR is refused"
     fn SetClusterGroupSetDependencyExpressionEx(
         set: HGROUPSET,
         expression: LPCWSTR,
