@@ -1,5 +1,6 @@
 //! The integration tests, in one binary so that they link only once.
 
+mod address_networks;
 mod cables_and_subnets;
 mod clock_skew;
 mod configuration_rules;
@@ -9,6 +10,7 @@ mod faults;
 mod health_checks;
 mod locked_groups;
 mod log_overwrite_and_compaction;
+mod online_and_offline;
 mod quorum;
 mod refusals;
 mod rejoin;

@@ -85,6 +85,22 @@ fn resource_is_pending() {
 }
 
 #[test]
+fn resource_waits_for_its_provider() {
+    let waiting = "offline Base; until settled; Base takes 60s online; online App";
+    check(
+        waiting,
+        &[
+            (ERROR_INVALID_STATE, "online App; offline App; delete App"),
+            (ERROR_RESOURCE_ONLINE, "cluster resource add-dependency App Spare"),
+        ],
+    );
+    check(
+        &format!("{waiting}; pause n1"),
+        &[(ERROR_SHARING_PAUSED, "online App; online G"), (ERROR_INVALID_STATE, "offline Base")],
+    );
+}
+
+#[test]
 fn resource_is_in_the_wrong_state() {
     check(
         "",
@@ -174,6 +190,13 @@ fn node_cannot_host_the_group() {
         ],
     );
     check(
+        "cluster resource remove-owner Idle n1; pause n2; pause n3",
+        &[
+            (ERROR_HOST_NODE_NOT_RESOURCE_OWNER, "online H"),
+            (ERROR_NODE_CANT_HOST_RESOURCE, "online Idle"),
+        ],
+    );
+    check(
         "set private Memory 100 of n2; set private StartMemory 200 of Idle",
         &[(ERROR_NODE_CANT_HOST_RESOURCE, "move H to n2; online H on n2")],
     );
@@ -233,6 +256,16 @@ fn set_does_not_allow_it() {
             (ERROR_INVALID_PARAMETER, "cluster group-set add-dependency Empty S"),
             (ERROR_OBJECT_ALREADY_EXISTS, "cluster group-set create s"),
         ],
+    );
+}
+
+#[test]
+fn sets_cannot_depend_on_each_other() {
+    let sets = "cluster group-set create S; cluster group-set add S G
+         cluster group-set create T; cluster group-set add T H";
+    check(
+        &format!("{sets}; cluster group-set add-dependency S T"),
+        &[(ERROR_INVALID_PARAMETER, "cluster group-set add-dependency T S; depend H on G")],
     );
 }
 

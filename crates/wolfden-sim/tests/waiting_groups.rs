@@ -254,3 +254,19 @@ fn groups_that_fit_on_no_node_together_do_not_chase_each_other() {
          expect outage of A 0s",
     );
 }
+
+#[test]
+fn cluster_has_not_settled_while_a_group_waits_for_its_preferred_node() {
+    assert_passes(
+        "nodes 3
+         group G on n3 preferred n3
+         resource R in G
+         online G
+         begin
+         kill n1 n2 n3
+         start n1 n2
+         after 15s
+         until settled within 10min
+         expect G Online",
+    );
+}

@@ -5,6 +5,8 @@ use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{Guid, NodeId, Operation};
 
+use crate::state::steps::Step::*;
+use crate::state::steps::{A, B, check};
 use crate::state::test_cluster::TestCluster;
 
 // CLUS_AFFINITY_RULE_TYPE.
@@ -140,4 +142,51 @@ fn availability_set_spreads_its_groups() {
     cluster.apply(Operation::MoveGroup { group: a.into(), to: None, options: Default::default() });
     cluster.complete_all_calls();
     assert_eq!(cluster.group_summary(a), "Online on n3");
+}
+
+#[test]
+fn availability_set_separates_only_groups_whose_domain_numbers_differ() {
+    const GUID: &str = "{6f9619ff-8b86-d011-b42d-00c04fc964ff}";
+    // A prefers n2, and avoids it only if it is in the fault domain of B's node.
+    for (domains, b_on, b_fault_domain, expected) in [
+        (["Oslo", "Oslo"], 1, 1, "A Online on n3"),
+        (["Oslo", "Oslo"], 2, 0, "A Online on n2"),
+        (["Oslo", "Oslo/Rack 1"], 1, 1, "A Online on n2"),
+        // A node without a location is its own fault domain.
+        (["", ""], 1, 1, "A Online on n2"),
+        (["", ""], 2, 1, "A Online on n3"),
+        ([GUID, GUID], 1, 1, "A Online on n2"),
+    ] {
+        let nodes = [FaultDomain(1, domains[0]), FaultDomain(2, domains[1]), Move(B, b_on)];
+        let steps =
+            [AddToSet(A, 0, 0), AddToSet(B, b_fault_domain, 0), Prefer(A, &[2, 3]), MoveToBest(A)];
+        check(&nodes, &[(&steps, expected)]);
+    }
+}
+
+#[test]
+fn group_does_not_follow_its_partner_if_it_is_moving_or_cannot_run_there() {
+    check(
+        &[Rule(SAME_NODE)],
+        &[
+            (&[Begin(&Move(A, 2)), Move(B, 3)], "A Online on n3, B Online on n3"),
+            (&[Exclude(B, 2), Move(A, 2)], "A Online on n2, B Online on n1"),
+        ],
+    );
+}
+
+#[test]
+fn anti_affinity_only_prevents_a_start_and_only_if_it_is_enforced() {
+    check(
+        &[Move(B, 2), Rule(DIFFERENT_NODE), Prefer(A, &[2]), Set(A, "AutoFailbackType", 1)],
+        &[(&[Kill(3), Start(3)], "A Online on n2")],
+    );
+    check(
+        &[Pause(2), Rule(DIFFERENT_NODE), SetCluster("ClusterEnforcedAntiAffinity", 1)],
+        &[
+            (&[Online(A)], "A Online on n1, B Online on n1"),
+            (&[Kill(1)], "A Online on n3, B Offline on n3"),
+            (&[Kill(1), Offline(A)], "B Online on n3"),
+        ],
+    );
 }

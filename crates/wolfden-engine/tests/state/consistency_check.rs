@@ -5,8 +5,9 @@ use std::sync::Arc;
 
 use clusreg::FileTime;
 use wolfden_api::codes::win32;
+use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
-use wolfden_api::{Guid, NodeId, Operation};
+use wolfden_api::{Guid, NodeId, Operation, ProviderChange, names};
 use wolfden_engine::state::{CachedItem, ClusterState, Inconsistency};
 
 use super::test_cluster::TestCluster;
@@ -115,6 +116,13 @@ fn a_cache_must_not_change_without_the_registry() {
     assert_stale(CachedItem::NodeConfig(NodeId(2)), |state| {
         state.nodes.get_mut(&NodeId(2)).unwrap().config.name.clear()
     });
+    assert_stale(CachedItem::TypeConfig(names::fold("IP Address")), |state| {
+        let resource_type = state.types.get_mut(&names::fold("IP Address"));
+        resource_type.expect("the type exists").config.dll_name.clear()
+    });
+    assert_stale(CachedItem::ResourceConfig(ADDRESS), |state| {
+        state.resources.get_mut(&ADDRESS).expect("the resource exists").spec = None
+    });
     assert_stale(CachedItem::GroupConfig(GROUP), |state| {
         Arc::make_mut(&mut state.groups.get_mut(&GROUP).unwrap().config).name.clear()
     });
@@ -149,4 +157,39 @@ fn evicted_node_cannot_create_a_group() {
         group_type: None,
     });
     assert_eq!(refused.map_err(|refusal| refusal.code), Err(win32::ERROR_CLUSTER_NODE_NOT_MEMBER));
+}
+
+#[test]
+fn indexes_follow_their_objects_and_survive_a_snapshot() {
+    let mut cluster = TestCluster::new(1, &["n1"]);
+    let web = cluster.create_online_group(0x10, "Web");
+    let provider = Object::Group(cluster.create_group(0x20, "Sql"));
+    let depend = |change| Operation::SetProviders { dependent: Object::Group(web), change };
+    let single_instance = |bits| {
+        let key = Object::Resource(Guid(0x11)).key();
+        Operation::Registry {
+            batch: Batch::at(key).set_value("Characteristics", Value::dword(bits)),
+        }
+    };
+    let storage = cluster.state.find_group("Available Storage").expect("a core group").id;
+    let disk = cluster.create_resource(0x21, storage, "Disk", "Physical Disk");
+    cluster.apply(Operation::OnlineResource { resource: disk.into(), options: Default::default() });
+    cluster.complete_all_calls();
+
+    for operation in [
+        depend(ProviderChange::Add(provider.clone())),
+        depend(ProviderChange::Remove(provider.clone())),
+        depend(ProviderChange::Add(provider)),
+        single_instance(0x40),
+        single_instance(0),
+        single_instance(0x40),
+        Operation::DeleteGroup { group: web.into(), force: true },
+        Operation::ShareDisk { resource: disk.into(), volume: None },
+        Operation::UnshareDisk { resource: disk.into() },
+    ] {
+        cluster.apply(operation.clone());
+        cluster.complete_all_calls();
+        let restored = ClusterState::from_bytes(&cluster.state.to_bytes());
+        assert!(restored.as_ref() == Ok(&cluster.state), "{operation:?}");
+    }
 }

@@ -5,6 +5,8 @@ use wolfden_api::{Guid, Millis, Operation, ProviderChange};
 use wolfden_engine::state::NodeCommand;
 
 use crate::state::properties::property_number;
+use crate::state::steps::Step::*;
+use crate::state::steps::{A, B, C, check, cluster_after};
 use crate::state::test_cluster::TestCluster;
 
 const SET: Object = Object::GroupSet(Guid(0x99));
@@ -154,4 +156,24 @@ fn set_status_follows_its_groups() {
     assert_eq!(status(&cluster), PENDING);
     cluster.complete_all_calls();
     assert_eq!(status(&cluster), ONLINE);
+}
+
+#[test]
+fn group_waits_for_the_providers_of_its_set_and_for_all_groups_of_a_provider_set() {
+    let waits = "C Pending on n1, start delayed";
+    check(
+        &[Offline(A), Offline(C), WaitSeconds(60)],
+        &[
+            (&[AddToSet(C, 0, 0), Depend(SET, Object::Group(A)), Online(C)], waits),
+            (
+                &[AddToSet(A, 0, 0), AddToSet(B, 0, 0), Depend(Object::Group(C), SET), Online(C)],
+                waits,
+            ),
+        ],
+    );
+}
+
+#[test]
+fn empty_set_is_neither_pending_nor_online() {
+    assert_eq!(cluster_after(&[]).state.group_set_status(Guid(0x99)), 0);
 }

@@ -3,8 +3,12 @@
 use wolfden_api::codes::{events, win32};
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
-use wolfden_api::{Guid, Millis, NodeId, Operation, WindowsVersion};
+use wolfden_api::{Failback, Guid, Millis, NodeId, Operation, WindowsVersion};
+use wolfden_engine::state::MoveKind;
+use wolfden_engine::state::policy::placement;
 
+use crate::state::steps::Step::*;
+use crate::state::steps::{A, B, C, Step, check, cluster_after};
 use crate::state::test_cluster::TestCluster;
 
 /// CLUSGRP_STATUS bits.
@@ -191,4 +195,97 @@ fn preempted_group_returns_when_memory_is_no_longer_considered() {
     cluster.set_properties(&Object::Cluster, &[("PlacementOptions", DONT_USE_MEMORY)]);
     bring_online(&mut cluster, low);
     assert_eq!(cluster.group_summary(low), "Online on n1");
+}
+
+/// Only n1 is available. B and C leave 100 MB free there, and A is offline.
+const FULL_NODE: &[Step] = &[
+    Pause(2),
+    Pause(3),
+    Offline(A),
+    Set(A, "Priority", 3_000),
+    Memory(1, 1_000),
+    StartMemory(B, 300),
+    StartMemory(C, 600),
+    StartMemory(A, 500),
+];
+
+#[test]
+fn only_a_starting_group_preempts_and_no_more_groups_than_it_must() {
+    let low_b = || Set(B, "Priority", 1_000);
+    let delay_a = || Set(A, "GroupStartDelay", 60);
+    check(
+        FULL_NODE,
+        &[
+            (&[], "not event 1251"),
+            (&[Begin(&Online(A))], "B Online on n1, C Pending on n1"),
+            (&[low_b(), StartMemory(B, 0), Begin(&Online(A))], "B Online on n1, C Pending on n1"),
+            (&[StartMemory(A, 0), Online(A), StartMemory(A, 500)], "not event 1251"),
+            (
+                &[Resume(2, Failback::None), Move(A, 2), Online(A), delay_a(), Drain(2, 1)],
+                "A Offline on n1, start delayed, not event 1251",
+            ),
+        ],
+    );
+}
+
+#[test]
+fn group_that_waits_for_memory_starts_when_there_is_enough() {
+    check(
+        FULL_NODE,
+        &[
+            (&[Offline(B), SetCluster("PlacementOptions", 2), Online(B)], "B Offline on n1"),
+            (&[Offline(B), StartMemory(B, 500), Online(B), Offline(C)], "B Online on n1"),
+            (&[Offline(B), StartMemory(B, 500), Online(B), StartMemory(C, 500)], "B Online on n1"),
+        ],
+    );
+}
+
+#[test]
+fn group_looks_for_memory_if_it_is_wanted_or_has_lost_its_node() {
+    check(
+        &[Memory(2, 100), Memory(3, 100), StartMemory(A, 500)],
+        &[
+            (&[Offline(A), Memory(1, 100), Memory(2, 500)], "A Offline on n1"),
+            (&[Set(A, "LockedFromMoving", 1), Kill(1), Start(1)], "A Online on n1"),
+        ],
+    );
+}
+
+#[test]
+fn balancer_moves_the_smallest_movable_group_to_the_emptiest_suitable_node() {
+    const DIFFERENT_NODE: u32 = 4;
+    const BALANCE: Step = WaitSeconds(1_800);
+    // 90 % of the memory of n1 is in use.
+    let setup = [
+        Memory(1, 1_000),
+        Memory(2, 1_000),
+        Memory(3, 2_000),
+        StartMemory(A, 400),
+        StartMemory(B, 200),
+        StartMemory(C, 300),
+    ];
+    check(
+        &setup,
+        &[
+            (&[BALANCE], "A on n1, B on n3, C on n1"),
+            (&[Lock(B, true), BALANCE], "B on n1, C on n3"),
+            (&[Exclude(B, 2), Exclude(B, 3), BALANCE], "B on n1, C on n3"),
+            (&[StartMemory(B, 0), StartMemory(A, 600), BALANCE], "B on n1, C on n3"),
+            (&[Memory(3, 0), BALANCE], "B on n2"),
+            (&[Memory(2, 210), Memory(3, 210), BALANCE], "B on n1"),
+            (
+                &[Move(A, 3), Memory(1, 600), Memory(3, 9_000), Rule(DIFFERENT_NODE), BALANCE],
+                "B on n2",
+            ),
+            (&[SetCluster("PlacementOptions", 4), Kill(3), Start(3)], "B on n1, not timer running"),
+        ],
+    );
+}
+
+#[test]
+fn placement_lists_the_chosen_node_first_and_a_node_without_memory_last() {
+    let state = cluster_after(&[Memory(2, 100), StartMemory(A, 500)]).state;
+    let decision = placement::choose_node(&state, &state.groups[&A], MoveKind::Manual);
+    let nodes: Vec<NodeId> = decision.candidates.iter().map(|candidate| candidate.node).collect();
+    assert_eq!(nodes, [NodeId(3), NodeId(2)]);
 }

@@ -3,7 +3,7 @@
 use wolfden_api::codes::{events, win32};
 use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
-use wolfden_api::{NodeId, Operation};
+use wolfden_api::{Guid, NodeId, Operation};
 use wolfden_engine::state::{LostLink, NodeCommand, Removal};
 
 use super::test_cluster::TestCluster;
@@ -285,4 +285,72 @@ fn disconnected_cables_fail_their_interfaces() {
     check(2, true, "Up", ["Failed", "Failed", "Up"]);
     check(3, true, "Down", ["Failed", "Failed", "Failed"]);
     check(1, false, "Up", ["Up", "Failed", "Failed"]);
+}
+
+#[test]
+fn node_is_cut_off_when_all_of_its_client_networks_are_unplugged() {
+    for (roles, pulled, expected) in [
+        ([3, 3], [true, false], false),
+        ([3, 1], [true, false], true),
+        ([1, 1], [true, false], false),
+        ([1, 1], [true, true], true),
+    ] {
+        let mut cluster = two_network_cluster();
+        let ids = [0, 1].map(|index| cluster.state.config.networks[index].id);
+        for (id, role) in ids.into_iter().zip(roles) {
+            cluster.set_properties(&Object::Network(id), &[("Role", role)]);
+        }
+        let is_pulled = |id| pulled[usize::from(id == ids[1])];
+        assert_eq!(
+            cluster.state.is_cut_off_from_clients(NodeId(1), is_pulled),
+            expected,
+            "{roles:?}"
+        );
+        assert!(!cluster.state.is_cut_off_from_clients(NodeId(9), is_pulled), "it has no cables");
+    }
+}
+
+#[test]
+fn reconnecting_a_cable_restores_only_the_links_that_use_it() {
+    let mut cluster = two_network_cluster();
+    let [first, second] = [0, 1].map(|index| cluster.state.config.networks[index].id);
+    let [n1, n2, n3] = [1, 2, 3].map(NodeId);
+    let lost = [(n1, n2, first), (n1, n3, second), (n1, n2, second), (n2, n3, second)];
+    cluster.apply(NodeCommand::LinksChanged { lost: lost.into_iter().collect() });
+    for (disconnected, still_lost) in [(Some(second), 4), (Some(second), 4), (None, 2)] {
+        let disconnected = disconnected.into_iter().collect();
+        cluster.apply(NodeCommand::MediaChanged { node: n2, disconnected });
+        assert_eq!(cluster.state.lost_links, lost[..still_lost].iter().copied().collect());
+    }
+}
+
+#[test]
+fn interface_alone_in_its_subnet_fails_when_its_last_route_does() {
+    let check = |fault: fn([Guid; 2]) -> NodeCommand| {
+        let mut cluster = TestCluster::new(1, &["n1", "n2", "n3"]);
+        for (node, address) in (1..).zip(["127.1.0.1/16", "127.2.0.2/16", "127.2.0.3/16"]) {
+            cluster.apply(NodeCommand::SetInterfaces {
+                node: NodeId(node),
+                addresses: vec![address.into()],
+            });
+        }
+        // A node that rejoins with an empty store keeps its subnet.
+        cluster.fence_node(3);
+        cluster.apply(NodeCommand::AddNode { name: "n3".into(), address: "127.2.0.3:1003".into() });
+        assert!(!cluster.state.config.networks[0].has_node(NodeId(3)));
+
+        cluster.apply(fault([0, 1].map(|index| cluster.state.config.networks[index].id)));
+        let state = cluster.state.interface_state(&cluster.state.config.networks[0], NodeId(1));
+        assert_eq!(state.as_str(), "Failed");
+    };
+    check(|[local, _]| NodeCommand::LinksChanged {
+        lost: [(NodeId(1), NodeId(2), local)].into_iter().collect(),
+    });
+    check(|[_, remote]| NodeCommand::LinksChanged {
+        lost: [(NodeId(1), NodeId(2), remote)].into_iter().collect(),
+    });
+    check(|[_, remote]| NodeCommand::MediaChanged {
+        node: NodeId(2),
+        disconnected: [remote].into_iter().collect(),
+    });
 }

@@ -49,6 +49,10 @@ fn full_registry_refuses_growth_but_still_fails_over() {
             bytes /= 2;
         }
     }
+    assert!(
+        cluster.state.hive.bytes() <= limits::MAX_HIVE_BYTES - (2 << 20),
+        "the reserve is free"
+    );
     let operations = [
         Operation::SetProviders {
             dependent: Object::Group(WEB),

@@ -129,3 +129,17 @@ fn resilient_resource_cannot_join_a_core_group_or_become_the_witness() {
     cluster.complete_all_calls();
     cluster.apply(to_core);
 }
+
+#[test]
+fn longest_default_resiliency_period_is_kept_until_the_last_change_is_confirmed() {
+    let mut cluster = TestCluster::new(1, &["n1", "n2"]);
+    let (id, virtual_machine) = (Guid(0x10), Some(111));
+    cluster.apply(Operation::CreateGroup { id, name: "Vm".into(), group_type: virtual_machine });
+    cluster.set_properties(&Object::Cluster, &[("ResiliencyDefaultPeriod", 60)]);
+    let index = cluster.state.expirable_timeouts_index().expect("the default was 240 s");
+    for period in [600, 5] {
+        cluster.set_properties(&Object::Cluster, &[("ResiliencyDefaultPeriod", period)]);
+    }
+    cluster.apply(NodeCommand::ExpirePreviousTimeouts { index });
+    assert_eq!(cluster.state.previous_timeouts.resilience.get(&id), Some(&Millis::seconds(600)));
+}

@@ -328,6 +328,8 @@ fn quorum_properties_follow_the_votes() {
         (node(2), "NeedsPreventQuorum"),
     ];
     assert_eq!(forced.map(|(object, name)| property_number(&cluster, &object, name)), [1, 0, 1]);
+    cluster.start_node(2, None);
+    assert_eq!(property_number(&cluster, &node(2), "NeedsPreventQuorum"), 0, "it has joined");
 }
 
 #[test]
@@ -486,6 +488,9 @@ fn status_information_names_what_a_failed_resource_lacks() {
         cluster.fail_resource(app, Cause::NotOnThisNode { code: 8, shortage });
         let status = [cluster.state.resource_status(app), cluster.state.group_status(group)];
         assert_eq!(status, expected, "{shortage}");
+        cluster.apply(Operation::OfflineGroup { group: group.into(), options: Default::default() });
+        cluster.complete_all_calls();
+        assert_eq!(cluster.state.resource_status(app), 0, "it is no longer failed");
     }
 }
 
@@ -530,6 +535,8 @@ fn status_information_says_why_a_group_does_not_start() {
 
         cluster.fence_node(2);
         assert_eq!(cluster.state.group_status(mail), expected, "{name}");
+        cluster.apply(Operation::OfflineGroup { group: mail.into(), options: Default::default() });
+        assert_eq!(cluster.state.group_status(mail), 0, "{name}: it is no longer wanted online");
     }
 }
 

@@ -9,6 +9,7 @@ use wolfden_api::{Millis, NodeId, Operation};
 use wolfden_engine::replica::VoterId;
 use wolfden_engine::state::{CommandOutput, JoinClaim, NodeCommand, Removal};
 
+use crate::state::node_commands::{down, web_on_n2};
 use crate::state::test_cluster::TestCluster;
 
 const OWN_HOST: &str = "10.0.0.2:3343";
@@ -116,4 +117,19 @@ fn member_is_replaced_only_once_it_is_certain_to_run_nothing() {
         cluster.advance(Millis(1_000));
         assert_eq!(join(&mut cluster, "n2", address, claim), Ok(2));
     }
+}
+
+#[test]
+fn replacement_waits_for_fencing_but_not_for_the_isolation_of_another_node() {
+    let mut cluster = web_on_n2(&[("ResiliencyPeriod", 60)]);
+    cluster.fence_node(2);
+    cluster.apply(down(NodeId(3)));
+    assert_eq!(
+        join(&mut cluster, "n3", "127.0.0.77:3343", COPY),
+        Err(ERROR_CLUSTER_NODE_NOT_READY)
+    );
+    cluster.fence_node(3);
+    // All loopback addresses belong to one machine.
+    assert_eq!(join(&mut cluster, "n3", OTHER_HOST, COPY), Err(ERROR_CLUSTER_NODE_ALREADY_MEMBER));
+    assert_eq!(join(&mut cluster, "n3", "127.0.0.77:3343", COPY), Ok(3));
 }

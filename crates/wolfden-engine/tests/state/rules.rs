@@ -4,7 +4,7 @@
 use wolfden_api::codes::win32::*;
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
-use wolfden_api::{Guid, NodeId, Operation, ProviderChange, Witness};
+use wolfden_api::{DrainMode, Guid, NodeId, Operation, ProviderChange, Witness};
 use wolfden_engine::quorum::Model;
 use wolfden_engine::state::{ClusterState, Command, NodeCommand};
 
@@ -117,6 +117,9 @@ fn names_are_well_formed_and_unique() {
         }
         check(ERROR_INVALID_NAME, [rename(&object, "a\0b")]);
     }
+    let malformed = ["", " Web", &"x".repeat(261)];
+    check(ERROR_INVALID_NAME, malformed.map(|name| rename(&Object::Group(WEB), name)));
+    check(RPC_S_STRING_TOO_LONG, [rename(&Object::Cluster, &"x".repeat(64))]);
     check(ERROR_ALREADY_EXISTS, [import(&FRONT, "Name", Value::sz("Back"))]);
 
     for name in ["N1", "two words", ""] {
@@ -200,6 +203,25 @@ fn last_vote_and_witness_are_protected() {
 }
 
 #[test]
+fn witness_is_restarted_unless_it_is_the_only_voter() {
+    let restart = Operation::RestartResource { resource: WITNESS.into() };
+    let mut cluster = cluster();
+    assert!(cluster.state.is_core_resource(WITNESS));
+    let drain = DrainMode::None;
+    cluster.apply(Operation::PauseNode { node: NodeId(1).into(), drain, target: None });
+    assert!(cluster.state.dry_run(restart.clone()).is_ok());
+
+    cluster.apply(Operation::SetQuorum {
+        resource: Some(WITNESS.into()),
+        kind: Some(Witness::Disk),
+        size: Model::DiskOnly.size(),
+        path: String::new(),
+    });
+    let result = cluster.try_apply(restart).map_err(|refusal| refusal.code);
+    assert_eq!(result, Err(ERROR_INVALID_OPERATION_ON_QUORUM));
+}
+
+#[test]
 fn cluster_keeps_its_name() {
     check(
         ERROR_CORE_RESOURCE,
@@ -217,6 +239,16 @@ fn cluster_keeps_its_name() {
     assert_eq!(cluster.state.hive.sz(&key, "Name").as_deref(), Some("OWN"));
     cluster.apply(write(&Object::Cluster, "ClusterName", Value::sz("OSLO")));
     assert_eq!(cluster.state.hive.sz(&key, "Name").as_deref(), Some("OSLO"));
+}
+
+#[test]
+fn core_group_types_cannot_be_used_again() {
+    let create = |group_type| Operation::CreateGroup {
+        id: Guid(0x40),
+        name: "Second".to_owned(),
+        group_type: Some(group_type),
+    };
+    check(ERROR_INVALID_PARAMETER, [1, 2].map(create));
 }
 
 #[test]
@@ -243,6 +275,53 @@ fn change_of_type_cannot_add_an_instance_of_a_singleton() {
     let refusal =
         cluster.try_apply(set(&Object::Resource(ADDRESS), "Type", Value::sz("Physical Disk")));
     assert_eq!(refusal.unwrap_err().code, ERROR_CLUSTER_SINGLETON_RESOURCE);
+}
+
+#[test]
+fn type_limits_its_instances_in_a_group_or_in_the_cluster() {
+    let create = |group: Guid| Operation::CreateResource {
+        id: Guid(0x40),
+        group: group.into(),
+        name: "Second".to_owned(),
+        type_name: "IP Address".into(),
+        separate_monitor: false,
+    };
+    let transfer = |group: Guid| Operation::ChangeResourceGroup {
+        resource: Guid(0x40).into(),
+        group: group.into(),
+    };
+    let limit = |flags| write(&Object::Resource(ADDRESS), "Characteristics", Value::dword(flags));
+    let mut cluster = cluster();
+    let spare = cluster.create_group(0x50, "Spare");
+    for (operation, code) in [
+        (limit(0x80), None),
+        (create(WEB), Some(ERROR_CLUSTER_GROUP_SINGLETON_RESOURCE)),
+        (create(SQL), None),
+        (transfer(WEB), Some(ERROR_CLUSTER_GROUP_SINGLETON_RESOURCE)),
+        // A library can report the limit when the second instance exists already.
+        (limit(0x40), None),
+        (transfer(spare), None),
+        (limit(0), None),
+        (transfer(WEB), None),
+        (limit(0x80), None),
+    ] {
+        let refusal = cluster.try_apply(operation.clone()).err();
+        assert_eq!(refusal.map(|refusal| refusal.code), code, "{operation:?}");
+    }
+}
+
+#[test]
+fn address_can_stay_on_a_network_that_is_closed_later() {
+    let mut cluster = cluster();
+    let [_, set_address] = private_routes(ADDRESS, "Address", &Value::sz("10.1.0.9"));
+    let networks = cluster.state.config.networks.iter();
+    let close_all = networks.map(|n| set(&Object::Network(n.id), "Role", Value::dword(1)));
+    cluster.apply(Command::batch(close_all.chain([set_address]).collect::<Vec<_>>()));
+    cluster.apply(rename(&Object::Resource(ADDRESS), "Old address"));
+
+    let [_, to_other_network] = private_routes(ADDRESS, "Address", &Value::sz("10.2.0.9"));
+    let result = cluster.try_apply(to_other_network).map_err(|refusal| refusal.code);
+    assert_eq!(result, Err(ERROR_CLUSTER_INVALID_NETWORK));
 }
 
 #[test]

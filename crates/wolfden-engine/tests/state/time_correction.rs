@@ -4,7 +4,7 @@ use wolfden_api::call::Status;
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{Guid, Millis, NodeId, Operation, Time};
-use wolfden_engine::state::{NodeCommand, Removal, ResourceState};
+use wolfden_engine::state::{LogBatch, NodeCommand, Removal, ResourceState};
 
 use crate::state::test_cluster::{NOON, TestCluster};
 
@@ -92,4 +92,26 @@ fn wait_for_absent_owners_keeps_its_length() {
     cluster.now = NOON;
     cluster.apply(NodeCommand::Tick { at: cluster.now });
     assert_eq!(cluster.state.shutdown.wait_until, Some(NOON + Millis(120_000)));
+}
+
+#[test]
+fn times_of_groups_and_nodes_are_corrected_unless_they_mean_never() {
+    let mut cluster = TestCluster::new(1, &["n1", "n2"]);
+    let web = cluster.create_group(0x10, "Web");
+    cluster.now = NOON + YEAR;
+    cluster.apply(NodeCommand::Tick { at: cluster.now });
+    let until_cleared = Some(Time(u64::MAX));
+    let node = cluster.state.nodes.get_mut(&NodeId(2)).expect("the node exists");
+    node.departures.push_back(cluster.now);
+    node.quarantined_until = until_cleared;
+    let group = cluster.state.groups.get_mut(&web).expect("the group exists");
+    group.failovers.push_back(cluster.now);
+    group.failback_at = Some(cluster.now + Millis(1_000));
+
+    // An entry without commands only corrects the time.
+    let state = &mut cluster.state;
+    state.apply(state.applied + 1, &LogBatch { at: NOON, proposals: Vec::new() });
+    let (node, group) = (&state.nodes[&NodeId(2)], &state.groups[&web]);
+    assert_eq!((node.departures[0], node.quarantined_until), (NOON, until_cleared));
+    assert_eq!((group.failovers[0], group.failback_at), (NOON, Some(NOON)));
 }

@@ -1,0 +1,30 @@
+//! An address runs only while its node is connected to its network (reference 09).
+
+use crate::assert_passes;
+
+#[test]
+fn alternative_address_fails_with_its_cable_and_starts_when_the_cable_is_back() {
+    assert_passes(
+        r#"nodes 3 networks 3
+         group G on n1
+         resource A in G
+         resource B in G
+         resource Name in G depends [A] or [B]
+         set private Network "Cluster Network 2" of A
+         set private Network "Cluster Network 3" of B
+         begin
+         cut network "Cluster Network 2" of n1
+         after 5s
+         online G
+         after 5s
+         expect A Offline
+         restore all
+         after 5s
+         expect A Online
+         expect no event 1069
+         cut network "Cluster Network 2" of n1
+         after 5s
+         expect event 1069 1 times
+         expect Name Online on n1"#,
+    );
+}
