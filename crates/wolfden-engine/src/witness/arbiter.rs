@@ -148,6 +148,12 @@ impl<'a> Environment<'a> {
         })
     }
 
+    /// Whether the witness votes on a node whose service is not stopping.
+    fn has_staying_host(&self) -> bool {
+        let Some((host, _)) = self.contact().witness_host() else { return false };
+        self.cx.state().nodes.get(&host).is_some_and(|node| !node.leaving)
+    }
+
     fn contact(&self) -> Contact<'_> {
         self.membership.contact(self.cx, self.consensus)
     }
@@ -283,6 +289,11 @@ impl Arbiter {
                 WitnessIntent::Host(reason) => self.start_arbitration(env, reason),
                 // Owning the device without using it would block other nodes.
                 WitnessIntent::Keep if !self.is_busy() && !is_in_use => self.release(env),
+                // The previous host leaves during a handover. Without the witness's vote, the
+                // result of Online might never be committed.
+                WitnessIntent::Keep if !self.is_busy() && !env.has_staying_host() => {
+                    self.take_store(env)
+                }
                 WitnessIntent::Keep => {}
                 WitnessIntent::ReleaseDevice => self.release(env),
                 WitnessIntent::Relinquish(reason) => self.relinquish(env, reason),
@@ -341,7 +352,7 @@ impl Arbiter {
 
     fn start_arbitration(&mut self, env: &mut Environment<'_>, reasons: Vec<String>) {
         let cx = env.cx;
-        if self.is_busy() || self.backoff_until.is_some() {
+        if self.is_busy() {
             return;
         }
         let Some(witness) = cx.state().quorum.witness.clone() else { return };
@@ -349,8 +360,12 @@ impl Arbiter {
             return;
         }
 
+        // The backoff delays only Arbitrate, and not the use of a device that is already won.
         if self.owned == Some(witness.resource) {
             self.take_store(env);
+            return;
+        }
+        if self.backoff_until.is_some() {
             return;
         }
 
@@ -496,7 +511,9 @@ impl Arbiter {
         explanation: Option<&Cause>,
     ) {
         let cx = env.cx;
-        self.has_lost_to_rival = !is_undecided(code);
+        // If this side has other nodes, one of them may be the winner. In that case, only the
+        // device can show a rival (see `reconcile`).
+        self.has_lost_to_rival = !is_undecided(code) && env.contact().electors().len() == 1;
         let is_forming = env.membership.local().phase(cx) == MembershipPhase::Starting;
         if is_forming && self.attempts == 1 && code == win32::ERROR_NOT_READY {
             let node = cx.state().node_name(cx.node());
@@ -517,7 +534,7 @@ impl Arbiter {
     fn on_arbitration_won(&mut self, env: &mut Environment<'_>, resource: Guid) {
         let cx = env.cx;
         // The previous host keeps voting until Online has succeeded, in case it fails.
-        let is_handover = env.due_online().is_some() && env.contact().witness_host().is_some();
+        let is_handover = env.due_online().is_some() && env.has_staying_host();
         let takes_store = self.phase == Phase::Idle
             && !is_handover
             && !matches!(self.intent(env), WitnessIntent::Relinquish(_));

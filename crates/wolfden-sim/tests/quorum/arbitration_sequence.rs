@@ -111,3 +111,33 @@ fn node_that_reaches_the_witness_challenges_for_its_side() {
 fn death_timer_lets_the_last_attempt_finish() {
     run(2, SHARE, "cut witness\nkill n1\nat 106s\nrestore witness\nuntil witness on n2 within 15s");
 }
+
+/// The nodes notice at different moments that the device is back, so both of them challenge.
+#[test]
+fn losing_to_a_node_of_the_same_side_stops_neither() {
+    for witness in [DISK, SHARE] {
+        run(
+            4,
+            witness,
+            "device W takes 50ms
+             cut witness
+             kill n1 n2
+             at 30s
+             restore witness
+             until quorum kept at n3 within 30s
+             until quorum kept at n4 within 5s",
+        );
+    }
+}
+
+/// Nobody defends the disk, so only an election delays the new host, and no failure detection.
+#[test]
+fn disk_only_witness_follows_its_group_at_once() {
+    let to = |node| format!("move \"Cluster Group\" to {node}");
+    for steps in [
+        "stop n1\nuntil witness on n2 within 10s".to_owned(),
+        format!("{}\nuntil witness on n2\n{}\nuntil witness on n1 within 10s", to("n2"), to("n1")),
+    ] {
+        assert_passes(&format!("nodes 2 timing real\ndisk W\nquorum disk only W\nbegin\n{steps}"));
+    }
+}
