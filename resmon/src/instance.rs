@@ -123,6 +123,8 @@ pub(crate) struct Instance {
     is_locked: bool,
     /// A job has been taken and is not finished.
     is_working: bool,
+    /// Terminate was requested after that job had been taken.
+    is_job_superseded: bool,
     /// Closed, or Open failed.
     is_closed: bool,
     outputs: Vec<Output>,
@@ -149,6 +151,7 @@ impl Instance {
             concurrent_calls: 0,
             is_locked: false,
             is_working: false,
+            is_job_superseded: false,
             is_closed: false,
             outputs: Vec::new(),
         }
@@ -204,6 +207,7 @@ impl Instance {
             EntryPoint::Offline => self.supersede_with(Job::Offline(generation, arguments)),
             EntryPoint::Close => self.supersede_with(Job::Close(generation)),
             EntryPoint::Terminate => {
+                self.is_job_superseded = self.is_working;
                 self.drop_superseded_jobs();
                 self.abort_arbitration();
                 self.step(|state| state.request_terminate(generation));
@@ -268,6 +272,7 @@ impl Instance {
         if self.state.is_active() {
             self.supersede_with(Job::Offline(self.state.generation(), Arguments::default()));
         } else {
+            self.drop_superseded_jobs();
             self.abandon_device("the monitor ends");
         }
     }
@@ -345,6 +350,7 @@ impl Instance {
 
     pub(crate) fn on_job_finished(&mut self) {
         self.is_working = false;
+        self.is_job_superseded = false;
     }
 
     fn enqueue(&mut self, job: Job) {
@@ -428,7 +434,9 @@ impl Instance {
     /// `Some`: call Online, then [`Instance::on_attempt_returned`]. `None`: the request is answered
     /// without a call, or Terminate has superseded it since it was dequeued.
     pub(crate) fn begin_online(&mut self, generation: u64) -> Option<Attempt> {
-        if !self.state.can_begin_online() {
+        // Terminate may even have returned by now. The service then believes that the resource has
+        // stopped, and would not stop it again.
+        if self.is_job_superseded || !self.state.can_begin_online() {
             return None;
         }
 

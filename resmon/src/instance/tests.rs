@@ -1,11 +1,19 @@
-//! Rules of the queue and the watchdog that real threads can show only by chance.
+//! Rules of an instance that real threads can show only by chance, and helpers to test them.
 
 use wolfden_api::Millis;
 
+use super::status_report::ReportedState;
 use super::*;
+
+mod explanations;
+mod polling;
+mod quorum_device;
+mod requests;
+mod status_details;
 
 const ID: Guid = Guid(1);
 const DEADLOCK_TIMEOUT_MS: u64 = 500;
+const TERMINATE: Output = Output::Start(ConcurrentCall::Terminate { must_release_first: false });
 
 fn opened() -> Instance {
     let (interval, deadlock_timeout) = (Millis(60_000), Millis(DEADLOCK_TIMEOUT_MS));
@@ -23,6 +31,45 @@ fn opened() -> Instance {
     instance.on_job_finished();
     instance.take_outputs();
     instance
+}
+
+/// An instance that has reached `phase` through calls of generation 2.
+fn in_phase(phase: Phase) -> Instance {
+    use wolfden_api::codes::win32::ERROR_IO_PENDING;
+    let mut instance = opened();
+    if phase != Phase::Offline {
+        let attempt = instance.begin_online(2).expect("it is offline");
+        let code = if phase == Phase::OnlinePending { ERROR_IO_PENDING } else { ERROR_SUCCESS };
+        instance.on_attempt_returned(attempt, code, None);
+    }
+    if phase == Phase::OfflinePending {
+        let attempt = instance.begin_offline(2).expect("it is online");
+        instance.on_attempt_returned(attempt, ERROR_IO_PENDING, None);
+    }
+    if phase == Phase::Terminating {
+        request(&mut instance, 2, EntryPoint::Terminate);
+    }
+
+    assert_eq!(instance.phase(), phase);
+    instance.take_outputs();
+    instance
+}
+
+/// Takes the outputs, and leaves out the log lines.
+fn take_actions(instance: &mut Instance) -> Vec<Output> {
+    let mut outputs = instance.take_outputs();
+    outputs.retain(|output| !matches!(output, Output::Send(FromMonitor::Log { .. })));
+    outputs
+}
+
+/// Takes every job that can begin, as if each finished at once.
+fn take_jobs(instance: &mut Instance) -> Vec<Job> {
+    let mut jobs = Vec::new();
+    while let Some(job) = instance.take_job(true) {
+        jobs.push(job);
+        instance.on_job_finished();
+    }
+    jobs
 }
 
 fn request(instance: &mut Instance, generation: u64, entry: EntryPoint) {
@@ -88,10 +135,7 @@ fn close_waits_for_cancel_and_nothing_overtakes_it() {
     assert_eq!(instance.take_job(true), Some(Job::Close(3)));
     assert!(!instance.begin_close(3), "it is online");
     instance.on_job_finished();
-    assert_eq!(
-        instance.take_outputs(),
-        [Output::Start(ConcurrentCall::Terminate { must_release_first: false })]
-    );
+    assert_eq!(instance.take_outputs(), [TERMINATE]);
     assert_eq!(instance.take_job(true), None);
     instance.on_terminate_returned();
 
@@ -154,8 +198,7 @@ fn terminate_does_not_wait_for_the_running_job() {
         }
 
         request(&mut instance, 4, EntryPoint::Terminate);
-        let terminate = Output::Start(ConcurrentCall::Terminate { must_release_first: false });
-        assert!(instance.take_outputs().contains(&terminate), "{job:?}");
+        assert!(instance.take_outputs().contains(&TERMINATE), "{job:?}");
     }
 }
 
@@ -207,5 +250,6 @@ fn warning_during_a_refused_control_call_is_its_reason() {
         Some("No slots"),
     );
     check(&[], ERROR_INVALID_PARAMETER, None);
+    check(&[(Level::Warning, " \n")], ERROR_INVALID_PARAMETER, None);
     check(&[(Level::Warning, "unusual")], ERROR_RESOURCE_PROPERTIES_STORED, None);
 }

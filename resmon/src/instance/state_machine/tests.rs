@@ -1,5 +1,6 @@
 //! Table tests of the instance state machine: each case lists inputs and the expected steps.
 
+use resapi_sys_mock::abi::CLUSRESDLL_STATUS_OFFLINE_BUSY;
 use wolfden_api::codes::win32::ERROR_ACCESS_DENIED;
 
 use super::*;
@@ -29,6 +30,8 @@ enum Input {
     Reports(i32, u32),
     /// The same with an error code.
     ReportsCode(i32, u32, u32),
+    /// SetResourceStatusEx with this state and CLUSRESDLL_STATUS_OFFLINE_BUSY.
+    ReportsBusy(i32),
     TerminateReturns,
     LooksAlive(bool),
     IsAlive(bool),
@@ -65,10 +68,16 @@ fn run_inputs(inputs: &[Input]) -> (InstanceState, Vec<String>) {
             Returns(code) => state.on_call_returned(now, attempts[attempts.len() - 1], code),
             OlderReturns(code) => state.on_call_returned(now, attempts[attempts.len() - 2], code),
             Reports(number, checkpoint) => {
-                report_status(&mut state, &mut lines, now, number, checkpoint, 0)
+                report_status(&mut state, &mut lines, now, report(number, checkpoint))
             }
             ReportsCode(number, checkpoint, code) => {
-                report_status(&mut state, &mut lines, now, number, checkpoint, code)
+                let report = StatusReport { code, ..report(number, checkpoint) };
+                report_status(&mut state, &mut lines, now, report)
+            }
+            ReportsBusy(number) => {
+                let flags = CLUSRESDLL_STATUS_OFFLINE_BUSY;
+                let report = StatusReport { flags, ..report(number, 0) };
+                report_status(&mut state, &mut lines, now, report)
             }
             TerminateReturns => state.on_terminate_returned(),
             LooksAlive(alive) => state.on_looks_alive(alive),
@@ -87,16 +96,16 @@ fn run_inputs(inputs: &[Input]) -> (InstanceState, Vec<String>) {
     (state, lines)
 }
 
+fn report(number: i32, checkpoint: u32) -> StatusReport {
+    StatusReport { state: ReportedState::from_number(number), checkpoint, code: 0, flags: 0 }
+}
+
 fn report_status(
     state: &mut InstanceState,
     lines: &mut Vec<String>,
     now: u64,
-    number: i32,
-    checkpoint: u32,
-    code: u32,
+    report: StatusReport,
 ) -> Vec<Step> {
-    let report =
-        StatusReport { state: ReportedState::from_number(number), checkpoint, code, flags: 0 };
     let (exit, steps) = state.on_status(now, report);
     if exit == ExitState::Terminate {
         lines.push("stop worker".into());
@@ -118,6 +127,13 @@ fn check(inputs: &[Input], phase: Phase, expected: &[&str]) {
     let (state, lines) = run_inputs(inputs);
     assert_eq!(lines, expected, "{inputs:?}");
     assert_eq!(state.phase(), phase, "{inputs:?}");
+}
+
+/// Like [`check`], but ignores the steps that `setup` causes.
+fn check_after(setup: &[Input], inputs: &[Input], phase: Phase, expected: &[&str]) {
+    let (_, earlier) = run_inputs(setup);
+    let earlier: Vec<&str> = earlier.iter().map(String::as_str).collect();
+    check(&[setup, inputs].concat(), phase, &[&earlier, expected].concat());
 }
 
 #[test]
@@ -649,4 +665,61 @@ fn requests_fail_when_the_instance_is_not_open() {
     let report = StatusReport { state: ReportedState::Online, checkpoint: 0, code: 0, flags: 0 };
     assert_eq!(state.on_status(0, report).0, ExitState::Terminate);
     assert_eq!(state.phase(), Phase::Closed);
+}
+
+#[test]
+fn offline_can_report_its_outcome_before_it_returns() {
+    let setup = [Online(2), Returns(ERROR_SUCCESS), Offline(3)];
+    let pending = "3 OfflinePending { checkpoint: 0 }";
+    let inputs = [Reports(OFFLINE, 0), Returns(ERROR_IO_PENDING)];
+    check_after(&setup, &inputs, Phase::Offline, &[pending, "3 Offline"]);
+
+    let declined = "3 OfflineDeclined { reason: Busy, message: \"\" }";
+    let inputs = [ReportsBusy(ONLINE), Returns(ERROR_IO_PENDING)];
+    check_after(&setup, &inputs, Phase::Online, &[pending, declined, "call IsAlive"]);
+}
+
+#[test]
+fn only_a_final_report_during_offline_can_decline() {
+    let setup = [Online(2), Returns(ERROR_IO_PENDING)];
+    check_after(&setup, &[ReportsBusy(ONLINE)], Phase::Online, &["2 Online"]);
+
+    let setup = [Online(2), Returns(ERROR_SUCCESS), Offline(3), Returns(ERROR_IO_PENDING)];
+    check_after(&setup, &[ReportsBusy(OFFLINE)], Phase::Offline, &["3 Offline"]);
+}
+
+#[test]
+fn repeated_offline_takes_over_the_pending_call() {
+    check_after(
+        &[Online(2), Returns(ERROR_SUCCESS), Offline(3), Returns(ERROR_IO_PENDING)],
+        &[Offline(4), Reports(ONLINE_PENDING, 1), Reports(OFFLINE, 0)],
+        Phase::Offline,
+        &["4 OfflinePending { checkpoint: 0 }", "stop worker", "log warning", "4 Offline"],
+    );
+}
+
+#[test]
+fn call_inherits_nothing_from_the_previous_call() {
+    // The checkpoint starts at zero, and an unchanged checkpoint is logged again.
+    let progress = Reports(ONLINE_PENDING, 1);
+    check_after(
+        &[Online(2), Returns(ERROR_IO_PENDING), progress, progress, Offline(3)],
+        &[Reports(OFFLINE_PENDING, 1), Reports(OFFLINE_PENDING, 1)],
+        Phase::OfflineCalled,
+        &["3 OfflinePending { checkpoint: 1 }", "log warning"],
+    );
+    // An event that IsAlive never confirmed.
+    check_after(
+        &[Online(2), Returns(ERROR_SUCCESS), Event, Offline(3), Returns(ERROR_SUCCESS)],
+        &[Online(4), Returns(ERROR_SUCCESS)],
+        Phase::Online,
+        &["4 Online"],
+    );
+    // Late reports are expected from a preempted call, but not after the next call.
+    check_after(
+        &[Online(2), Terminate(3), TerminateReturns],
+        &[Reports(FAILED, 0), Online(4), Returns(ERROR_SUCCESS), Reports(ONLINE, 0)],
+        Phase::Online,
+        &["stop worker", "log info", "4 Online", "log warning"],
+    );
 }
