@@ -301,11 +301,6 @@ describe('actions', () => {
     const kinds = Object.entries(allActions).filter(([, value]) => typeof value === 'function');
     expect(kinds.map(([name]) => name).filter((name) => !inTable.has(name))).toEqual([]);
   });
-
-  test('the request timeout exceeds the wait parameter', () => {
-    const [restart] = actions.restartResource('IP').requests;
-    expect(restart?.timeoutMs).toBeGreaterThan(actions.RESTART_WAIT_S * 1000);
-  });
 });
 
 test('a command keeps the characters that a shell would expand', () =>

@@ -23,7 +23,7 @@ pub use self::parse::{
 };
 use self::verbs::{
     AffinityRuleChange, Assign, DependencyVerb, DiskChange, GroupChange, GroupSetChange, LabChange,
-    Named, NetworkChange, NodeChange, ObjectChange, ResourceChange, SetQuorum, TypeChange,
+    NetworkChange, NodeChange, ObjectChange, ResourceChange, SetQuorum, TypeChange,
 };
 use crate::ChangeTarget;
 
@@ -63,26 +63,6 @@ pub enum AdminCommand {
 impl From<AdminCommand> for CommandLine {
     fn from(command: AdminCommand) -> CommandLine {
         CommandLine { command, wait: None }
-    }
-}
-
-impl CommandLine {
-    /// What must be carried out before this command's own operations: the first half of a restart.
-    #[must_use]
-    pub fn preparation(&self) -> Option<CommandLine> {
-        let AdminCommand::Resource(ResourceChange::Restart(Named { name })) = &self.command else {
-            return None;
-        };
-        let offline = ResourceChange::Offline {
-            name: name.clone(),
-            force: false,
-            temporary: true,
-            ignore_locked: false,
-        };
-        Some(CommandLine {
-            command: AdminCommand::Resource(offline),
-            wait: self.wait.or(Some(DEFAULT_WAIT_S)),
-        })
     }
 }
 

@@ -35,9 +35,6 @@ export interface FollowUp extends Action {
   resource: string;
 }
 
-/** How long the page waits for the offline half of a restart, in seconds. */
-export const RESTART_WAIT_S = 60;
-
 const post = (path: string, body?: unknown): ApiRequest => ({ method: 'POST', path, body });
 const createAction = (
   label: string,
@@ -311,10 +308,7 @@ export const restartResource = (resource: string): Action =>
       'Restart',
       `Take ${resource} offline, then bring it online`,
       ['resource restart', shellQuote(resource)],
-      {
-        ...post('/commands', { Words: ['resource', 'restart', '--', resource] }),
-        timeoutMs: RESTART_WAIT_S * 1000 + REQUEST_TIMEOUT_MS,
-      },
+      post('/commands', { Words: ['resource', 'restart', '--', resource] }),
     ),
     `restart ${quoteName(resource)}`,
   );

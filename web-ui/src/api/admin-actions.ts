@@ -4,16 +4,12 @@
  */
 import { quote as shellQuote } from 'shlex';
 import { quoteName } from '../sim/scenario-lines';
-import {
-  combine,
-  offlineResource,
-  RESTART_WAIT_S,
-  simulated,
-  waiting,
-  type Action,
-} from './actions';
+import { combine, offlineResource, simulated, waiting, type Action } from './actions';
 import { encodeSegment, type ApiRequest, type Method } from './client';
 import type { EntryPointFault } from './types';
+
+/** How long a reload waits for each role to move away, in seconds. */
+const MOVE_WAIT_S = 60;
 
 /** `words` is the command line after `cluster`; all but the first element are quoted. */
 export function action(
@@ -191,8 +187,8 @@ export const reloadType = (type: string, groups: readonly string[] = []): Action
     'Load the latest build from disk. Running roles move to another node, where they restart with the new build',
     ['restype reload', type],
     ...groups.map((group) => ({
-      ...request('POST', ['groups', group, 'move'], {}, `?wait=${RESTART_WAIT_S}`),
-      timeoutMs: (RESTART_WAIT_S + 5) * 1000,
+      ...request('POST', ['groups', group, 'move'], {}, `?wait=${MOVE_WAIT_S}`),
+      timeoutMs: (MOVE_WAIT_S + 5) * 1000,
     })),
     request('POST', ['resource-types', type, 'reload']),
   );

@@ -156,8 +156,8 @@ async fn fail(session: &Session, name: &str) -> Result<()> {
 async fn restart(session: &Session, change: ResourceChange) -> Result<()> {
     let line = CommandLine { command: AdminCommand::Resource(change), wait: session.wait };
     let call = session.client.run_command(&RunCommand { words: line.words() });
-    // This only extends the client's timeout, to cover both halves.
-    session.bring_online(call.wait(2 * MAX_WAIT_S)).await
+    // The command line says how long the node waits. This only extends the client's timeout.
+    session.bring_online(call.wait(MAX_WAIT_S)).await
 }
 
 /// Switches or shows the maintenance mode, by its control codes.

@@ -445,7 +445,7 @@ fn role(
     let mut resources = Vec::new();
     for (resource, is_top_level) in state.with_top_level(group.id) {
         let id = resource.id;
-        let is_wanted = state.is_wanted(resource) && !group.deleting;
+        let is_wanted = state.is_wanted_now(resource) && !group.deleting;
         let online_on = nodes_with(id, |instance| instance.is_online && !instance.is_stopping);
         let was_relied_on = before
             .iter()

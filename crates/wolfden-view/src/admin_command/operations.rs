@@ -176,11 +176,15 @@ fn resource_operations(
         ResourceChange::Fail(Named { name }) => {
             Operation::FailResource { resource: resource(name) }
         }
-        // `CommandLine::preparation` takes the resource offline first.
-        ResourceChange::Restart(Named { name }) => Operation::OnlineResource {
-            resource: resource(name),
-            options: ChangeOptions::default(),
-        },
+        ResourceChange::Restart(Named { name }) => {
+            // RestartClusterResource would refuse a stopped resource.
+            if state.find_resource(&name).is_some_and(|found| found.state.is_stopped()) {
+                let options = ChangeOptions::default();
+                Operation::OnlineResource { resource: resource(name), options }
+            } else {
+                Operation::RestartResource { resource: resource(name) }
+            }
+        }
         ResourceChange::Call { name, entry_point } => {
             return Ok(call_operation(resource(name), entry_point).into_iter().collect());
         }

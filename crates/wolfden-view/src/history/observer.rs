@@ -459,7 +459,7 @@ fn role(state: &ClusterState, group: &Group) -> Role {
             id: resource.id,
             name: resource.config.name.clone(),
             is_top_level,
-            is_wanted: state.is_wanted(resource) && !group.deleting,
+            is_wanted: state.is_wanted_now(resource) && !group.deleting,
             activity: Some(activity(resource.state)),
             failure: describe(resource.failing.as_ref().or(last_failure)),
             is_left_failed: resource.state == ResourceState::Failed && group.moving.is_none(),
@@ -492,9 +492,9 @@ fn stop_reason(state: &ClusterState, group: &Group) -> Option<StopReason> {
     }
 
     let is_wanted =
-        |id: &Guid| state.resources.get(id).is_some_and(|provider| state.is_wanted(provider));
+        |id: &Guid| state.resources.get(id).is_some_and(|provider| state.is_wanted_now(provider));
     let is_running = |resource: &&Resource| {
-        activity(resource.state) != Activity::Stopped && state.is_wanted(resource)
+        activity(resource.state) != Activity::Stopped && state.is_wanted_now(resource)
     };
     state.resources_of(group.id).filter(is_running).find_map(|resource| {
         let set =

@@ -58,8 +58,8 @@ pub(super) struct RoleTrack {
     stop_reason: Option<StopReason>,
 }
 
-/// As on Windows, a restart is two requests. They count as one if the role is offline for less than
-/// this in between.
+/// PowerShell restarts a resource with two requests. They count as one if the role is offline for
+/// less than this in between.
 const RESTART_GAP_MS: u64 = 1_000;
 
 #[derive(Clone, Debug)]

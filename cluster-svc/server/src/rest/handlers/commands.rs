@@ -58,12 +58,6 @@ async fn run(
     // The query's `wait` is only validated. The command's own `--wait` decides how long to wait.
     query.seconds()?;
     let line = parse(&body)?;
-    if let Some(preparation) = line.preparation()
-        && execute(&api, &preparation, Guid::NIL).await?.pending
-    {
-        let text = "The resource did not go offline in time, so it was not restarted.";
-        return Err(RequestError::unknown(text).into());
-    }
 
     let accepted = match &line.command {
         AdminCommand::Node(NodeChange::Stop(node)) => {

@@ -188,6 +188,12 @@ impl ClusterState {
         resource.config.persistent.unwrap_or_else(|| group.is_some_and(|g| g.config.persistent))
     }
 
+    /// Like [`ClusterState::is_wanted`], but false while a requested restart stops the resource.
+    #[must_use]
+    pub fn is_wanted_now(&self, resource: &Resource) -> bool {
+        self.is_wanted(resource) && !resource.is_restart_requested
+    }
+
     /// Whether the group may run on its owner, considering preemption, enforced anti-affinity and
     /// memory.
     pub(super) fn may_run(&self, group: &Group) -> bool {
@@ -213,7 +219,7 @@ impl ClusterState {
     }
 
     /// The resources of a group that have the goal online.
-    fn online_goals(&self, group: &Group, members: &[&Resource]) -> VecSet<Guid> {
+    pub(super) fn online_goals(&self, group: &Group, members: &[&Resource]) -> VecSet<Guid> {
         let may_run = self.may_run(group);
         let unused = self.unused_alternatives(group.id);
         let is_wanted = |resource: &&&Resource| {

@@ -32,12 +32,6 @@ impl SimRunner {
         line: &CommandLine,
         from: Option<&str>,
     ) -> Result<Result<(), RequestError>, SimError> {
-        if let Some(preparation) = line.preparation()
-            && let Err(error) = self.run_command(&preparation, from)?
-        {
-            return Ok(Err(error));
-        }
-
         let command = &line.command;
         if let AdminCommand::Lab(LabChange::Add { name: Some(name), .. }) = command {
             let response = self.world()?.join(name);
