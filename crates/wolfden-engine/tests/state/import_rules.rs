@@ -99,6 +99,7 @@ fn each_value_is_written_ignored_or_skipped() {
         ("", "ClusterName", text("OTHER"), Skipped),
         ("", "DynamicQuorumEnabled", number(0), Skipped),
         ("", "SameSubnetThreshold", number(30), Skipped),
+        ("", "CrossSubnetThreshold", number(30), Skipped),
         ("ReadOnlyTokens", "viewer", text("x"), Skipped),
         ("Secret", "Next", text("x"), Skipped),
         ("Nodes\\2", "Description", text("x"), Written),
@@ -116,6 +117,7 @@ fn each_value_is_written_ignored_or_skipped() {
         (&web, "DefaultOwner", number(9), Skipped),
         (&web, "PreferredOwners", Value::multi_sz(["2", "1"]), Written),
         (&web, "PreferredOwners", Value::multi_sz(["2", "9"]), Shortened(1)),
+        (&web, "PreferredOwners", Value::multi_sz(["2", "2"]), Shortened(0)),
         (&web, "ProviderGroups", ids(&[SQL, FRONT, GROUP]), Shortened(0)),
         (&app, "Description", text("x"), Written),
         (&app, "Type", text("generic application"), Ignored),
@@ -188,7 +190,7 @@ fn a_group_or_resource_is_matched_once_and_renamed_only_by_id() {
     check(&[named(&GROUP, "Spare").set_value("GroupType", Value::dword(2))], "");
     check(&[named(&APP, "Site")], "Changed resource 'Web app'");
     let checkpoints = value(&format!("Checkpoints\\{}", APP.id()), "Note", Value::sz("x"));
-    check(&[named(&APP, "Web app"), checkpoints], "Created checkpoints of resource 'Web app'");
+    check(&[checkpoints], "Created checkpoints of resource 'Web app'");
     check(&[named(&WITNESS, "Disk")], "LeftOut resource 'Witness'");
 
     check(&[named(&GROUP, "WEB"), named(&WEB, "Web")], "LeftOut group 'WEB'");
@@ -310,4 +312,21 @@ fn only_an_exact_import_deletes_what_a_key_lacks() {
         ];
         assert_eq!(remaining, [!exact; 3]);
     }
+}
+
+#[test]
+fn exact_import_of_a_subkey_keeps_the_dependencies_of_its_resource() {
+    let mut cluster = cluster();
+    import(&mut cluster, &[value(&APP.key(), "DependsOn", ids(&[ADDRESS]))], false);
+    import(&mut cluster, &[value(&APP.parameters_key(), "Note", Value::sz("x"))], true);
+    assert!(cluster.state.resources[&Guid(0x11)].config.dependencies.contains(Guid(0x12)));
+}
+
+#[test]
+fn skipped_resource_keeps_a_value_that_the_text_deletes() {
+    let mut cluster = cluster();
+    import(&mut cluster, &[value(&APP.parameters_key(), "Note", Value::sz("x"))], false);
+    let other_type = value(&APP.key(), "Type", Value::sz("IP Address"));
+    let delete = Batch::at("").create_key(APP.parameters_key()).delete_value("Note");
+    check_rows(&mut cluster, &[other_type, delete], "LeftOut resource 'Web app'");
 }

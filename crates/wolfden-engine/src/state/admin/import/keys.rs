@@ -78,6 +78,10 @@ impl Importer<'_> {
     /// Deletes the values marked `"name"=-`.
     fn delete_values(&mut self, edits: &mut Batch) {
         for (path, name) in std::mem::take(&mut self.source.unset) {
+            let object = path.split('\\').nth(1).and_then(|id| id.parse().ok());
+            if object.is_some_and(|id| self.source.skipped.contains(&id)) {
+                continue;
+            }
             let local = self.source.local_path(&path);
             let Some(value) = self.state.hive.value(&local, &name) else { continue };
 
@@ -142,7 +146,10 @@ impl Importer<'_> {
             return Some((key.path(), item));
         };
 
-        let local = self.source.local_id(id)?;
+        // The text can have a resource's checkpoints without having the resource.
+        let is_existing =
+            self.state.resources.contains_key(&id) && !self.source.skipped.contains(&id);
+        let local = self.source.local_id(id).or(is_existing.then_some(id))?;
         let group = |id: &Guid| {
             self.state.groups.get(id).map(|g| ImportItem::object(Kind::Group, &g.config.name))
         };

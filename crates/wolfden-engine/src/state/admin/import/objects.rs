@@ -307,7 +307,7 @@ impl Importer<'_> {
                     self.skip(item, format!("dependencies: {}", refusal.message));
                     continue;
                 }
-                None if self.exact => Expression::default(),
+                None if self.exact && self.source.is_explicit(&key) => Expression::default(),
                 None => continue,
             };
 

@@ -5,7 +5,7 @@
 
 use clusreg::{FileTime, Hive, Key, VecMap, VecSet};
 use wolfden_api::codes::win32;
-use wolfden_api::registry::{Batch, Command, Value, ValueType};
+use wolfden_api::registry::{Batch, Command, Value};
 use wolfden_api::{Guid, NodeId, Refusal, names};
 
 use super::subkeys;
@@ -182,10 +182,8 @@ impl ImportSource {
             return Value { kind: value.kind, ..Value::sz(&self.translate_ids(&text)) };
         }
         match value.as_multi_sz() {
-            Some(list) if value.kind == ValueType::MULTI_SZ => {
-                Value::multi_sz(list.iter().map(|text| self.translate_ids(text)))
-            }
-            Some(_) | None => value.clone(),
+            Some(list) => Value::multi_sz(list.iter().map(|text| self.translate_ids(text))),
+            None => value.clone(),
         }
     }
 

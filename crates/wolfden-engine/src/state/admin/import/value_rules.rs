@@ -29,8 +29,14 @@ const VOTES: [&str; 4] = [
     common::cluster::QUORUM_ARBITRATION_TIME_MIN,
 ];
 /// Root values that determine when a node is declared down.
-const HEARTBEATS: [&str; 2] =
-    [common::cluster::SAME_SUBNET_DELAY, common::cluster::SAME_SUBNET_THRESHOLD];
+const HEARTBEATS: [&str; 6] = [
+    common::cluster::SAME_SUBNET_DELAY,
+    common::cluster::SAME_SUBNET_THRESHOLD,
+    common::cluster::CROSS_SUBNET_DELAY,
+    common::cluster::CROSS_SUBNET_THRESHOLD,
+    common::cluster::CROSS_SITE_DELAY,
+    common::cluster::CROSS_SITE_THRESHOLD,
+];
 /// Keys at the top that hold objects.
 const OBJECT_FOLDERS: [&str; 8] = [
     "Nodes",
@@ -268,7 +274,7 @@ impl Importer<'_> {
 
         let value =
             (!nodes.is_empty()).then(|| Value::multi_sz(nodes.iter().map(ToString::to_string)));
-        if nodes.len() < listed.len() {
+        if listed.iter().any(|id| self.source.local_node(self.state, id).is_none()) {
             ValueAction::WritePartial(value, "some of its nodes are not in this cluster")
         } else {
             ValueAction::Write(value)
