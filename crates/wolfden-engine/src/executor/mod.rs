@@ -202,6 +202,11 @@ impl Executor {
         let unwanted: Vec<Guid> = self.instances.keys().copied().filter(is_deleted).collect();
         for id in unwanted {
             self.retire_instance(id, out);
+            // An import can restore the resource before Close returns, and its calls are then
+            // counted from 0 again.
+            if let Some(instance) = self.instances.get_mut(&id).filter(|each| !each.is_active) {
+                instance.generation = 0;
+            }
         }
         self.last_completed.retain(|id, _| state.resources.contains_key(id));
         self.reopen_backoff.retain(|id, _| state.resources.contains_key(id));
@@ -413,6 +418,7 @@ impl Executor {
         }
         if instance.reconcile_idle(target, out, reports) == Retention::Discard {
             self.remove_instance(resource.id);
+            self.dirty.mark_single(resource.id);
         }
     }
 

@@ -150,3 +150,22 @@ fn online_follows_an_open_that_began_before_the_node_became_the_owner() {
     node.apply(online(A), "");
     node.report(A, Status::Opened, "Online A");
 }
+
+#[test]
+fn resource_that_is_restored_while_it_closes_comes_online() {
+    let mut node = TestNode::running();
+    node.apply(offline(A), "Offline A");
+    node.report(A, Status::Offline, "");
+    node.apply(delete(), "Close A");
+    node.apply(create(A), "");
+    node.apply(online(A), "");
+    node.report(A, Status::Closed, "Open A");
+    node.report(A, Status::Opened, "Online A");
+}
+
+#[test]
+fn failed_open_is_repeated_in_another_monitor() {
+    let mut node = TestNode::opening();
+    node.report(A, open_failed(ERROR_ACCESS_DENIED), "");
+    node.apply(set("SeparateMonitor", 1), "Open A (separate)");
+}
