@@ -1,5 +1,6 @@
 //! Placement by declared memory: capacity, preemption, the balancer.
 
+use wolfden_api::call::Cause;
 use wolfden_api::codes::{events, win32};
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
@@ -8,7 +9,7 @@ use wolfden_engine::state::MoveKind;
 use wolfden_engine::state::policy::placement;
 
 use crate::state::steps::Step::*;
-use crate::state::steps::{A, B, C, Step, check, cluster_after};
+use crate::state::steps::{A, B, C, Step, check, cluster_after, resource_of};
 use crate::state::test_cluster::TestCluster;
 
 /// CLUSGRP_STATUS bits.
@@ -198,7 +199,7 @@ fn preempted_group_returns_when_memory_is_no_longer_considered() {
 }
 
 /// Only n1 is available. B and C leave 100 MB free there, and A is offline.
-const FULL_NODE: &[Step] = &[
+const FULL_NODE: &[Step<'_>] = &[
     Pause(2),
     Pause(3),
     Offline(A),
@@ -229,6 +230,28 @@ fn only_a_starting_group_preempts_and_no_more_groups_than_it_must() {
 }
 
 #[test]
+fn group_that_cannot_start_keeps_no_other_group_offline() {
+    const DIFFERENT_NODE: u32 = 4;
+    let mut cluster = cluster_after(FULL_NODE);
+    cluster.set_properties(&Object::Resource(resource_of(A)), &[("RestartAction", 0)]);
+    cluster.apply(Operation::OnlineGroup {
+        group: A.into(),
+        node: None,
+        options: Default::default(),
+    });
+    cluster.complete_all_calls();
+    cluster.fail_resource(resource_of(A), Cause::IsAlive);
+    cluster.complete_all_calls();
+    assert_eq!(cluster.group_summary(C), "Online on n1");
+
+    // A fails over to n1, where B keeps it from starting.
+    let elsewhere = [Resume(2, Failback::None), Move(A, 2), Online(A), Set(B, "Priority", 3_000)];
+    let apart = [Rule(DIFFERENT_NODE), SetCluster("ClusterEnforcedAntiAffinity", 1), Kill(2)];
+    let steps: Vec<Step<'_>> = elsewhere.into_iter().chain(apart).collect();
+    check(FULL_NODE, &[(&steps, "A Offline on n1, C Online on n1, not event 1251")]);
+}
+
+#[test]
 fn group_that_waits_for_memory_starts_when_there_is_enough() {
     check(
         FULL_NODE,
@@ -254,7 +277,7 @@ fn group_looks_for_memory_if_it_is_wanted_or_has_lost_its_node() {
 #[test]
 fn balancer_moves_the_smallest_movable_group_to_the_emptiest_suitable_node() {
     const DIFFERENT_NODE: u32 = 4;
-    const BALANCE: Step = WaitSeconds(1_800);
+    const BALANCE: Step<'_> = WaitSeconds(1_800);
     // 90 % of the memory of n1 is in use.
     let setup = [
         Memory(1, 1_000),

@@ -26,7 +26,7 @@ use wolfden_api::{Guid, Level, Millis, NodeId, Time};
 use super::affinity::AffinityConstraints;
 use super::locked_mode::Urgency;
 use crate::state::effects::Effects;
-use crate::state::model::cluster_state::{ClusterState, Group, MoveKind, NodeState};
+use crate::state::model::cluster_state::{ClusterState, Group, MoveKind, Resource, ResourceState};
 
 /// PlacementOptions: offline groups count as using memory.
 const CONSIDER_OFFLINE_VMS: u32 = 2;
@@ -148,8 +148,6 @@ impl ClusterState {
 
         let Some(group) = self.groups.get(&id) else { return };
         let name = group.config.name.clone();
-        let is_wanted = self.resources_of(id).any(|r| self.is_wanted(r));
-        let is_running = self.has_active_resource(id);
         if self.can_end_preemption(group) {
             self.capacity.preempted.remove(&id);
             effects.log_group(
@@ -160,7 +158,7 @@ impl ClusterState {
         }
 
         let Some(group) = self.groups.get(&id) else { return };
-        if !is_wanted || is_running || !self.may_start(group) {
+        if !self.is_ready_to_start(group) {
             return;
         }
         let MemoryFit::AfterPreempting(victims) = self.memory_fit(group, group.owner) else {
@@ -183,17 +181,19 @@ impl ClusterState {
     /// there is enough memory.
     fn can_end_preemption(&self, group: &Group) -> bool {
         let Some(preemptor) = self.capacity.preempted.get(&group.id) else { return false };
-        let is_running = self.has_active_resource(*preemptor);
-        let is_wanted_here = |preemptor: &Group| {
-            preemptor.owner == group.owner
-                && self.resources_of(preemptor.id).any(|r| self.is_wanted(r))
-        };
-        let is_waiting_to_start = !is_running
-            && self
-                .groups
-                .get(preemptor)
-                .is_some_and(|preemptor| is_wanted_here(preemptor) && self.may_start(preemptor));
+        let is_waiting_to_start = self.groups.get(preemptor).is_some_and(|preemptor| {
+            preemptor.owner == group.owner && self.is_ready_to_start(preemptor)
+        });
         !is_waiting_to_start && self.memory_fit(group, group.owner) == MemoryFit::Fits
+    }
+
+    /// Whether a group is stopped, and would start on its owner if that had enough memory.
+    fn is_ready_to_start(&self, group: &Group) -> bool {
+        let would_start = |r: &Resource| self.is_wanted(r) && r.state != ResourceState::Failed;
+        !self.has_active_resource(group.id)
+            && self.resources_of(group.id).any(would_start)
+            && self.may_start(group)
+            && self.enforced_anti_affinity_conflict(group, group.owner).is_none()
     }
 
     /// Reconsiders stopped groups after capacity was freed: they may now start on their owner or be
@@ -283,10 +283,8 @@ impl ClusterState {
                 let total = self.usable_memory(to).filter(|total| *total > 0)?;
                 Some(self.memory_load_percent(to) + self.required_memory(group) * 100 / total)
             };
-            let is_up = |id: &NodeId| self.nodes.get(id).is_some_and(|n| n.state == NodeState::Up);
             let fits = |id: &NodeId| {
                 *id != from
-                    && is_up(id)
                     && self.cannot_host_reason(group, *id).is_none()
                     && constraints.anti_affinity_violation(self, *id).is_none()
                     && self.memory_fit(group, *id) == MemoryFit::Fits
