@@ -28,3 +28,24 @@ fn alternative_address_fails_with_its_cable_and_starts_when_the_cable_is_back() 
          expect Name Online on n1"#,
     );
 }
+
+#[test]
+fn address_that_waits_to_go_offline_fails_with_its_cable() {
+    assert_passes(
+        r#"nodes 3 networks 2
+           group G on n1
+           resource IP in G
+           resource App in G depends [IP]
+           set private Network "Cluster Network 2" of IP
+           online G
+           begin
+           App takes 20s offline
+           move G to n2
+           cut network "Cluster Network 2" of n1
+           after 5s
+           cluster group cancel G
+           until settled
+           expect G Online
+           expect n1 runs nothing"#,
+    );
+}

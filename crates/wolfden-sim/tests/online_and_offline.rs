@@ -172,3 +172,18 @@ fn former_witness_returns_to_available_storage() {
          expect R Offline on n2; expect Q Online on n1"#
     ));
 }
+
+#[test]
+fn restart_is_carried_out_completely_or_not_at_all() {
+    check("pause n1; expect refused 70: restart Base; after 1s; expect G Online");
+    check("App takes 90s offline; restart Base; expect G Pending; after 95s; expect G Online");
+    check("offline App; after 1s; restart App; after 1s; expect App Online");
+}
+
+#[test]
+fn resource_that_failed_during_a_move_starts_again_if_the_move_is_cancelled() {
+    check(
+        "App takes 20s offline; move G to n2; after 1s; fail Base; after 1s
+         cluster group cancel G; after 30s; expect G Online on n1",
+    );
+}

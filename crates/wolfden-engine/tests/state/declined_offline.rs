@@ -17,6 +17,7 @@ fn busy_library_is_asked_every_two_seconds_and_fails_after_its_pending_timeout()
     for request in [
         offline_group(),
         Operation::RestartResource { resource: named("App") },
+        Operation::RestartResource { resource: named("Disk") },
         // Only a move can be queued.
         Operation::OfflineGroup { group: WEB.into(), options: queued },
     ] {

@@ -69,6 +69,7 @@ fn resume_brings_back_the_groups_that_left_during_the_pause() {
         &[],
         &[
             (&[Drain(1, 2), Drain(1, 2), Resume(1, Immediate)], "A Online on n1"),
+            (&[Begin(&Drain(1, 2)), Resume(1, Immediate)], "A Online on n1"),
             (&[Begin(&Move(A, 3)), Drain(1, 2), Resume(1, Immediate)], "A Online on n1"),
             (&[Drain(1, 2), Begin(&Move(A, 3)), Resume(1, Immediate)], "A Online on n3"),
             (&[Drain(1, 2), Exclude(A, 1), Resume(1, Immediate)], "A Online on n2"),

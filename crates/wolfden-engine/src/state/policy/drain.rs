@@ -381,7 +381,11 @@ impl ClusterState {
             Failback::Immediate => {
                 for group_id in drained {
                     let Some(group) = self.groups.get(&group_id) else { continue };
-                    if group.owner != id
+                    let is_still_leaving = group.owner == id
+                        && group.moving.as_ref().is_some_and(|m| m.kind == MoveKind::Drain);
+                    if is_still_leaving {
+                        self.cancel_move(group_id, effects)?;
+                    } else if group.owner != id
                         && group.moving.is_none()
                         && self.cannot_take_reason(group, id).is_none()
                     {

@@ -177,9 +177,19 @@ impl ClusterState {
             is_cancelling = true;
         }
 
+        self.retry_failed_resources(id, effects);
         effects.touch(id);
         self.update_drain_status(owner, effects);
         Ok(if is_cancelling { CommandOutput::Pending } else { CommandOutput::Done })
+    }
+
+    /// Lets the failed resources of a group start again when its move has been called off. The
+    /// restart policy does not apply to a failure during a move, which relies on the new owner.
+    pub(super) fn retry_failed_resources(&mut self, group: Guid, effects: &mut Effects) {
+        let failed = self.resources_of(group).filter(|r| r.state == ResourceState::Failed);
+        for id in failed.map(|r| r.id).collect::<Vec<_>>() {
+            self.reset_failures(id, effects);
+        }
     }
 
     /// Changes the owner of a moving group once none of its resources is active.
@@ -371,8 +381,7 @@ impl ClusterState {
             self.mark_resource_lost(id, effects);
         }
         assert!(
-            self.resources_of(group)
-                .all(|r| !r.state.is_active() || r.state == ResourceState::Offline),
+            self.resources_of(group).all(|r| !r.state.is_active()),
             "a lost resource is not active"
         );
         effects.touch(group);

@@ -54,8 +54,8 @@ impl ClusterState {
             is_moving && resource.options.as_ref().is_some_and(|options| options.queue_if_busy);
         let is_final = reason == Decline::DestinationRejected
             || (effects.at.since(since) >= limit && !is_queued);
-        let is_wanted_again =
-            self.is_wanted(resource) && self.may_run(group) && !resource.is_restart_requested;
+        let members: Vec<&Resource> = self.resources_of(group_id).collect();
+        let is_wanted_again = self.online_goals(group, &members).contains(&id);
 
         if is_final && is_moving {
             self.give_up_move(group_id, answer, effects);
@@ -128,6 +128,7 @@ impl ClusterState {
         if moving.kind == MoveKind::Drain {
             self.log_drain_blocked(id, reason, effects);
         }
+        self.retry_failed_resources(id, effects);
         self.update_drain_status(owner, effects);
     }
 }

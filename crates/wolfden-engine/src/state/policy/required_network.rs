@@ -173,9 +173,9 @@ impl ClusterState {
     /// Fails every running resource whose network is no longer usable on its owner node, and lets
     /// alternatives start whose network has become usable.
     pub(in crate::state) fn on_usable_networks_changed(&mut self, effects: &mut Effects) {
-        use ResourceState::{Online, OnlineCallIssued, OnlinePending};
+        use ResourceState::{Online, OnlineCallIssued, OnlinePending, WaitingToGoOffline};
         let is_running = |resource: &&Resource| {
-            matches!(resource.state, Online | OnlineCallIssued | OnlinePending)
+            matches!(resource.state, Online | OnlineCallIssued | OnlinePending | WaitingToGoOffline)
         };
         let running: Vec<Guid> =
             self.resources.values().filter(is_running).map(|resource| resource.id).collect();
