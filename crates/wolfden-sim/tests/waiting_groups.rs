@@ -270,3 +270,37 @@ fn cluster_has_not_settled_while_a_group_waits_for_its_preferred_node() {
          expect G Online",
     );
 }
+
+#[test]
+fn online_on_another_node_ends_the_wait_for_the_last_owner() {
+    assert_passes(
+        "nodes 3
+         group G on n1
+         resource R in G
+         online G
+         begin
+         stop cluster
+         after 10s
+         start n2 n3
+         after 3s
+         online G on n2
+         after 5s
+         expect G Online on n2",
+    );
+}
+
+#[test]
+fn eviction_finishes_when_an_isolated_group_has_left_the_lost_node() {
+    assert_passes(
+        "nodes 3
+         group G on n2 set ResiliencyPeriod 20
+         resource R in G
+         online G
+         begin
+         R takes 60s offline
+         evict n2
+         after 1s
+         kill n2
+         until event 1011 within 60s",
+    );
+}

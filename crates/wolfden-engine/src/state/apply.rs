@@ -248,6 +248,7 @@ impl ClusterState {
                 self.touch_groups_awaiting_host(effects);
             }
             self.end_forced_quorum(effects);
+            self.finish_evictions(effects);
             self.reconcile_groups(effects);
             self.reconcile_volumes(&volumes, effects);
             outcome

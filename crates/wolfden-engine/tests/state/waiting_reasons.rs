@@ -115,6 +115,18 @@ fn group_names_what_delays_it_after_a_cluster_start() {
 }
 
 #[test]
+fn group_that_waits_for_its_preferred_node_does_not_blame_the_other_nodes() {
+    let mut cluster = role(APP_ON_DISK);
+    cluster
+        .apply(Operation::SetPreferredOwners { group: WEB.into(), nodes: vec![NodeId(1).into()] });
+    cluster.fence_node(2);
+    cluster.fence_node(1);
+    cluster.start_node(2, Some(cluster.state.applied));
+    let reasons = cluster.state.group_offline_reasons(WEB);
+    assert!(matches!(&reasons[..], [only] if only.contains("preferred node")), "{reasons:?}");
+}
+
+#[test]
 fn group_names_its_provider_its_lack_of_a_host_and_its_deletion() {
     let mut cluster = role(APP_ON_DISK);
     let owner = Operation::RemovePossibleOwner { resource: named("App"), node: NodeId(2).into() };

@@ -162,6 +162,7 @@ impl ClusterState {
         }
         self.check_group_not_busy(group)?;
 
+        let is_waiting_for_owner = self.is_waiting_for_stopped_owner(group);
         let target = node.filter(|n| *n != group.owner);
         match target {
             Some(to) => self.check_move_target(group, to)?,
@@ -197,14 +198,12 @@ impl ClusterState {
         effects.touch(id);
 
         if let Some(to) = target {
-            self.begin_move(
-                id,
-                to,
-                MoveKind::Manual,
-                Urgency::Forced,
-                vec!["asked to be brought online there".to_owned()],
-                effects,
-            );
+            let reasons = vec!["asked to be brought online there".to_owned()];
+            if is_waiting_for_owner {
+                self.change_owner(id, to, MoveKind::Manual, reasons, effects);
+            } else {
+                self.begin_move(id, to, MoveKind::Manual, Urgency::Forced, reasons, effects);
+            }
         }
 
         let unused = self.unused_alternatives(id);
@@ -265,11 +264,7 @@ impl ClusterState {
         }
 
         let name = group.config.name.clone();
-        // On an isolated node the group may still be running.
-        let is_stopped =
-            self.nodes.get(&group.owner).is_some_and(|n| n.fenced) && !self.is_unmonitored(group);
-        let is_waiting_for_owner =
-            !self.owner_is_up(id) && self.waits_for_a_node(group) && is_stopped;
+        let is_waiting_for_owner = self.is_waiting_for_stopped_owner(group);
         if !self.owner_is_up(id) && !is_waiting_for_owner {
             return Err(Refusal::new(
                 win32::ERROR_HOST_NODE_NOT_AVAILABLE,
@@ -311,6 +306,14 @@ impl ClusterState {
             self.begin_move(id, to, MoveKind::Manual, Urgency::Forced, reasons, effects);
         }
         Ok(CommandOutput::Pending)
+    }
+
+    /// Whether a group waits for a node to return, and can change its owner without being stopped
+    /// first. On an isolated node, the group may still be running.
+    fn is_waiting_for_stopped_owner(&self, group: &Group) -> bool {
+        let is_stopped =
+            self.nodes.get(&group.owner).is_some_and(|n| n.fenced) && !self.is_unmonitored(group);
+        !self.owner_is_up(group.id) && self.waits_for_a_node(group) && is_stopped
     }
 
     /// OnlineClusterResource: brings the resource and its providers online.

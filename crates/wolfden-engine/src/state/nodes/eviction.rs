@@ -86,7 +86,7 @@ impl ClusterState {
     }
 
     /// Removes the nodes being evicted that are now down, fenced and own no groups.
-    pub(super) fn finish_evictions(&mut self, effects: &mut Effects) {
+    pub(in crate::state) fn finish_evictions(&mut self, effects: &mut Effects) {
         let has_stopped = |node: &Node| {
             node.state != NodeState::Up
                 && node.fenced

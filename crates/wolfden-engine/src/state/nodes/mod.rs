@@ -241,7 +241,6 @@ impl ClusterState {
         self.move_stranded_groups_off_paused_nodes(effects);
         self.fail_back_groups(effects);
         self.balance_on_join(effects);
-        self.finish_evictions(effects);
         Ok(CommandOutput::Done)
     }
 
@@ -334,7 +333,6 @@ impl ClusterState {
         self.restart_isolation_period(id, effects.at + isolation_delay);
         self.fail_over_groups_of(id, effects);
         self.update_drain_status(id, effects);
-        self.finish_evictions(effects);
         Ok(CommandOutput::Done)
     }
 
@@ -400,7 +398,6 @@ impl ClusterState {
 
         self.mark_awaited_if_cluster_stops(id);
         self.fail_over_groups_of(id, effects);
-        self.finish_evictions(effects);
         Ok(CommandOutput::Done)
     }
 

@@ -152,6 +152,8 @@ impl ClusterState {
                     "its owner '{owner}' is isolated, and its ResiliencyPeriod has not ended"
                 ));
             }
+            // The wait for its preferred node is a reason of its own.
+            Some(node) if node.state != NodeState::Up && self.cold_start.waiting.contains(&id) => {}
             Some(node) if node.state != NodeState::Up => {
                 reasons
                     .push(format!("its owner '{owner}' is not up and no other node can take it"));
