@@ -376,7 +376,7 @@ impl<'a> Planner<'a> {
             _ if wanted.is_empty() => format!("Give the {noun} a name."),
             Err(refusal) => refusal.message,
             Ok(()) if is_taken(wanted) => {
-                format!("There is already a {noun} '{wanted}'. Choose another name.")
+                format!("The {noun} '{wanted}' exists already. Choose another name.")
             }
             Ok(()) => return wanted.to_owned(),
         };

@@ -48,7 +48,7 @@ impl ClusterState {
             self.vacate_key_of_renamed_rule(set, effects)?;
         }
         if let Ok(taken) = self.name_of(set) {
-            let text = format!("There is already a {label} '{taken}'. Choose another name.");
+            let text = format!("The {label} '{taken}' exists already. Choose another name.");
             return Err(
                 Refusal::new(win32::ERROR_OBJECT_ALREADY_EXISTS, text).with_fact("Name", taken)
             );

@@ -352,7 +352,6 @@ impl ClusterState {
 
         self.write_hive(Batch::at("").delete_tree(format!("ResourceTypes\\{name}")), effects);
         self.types.remove(&names::fold(&name));
-        self.on_types_changed();
 
         let subject = Some(Subject::ResourceType(name.clone()));
         effects.log(

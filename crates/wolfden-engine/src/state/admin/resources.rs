@@ -485,14 +485,11 @@ impl ClusterState {
     ) -> Result<CommandOutput, Refusal> {
         let path = format!("Resources\\{id}");
         let has_all_nodes = self.nodes.keys().all(|n| list.contains(n));
-        let is_stored = self.hive.value(&path, "PossibleOwners").is_some();
-        let batch = if !has_all_nodes {
-            let list = list.iter().map(ToString::to_string);
-            Batch::at(&path).set_value("PossibleOwners", Value::multi_sz(list))
-        } else if is_stored {
+        let batch = if has_all_nodes {
             Batch::at(&path).delete_value("PossibleOwners")
         } else {
-            return Ok(CommandOutput::Done);
+            let list = list.iter().map(ToString::to_string);
+            Batch::at(&path).set_value("PossibleOwners", Value::multi_sz(list))
         };
 
         self.try_write_hive(&batch, effects)?;

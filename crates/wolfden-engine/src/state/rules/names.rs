@@ -46,7 +46,7 @@ pub(super) fn name_is_unique(state: &ClusterState, object: &Object) -> Verdict {
     let mut others = holders.iter().filter(|other| *other != object);
     let Some(taken) = others.find_map(|other| state.name_of(other).ok()) else { return Ok(()) };
     let (label, _) = kind_label_and_code(object.kind());
-    let text = format!("There is already a {label} '{taken}'. Choose another name.");
+    let text = format!("The {label} '{taken}' exists already. Choose another name.");
     Err(Refusal::new(win32::ERROR_OBJECT_ALREADY_EXISTS, text).with_fact("Name", taken))
 }
 
