@@ -10,6 +10,7 @@
 //! yet lack quorum, and the modified store under the old lineage would be a second majority.
 
 use wolfden_engine::Lineage;
+use wolfden_engine::state::ClusterState;
 
 use super::identity::Identity;
 use super::node_dirs::NodeDirs;
@@ -34,7 +35,9 @@ fn prepare(folders: &NodeDirs, identity: &mut Identity) -> Result<(), StartError
     // The files are closed again before they are exchanged.
     let (_, mut stored) = StoreFile::open(&folders.store, identity.voter)?;
     let engine_error = |error| StartError::Engine { folder: folders.store.clone(), error };
-    stored.force_sole_voter(identity.voter).map_err(|error| engine_error(error.into()))?;
+    ClusterState::authoritative(&stored, identity.node)
+        .and_then(|_| stored.force_sole_voter(identity.voter))
+        .map_err(|error| engine_error(error.into()))?;
     replace_store::prepare(folders, identity.voter, &stored)?;
 
     let nonce = wolfden_os::random::u64();
@@ -47,8 +50,9 @@ fn prepare(folders: &NodeDirs, identity: &mut Identity) -> Result<(), StartError
 #[cfg(test)]
 mod tests {
     use super::*;
-    use wolfden_api::Time;
+    use wolfden_api::{NodeId, Time};
     use wolfden_engine::replica::{EntryBody, LogEntry, StoredState, VoterId, Voters, Write};
+    use wolfden_engine::state::LogBatch;
 
     use crate::lifecycle::start;
 
@@ -63,8 +67,9 @@ mod tests {
             StoreFile::open(&folders.store, identity.voter).expect("opened");
         let mut snapshot = stored.snapshot.clone();
         snapshot.voters = Voters::new(&[1, 2, 3], &[]);
-        let entry =
-            LogEntry { index: snapshot.index + 1, term: 1, body: EntryBody::Data(vec![7].into()) };
+        let batch = LogBatch { at: Time(2), proposals: Vec::new() };
+        let body = EntryBody::Data(batch.to_bytes().into());
+        let entry = LogEntry { index: snapshot.index + 1, term: 1, body };
         let writes = [Write::Snapshot(snapshot), Write::Entries(vec![entry])];
         stored.write(&writes);
         file.write(&writes).expect("written");
@@ -121,6 +126,18 @@ mod tests {
         // Forcing again after the commit point forces a second time.
         check_crash_after(2, true, Some(2));
         check_crash_after(3, true, Some(2));
+    }
+
+    #[test]
+    fn store_of_a_node_that_is_no_longer_a_member_is_not_forced() {
+        let (_folder, folders, mut identity, before) = three_voter_node();
+        identity.node = NodeId(2);
+
+        let text = force_quorum(&folders, &mut identity).expect_err("evicted").to_string();
+
+        assert!(text.contains("this node was evicted"), "{text}");
+        assert_eq!(identity.lineage.number, 0);
+        assert_eq!(read_store(&folders, identity.voter), before);
     }
 
     #[test]

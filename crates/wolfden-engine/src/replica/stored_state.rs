@@ -138,8 +138,7 @@ pub struct StoredState {
     pub peer_records: VecMap<VoterId, PeerRecord>,
 }
 
-/// Why a store cannot be used. None of these can come from the writes of a replica: the store was
-/// damaged or mixed up.
+/// Why a store cannot be used: it is damaged, or it is the wrong one for the purpose.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum StoredStateError {
     /// An entry's index does not match its position in the list.
@@ -196,6 +195,9 @@ pub enum StoredStateError {
         "the store is empty and holds no cluster state; force quorum on a node that was a member"
     )]
     Empty,
+    /// The store records the eviction of its own node, so quorum cannot be forced with it.
+    #[error("this node was evicted from the cluster; use a node that is still a member")]
+    Evicted,
     /// An entry's or snapshot's payload is unreadable.
     #[error(
         "the data of entry {0} cannot be read; it was written by another version, or is damaged"

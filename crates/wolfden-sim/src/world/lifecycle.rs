@@ -66,8 +66,8 @@ impl World {
     }
 
     /// Starts a machine's service with force quorum: its store becomes authoritative, in a new
-    /// lineage. If the store never belonged to a cluster, it cannot be forced and the service does
-    /// not start.
+    /// lineage. If the store never belonged to a cluster, or the node was evicted, it cannot be
+    /// forced and the service does not start.
     pub fn start_with_force_quorum(&mut self, id: NodeId) {
         let tie_breaker = self.random.devices.next_u64();
         let Some(machine) = self.machines.get_mut(&id).filter(|m| m.engine.is_none()) else {
@@ -76,7 +76,9 @@ impl World {
         machine.end_resources();
 
         let mut stored = machine.stored.clone();
-        match stored.force_sole_voter(machine.voter) {
+        let forced = ClusterState::authoritative(&stored, id)
+            .and_then(|_| stored.force_sole_voter(machine.voter));
+        match forced {
             Ok(()) => {
                 // Raise the lineage first: a forced store that kept its old lineage would form a
                 // second majority.

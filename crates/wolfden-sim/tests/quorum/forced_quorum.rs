@@ -50,3 +50,30 @@ fn disk_only_needs_a_majority_of_the_nodes() {
     assert_voters("quorum disk only W", "", "n3");
     assert_voters("quorum disk only W", "evict n1", "witness");
 }
+
+/// Node 5 has missed the eviction, so it would follow the evicted node and pass its lineage on to
+/// the members, which would set their stores aside.
+#[test]
+fn evicted_node_does_not_supersede_the_members() {
+    assert_passes(
+        "nodes 5 timing real
+         group G on n1
+         resource R in G
+         online G
+         begin
+         kill n5
+         after 1min
+         evict n3 from n1
+         after 1min
+         offline G
+         after 10s
+         kill n1 n2 n3 n4
+         force n3
+         start n5
+         after 1min
+         start n1 n2 n4
+         after 2min
+         expect n5 up
+         expect G offline",
+    );
+}

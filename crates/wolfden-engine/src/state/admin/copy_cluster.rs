@@ -47,23 +47,9 @@ impl ClusterCopy {
     /// included, because they may have been acknowledged.
     ///
     /// # Errors
-    /// [`StoredStateError`]: the copy is empty or inconsistent.
+    /// [`StoredStateError`]: the copy is empty or inconsistent, or its node was evicted.
     pub fn to_stored_state(&self, copied: &StoredState) -> Result<StoredState, StoredStateError> {
-        copied.check()?;
-        if copied.snapshot.index == 0 {
-            return Err(StoredStateError::Empty);
-        }
-
-        let mut state: ClusterState = decode(&copied.snapshot.data, copied.snapshot.index)?;
-        for entry in &copied.entries {
-            match &entry.body {
-                EntryBody::Data(bytes) => {
-                    let batch: LogBatch = decode(bytes, entry.index)?;
-                    state.apply_without_updates(entry.index, &batch);
-                }
-                EntryBody::Empty | EntryBody::Change(_) => state.applied = entry.index,
-            }
-        }
+        let mut state = ClusterState::authoritative(copied, self.node)?;
         self.rewrite_state(&mut state);
 
         let index = copied.last_index();
@@ -113,6 +99,38 @@ impl ClusterCopy {
                 let _ = state.try_write_hive(&batch, &effects);
             }
         }
+    }
+}
+
+impl ClusterState {
+    /// The state that the cluster has if the store of `node` is made authoritative: the snapshot
+    /// with the whole log applied, committed or not.
+    ///
+    /// # Errors
+    /// [`StoredStateError::Evicted`] if `node` is not part of that state. Its new lineage would
+    /// supersede the stores of the members without being able to run a cluster. Other errors mean
+    /// that the store is empty or inconsistent.
+    pub fn authoritative(
+        stored: &StoredState,
+        node: NodeId,
+    ) -> Result<ClusterState, StoredStateError> {
+        stored.check()?;
+        if stored.snapshot.index == 0 {
+            return Err(StoredStateError::Empty);
+        }
+
+        let mut state: ClusterState = decode(&stored.snapshot.data, stored.snapshot.index)?;
+        for entry in &stored.entries {
+            match &entry.body {
+                EntryBody::Data(bytes) => {
+                    let batch: LogBatch = decode(bytes, entry.index)?;
+                    state.apply_without_updates(entry.index, &batch);
+                }
+                EntryBody::Empty | EntryBody::Change(_) => state.applied = entry.index,
+            }
+        }
+
+        if state.nodes.contains_key(&node) { Ok(state) } else { Err(StoredStateError::Evicted) }
     }
 }
 
