@@ -49,3 +49,18 @@ fn address_that_waits_to_go_offline_fails_with_its_cable() {
            expect n1 runs nothing"#,
     );
 }
+
+#[test]
+fn address_fails_if_the_only_network_admits_no_clients() {
+    assert_passes(
+        r#"nodes 2
+           group G on n1
+           resource IP in G
+           set private Network "Cluster Network 1" of IP
+           set Role 1 of "Cluster Network 1"
+           begin
+           online G
+           after 5s
+           expect event 1223"#,
+    );
+}

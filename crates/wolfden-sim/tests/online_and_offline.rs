@@ -187,3 +187,23 @@ fn resource_that_failed_during_a_move_starts_again_if_the_move_is_cancelled() {
          cluster group cancel G; after 30s; expect G Online on n1",
     );
 }
+
+/// Its restart policy has decided that it stays failed, so it is not stranded.
+#[test]
+fn failed_resource_stays_on_a_paused_node_when_another_node_joins() {
+    crate::assert_passes(
+        "nodes 3
+         group G on n1
+         resource R in G set RestartAction 0
+         online G
+         begin
+         fail R
+         after 5s
+         pause n1
+         stop n3
+         after 1min
+         start n3
+         after 1min
+         expect R Failed on n1",
+    );
+}

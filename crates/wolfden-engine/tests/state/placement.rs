@@ -79,6 +79,7 @@ fn node_without_the_library_of_a_type_is_not_added_as_a_possible_owner() {
         [1, 2].map(|node| cluster.state.lacks_type_library(TYPE, NodeId(node))),
         [true, false]
     );
+    assert!(!cluster.state.lacks_type_library("IP Address", NodeId(1)), "it is another type");
     let add = Operation::AddPossibleOwner { resource: other.into(), node: NodeId(1).into() };
     let refusal = cluster.try_apply(add.clone()).map_err(|refusal| refusal.code);
     assert_eq!(refusal, Err(win32::ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED));

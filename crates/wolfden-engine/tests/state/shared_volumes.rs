@@ -2,6 +2,7 @@
 
 use wolfden_api::call::{Cause, Status};
 use wolfden_api::codes::events::*;
+use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
 use wolfden_api::{Guid, NodeId, Operation};
@@ -106,4 +107,61 @@ fn empty_available_storage_moves_to_a_disk_that_is_no_longer_shared() {
     complete(&mut cluster, move_group(volume, 2));
     cluster.apply(Operation::UnshareDisk { resource: named("D") });
     assert_eq!(cluster.group_summary(AVAILABLE_STORAGE), "Online on n2");
+}
+
+#[test]
+fn volume_that_is_locked_from_moving_stays_shared() {
+    let mut cluster = cluster_with_volumes(&["D"]);
+    let volume = resource(&cluster, "D").group;
+    cluster.set_properties(&Object::Group(volume), &[("LockedFromMoving", 1)]);
+
+    let result = cluster.try_apply(Operation::UnshareDisk { resource: named("D") });
+
+    assert_eq!(
+        result.map_err(|refusal| refusal.code),
+        Err(win32::ERROR_CLUSTER_RESOURCE_LOCKED_STATUS)
+    );
+}
+
+#[test]
+fn only_a_disk_can_join_the_group_of_a_volume() {
+    let mut cluster = cluster_with_volumes(&[]);
+    // Group type 4 is ClusGroupTypeSharedVolume.
+    let volume = Guid(0x30);
+    cluster.apply(Operation::CreateGroup {
+        id: volume,
+        name: "Volume1".into(),
+        group_type: Some(4),
+    });
+    let web = cluster.create_group(0x31, "Web");
+    cluster.create_resource(0x32, web, "Address", "IP Address");
+
+    let change =
+        Operation::ChangeResourceGroup { resource: named("Address"), group: volume.into() };
+
+    assert_eq!(
+        cluster.try_apply(change).map_err(|refusal| refusal.code),
+        Err(win32::ERROR_CLUSTER_RESTYPE_NOT_SUPPORTED)
+    );
+}
+
+#[test]
+fn coordinated_volumes_do_not_repel_other_groups() {
+    let mut cluster = TestCluster::new(1, &["n1", "n2", "n3"]);
+    cluster.create_resource(0x20, AVAILABLE_STORAGE, "D", "Physical Disk");
+    complete(&mut cluster, online("D"));
+    complete(&mut cluster, Operation::ShareDisk { resource: named("D"), volume: None });
+    let volume = resource(&cluster, "D").group;
+    complete(&mut cluster, move_group(volume, 2));
+    // n3 has more roles than n2, but no volume.
+    for (id, name) in [(0x30, "A"), (0x40, "B")] {
+        let group = cluster.create_online_group(id, name);
+        complete(&mut cluster, move_group(group, 3));
+    }
+    let web = cluster.create_online_group(0x50, "Web");
+
+    cluster.fence_node(1);
+    cluster.complete_all_calls();
+
+    assert_eq!(cluster.group_summary(web), "Online on n2");
 }
