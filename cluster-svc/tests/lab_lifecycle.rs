@@ -515,7 +515,11 @@ fn nodes_in_different_subnets_see_their_cables() {
         let (status, response) = harness.send(reqwest::Method::PUT, "/lab/cables", pull(3)).await;
         assert_eq!(status, 404, "n1 is not in that subnet: {response}");
         let (status, response) = harness.send(reqwest::Method::PUT, "/lab/cables", pull(2)).await;
-        assert_eq!((status, &response["Nodes"][0]["Unplugged"]), (202, &json!([2])), "{response}");
+        assert_eq!(
+            (status, &response["Faults"]["Cables"]),
+            (202, &json!([["n1", "Cluster Network 2"]])),
+            "{response}"
+        );
         assert!(response["Limitations"].to_string().contains("does not disconnect n1"));
         let one_failed = ["127.2.0.1 Failed", "127.2.0.2 Up", "127.3.0.3 Up"];
         harness.wait_until("/network-interfaces", |items| on_subnets(items) == one_failed).await;

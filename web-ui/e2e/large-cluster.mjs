@@ -67,12 +67,12 @@ function snapshot() {
       Explanation: [],
     },
     Lab: {
-      Nodes: nodes.map((i) => ({ Name: node(i), Process: 'running', StorageCut: false })),
-      Links: links.map(({ from, to }) => ({
-        From: node(from),
-        To: node(to),
-        Cut: isDown && isCut(from) !== isCut(to),
-      })),
+      Nodes: nodes.map((i) => ({ Name: node(i), Process: 'running' })),
+      Faults: {
+        Links: links
+          .filter(({ from, to }) => isDown && isCut(from) !== isCut(to))
+          .map(({ from, to }) => [node(from), node(to)]),
+      },
     },
   };
 }

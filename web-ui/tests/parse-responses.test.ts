@@ -34,11 +34,23 @@ describe('parsing an incomplete response', () => {
   test.each([[null], [3], ['x'], [[]], [{}], [{ Text: 5 }]])('%j is not a notice', (value) =>
     expect(parseNotice(value)).toBeNull(),
   );
-  test('drops malformed lab links', () => {
+  test('sorts the faults of a lab into its nodes and links, and drops malformed ones', () => {
     const result = parseLab({
-      Nodes: [{ Name: 'n1', Process: 'running' }],
-      Links: [{ From: 'n1' }, null, { From: 'n1', To: 'n2', Cut: true }],
+      Nodes: ['n1', 'n2'].map((Name) => ({ Name, Process: 'running' })),
+      Faults: {
+        Links: [['n1'], null, ['n1', 'n9'], ['n1', 'n2']],
+        NetworkLinks: [['n2', 'n1', 'Heartbeat']],
+        Cables: [['n2', 'Clients']],
+        Storage: ['n1'],
+      },
     });
-    expect(result?.Links).toEqual([{ From: 'n1', To: 'n2', Cut: true }]);
+    expect(result?.Links).toEqual([
+      { From: 'n1', To: 'n2', Cut: true },
+      { From: 'n2', To: 'n1', Cut: false, CutOn: ['Heartbeat'] },
+    ]);
+    expect(result?.Nodes).toMatchObject([
+      { StorageCut: true, Unplugged: [] },
+      { StorageCut: false, Unplugged: ['Clients'] },
+    ]);
   });
 });

@@ -154,14 +154,12 @@ describe('votesAt', () => {
 describe('partitions', () => {
   const lab = (cut: string[], processes: Record<string, string> = {}): Lab => {
     const names = ['n1', 'n2', 'n3', 'n4'];
-    const links = names.flatMap((From) =>
-      names
-        .filter((To) => To !== From)
-        .map((To) => ({ From, To, Cut: cut.includes(`${From}${To}`) })),
+    const links = names.flatMap((from) =>
+      names.filter((to) => cut.includes(`${from}${to}`)).map((to) => [from, to]),
     );
     const result = parseLab({
       Nodes: names.map((Name) => ({ Name, Process: processes[Name] ?? 'running' })),
-      Links: links,
+      Faults: { Links: links },
     });
     if (result === null) throw new Error('the fixture must be a valid lab');
     return result;

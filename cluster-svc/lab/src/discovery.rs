@@ -13,7 +13,8 @@ use wolfden_client::discovery::{lab_file, recorded_labs};
 use wolfden_node::durable_file::replace_file;
 use wolfden_os::{private_files, process_info};
 
-use super::lab_state::LabState;
+use crate::print_line;
+use crate::state::LabState;
 
 /// This user's labs that still run, the newest first.
 #[must_use]
@@ -27,7 +28,7 @@ pub fn running_labs() -> Vec<LabRecord> {
 
 /// Adds this lab to the top of the list. A failure is not fatal: clients can also get the address
 /// from an option or an environment variable.
-pub(super) fn announce(lab: &LabState) {
+pub(crate) fn announce(lab: &LabState) {
     let pid = std::process::id();
     let url = &lab.url;
     let dir = lab.directory.display().to_string();
@@ -42,7 +43,7 @@ pub(super) fn announce(lab: &LabState) {
         records.insert(0, record);
     };
     if let Err(error) = edit(&path, insert) {
-        super::print_line!(
+        print_line!(
             "{} was not written ({error}); use --cluster {url} or CLUSTER_ENDPOINT={url}",
             path.display()
         );
@@ -50,7 +51,7 @@ pub(super) fn announce(lab: &LabState) {
 }
 
 /// Brings the record of an announced lab up to date, in its place.
-pub(super) fn update(lab: &LabState) {
+pub(crate) fn update(lab: &LabState) {
     let Some(previous) = lab.state().announced.clone() else { return };
     let record =
         LabRecord { name: lab.cluster_name(), nodes: lab.member_names(), ..previous.clone() };
@@ -66,7 +67,7 @@ pub(super) fn update(lab: &LabState) {
 
 /// Removes an announced lab from the list, so that clients find the previous lab again. The last
 /// lab removes the file.
-pub(super) fn withdraw(lab: &LabState) {
+pub(crate) fn withdraw(lab: &LabState) {
     let announced = lab.state().announced.take();
     if let Some(own) = announced {
         edit_or_warn(|records| records.retain(|other| other.pid != own.pid));

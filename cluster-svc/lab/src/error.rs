@@ -8,8 +8,7 @@ use wolfden_engine::LayoutError;
 use wolfden_node::net::join::NodeNameError;
 use wolfden_node::store::fork_cluster::ForkError;
 
-use super::node_process::READY_TIMEOUT;
-use super::options::MAX_NODES;
+use super::options::{MAX_NODES, READY_TIMEOUT};
 
 /// Why a lab cannot start.
 #[derive(Debug, thiserror::Error)]

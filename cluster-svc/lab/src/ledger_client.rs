@@ -4,38 +4,44 @@
 //!
 //! The *ledger* is a sample application that stores a list of entries on a shared disk.
 
-use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 
-use axum::Json;
-use axum::extract::State;
 use tokio::time::{Instant, MissedTickBehavior};
 use wolfden_api::Time;
 use wolfden_node::clock::Clock;
-use wolfden_server::rest::QueryParams;
 use wolfden_view::lab_client::{
     ClientOutage, ClientRequest, ClientView, LedgerEntry, LedgerPage, LedgerReceipt,
 };
 use wolfden_view::rfc3339;
 
-use super::lab_state::LabState;
+use crate::state::LabState;
+
+/// Holds the client once the samples are created.
+pub(crate) type LedgerSlot = Arc<OnceLock<Arc<LedgerClient>>>;
 
 const INTERVAL_MS: u32 = 50;
+
 /// How long a request may take. Only a frozen server makes a request wait.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
+
 /// The ledger is read back after this many entries, and after each start of its server.
 const READ_BACK_ENTRIES: u64 = 10;
+
 /// Ten minutes of requests.
 const MAX_REQUESTS: usize = 12_000;
+
 const MAX_OUTAGES: usize = 100;
+
 /// How often the name of the server's group is looked up while somebody asks, and how long that may
 /// delay the answer.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(2);
+
 const LOOKUP_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A running client.
-pub(super) struct LedgerClient {
+pub(crate) struct LedgerClient {
     /// The resource that answers at `url`.
     server: &'static str,
     group: Mutex<CachedGroup>,
@@ -137,7 +143,7 @@ impl ReadBack {
 
 impl LedgerClient {
     /// Starts writing to the resource `server` of `group` at `url`, until the process ends.
-    pub(super) fn spawn(
+    pub(crate) fn spawn(
         lab: Weak<LabState>,
         group: &str,
         server: &'static str,
@@ -159,7 +165,7 @@ impl LedgerClient {
     }
 
     /// Keeps the previous name if no node responds in time.
-    async fn look_up_group(&self, lab: &LabState) {
+    pub(crate) async fn look_up_group(&self, lab: &LabState) {
         if self.group().looked_up_at.is_some_and(|at| at.elapsed() < LOOKUP_INTERVAL) {
             return;
         }
@@ -216,7 +222,7 @@ impl LedgerClient {
         }
     }
 
-    fn view(&self, after: u64) -> ClientView {
+    pub(crate) fn view(&self, after: u64) -> ClientView {
         let log = self.log();
         let first_number = log.acknowledged + log.failed + 1 - log.requests.len() as u64;
         let requests =
@@ -244,16 +250,6 @@ impl LedgerClient {
 
 async fn fetch<T: serde::de::DeserializeOwned>(request: reqwest::RequestBuilder) -> Option<T> {
     request.send().await.ok()?.error_for_status().ok()?.json().await.ok()
-}
-
-/// `GET /lab/client`: `null` in a lab without samples.
-pub(super) async fn get(
-    State(lab): State<Arc<LabState>>,
-    QueryParams(query): QueryParams<BTreeMap<String, u64>>,
-) -> Json<Option<ClientView>> {
-    let Some(client) = lab.ledger_client.get() else { return Json(None) };
-    client.look_up_group(&lab).await;
-    Json(Some(client.view(query.get("after").copied().unwrap_or(0))))
 }
 
 #[cfg(test)]

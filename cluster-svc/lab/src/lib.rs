@@ -14,69 +14,36 @@
 //! - On `kill -9` of the lab, the process groups of frozen services are orphaned, so the OS wakes
 //!   them. The next lab in the same folder waits for leftover processes.
 //!
-//! | file | what it does |
+//! The modules form layers: none uses a module that comes before it in this table.
+//!
+//! | Module | Responsibility |
 //! |---|---|
-//! | `lab_state` | the state of the lab: nodes, links, events |
-//! | `error` | why a lab or a node does not run |
-//! | `emulation` | reports which Windows version is emulated, and how the timing differs |
-//! | `lab_dir` | one lab at a time in a folder |
-//! | `node_list` | the names and numbers of the nodes, kept in the folder |
-//! | `membership` | nodes that join a running lab, are evicted, and join again |
-//! | `spare_disks` | numbered disks that no resource uses yet |
-//! | `detach` | a lab in the background |
-//! | `node_process` | one node's process: its start and its exit |
-//! | `node_actions` | what can be done to the nodes: stop, kill, freeze |
-//! | `lost_watchdog` | fences a node that can no longer fence itself |
-//! | `routes`, `proxy`, `event_stream` | the lab's own HTTP server |
-//! | `history` | what ran where and when, from the records of all nodes and the faults that were injected |
-//! | `status_poll` | polls node status and acts on it |
-//! | `arbitration_observer` | checks the invariants of the quorum resource's arbitration |
-//! | `networks` | which nodes are on which network, and their cables |
-//! | `addresses` | keeps other labs from using this lab's addresses |
-//! | `partition` | partitions the network |
-//! | `sites` | sites, the distance between them, and their faults |
-//! | `storage_faults` | cuts a node off from the quorum device; how a node is started |
-//! | `cloud_witness` | the lab's own server for a Cloud Witness |
-//! | `library_check` | checks a resource library for the dashboard |
-//! | `copy_detection` | a folder that is a copy of another lab's |
+//! | `routes` | the lab's own HTTP server |
 //! | `samples`, `ledger_client` | sample groups, and a client that writes to one |
-//! | `banner` | the link to the dashboard |
+//! | `faults` | injects a fault into nodes, links, sites or storage |
+//! | `processes` | starts and stops the processes of the nodes |
+//! | `nodes` | polls the running nodes, and sends them their cut links |
 //! | `discovery` | tells the `cluster` command where the lab is |
+//! | `state` | the nodes, the active faults and the events of the lab |
+//! | `folder` | the lab's files, and the lock on them |
+//! | `banner`, `emulation`, `detach` | what a starting lab prints, and a lab in the background |
+//! | `error`, `options` | why a lab or a node does not run, and how a lab is started |
 #![forbid(unsafe_code)]
 
-mod addresses;
-mod arbitration_observer;
 mod banner;
-mod cloud_witness;
-mod commands;
-mod copy_detection;
 mod detach;
 mod discovery;
 mod emulation;
 mod error;
-mod event_stream;
 pub mod faults;
-mod history;
-mod lab_dir;
-mod lab_state;
+mod folder;
 mod ledger_client;
-mod library_check;
-mod lost_watchdog;
-mod membership;
-mod networks;
-mod node_actions;
-mod node_list;
-mod node_process;
+mod nodes;
 mod options;
-mod partition;
-mod proxy;
+mod processes;
 mod routes;
 mod samples;
-mod sites;
-mod spare_disks;
-mod status_poll;
-mod storage_faults;
-mod thread_limit;
+mod state;
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::process::ExitCode;
@@ -86,27 +53,36 @@ use std::time::Duration;
 use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
-
-pub use self::detach::{DetachedLab, start_detached};
-pub use self::discovery::{LabRecord, running_labs};
-pub use self::error::{LabError, NameError, NodeFailure};
-use self::lab_dir::LabDir;
-pub use self::lab_dir::is_running;
-use self::lab_state::LabState;
-pub use self::node_actions::is_start_failure;
-pub use self::node_list::node_folders;
-pub use self::options::{
-    DEFAULT_CLUSTER_NAME, DEFAULT_PORT, LabOptions, MAX_DISKS, MAX_NODES, Rebuild,
-};
-pub use self::samples::find_built_library;
+use wolfden_api::Refusal;
 use wolfden_node::clock::Clock;
 use wolfden_node::security::api_tls;
 use wolfden_node::security::api_token::Token;
 use wolfden_node::security::certificate_authority::{self, CertificateAuthority};
+use wolfden_server::http;
 use wolfden_server::http::PlainHttp;
 use wolfden_server::rest::Authenticator;
 use wolfden_server::rest::exposure::Exposure;
-use wolfden_server::{http, startup};
+use wolfden_server::startup::init_tracing;
+use wolfden_sim::fault::Fault;
+
+pub use self::detach::{DetachedLab, start_detached};
+pub use self::discovery::{LabRecord, running_labs};
+pub use self::error::{LabError, NameError, NodeFailure};
+use self::folder::copy_detection;
+use self::folder::lab_dir::LabDir;
+pub use self::folder::lab_dir::is_running;
+pub use self::folder::node_list::node_folders;
+use self::ledger_client::LedgerSlot;
+use self::nodes::arbitration_observer::RecordReader;
+use self::nodes::{evictions, health, history, status_poll};
+pub use self::options::{
+    DEFAULT_CLUSTER_NAME, DEFAULT_PORT, LabOptions, MAX_DISKS, MAX_NODES, Rebuild,
+};
+pub use self::processes::actions::is_start_failure;
+use self::processes::{actions, membership, startup};
+use self::routes::cloud_witness;
+pub use self::samples::find_built_library;
+use self::state::LabState;
 
 /// How long a starting lab waits for the cluster to say what it emulates.
 const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -128,7 +104,7 @@ use print_line;
 /// once it has fully stopped.
 #[must_use]
 pub fn run(options: LabOptions) -> ExitCode {
-    startup::init_tracing();
+    init_tracing();
     http::open_file_limit::raise_limit();
 
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
@@ -230,7 +206,7 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
         ..
     } = &lab.state.options;
     let mut remarks = match has_samples {
-        true => samples::create(&lab.state)
+        true => samples::create(&lab.state, &lab.ledger)
             .await
             .unwrap_or_else(|error| vec![format!("The sample roles were not created: {error}")]),
         false => Vec::new(),
@@ -250,7 +226,7 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
 
     remarks.extend(wolfden_server::rest::dashboard_notice().map(str::to_owned));
     remarks.extend(lab.state.failure_messages());
-    for name in node_process::left_stopped(&lab.state) {
+    for name in startup::left_stopped(&lab.state) {
         remarks.push(format!(
             "{name} stays stopped because of --nodes; start it with `cluster node start {name}`"
         ));
@@ -316,6 +292,7 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
 /// A handle to a lab. Create it, start it, and finally either stop or abandon it.
 pub struct RunningLab {
     state: Arc<LabState>,
+    ledger: LedgerSlot,
     authenticator: Authenticator,
     listeners: Mutex<Option<Vec<TcpListener>>>,
     url: String,
@@ -347,7 +324,13 @@ impl RunningLab {
             .map_err(|error| LabError::Directory { path, error })?;
 
         let authenticator = routes::authenticator(&state, address.port());
-        Ok(RunningLab { state, authenticator, listeners: Mutex::new(Some(listeners)), url })
+        Ok(RunningLab {
+            state,
+            ledger: LedgerSlot::default(),
+            authenticator,
+            listeners: Mutex::new(Some(listeners)),
+            url,
+        })
     }
 
     /// Starts the nodes and the lab's server, and waits until the nodes are members or a timeout
@@ -363,7 +346,7 @@ impl RunningLab {
         };
 
         let state = &self.state;
-        let records = arbitration_observer::RecordReader::create(state)
+        let records = RecordReader::create(state)
             .map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;
         tokio::spawn(status_poll::run(Arc::clone(state), records));
         let lab = Arc::clone(state);
@@ -371,10 +354,10 @@ impl RunningLab {
         cloud_witness::resume(state)
             .map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;
 
-        let named_members = node_process::named_members(state);
-        node_process::start_all(state).await?;
+        let named_members = startup::named_members(state);
+        startup::start_all(state).await?;
 
-        let routes = routes::routes(Arc::clone(state), &self.authenticator);
+        let routes = routes::routes(Arc::clone(state), self.ledger.clone(), &self.authenticator);
         let tls = api_tls::acceptor(state.token.clone().into_watch(), Ipv4Addr::LOCALHOST.into());
         let plain_http = if state.options.exposure.listen.is_some() {
             PlainHttp::Anywhere
@@ -399,12 +382,11 @@ impl RunningLab {
 
         let timeout =
             if state.options.is_detached { DETACHED_STARTUP_TIMEOUT } else { STARTUP_TIMEOUT };
-        let all_up = async || {
-            tokio::time::timeout(timeout, status_poll::wait_until_all_up(state)).await.is_ok()
-        };
+        let all_up =
+            async || tokio::time::timeout(timeout, health::wait_until_all_up(state)).await.is_ok();
         let mut are_all_up = all_up().await;
         if are_all_up && !named_members.is_empty() {
-            state.readmit(named_members).await;
+            membership::readmit(state, named_members).await;
             are_all_up = all_up().await;
         }
         if !are_all_up {
@@ -418,6 +400,15 @@ impl RunningLab {
         tokio::spawn(history::collect_in_background(Arc::clone(state)));
         tokio::spawn(history::record_stalls(Arc::clone(state)));
         Ok(true)
+    }
+
+    /// Injects a fault, or undoes one.
+    ///
+    /// # Errors
+    /// A lab has no such fault, or it cannot happen now, like the thaw of a node that is not
+    /// frozen.
+    pub async fn inject(&self, fault: &Fault) -> Result<(), Refusal> {
+        faults::inject(&self.state, fault).await
     }
 
     /// Where the dashboard and the API are.
@@ -452,14 +443,14 @@ impl RunningLab {
         if let Err(error) = self.state.folder.write_holder(&self.url, true) {
             tracing::warn!("{error}");
         }
-        self.state.refresh_evictions().await;
-        self.state.stop_all().await;
+        evictions::refresh_evictions(&self.state).await;
+        actions::stop_all(&self.state).await;
         self.abandon().await;
     }
 
     /// Kills everything that is left, and removes a temporary directory.
     pub async fn abandon(&self) {
-        self.state.kill_all().await;
+        actions::kill_all(&self.state).await;
         let should_delete = self.state.end_request.borrow().is_some_and(|request| request.delete);
         if should_delete && !self.state.folder.is_gone() {
             self.state.folder.delete(&self.state.names());

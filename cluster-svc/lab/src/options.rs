@@ -26,6 +26,9 @@ pub const DEFAULT_CLUSTER_NAME: &str = "WOLFDEN";
 /// How long a service that exited unexpectedly stays down, as measured on Windows Server 2025.
 const DEFAULT_RESTART_DELAY: Duration = Duration::from_secs(15);
 
+/// How long a service may take until it is ready; joining may wait for a quorum.
+pub(super) const READY_TIMEOUT: Duration = Duration::from_secs(75);
+
 /// ClusterGroupWaitDelay with lab timing, in seconds: how long groups wait for their node after all
 /// were stopped.
 const LAB_GROUP_WAIT_S: u32 = 15;

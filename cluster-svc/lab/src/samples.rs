@@ -29,8 +29,8 @@ use wolfden_view::request::{
     Dependencies, Locks, NewGroup, NewResource, NewSet, NewType, ObjectPatch, SetQuorum, Target,
 };
 
-use super::lab_state::LabState;
-use super::ledger_client::LedgerClient;
+use crate::ledger_client::{LedgerClient, LedgerSlot};
+use crate::state::LabState;
 
 /// The address of the sample web server.
 const WEB_ADDRESS: &str = "127.77.0.10";
@@ -82,7 +82,7 @@ esac
 
 /// Why a sample was not created.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum SampleError {
+pub(crate) enum SampleError {
     #[error(transparent)]
     Request(#[from] rest::Error),
     #[error("{}: {error}", path.display())]
@@ -93,7 +93,10 @@ pub(super) enum SampleError {
 
 /// Creates any missing sample groups, and starts the ledger's client. Returns a message for the
 /// user about each part that had to be left out.
-pub(super) async fn create(lab: &Arc<LabState>) -> Result<Vec<String>, SampleError> {
+pub(crate) async fn create(
+    lab: &Arc<LabState>,
+    ledger: &LedgerSlot,
+) -> Result<Vec<String>, SampleError> {
     let existing = send(|| lab.rest.groups()).await?;
     let has_group = |name: &str| existing.iter().any(|group| group.name == name);
 
@@ -152,7 +155,7 @@ pub(super) async fn create(lab: &Arc<LabState>) -> Result<Vec<String>, SampleErr
                 LEDGER_SERVER,
                 format!("http://{address}/entries"),
             )?;
-            drop(lab.ledger_client.set(client));
+            drop(ledger.set(client));
         }
         Some(address) => remarks
             .push(format!("The client was not started. {}", conflict(LEDGER_SERVER, address))),

@@ -265,7 +265,9 @@ function Test-Connection {
             continue
         }
 
-        $isReachable = $node.Process -eq 'running' -and -not $node.Unplugged
+        $cables = (Get-Json -Cluster '' -Path '/lab').Faults.Cables
+        $isUnplugged = $cables.Where({ $_[0] -eq $node.Name }).Count -gt 0
+        $isReachable = $node.Process -eq 'running' -and -not $isUnplugged
         if ($Quiet) {
             $isReachable
         }

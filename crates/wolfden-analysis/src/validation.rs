@@ -508,7 +508,7 @@ fn failover_settings(state: &ClusterState) -> Vec<Finding> {
 
 /// The storage paths that are cut in the copy, as in the cluster.
 fn cut_storage(world: &World, state: &ClusterState) -> Vec<Finding> {
-    let names = world.storage_cuts().iter().map(|node| state.node_name(*node));
+    let names = world.faults().storage.iter().map(|node| state.node_name(*node));
     names
         .map(|name| {
             warning(format!(
@@ -520,8 +520,12 @@ fn cut_storage(world: &World, state: &ClusterState) -> Vec<Finding> {
 
 /// The links that are cut in the copy, as in the cluster, on one network or on all.
 fn cut_links(world: &World, state: &ClusterState) -> Vec<Finding> {
-    let links =
-        world.cuts().iter().copied().chain(world.network_cuts().iter().map(|(a, b, _)| (*a, *b)));
+    let links = world
+        .faults()
+        .links
+        .iter()
+        .copied()
+        .chain(world.faults().network_links.iter().map(|(a, b, _)| (*a, *b)));
     let pairs: BTreeSet<_> = links.map(|(a, b)| (a.min(b), a.max(b))).collect();
     let names = pairs
         .into_iter()

@@ -9,7 +9,7 @@ use wolfden_analysis::forecast::{
 use wolfden_analysis::sweep::Source;
 use wolfden_sim::scenario::{self, SimRunner};
 use wolfden_sim::{Replicas, World};
-use wolfden_view::simulation::{ConditionSource, Conditions, CutLink, measure_calls};
+use wolfden_view::simulation::{ConditionSource, Conditions, measure_calls};
 use wolfden_view::trace::{EntryPointFault, FaultKind};
 
 const THREE_NODES: &str = "nodes 3\ngroup Web on n2 preferred n2 n3 n1\nresource App in Web\n";
@@ -52,11 +52,6 @@ impl Cluster {
         let names = |is_meant: &dyn Fn(&wolfden_sim::machine::Machine) -> bool| -> Vec<String> {
             world.machines().values().filter(|m| is_meant(m)).map(|m| m.name.clone()).collect()
         };
-        let link = |&(a, b): &(_, _)| CutLink {
-            from: state.node_name(a),
-            to: state.node_name(b),
-            network: None,
-        };
         let notices: Vec<_> = state.recent_notices.notices().collect();
         let conditions = Conditions {
             source: ConditionSource::Lab,
@@ -64,8 +59,7 @@ impl Cluster {
             lacks_quorum: names(&|m| m.is_quorate(world.now())).is_empty(),
             running: names(&|m| m.is_responsive()),
             frozen: names(&|m| m.frozen),
-            storage_cut: names(&|m| world.storage_cuts().contains(&m.id)),
-            cut_links: world.cuts().iter().map(link).collect(),
+            faults: world.named_faults(),
             resources: measure_calls(&state, &notices),
             ..Conditions::default()
         };

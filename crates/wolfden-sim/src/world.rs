@@ -28,7 +28,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use clusreg::{VecMap, VecSet};
+use clusreg::VecMap;
 use serde::{Deserialize, Serialize};
 use wolfden_api::built_in_types::{SIMULATED, SIMULATED_DISK, SIMULATED_SHARE};
 use wolfden_api::call::Status;
@@ -40,6 +40,7 @@ use wolfden_engine::state::{
     ClusterState, Command, CommandOutput, FormSpec, FormType, NodeCommand,
 };
 use wolfden_engine::{ApplyMode, Engine, Event, NetworkLayout, Notice, SharedApplyCache};
+use wolfden_view::active_faults::ActiveFaults;
 
 use self::behaviours::Behaviours;
 use self::event_queue::EventQueue;
@@ -135,7 +136,7 @@ pub struct World {
     /// See [`World::remember_resources`].
     resource_ids: BTreeMap<String, Guid>,
 
-    faults: ActiveFaults,
+    faults: Faults,
     storm: StormConditions,
     sabotage: Sabotage,
     apply_mode: ApplyMode,
@@ -146,18 +147,8 @@ pub struct World {
     recorders: Recorders,
 }
 
-/// The connections that are cut now.
-#[derive(Clone, Debug, Default, PartialEq)]
-struct ActiveFaults {
-    /// Links, one direction each.
-    cuts: VecSet<(NodeId, NodeId)>,
-    /// Links on a single network, one direction each.
-    network_cuts: VecSet<(NodeId, NodeId, Guid)>,
-    /// The cables that are pulled, by machine and network.
-    unplugged: VecSet<(NodeId, Guid)>,
-    /// The machines that cannot reach any quorum device.
-    storage_cuts: VecSet<NodeId>,
-}
+/// The connections that are cut in a world. Devices are identified by their resources.
+pub type Faults = ActiveFaults<NodeId, Guid, Guid>;
 
 /// What a storm does to the whole world, and what invariants may therefore assume.
 #[derive(Clone, Copy, Debug)]
@@ -303,7 +294,7 @@ impl World {
             behaviours: Behaviours::default(),
             external: ExternalResources::default(),
             resource_ids: BTreeMap::new(),
-            faults: ActiveFaults::default(),
+            faults: Faults::default(),
             storm: StormConditions::NONE,
             sabotage,
             apply_mode,
@@ -454,22 +445,24 @@ impl World {
         &mut self.sabotage
     }
 
-    /// The links that are cut, one way each.
+    /// The links, cables and storage paths that are cut.
     #[must_use]
-    pub fn cuts(&self) -> &VecSet<(NodeId, NodeId)> {
-        &self.faults.cuts
+    pub fn faults(&self) -> &Faults {
+        &self.faults
     }
 
-    /// The links that are cut on one network, one way each.
+    /// The active faults by name, as a lab would report them.
     #[must_use]
-    pub fn network_cuts(&self) -> &VecSet<(NodeId, NodeId, Guid)> {
-        &self.faults.network_cuts
-    }
-
-    /// The machines that cannot reach any quorum device.
-    #[must_use]
-    pub fn storage_cuts(&self) -> &VecSet<NodeId> {
-        &self.faults.storage_cuts
+    pub fn named_faults(&self) -> ActiveFaults {
+        let networks = self.newest_state().map_or(&[][..], |state| &state.config.networks);
+        self.faults.translate(
+            |node| Some(self.machines.get(node)?.name.clone()),
+            |id| {
+                let network = networks.iter().find(|network| network.id == *id);
+                Some(network.map_or("a network".to_owned(), |network| network.name.clone()))
+            },
+            |device| Some(self.resource_name(*device)),
+        )
     }
 
     /// The quorum devices, by their resources.
@@ -504,11 +497,7 @@ impl World {
 
     /// Cuts or repairs a machine's storage path. While cut, all its quorum device accesses fail.
     pub fn cut_storage(&mut self, node: NodeId, cut: bool) {
-        if cut {
-            self.faults.storage_cuts.insert(node);
-        } else {
-            self.faults.storage_cuts.remove(&node);
-        }
+        self.faults.set_storage(node, cut);
     }
 
     /// Adds a quorum device with custom timing, for a resource yet to be created.

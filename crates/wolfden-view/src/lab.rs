@@ -5,6 +5,8 @@ use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
 use wolfden_api::link::LinkQuality;
 
+use crate::active_faults::ActiveFaults;
+
 /// `GET /lab`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
@@ -27,15 +29,14 @@ pub struct LabView {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[cfg_attr(feature = "schema", schema(value_type = Vec<u32>))]
     pub subnets: Vec<u8>,
-    pub links: Vec<LinkView>,
+    /// `Storage` includes the nodes that a site's fault separates from the storage.
+    #[cfg_attr(feature = "schema", schema(value_type = crate::active_faults::ActiveFaultsSchema))]
+    pub faults: ActiveFaults,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub sites: Vec<SiteView>,
     /// The links between sites that have a latency, a jitter or a loss.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub site_links: Vec<SiteLinkView>,
-    /// The names of the resources, such as the witness, whose device no node can reach.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub cut_devices: Vec<String>,
     /// The parts of the active faults that a lab cannot impose, as sentences for the user.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub limitations: Vec<String>,
@@ -69,12 +70,6 @@ pub struct LabNodeView {
     pub process_id: Option<u32>,
     pub api_address: Option<String>,
     pub restarts: u32,
-    /// Its path to all disks and shares is cut.
-    pub storage_cut: bool,
-    /// The numbers of the networks on which its cable is pulled.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(feature = "schema", schema(value_type = Vec<u32>))]
-    pub unplugged: Vec<u8>,
     /// Why it does not run although it should.
     pub trouble: Option<String>,
     /// Its store is unusable; a start with `Rebuild` copies the state from the other nodes.
@@ -93,20 +88,6 @@ impl LabNodeView {
     pub fn is_stopped(&self) -> bool {
         self.process == "stopped"
     }
-}
-
-/// One direction of the link between two nodes.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
-#[serde(rename_all = "PascalCase")]
-pub struct LinkView {
-    pub from: String,
-    pub to: String,
-    pub cut: bool,
-    /// The networks on which the link is cut individually.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[cfg_attr(feature = "schema", schema(value_type = Vec<u32>))]
-    pub cut_on: Vec<u8>,
 }
 
 /// A site of the lab.

@@ -9,6 +9,7 @@
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod accepted_change;
+pub mod active_faults;
 pub mod admin_command;
 mod cluster;
 mod configuration;

@@ -13,6 +13,7 @@ use wolfden_engine::state::{ClusterState, NodeState, ResourceState};
 use wolfden_engine::{Change, Notice};
 
 use crate::ViewContext;
+use crate::active_faults::ActiveFaults;
 use crate::lab::{LabView, SiteLinkView, SiteView};
 use crate::trace::EntryPointFault;
 
@@ -49,13 +50,8 @@ pub struct Conditions {
     /// dead.
     pub running: Vec<String>,
     pub frozen: Vec<String>,
-    pub cut_links: Vec<CutLink>,
-    /// Pulled cables: a node, and the lab's number of the network.
-    pub unplugged: Vec<(String, u8)>,
-    /// The nodes that reach no disk or share.
-    pub storage_cut: Vec<String>,
-    /// The resources whose device no node reaches.
-    pub cut_devices: Vec<String>,
+    #[cfg_attr(feature = "schema", schema(value_type = crate::active_faults::ActiveFaultsSchema))]
+    pub faults: ActiveFaults,
     /// The latest probes of all members have found no problem with the witness's device, even if
     /// its resource has failed.
     pub is_witness_reachable: bool,
@@ -77,17 +73,6 @@ pub enum ConditionSource {
     Nodes,
     /// A lab, which knows every fault that it has injected.
     Lab,
-}
-
-/// One direction of a link that is cut.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
-#[serde(rename_all = "PascalCase")]
-pub struct CutLink {
-    pub from: String,
-    pub to: String,
-    /// The lab's number of the network, if the link is cut on only that network.
-    pub network: Option<u8>,
 }
 
 /// What is known of a resource's code.
@@ -154,25 +139,7 @@ impl SimulationState {
         conditions.source = ConditionSource::Lab;
         conditions.running = names(&|node| node.is_running());
         conditions.frozen = names(&|node| node.process == "frozen");
-        conditions.storage_cut = names(&|node| node.storage_cut);
-        conditions.cut_devices.clone_from(&lab.cut_devices);
-
-        conditions.cut_links.clear();
-        for link in &lab.links {
-            let cut = |network| CutLink { from: link.from.clone(), to: link.to.clone(), network };
-            if link.cut {
-                conditions.cut_links.push(cut(None));
-            }
-            for network in &link.cut_on {
-                conditions.cut_links.push(cut(Some(*network)));
-            }
-        }
-
-        let cables = lab
-            .nodes
-            .iter()
-            .flat_map(|node| node.unplugged.iter().map(|net| (node.name.clone(), *net)));
-        conditions.unplugged = cables.collect();
+        conditions.faults = lab.faults.clone();
         conditions.sites = lab.sites.clone();
         conditions.site_links = lab.site_links.clone();
         conditions.silent.retain(|node| conditions.running.contains(node));
@@ -230,7 +197,7 @@ impl Conditions {
 
         let misses =
             |to: &String, from: &String| reports.get(to).map(|report| !report.hears.contains(from));
-        let mut cut_links = Vec::new();
+        let mut faults = ActiveFaults::default();
         for from in &running {
             // Members all hear each other. Where the receiver has not answered, the other direction
             // is used instead.
@@ -238,11 +205,7 @@ impl Conditions {
                 running.iter().filter(|to| *to != from && !(is_member(from) && is_member(to)));
             let cut = receivers
                 .filter(|to| misses(to, from).or_else(|| misses(from, to)).unwrap_or(false));
-            cut_links.extend(cut.map(|to| CutLink {
-                from: from.clone(),
-                to: to.clone(),
-                network: None,
-            }));
+            faults.links.extend(cut.map(|to| (from.clone(), to.clone())));
         }
 
         for (name, reported) in reports.values().flat_map(|report| &report.resources) {
@@ -256,17 +219,16 @@ impl Conditions {
         let reach: Vec<_> =
             local.reach_reports.iter().flat_map(|reports| state.witness_reach(reports)).collect();
         let with_problem = reach.iter().filter(|(_, seen)| seen.problem.is_some());
-        let storage_cut: Vec<String> = with_problem.map(|(id, _)| state.node_name(*id)).collect();
+        faults.storage = with_problem.map(|(id, _)| state.node_name(*id)).collect();
 
         Conditions {
             source: ConditionSource::Nodes,
             time: local.cluster_time.0,
             lacks_quorum: !local.quorate,
             silent: all().filter(|name| is_member(name) && !reports.contains_key(name)).collect(),
-            is_witness_reachable: !reach.is_empty() && storage_cut.is_empty(),
-            storage_cut,
+            is_witness_reachable: !reach.is_empty() && faults.storage.is_empty(),
             running,
-            cut_links,
+            faults,
             resources,
             ..Conditions::default()
         }
@@ -274,8 +236,7 @@ impl Conditions {
 
     fn fingerprint(&self, previous: &str) -> String {
         let mut hasher = DefaultHasher::new();
-        (previous, self.lacks_quorum, &self.running, &self.frozen).hash(&mut hasher);
-        (&self.cut_links, &self.unplugged, &self.storage_cut, &self.cut_devices).hash(&mut hasher);
+        (previous, self.lacks_quorum, &self.running, &self.frozen, &self.faults).hash(&mut hasher);
         let faults: Vec<_> =
             self.resources.values().flat_map(|resource| &resource.faults).collect();
         format!("{:?}", (faults, &self.sites, &self.site_links)).hash(&mut hasher);

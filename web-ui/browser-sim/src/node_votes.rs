@@ -89,7 +89,7 @@ fn node_votes(world: &World, machine: &Machine) -> NodeVotes {
             .filter(is_cut)
             .map(|other| other.name.clone())
             .collect(),
-        is_storage_cut: world.storage_cuts().contains(&machine.id),
+        is_storage_cut: world.faults().storage.contains(&machine.id),
         holds_witness: holds_witness(machine),
         is_arbitrating: machine.is_responsive() && !machine.arbitrations.is_empty(),
     }

@@ -62,9 +62,8 @@ impl Session {
         snapshot
     }
 
-    /// The snapshot's `Lab` part: the state of each node's process, each link in both directions,
-    /// the sites and the disconnected devices. Returns null if the scenario has not created a
-    /// cluster yet.
+    /// The snapshot's `Lab` part: the state of each node's process, the sites and the active
+    /// faults. Returns null if the scenario has not created a cluster yet.
     fn lab_view(&self) -> Json {
         let Some(world) = self.runner.world_ref() else { return Json::Null };
         let process = |machine: &Machine| match (&machine.engine, machine.frozen) {
@@ -72,13 +71,7 @@ impl Session {
             (Some(_), true) => "frozen",
             (Some(_), false) => "running",
         };
-        let node = |machine: &Machine| {
-            json!({
-                "Name": machine.name,
-                "Process": process(machine),
-                "StorageCut": world.storage_cuts().contains(&machine.id),
-            })
-        };
+        let node = |machine: &Machine| json!({ "Name": machine.name, "Process": process(machine) });
 
         let state = world.newest_state();
         // A node that is joining is not in the state either, but its service is running.
@@ -90,18 +83,6 @@ impl Session {
             world.machines().values().partition(is_evicted);
 
         let machines = || members.iter().copied();
-        let pairs =
-            machines().flat_map(|a| machines().filter(move |b| b.id != a.id).map(move |b| (a, b)));
-        let links = pairs.map(|(a, b)| {
-            json!({ "From": a.name, "To": b.name, "Cut": world.cuts().contains(&(a.id, b.id)) })
-        });
-
-        let broken = world.devices().iter().filter(|(_, device)| device.is_broken);
-        let resource_name = |id| {
-            machines().find_map(|machine| {
-                Some(&world.state_of(machine.id)?.resources.get(id)?.config.name)
-            })
-        };
 
         let sites = world.sites();
         let witness_site = world
@@ -122,8 +103,7 @@ impl Session {
             "Sites": site_views.collect::<Vec<_>>(),
             "Nodes": machines().map(node).collect::<Vec<_>>(),
             "EvictedNodes": evicted.iter().map(|machine| &machine.name).collect::<Vec<_>>(),
-            "Links": links.collect::<Vec<_>>(),
-            "CutDevices": broken.filter_map(|(id, _)| resource_name(id)).collect::<Vec<_>>(),
+            "Faults": world.named_faults(),
         })
     }
 

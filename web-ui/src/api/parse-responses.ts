@@ -65,20 +65,36 @@ export function parseSnapshot(value: unknown): Snapshot | null {
 /** Returns null outside a lab. */
 export function parseLab(value: unknown): Lab | null {
   if (!isObject(value) || !Array.isArray(value.Nodes)) return null;
-  const links = Array.isArray(value.Links) ? value.Links.filter(isObject) : [];
+  const faults = isObject(value.Faults) ? value.Faults : {};
+  const list = (field: unknown): unknown[] => (Array.isArray(field) ? field : []);
+  const rows = (field: unknown) => list(field).map((row) => list(row).map(String));
+
+  const cables = rows(faults.Cables);
+  const nodes = (namedObjects(value.Nodes) as unknown as Lab['Nodes']).map((node) => ({
+    ...node,
+    StorageCut: list(faults.Storage).includes(node.Name),
+    Unplugged: cables.filter(([owner]) => owner === node.Name).map(([, network = '']) => network),
+  }));
+
+  // Each direction between two nodes is a link. A node's name has no space.
+  const links = new Map<string, Lab['Links'][number]>();
+  for (const { Name: From } of nodes) {
+    for (const { Name: To } of nodes) {
+      if (From !== To) links.set(`${From} ${To}`, { From, To, Cut: false });
+    }
+  }
+  for (const [from, to, network] of [...rows(faults.Links), ...rows(faults.NetworkLinks)]) {
+    const link = links.get([from, to].join(' '));
+    if (link === undefined) continue;
+    if (network === undefined) link.Cut = true;
+    else link.CutOn = [...(link.CutOn ?? []), network];
+  }
+
   return {
     ...(value as Partial<Lab>),
-    Nodes: namedObjects(value.Nodes) as unknown as Lab['Nodes'],
-    Links: links
-      .filter((link) => typeof link.From === 'string' && typeof link.To === 'string')
-      .map((link) => ({
-        From: link.From as string,
-        To: link.To as string,
-        Cut: link.Cut === true,
-        ...(Array.isArray(link.CutOn) && {
-          CutOn: link.CutOn.filter((network) => typeof network === 'number'),
-        }),
-      })),
+    Nodes: nodes,
+    Links: [...links.values()],
+    CutDevices: list(faults.Devices).map(String),
   };
 }
 

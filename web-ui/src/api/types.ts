@@ -125,7 +125,10 @@ export interface StepsResponse {
   Silent: string[];
 }
 
-/** GET /lab, served by the lab itself rather than by a node. */
+/**
+ * GET /lab, served by the lab itself rather than by a node. `parseLab` sorts its `Faults` into the
+ * nodes and links that they affect.
+ */
 export interface Lab {
   Url?: string;
   Directory?: string;
@@ -136,8 +139,8 @@ export interface Lab {
     ApiAddress?: string;
     Restarts?: number;
     StorageCut?: boolean;
-    /** The numbers of the networks on which its cable is pulled. */
-    Unplugged?: number[];
+    /** The networks on which its cable is pulled. */
+    Unplugged?: string[];
     /** Why the node failed to start. */
     Trouble?: string | null;
     /** Its store is damaged or lost and can be rebuilt from the other nodes. */
@@ -152,8 +155,8 @@ export interface Lab {
   /** The resources, such as the witness, whose device no node can reach. */
   CutDevices?: string[];
   Sites?: Site[];
-  /** `CutOn`: the network numbers, if the link is cut on some networks only. */
-  Links: { From: string; To: string; Cut: boolean; CutOn?: number[] }[];
+  /** `CutOn`: the networks, if the link is cut on some networks only. */
+  Links: { From: string; To: string; Cut: boolean; CutOn?: string[] }[];
 }
 
 /** The body of the stream's `snapshot` event. */

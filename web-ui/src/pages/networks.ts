@@ -37,7 +37,8 @@ export function cableItems(node: string, address: string): MenuItem[] {
   if (labNode === undefined || cluster.simulated !== null) return [];
 
   // A lab's network has the addresses 127.NUMBER.0.0, unless it is the only network.
-  const network = cluster.lab?.NetworkNames?.length === 1 ? 1 : Number(address.split('.')[1]);
-  const isPluggedIn = !labNode.Unplugged?.includes(network);
+  const names = cluster.lab?.NetworkNames ?? [];
+  const network = names.length === 1 ? 1 : Number(address.split('.')[1]);
+  const isPluggedIn = !labNode.Unplugged?.includes(names[network - 1] ?? '');
   return [{ key: 'cable', icon: 'plug', action: setCable(node, network, isPluggedIn) }];
 }

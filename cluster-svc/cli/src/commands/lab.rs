@@ -7,9 +7,11 @@ use wolfden_api::codes::win32;
 use wolfden_client::rest::Call;
 use wolfden_lab::faults;
 use wolfden_sim::fault::{Fault, ServiceFault, SiteFault};
-use wolfden_view::admin_command::AdminCommand;
-use wolfden_view::lab::{LabNodeView, LabView, LinkView, NewNode, SiteAction, StartSwitches};
+use wolfden_view::Accepted;
+use wolfden_view::admin_command::{AdminCommand, CommandLine};
+use wolfden_view::lab::{LabNodeView, LabView, NewNode, SiteAction, StartSwitches};
 use wolfden_view::lab_client::{ClientOutage, ClientView};
+use wolfden_view::request::RunCommand;
 
 use crate::args::{Lab, LabChange};
 use crate::error::invalid_usage;
@@ -153,17 +155,15 @@ async fn heal(session: &Session) -> Result<()> {
 
 /// Parses the command as a fault, as a scenario would, and injects the fault into the lab.
 async fn inject(session: &Session, change: LabChange) -> Result<()> {
-    let mut lab = session.client.lab().await?;
-    let fault = faults::parse(&lab, AdminCommand::Lab(change)).map_err(invalid_usage)?;
+    let before = session.client.lab().await?;
+    let line = CommandLine { command: AdminCommand::Lab(change), wait: session.wait };
+    let fault = faults::parse(&before, line.command.clone()).map_err(invalid_usage)?;
 
-    let known_limitations = lab.limitations.clone();
-    let responses = faults::inject(&session.client, &lab, &fault, wait_seconds(session))
-        .await
-        .map_err(invalid_usage)?;
-    for response in responses {
-        let response = response?;
-        lab = LabView { timed_out: lab.timed_out || response.timed_out, ..response };
-    }
+    // The command line says how long the lab waits. This only extends the client's timeout.
+    let call = session.client.lab_run_command(&RunCommand { words: line.words() });
+    let Accepted { timed_out, .. } = call.wait_if(wait_seconds(session)).await?;
+    let lab = LabView { timed_out, ..session.client.lab().await? };
+    let known_limitations = before.limitations;
 
     let mut message = match &fault {
         Fault::Service { kind: ServiceFault::Start, nodes } => nodes
@@ -338,33 +338,30 @@ fn format_lab(lab: &LabView) -> String {
         lab.nodes.iter().map(row),
     );
 
-    let describe_cuts = |link: &LinkView| {
-        let direction = format!("{} -> {}", link.from, link.to);
-        let per_network =
-            link.cut_on.iter().map(|number| format!("{direction} on network {number}")).collect();
-        if link.cut { vec![direction] } else { per_network }
-    };
-    let cables = lab.nodes.iter().flat_map(|node| {
-        node.unplugged
-            .iter()
-            .map(|number| format!("the cable of {} to network {number}", node.name))
-    });
-    let cut: Vec<String> = lab.links.iter().flat_map(describe_cuts).chain(cables).collect();
+    let faults = &lab.faults;
+    let mut cut = Vec::from_iter(faults.links.iter().map(|(from, to)| format!("{from} -> {to}")));
+    for (from, to, network) in &faults.network_links {
+        if !faults.links.contains(&(from.clone(), to.clone())) {
+            cut.push(format!("{from} -> {to} on {network}"));
+        }
+    }
+    cut.extend(
+        faults.cables.iter().map(|(node, network)| format!("the cable of {node} to {network}")),
+    );
     let links = if cut.is_empty() {
         "No links are cut.".to_owned()
     } else {
         format!("Cut: {}.", cut.join(", "))
     };
 
-    let storage_cut: Vec<&str> =
-        lab.nodes.iter().filter(|node| node.storage_cut).map(|node| node.name.as_str()).collect();
+    let storage_cut: Vec<&str> = faults.storage.iter().map(String::as_str).collect();
     let mut storage = if storage_cut.is_empty() {
         String::new()
     } else {
         format!("Cut off from the storage: {}.\n", storage_cut.join(", "))
     };
     storage.extend(
-        lab.cut_devices.iter().map(|device| format!("{device} is cut off from all nodes.\n")),
+        faults.devices.iter().map(|device| format!("{device} is cut off from all nodes.\n")),
     );
 
     let mut errors = String::new();

@@ -157,7 +157,8 @@ public abstract class ClusterCmdlet : PSCmdlet
             // The lab answers for the side that has quorum. This fails if the node is on the other
             // side.
             var mayBeCutOff =
-                node["Unplugged"] != null || lab["Links"].AsArray().Any(it => (bool)it["Cut"]);
+                lab["Faults"]["Cables"].AsArray().Count > 0
+                || lab["Faults"]["Links"].AsArray().Count > 0;
             if (mayBeCutOff && (string)node["Process"] == "running")
                 Connection.Find((string)node["ApiAddress"]).Get("/cluster");
         }

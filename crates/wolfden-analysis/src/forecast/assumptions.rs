@@ -9,7 +9,7 @@ use wolfden_engine::state::{GroupState, Node, NodeState, ResourceState};
 use wolfden_sim::machine::{Behaviour, FALSE_ONLINE_DETECTION_MS};
 use wolfden_sim::world::live_copy::{apply_fault, is_out_of_order};
 use wolfden_view::history::NOTABLE_FENCE_WAIT_MS;
-use wolfden_view::simulation::{ConditionSource, CutLink};
+use wolfden_view::simulation::ConditionSource;
 use wolfden_view::trace::{EntryPointFault, FaultKind};
 
 use super::run::RunResult;
@@ -199,20 +199,23 @@ fn node_conditions(copy: &ClusterCopy) -> impl Iterator<Item = String> {
 
 fn path_conditions(copy: &ClusterCopy) -> Vec<String> {
     let ClusterCopy { state, conditions, .. } = copy;
-    let describe = |link: &CutLink| {
-        let CutLink { from, to, network } = link;
-        let back = CutLink { from: to.clone(), to: from.clone(), network: *network };
-        let place = network.map(|number| format!(" on network {number}")).unwrap_or_default();
-        // A link that is cut in both directions is described only once.
-        match conditions.cut_links.contains(&back) {
-            true => (from < to).then(|| format!("between {from} and {to}{place}")),
-            false => Some(format!("from {from} to {to}{place}")),
-        }
-    };
+    let faults = &conditions.faults;
+    let whole = faults.links.iter().map(|(from, to)| (from, to, None));
+    let partial = faults.network_links.iter().map(|(from, to, network)| (from, to, Some(network)));
+    let cut: Vec<_> = whole.chain(partial).collect();
 
-    let mut links: Vec<String> = conditions.cut_links.iter().filter_map(describe).collect();
-    let mut cables: Vec<String> =
-        conditions.unplugged.iter().map(|(node, _)| node.clone()).collect();
+    let mut links = Vec::new();
+    for &(from, to, network) in &cut {
+        let place = network.map(|network| format!(" on {network}")).unwrap_or_default();
+        // A link that is cut in both directions is described only once.
+        if !cut.contains(&(to, from, network)) {
+            links.push(format!("from {from} to {to}{place}"));
+        } else if from < to {
+            links.push(format!("between {from} and {to}{place}"));
+        }
+    }
+
+    let mut cables: Vec<String> = faults.cables.iter().map(|(node, _)| node.clone()).collect();
     if conditions.source == ConditionSource::Nodes {
         let between = |a, b| {
             format!("between {} and {} on one network", state.node_name(a), state.node_name(b))
@@ -224,16 +227,14 @@ fn path_conditions(copy: &ClusterCopy) -> Vec<String> {
 
     let unpowered_sites: Vec<String> =
         conditions.sites.iter().filter(|site| site.down).map(|site| site.name.clone()).collect();
+    let storage = Vec::from_iter(faults.storage.clone());
+    let devices = Vec::from_iter(faults.devices.clone());
     let faults = [
         sentence(&links, "is cut", "are cut")
             .map(|rest| format!("The link{} {rest}", if links.len() > 1 { "s" } else { "" })),
         sentence(&cables, "has a cable pulled", "have cables pulled"),
-        sentence(&conditions.storage_cut, "cannot reach the storage", "cannot reach the storage"),
-        sentence(
-            &conditions.cut_devices,
-            "is cut off from all nodes",
-            "are cut off from all nodes",
-        ),
+        sentence(&storage, "cannot reach the storage", "cannot reach the storage"),
+        sentence(&devices, "is cut off from all nodes", "are cut off from all nodes"),
         sentence(&unpowered_sites, "has no power", "have no power"),
     ];
     let mut sentences: Vec<String> = faults.into_iter().flatten().collect();

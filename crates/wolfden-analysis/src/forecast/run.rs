@@ -261,7 +261,7 @@ pub(crate) fn run_question(
         duration_ms,
         after: sweep::cluster_status(world),
         outages: world.outages().groups.into_iter().filter(|outage| outage.was_online).collect(),
-        has_cut_links: !world.cuts().is_empty(),
+        has_cut_links: !world.faults().links.is_empty(),
         witness_defender: state_before.as_ref().and_then(|state| witness_defender(world, state)),
         cause,
         refusal,

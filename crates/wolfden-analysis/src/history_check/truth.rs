@@ -310,12 +310,12 @@ fn fingerprint(world: &World) -> Vec<u64> {
     let down_sites =
         world.sites().sites().iter().filter(|site| world.sites().is_down(site)).count();
     let cuts = [
-        world.cuts().len(),
-        world.network_cuts().len(),
-        world.pulled_cables().len(),
-        world.storage_cuts().len(),
+        world.faults().links.len(),
+        world.faults().network_links.len(),
+        world.faults().cables.len(),
+        world.faults().storage.len(),
         down_sites,
-        world.devices().values().filter(|device| device.is_broken).count(),
+        world.faults().devices.len(),
     ];
     let world_fingerprint =
         cuts.into_iter().map(|count| count as u64).chain([world.output().running_version]);
@@ -323,26 +323,27 @@ fn fingerprint(world: &World) -> Vec<u64> {
 }
 
 fn cuts(world: &World) -> BTreeSet<String> {
-    let links =
-        world.cuts().iter().filter(|(from, to)| from != to).map(|link| format!("link {link:?}"));
+    let links = world
+        .faults()
+        .links
+        .iter()
+        .filter(|(from, to)| from != to)
+        .map(|link| format!("link {link:?}"));
     let networks = world
-        .network_cuts()
+        .faults()
+        .network_links
         .iter()
         .filter(|(from, to, _)| from != to)
         .map(|link| format!("network {link:?}"));
-    let cables = world.pulled_cables().iter().map(|cable| format!("cable {cable:?}"));
-    let storage = world.storage_cuts().iter().map(|node| format!("storage {node}"));
+    let cables = world.faults().cables.iter().map(|cable| format!("cable {cable:?}"));
+    let storage = world.faults().storage.iter().map(|node| format!("storage {node}"));
     let sites = world
         .sites()
         .sites()
         .iter()
         .filter(|site| world.sites().is_down(site))
         .map(|site| format!("site {site}"));
-    let devices = world
-        .devices()
-        .iter()
-        .filter(|(_, device)| device.is_broken)
-        .map(|(id, _)| format!("device {id}"));
+    let devices = world.faults().devices.iter().map(|id| format!("device {id}"));
     links.chain(networks).chain(cables).chain(storage).chain(devices).chain(sites).collect()
 }
 

@@ -242,7 +242,7 @@ impl Design {
     pub fn removes_a_node(&self, world: &mut World, length: Millis) -> bool {
         let mut links = self.links(world);
         // Links that are already cut must stay cut afterwards.
-        links.retain(|link| !world.cuts().contains(link));
+        links.retain(|link| !world.faults().links.contains(link));
         let detection_ms = world.newest_state().map_or(0, |state| state.config.detection_time().0);
 
         world.measure_outages();

@@ -7,10 +7,7 @@ use reqwest::Method;
 use serde::de::DeserializeOwned;
 use wolfden_api::rpc::Kind;
 use wolfden_view::history::History;
-use wolfden_view::lab::{
-    CableChange, EndRequest, KillRequest, LabView, LinkChange, NewNode, PartitionRequest,
-    StartSwitches, StorageChange,
-};
+use wolfden_view::lab::{EndRequest, LabView, NewNode, StartSwitches};
 use wolfden_view::request::{
     Checkpoint, Control, Dependencies, JsonProperties, Locks, NewGroup, NewResource, NewRule,
     NewSet, NewType, ObjectPatch, Offline, Pause, Regroup, ResourceDetails, Resume, Rotation,
@@ -33,19 +30,6 @@ pub struct ImportOptions {
     pub dry_run: bool,
     /// Also delete what the text does not contain.
     pub exact: bool,
-}
-
-/// What a lab can do to the processes of a running node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NodeAction {
-    /// SIGKILL.
-    Kill,
-    /// SIGSTOP.
-    Freeze,
-    /// SIGCONT.
-    Thaw,
-    /// A graceful stop.
-    Stop,
 }
 
 /// The cluster as a whole.
@@ -541,34 +525,9 @@ impl Client {
         self.call(Method::POST, &["lab", "nodes", node, "start"]).json(&switches)
     }
 
-    pub fn lab_node_action(&self, node: &str, action: NodeAction) -> Call<LabView> {
-        self.call(Method::POST, &["lab", "nodes", node, action.path_segment()])
-    }
-
-    /// Kills or freezes only the Cluster service of a node.
-    pub fn lab_service_action(&self, node: &str, action: NodeAction) -> Call<LabView> {
-        self.lab_node_action(node, action)
-            .json(&wolfden_view::lab::FaultScope { service_only: true })
-    }
-
-    pub fn lab_kill(&self, body: &KillRequest) -> Call<LabView> {
-        self.call(Method::POST, &["lab", "kill"]).json(body)
-    }
-
-    pub fn lab_set_link(&self, body: &LinkChange) -> Call<LabView> {
-        self.call(Method::PUT, &["lab", "links"]).json(body)
-    }
-
-    pub fn lab_set_cables(&self, body: &CableChange) -> Call<LabView> {
-        self.call(Method::PUT, &["lab", "cables"]).json(body)
-    }
-
-    pub fn lab_partition(&self, body: &PartitionRequest) -> Call<LabView> {
-        self.call(Method::PUT, &["lab", "partition"]).json(body)
-    }
-
-    pub fn lab_set_storage_path(&self, body: &StorageChange) -> Call<LabView> {
-        self.call(Method::PUT, &["lab", "storage"]).json(body)
+    /// Like [`Client::run_command`], but also injects faults and starts or adds nodes.
+    pub fn lab_run_command(&self, body: &RunCommand) -> Call<Accepted> {
+        self.call(Method::POST, &["lab", "commands"]).json(body)
     }
 
     pub fn lab_change_site(
@@ -582,17 +541,6 @@ impl Client {
     /// Restores all links and storage paths, and resumes or starts all nodes.
     pub fn lab_heal(&self) -> Call<LabView> {
         self.call(Method::POST, &["lab", "heal"])
-    }
-}
-
-impl NodeAction {
-    fn path_segment(self) -> &'static str {
-        match self {
-            NodeAction::Kill => "kill",
-            NodeAction::Freeze => "freeze",
-            NodeAction::Thaw => "thaw",
-            NodeAction::Stop => "stop",
-        }
     }
 }
 

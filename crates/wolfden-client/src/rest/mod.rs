@@ -19,7 +19,7 @@ use wolfden_api::codes::win32::ERROR_ACCESS_DENIED;
 use wolfden_view::request::{PREFIX, STATE_HEADER};
 use wolfden_view::{Outcome, RefusalBody, RefusalView};
 
-pub use self::endpoints::{ImportOptions, NodeAction};
+pub use self::endpoints::ImportOptions;
 pub use self::error::{Error, NoResponse, ResponseProblem};
 pub use self::server_sent_events::{Event, EventStream};
 use crate::tls;

@@ -106,7 +106,7 @@ impl MajorityKeepsQuorum {
         let is_healthy = rates.loss == 0
             && rates.max_delay_ms <= MAX_LINK_DELAY_MS
             && world.is_fully_connected()
-            && world.storage_cuts().is_empty()
+            && world.faults().storage.is_empty()
             && !world.machines().values().any(|m| m.frozen || m.rejoining.is_some() || is_slow(m));
         // What happened before the first check is not known.
         if !is_healthy || self.responsive.is_empty() {

@@ -60,8 +60,6 @@ pub struct Device {
     pub timing: ArbitrationTiming,
     /// Maximum access latency, ms; 0 is a healthy device.
     pub max_latency_ms: u64,
-    /// Every access fails.
-    pub is_broken: bool,
     /// How often it was wiped.
     pub wipe_count: u64,
     /// Nothing can be written to the witness's store; the small files still can.
@@ -82,7 +80,6 @@ impl Device {
             grace_requests: VecMap::new(),
             timing,
             max_latency_ms: 0,
-            is_broken: false,
             wipe_count: 0,
             is_full: false,
         }

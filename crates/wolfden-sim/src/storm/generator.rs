@@ -326,11 +326,11 @@ impl ActionGenerator {
             self.is_burst = false;
 
             let unresponsive = world.machines().values().find(|m| !m.is_responsive());
-            let action = if !world.cuts().is_empty() {
+            let action = if !world.faults().links.is_empty() {
                 Fault::RepairLinks.into()
             } else if let Some(machine) = unresponsive {
                 node_fault(world, if machine.frozen { Thaw } else { Start }, machine.id)
-            } else if let Some(cut) = world.storage_cuts().first() {
+            } else if let Some(cut) = world.faults().storage.first() {
                 cut_storage(world, *cut, false)
             } else if host.is_none() || up.len() < world.machines().len() {
                 Action::Write(node, 1)
@@ -350,9 +350,9 @@ impl ActionGenerator {
         self.faults_left -= 1;
         let host = host.unwrap_or(node);
         let was_burst = self.is_burst;
-        self.is_burst = world.cuts().is_empty() || self.rng.chance_permille(400);
+        self.is_burst = world.faults().links.is_empty() || self.rng.chance_permille(400);
 
-        if world.cuts().is_empty() && was_burst {
+        if world.faults().links.is_empty() && was_burst {
             // One bit for each node. All zeros and all ones are excluded, so neither side is empty.
             let mask = self.rng.between(1, (1 << world.machines().len()) - 2);
             let members =
@@ -372,7 +372,7 @@ impl ActionGenerator {
             ),
             5 | 6 => cut_storage(world, host, true),
             7 | 8 => {
-                cut_storage(world, world.storage_cuts().first().copied().unwrap_or(node), false)
+                cut_storage(world, world.faults().storage.first().copied().unwrap_or(node), false)
             }
             9 => node_fault(
                 world,
@@ -408,7 +408,7 @@ impl ActionGenerator {
     ) -> Option<Action> {
         let networks =
             world.newest_state().map(|state| state.config.networks.as_slice()).unwrap_or_default();
-        let network = match world.network_cuts().first() {
+        let network = match world.faults().network_links.first() {
             None => {
                 let index = self.rng.between(0, u64::from(settings.networks.saturating_sub(1)));
                 networks.get(usize::try_from(index).ok()?)?

@@ -85,10 +85,9 @@ impl World {
     /// Can this machine use the device at the moment? A file share is reached through the network.
     #[must_use]
     pub fn can_reach_device(&self, node: NodeId, resource: Guid) -> bool {
-        let is_usable = |device: &Device| {
-            !device.is_broken && (device.kind == Witness::Disk || !self.is_unplugged(node))
-        };
-        !self.faults.storage_cuts.contains(&node)
+        let is_usable = |device: &Device| device.kind == Witness::Disk || !self.is_unplugged(node);
+        !self.faults.storage.contains(&node)
+            && !self.faults.devices.contains(&resource)
             && self.sites.path_to_device(&node, &resource).is_some()
             && self.devices.get(&resource).is_some_and(is_usable)
     }

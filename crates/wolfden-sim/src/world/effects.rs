@@ -48,7 +48,7 @@ impl World {
             let is_out_of_reach = |volume: SharedVolume<'_>| {
                 self.sites.path_to_device(&id, &volume.disk.id).is_none()
             };
-            let is_cut = self.faults.storage_cuts.contains(&id)
+            let is_cut = self.faults.storage.contains(&id)
                 || engine.state().shared_volumes().any(is_out_of_reach);
             Event::Batch(vec![Event::StoragePath { is_cut }, event])
         };

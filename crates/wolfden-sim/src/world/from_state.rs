@@ -8,7 +8,7 @@ use wolfden_engine::replica::{HardState, RaftSnapshot, StoredState, Voters};
 use wolfden_engine::state::{ClusterState, NodeState};
 use wolfden_engine::{ApplyMode, NetworkLayout, SharedApplyCache};
 
-use super::ActiveFaults;
+use super::Faults;
 use super::behaviours::Behaviours;
 use super::events::SimEvent;
 use super::sites::{Sites, follow_configuration};
@@ -101,7 +101,6 @@ impl World {
             resource: *id,
             kind: device.kind,
             timing: device.timing,
-            is_broken: device.is_broken,
         });
         let running = self.machines.values().filter(|machine| machine.engine.is_some());
         Some(Snapshot {
@@ -125,7 +124,7 @@ pub struct Snapshot {
     pub state: ClusterState,
     networks: NetworkLayout,
     sites: Sites,
-    faults: ActiveFaults,
+    faults: Faults,
     behaviours: Behaviours,
     devices: Vec<DeviceSnapshot>,
     /// If the world continues a running cluster: the nodes whose services run, each with whether it
@@ -138,7 +137,6 @@ struct DeviceSnapshot {
     resource: Guid,
     kind: Witness,
     timing: ArbitrationTiming,
-    is_broken: bool,
 }
 
 impl Snapshot {
@@ -157,11 +155,13 @@ impl Snapshot {
         copy.networks = self.networks.clone();
         copy.sites = self.sites.clone();
         copy.faults = self.faults.clone();
+        if !is_resumed {
+            copy.faults.devices.clear();
+        }
         copy.behaviours = self.behaviours.clone();
-        for &DeviceSnapshot { resource, kind, timing, is_broken } in &self.devices {
+        for &DeviceSnapshot { resource, kind, timing } in &self.devices {
             let device = copy.devices.entry(resource).or_insert_with(|| Device::new(kind, timing));
             device.timing = timing;
-            device.is_broken = is_resumed && is_broken;
         }
 
         if let Some(running) = &self.resumed {

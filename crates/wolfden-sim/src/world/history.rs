@@ -14,8 +14,7 @@ use wolfden_view::history::{
     Cuts, Fact, History, HistoryBuilder, NodeObserver, Process, Record, ResourceLane, StateObserver,
 };
 
-use super::ActiveFaults;
-use super::World;
+use super::{Faults, World};
 use crate::machine::Machine;
 
 /// A history that is being recorded.
@@ -41,10 +40,10 @@ struct Service {
 /// What is cut, in the form that is cheap to compare.
 #[derive(Default)]
 struct RawCuts {
-    connections: ActiveFaults,
+    faults: Faults,
     sites: Vec<String>,
-    /// The broken devices, each with the name that its resource had when it broke.
-    devices: Vec<(Guid, String)>,
+    /// The name that the resource of each broken device had when the device broke.
+    device_names: BTreeMap<Guid, String>,
 }
 
 impl World {
@@ -236,50 +235,28 @@ impl HistoryRecorder {
 
     fn observe_cuts(&mut self, world: &World) {
         let down_sites = || world.sites.sites().iter().filter(|site| world.sites.is_down(site));
-        let broken_devices =
-            || world.devices.iter().filter(|(_, device)| device.is_broken).map(|(id, _)| id);
-        let RawCuts { connections, sites, devices } = &self.cuts;
-        let is_unchanged = *connections == world.faults
-            && sites.iter().eq(down_sites())
-            && devices.iter().map(|(id, _)| id).eq(broken_devices());
-        if is_unchanged {
+        let RawCuts { faults, sites, device_names } = &self.cuts;
+        if *faults == world.faults && sites.iter().eq(down_sites()) {
             return;
         }
 
         let with_name = |id: &Guid| {
-            let known = devices.iter().find(|(known, _)| known == id).cloned();
-            known.unwrap_or_else(|| (*id, world.resource_name(*id)))
+            (*id, device_names.get(id).cloned().unwrap_or_else(|| world.resource_name(*id)))
         };
         self.cuts = RawCuts {
-            connections: world.faults.clone(),
+            faults: world.faults.clone(),
             sites: down_sites().cloned().collect(),
-            devices: broken_devices().map(with_name).collect(),
+            device_names: world.faults.devices.iter().map(with_name).collect(),
         };
         self.add_cuts(world);
     }
 
     fn add_cuts(&mut self, world: &World) {
         let name = |id: &NodeId| world.machines.get(id).map(|machine| machine.name.clone());
-        let link_names = |(from, to): (NodeId, NodeId)| {
-            if from == to { None } else { name(&from).zip(name(&to)) }
-        };
-        let partial = world
-            .faults
-            .network_cuts
-            .iter()
-            .map(|(from, to, _)| (*from, *to))
-            .filter(|link| !world.faults.cuts.contains(link));
-
-        let network_name = |id: &Guid| {
-            let networks = &world.newest_state()?.config.networks;
-            networks.iter().find(|network| network.id == *id).map(|network| network.name.clone())
-        };
-        let mut cables: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-        for (node, network) in world.faults.unplugged.iter() {
-            if let Some(node) = name(node) {
-                cables.entry(node).or_default().extend(network_name(network));
-            }
-        }
+        let mut faults = world.named_faults();
+        faults.links.retain(|(from, to)| from != to);
+        faults.network_links.retain(|(from, to, _)| from != to);
+        faults.devices = self.cuts.device_names.values().cloned().collect();
 
         let mut device_paths: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
         for device in world.devices.keys() {
@@ -290,12 +267,8 @@ impl HistoryRecorder {
         }
 
         let cuts = Cuts {
-            links: world.faults.cuts.iter().copied().filter_map(link_names).collect(),
-            partial_links: partial.filter_map(link_names).collect(),
-            cables,
-            storage: world.faults.storage_cuts.iter().filter_map(name).collect(),
+            faults,
             sites: self.cuts.sites.iter().cloned().collect(),
-            devices: self.cuts.devices.iter().map(|(_, name)| name.clone()).collect(),
             device_paths,
             limitations: BTreeSet::new(),
         };

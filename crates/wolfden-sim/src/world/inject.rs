@@ -6,7 +6,7 @@ use wolfden_engine::Engine;
 use wolfden_engine::Event;
 use wolfden_engine::state::ClusterState;
 
-use super::World;
+use super::{Faults, World};
 use crate::fault::{
     Behaviour, Call, DeviceFault, Fault, ServiceFault, SiteFault, StoreFault, Unhealed,
 };
@@ -31,8 +31,8 @@ impl World {
                 self.cut(self.find_node(a)?, self.find_node(b)?, *cut)
             }
             Fault::Link { a, b, one_way: true, cut } => {
-                let link = (self.find_node(a)?, self.find_node(b)?);
-                self.cut_one_way(link, *cut);
+                let (from, to) = (self.find_node(a)?, self.find_node(b)?);
+                self.faults.set_link(from, to, *cut);
             }
             Fault::Network { network, part, cut } => {
                 let id = self.find_network(network)?;
@@ -68,20 +68,15 @@ impl World {
             }
             Fault::RepairLinks => self.repair_links(),
             Fault::Partition { sides } => {
-                let side_of = |name: &String| sides.iter().position(|side| side.contains(name));
-                let sides: Vec<_> = self
-                    .machines
-                    .values()
-                    .map(|machine| (machine.id, side_of(&machine.name)))
-                    .collect();
+                // The machines that no side names form a side of their own.
+                let mut machines = vec![Vec::new(); sides.len() + 1];
+                for machine in self.machines.values() {
+                    let side = sides.iter().position(|side| side.contains(&machine.name));
+                    machines[side.unwrap_or(sides.len())].push(machine.id);
+                }
 
                 self.sites.repair_links();
-                self.faults.network_cuts.clear();
-                for (a, side_a) in &sides {
-                    for (b, side_b) in sides.iter().filter(|(b, _)| a < b) {
-                        self.cut(*a, *b, side_a != side_b);
-                    }
-                }
+                self.faults.partition(&machines);
             }
             Fault::Storage { nodes, cut } => {
                 for name in nodes {
@@ -90,16 +85,15 @@ impl World {
             }
             Fault::Witness { cut } => {
                 let witness = self.current_state()?.quorum_resource().map(|resource| resource.id);
-                let device =
-                    witness.and_then(|id| self.devices.get_mut(&id)).ok_or(SimError::NoWitness)?;
-                device.is_broken = *cut;
+                let device = witness.filter(|id| self.devices.contains_key(id));
+                self.faults.set_device(device.ok_or(SimError::NoWitness)?, *cut);
             }
             Fault::Device { device: name, fault } => {
                 let id = self.find_resource(name)?;
                 let device =
                     self.devices.get_mut(&id).ok_or_else(|| not_found("quorum device", name))?;
                 match *fault {
-                    DeviceFault::Broken(is_broken) => device.is_broken = is_broken,
+                    DeviceFault::Broken(is_broken) => self.faults.set_device(id, is_broken),
                     DeviceFault::Full(is_full) => device.is_full = is_full,
                     DeviceFault::LosesReservation => device.clear_reservation(),
                     DeviceFault::LosesData => device.wipe(),
@@ -244,10 +238,9 @@ impl World {
     /// Repairs all links, storage paths, quorum devices and stores.
     pub(crate) fn repair_hardware(&mut self) {
         self.repair_links();
-        self.faults.storage_cuts.clear();
+        self.faults = Faults::default();
         for device in self.devices.values_mut() {
             device.max_latency_ms = 0;
-            device.is_broken = false;
             device.is_full = false;
         }
         for machine in self.machines.values_mut() {

@@ -15,82 +15,57 @@ use crate::machine::Machine;
 impl World {
     /// Cuts or repairs a link, both ways.
     pub fn cut(&mut self, a: NodeId, b: NodeId, cut: bool) {
-        self.cut_one_way((a, b), cut);
-        self.cut_one_way((b, a), cut);
-    }
-
-    /// Cuts one direction of a link, or repairs it on all networks.
-    pub(super) fn cut_one_way(&mut self, link: (NodeId, NodeId), cut: bool) {
-        if cut {
-            self.faults.cuts.insert(link);
-        } else {
-            self.faults.cuts.remove(&link);
-            self.faults.network_cuts.retain(|(from, to, _)| (*from, *to) != link);
-        }
+        self.faults.set_link(a, b, cut);
+        self.faults.set_link(b, a, cut);
     }
 
     /// Cuts or repairs a link of one network, both ways. That includes a cross-subnet route with
     /// one end there.
     pub fn cut_network_link(&mut self, a: NodeId, b: NodeId, network: Guid, cut: bool) {
-        for link in [(a, b, network), (b, a, network)] {
-            if cut {
-                self.faults.network_cuts.insert(link);
-            } else {
-                self.faults.network_cuts.remove(&link);
-            }
-        }
+        self.faults.set_network_link(a, b, network, cut);
+        self.faults.set_network_link(b, a, network, cut);
     }
 
     /// Pulls or plugs in a machine's cable on one network, or all of its cables. Cables that it
     /// lacks are ignored.
     pub fn cut_cables(&mut self, node: NodeId, network: Option<Guid>, cut: bool) {
         let is_selected = |id: &Guid| network.is_none_or(|network| network == *id);
-        let count_before = self.faults.unplugged.len();
+        let count_before = self.faults.cables.len();
         if cut {
             let cables: Vec<_> =
                 self.networks_of(node).filter(is_selected).map(|network| (node, network)).collect();
-            self.faults.unplugged.extend(cables);
+            self.faults.cables.extend(cables);
         } else {
-            self.faults
-                .unplugged
-                .retain(|(other, network)| *other != node || !is_selected(network));
+            self.faults.cables.retain(|(other, network)| *other != node || !is_selected(network));
         }
 
         self.output.running_version += 1;
-        if self.faults.unplugged.len() != count_before
+        if self.faults.cables.len() != count_before
             && self.machines.get(&node).is_some_and(Machine::is_responsive)
         {
             self.step(node, self.media_sense(node));
         }
     }
 
-    /// The cables that are pulled, by machine and network.
-    #[must_use]
-    pub fn pulled_cables(&self) -> &VecSet<(NodeId, Guid)> {
-        &self.faults.unplugged
-    }
-
     /// Repairs all links, and plugs in all cables.
     pub fn repair_links(&mut self) {
-        self.faults.cuts.clear();
-        self.faults.network_cuts.clear();
+        self.faults.partition(&[]);
         self.sites.repair_links();
-        while let Some(&(node, _)) = self.faults.unplugged.first() {
+        while let Some(&(node, _)) = self.faults.cables.first() {
             self.cut_cables(node, None, false);
         }
     }
 
     /// The event that reports a machine's pulled cables to its engine.
     pub(super) fn media_sense(&self, node: NodeId) -> Event {
-        let pulled = self.faults.unplugged.iter().filter(|(other, _)| *other == node);
-        Event::MediaSense { disconnected: pulled.map(|(_, network)| *network).collect() }
+        Event::MediaSense { disconnected: self.faults.pulled_cables(&node).copied().collect() }
     }
 
     /// Whether a machine's cables are pulled on all networks that clients use.
     #[must_use]
     pub fn is_cut_off_from_clients(&self, node: NodeId) -> bool {
-        let is_pulled = |network| self.faults.unplugged.contains(&(node, network));
-        !self.faults.unplugged.is_empty()
+        let is_pulled = |network| self.faults.cables.contains(&(node, network));
+        !self.faults.cables.is_empty()
             && self
                 .newest_state()
                 .is_some_and(|state| state.is_cut_off_from_clients(node, is_pulled))
@@ -98,20 +73,18 @@ impl World {
 
     /// Whether all cables of a machine are pulled.
     pub(crate) fn is_unplugged(&self, node: NodeId) -> bool {
-        self.faults.unplugged.iter().any(|(other, _)| *other == node)
-            && self
-                .networks_of(node)
-                .all(|network| self.faults.unplugged.contains(&(node, network)))
+        self.faults.cables.iter().any(|(other, _)| *other == node)
+            && self.networks_of(node).all(|network| self.faults.cables.contains(&(node, network)))
     }
 
     /// Whether a message gets through to the receiver's interface on this network; `None` means the
     /// first route.
     pub(super) fn can_deliver(&self, from: NodeId, to: NodeId, network: Option<Guid>) -> bool {
-        if self.faults.cuts.contains(&(from, to)) {
+        if self.faults.links.contains(&(from, to)) {
             return false;
         }
         let has_network_faults =
-            !self.faults.network_cuts.is_empty() || !self.faults.unplugged.is_empty();
+            !self.faults.network_links.is_empty() || !self.faults.cables.is_empty();
         if from == to || !has_network_faults {
             return true;
         }
@@ -128,8 +101,8 @@ impl World {
 
         let is_broken = |node: NodeId, network: Option<Guid>| {
             let Some(network) = network else { return false };
-            self.faults.unplugged.contains(&(node, network))
-                || self.faults.network_cuts.contains(&(from, to, network))
+            self.faults.cables.contains(&(node, network))
+                || self.faults.network_links.contains(&(from, to, network))
         };
         !is_broken(from, sender_network) && !is_broken(to, receiver_network)
     }
@@ -153,14 +126,13 @@ impl World {
     /// Whether all machines can exchange messages.
     #[must_use]
     pub fn is_fully_connected(&self) -> bool {
-        let unplugged: VecSet<NodeId> =
-            self.faults.unplugged.iter().map(|(node, _)| *node).collect();
+        let unplugged: VecSet<NodeId> = self.faults.cables.iter().map(|(node, _)| *node).collect();
         // Only pairs with a pulled cable or a cut network need to be checked for another route.
         let unplugged_pairs =
             unplugged.iter().flat_map(|a| self.machines.keys().map(move |b| (*a, *b)));
         let mut pairs =
-            self.faults.network_cuts.iter().map(|(a, b, _)| (*a, *b)).chain(unplugged_pairs);
-        self.faults.cuts.is_empty() && pairs.all(|(a, b)| self.is_connected(a, b))
+            self.faults.network_links.iter().map(|(a, b, _)| (*a, *b)).chain(unplugged_pairs);
+        self.faults.links.is_empty() && pairs.all(|(a, b)| self.is_connected(a, b))
     }
 
     fn routes(&self, from: NodeId, to: NodeId) -> impl Iterator<Item = Route<'_>> {

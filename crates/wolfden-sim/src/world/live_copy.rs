@@ -9,7 +9,7 @@
 
 use wolfden_api::call::EntryPoint;
 use wolfden_api::{Guid, Millis, NodeId, Witness, built_in_types};
-use wolfden_engine::state::{ClusterState, Network, NodeState, Resource, ResourceState};
+use wolfden_engine::state::{ClusterState, NodeState, Resource, ResourceState};
 use wolfden_engine::{Engine, Event};
 use wolfden_view::simulation::{ConditionSource, Conditions};
 use wolfden_view::trace::{EntryPointFault, FaultKind};
@@ -104,17 +104,16 @@ impl World {
             world.break_paths(state, conditions);
             // The owner of an online device must reach it to take its reservation again. The second
             // call of `break_paths` below brings these faults back.
-            for (id, device) in world.devices.iter_mut() {
+            for id in world.devices.keys() {
                 let Some(held) =
                     state.resources.get(id).filter(|held| held.state == ResourceState::Online)
                 else {
                     continue;
                 };
-                device.is_broken = false;
-                world
-                    .faults
-                    .storage_cuts
-                    .retain(|node| state.groups.get(&held.group).is_none_or(|g| g.owner != *node));
+                world.faults.set_device(*id, false);
+                if let Some(group) = state.groups.get(&held.group) {
+                    world.faults.set_storage(group.owner, false);
+                }
             }
         }
 
@@ -229,8 +228,8 @@ impl World {
     /// Creates the disks and shares, and the sites with their distances.
     fn add_devices(&mut self, state: &ClusterState, conditions: &Conditions) {
         for resource in state.resources.values() {
-            if let Some(device) = self.configure_device(state, resource) {
-                device.is_broken = is_out_of_order(state, resource, conditions);
+            if self.configure_device(state, resource).is_some() {
+                self.faults.set_device(resource.id, is_out_of_order(state, resource, conditions));
             }
         }
 
@@ -249,39 +248,20 @@ impl World {
 
     /// Cuts links and storage paths, and pulls cables.
     fn break_paths(&mut self, state: &ClusterState, conditions: &Conditions) {
-        let id_of = |name: &str| state.find_node(name).map(|node| node.id);
-        for link in &conditions.cut_links {
-            let Some(from) = id_of(&link.from) else { continue };
-            let Some(to) = id_of(&link.to) else { continue };
-            let Some(number) = link.network else {
-                self.faults.cuts.insert((from, to));
-                continue;
-            };
-            if let Some(network) = lab_network(state, number) {
-                self.faults.network_cuts.insert((from, to, network));
-            }
-        }
-
-        for (name, number) in conditions.unplugged.iter() {
-            if let Some(node) = id_of(name)
-                && let Some(network) = lab_network(state, *number)
-            {
-                self.faults.unplugged.insert((node, network));
-            }
-        }
+        let networks = &state.config.networks;
+        let faults = conditions.faults.translate(
+            |node| Some(state.find_node(node)?.id),
+            |name| Some(networks.iter().find(|network| network.name == *name)?.id),
+            |name| Some(state.find_resource(name)?.id).filter(|id| self.devices.contains_key(id)),
+        );
+        self.faults.extend(faults);
         if conditions.source == ConditionSource::Nodes {
             let both_ways =
                 |&(a, b, network): &(NodeId, NodeId, Guid)| [(a, b, network), (b, a, network)];
-            self.faults.network_cuts.extend(state.lost_links.iter().flat_map(both_ways));
-            self.faults.unplugged.extend(state.disconnected.iter().copied());
+            self.faults.network_links.extend(state.lost_links.iter().flat_map(both_ways));
+            self.faults.cables.extend(state.disconnected.iter().copied());
         }
 
-        for resource in conditions.cut_devices.iter().filter_map(|name| state.find_resource(name)) {
-            if let Some(device) = self.devices.get_mut(&resource.id) {
-                device.is_broken = true;
-            }
-        }
-        self.faults.storage_cuts.extend(node_ids(state, &conditions.storage_cut));
         for site in &conditions.sites {
             self.sites.set_down(&site.name, site.down);
         }
@@ -329,8 +309,8 @@ pub fn custom_witness(state: &ClusterState) -> Option<&Resource> {
 pub fn is_out_of_order(state: &ClusterState, resource: &Resource, conditions: &Conditions) -> bool {
     state.is_quorum_resource(resource.id)
         && resource.state == ResourceState::Failed
-        && conditions.storage_cut.is_empty()
-        && conditions.cut_devices.is_empty()
+        && conditions.faults.storage.is_empty()
+        && conditions.faults.devices.is_empty()
         && !conditions.is_witness_reachable
 }
 
@@ -366,15 +346,4 @@ pub fn apply_fault(behaviour: &mut Behaviour, fault: &EntryPointFault) -> bool {
 
 fn node_ids(state: &ClusterState, names: &[String]) -> Vec<NodeId> {
     names.iter().filter_map(|name| state.find_node(name)).map(|node| node.id).collect()
-}
-
-/// The lab network with this number: it has the addresses 127.NUMBER.0.0, unless it is the only
-/// one.
-fn lab_network(state: &ClusterState, number: u8) -> Option<Guid> {
-    let networks = &state.config.networks;
-    let address = format!("127.{number}.0.1");
-    let is_match = |network: &&Network| {
-        networks.len() == 1 || network.subnet.is_some_and(|net| net.contains(&address))
-    };
-    networks.iter().find(is_match).map(|network| network.id)
 }

@@ -294,8 +294,10 @@ impl HistoryState {
     /// The item that reports these cuts. If the storage is at a site that loses or regains power,
     /// a lab also lists every node's path to the storage, which is not a separate event.
     fn cut_item(&self, mut cuts: Cuts) -> Item {
-        if !cuts.sites.is_empty() && self.nodes.keys().all(|name| cuts.storage.contains(name)) {
-            cuts.storage.clear();
+        if !cuts.sites.is_empty()
+            && self.nodes.keys().all(|name| cuts.faults.storage.contains(name))
+        {
+            cuts.faults.storage.clear();
         }
         Item { cuts: Some(Box::new(cuts)), ..Item::default() }
     }

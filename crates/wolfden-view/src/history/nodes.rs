@@ -815,7 +815,7 @@ impl HistoryState {
             let report = node.current_report()?;
             let reaches = |other: &String| {
                 let link = (other.clone(), name.clone());
-                let is_cut = self.cuts.last().is_some_and(|cuts| cuts.links.contains(&link));
+                let is_cut = self.cuts.last().is_some_and(|cuts| cuts.faults.links.contains(&link));
                 other != removed && !is_cut && !report.unheard.contains(other)
             };
             let is_on_side = |voter: &&String| match witness_host {
@@ -965,8 +965,8 @@ impl HistoryState {
             (from == name || to == name) && self.is_running(from) && self.is_running(to)
         };
         let affects_node = |cut: &&ActiveCut| {
-            cut.cuts.links.iter().any(is_own_link)
-                || (is_unplugged && cut.cuts.cables.contains_key(name))
+            cut.cuts.faults.links.iter().any(is_own_link)
+                || (is_unplugged && cut.cuts.unplugged_nodes().iter().any(|node| *node == name))
         };
         // A cut takes the detection time to be noticed, and as long again to be resolved. The node
         // has survived older ones.
@@ -989,11 +989,12 @@ impl HistoryState {
     }
 
     fn can_affect_quorum(&self, cuts: &Cuts) -> bool {
-        let mut links = cuts.links.iter().chain(&cuts.partial_links);
+        let partial_links = cuts.partial_links();
+        let mut links = cuts.faults.links.iter().chain(&partial_links);
         let affects_network = links.any(|(from, to)| self.is_running(from) && self.is_running(to))
-            || cuts.cables.keys().any(|node| self.is_running(node));
-        let affects_storage =
-            !cuts.devices.is_empty() || cuts.storage.iter().any(|node| self.is_running(node));
+            || cuts.unplugged_nodes().iter().any(|node| self.is_running(node));
+        let affects_storage = !cuts.faults.devices.is_empty()
+            || cuts.faults.storage.iter().any(|node| self.is_running(node));
         let has_witness = self.membership().is_some_and(|membership| membership.witness.is_some());
         affects_network || (affects_storage && has_witness) || !cuts.sites.is_empty()
     }
@@ -1092,9 +1093,11 @@ impl HistoryState {
             self.membership().and_then(|membership| membership.witness.as_ref()?.name.as_ref());
         let without_path = name.and_then(|name| cuts.device_paths.get(name));
         let is_cut_off = |voter: &String| {
-            cuts.storage.contains(voter) || without_path.is_some_and(|nodes| nodes.contains(voter))
+            cuts.faults.storage.contains(voter)
+                || without_path.is_some_and(|nodes| nodes.contains(voter))
         };
-        name.is_some_and(|name| cuts.devices.contains(name)) || votes.present.iter().all(is_cut_off)
+        name.is_some_and(|name| cuts.faults.devices.contains(name))
+            || votes.present.iter().all(is_cut_off)
     }
 
     /// The status of the witness, and the node that holds it or held it last.

@@ -9,6 +9,7 @@ use wolfden_api::Guid;
 use wolfden_engine::state::MoveKind;
 use wolfden_engine::{Activity, Lineage, MembershipPhase};
 
+use crate::active_faults::ActiveFaults;
 use crate::lab::LabView;
 
 /// A fact, and since when it holds.
@@ -287,22 +288,12 @@ pub enum Process {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub struct Cuts {
-    /// Links that are cut on all networks, one direction each: from, to.
-    pub links: BTreeSet<(String, String)>,
-    /// Links that are cut on some networks, one direction each.
-    pub partial_links: BTreeSet<(String, String)>,
-    /// Nodes with a pulled cable, each with the names of those cables' networks.
-    pub cables: BTreeMap<String, BTreeSet<String>>,
-    /// Nodes that cannot reach the witness and the disks.
-    pub storage: BTreeSet<String>,
+    pub faults: ActiveFaults,
     /// Sites without power.
     pub sites: BTreeSet<String>,
-    /// Resources, such as the witness, whose device no node can reach.
-    #[serde(default)]
-    pub devices: BTreeSet<String>,
     /// Resources whose device is at a site without power or behind a cut site link, each with the
     /// nodes that cannot reach it. A lab keeps all its devices at one site, and lists the nodes
-    /// under `storage` instead.
+    /// in [`ActiveFaults::storage`] instead.
     #[serde(default)]
     pub device_paths: BTreeMap<String, BTreeSet<String>>,
     /// As in [`LabView::limitations`].
@@ -312,32 +303,8 @@ pub struct Cuts {
 
 impl From<&LabView> for Cuts {
     fn from(lab: &LabView) -> Cuts {
-        let ends = |link: &crate::lab::LinkView| (link.from.clone(), link.to.clone());
-        let network_name =
-            |number: &u8| lab.network_names.get(usize::from(*number).checked_sub(1)?).cloned();
         Cuts {
-            links: lab.links.iter().filter(|link| link.cut).map(ends).collect(),
-            partial_links: lab
-                .links
-                .iter()
-                .filter(|link| !link.cut && !link.cut_on.is_empty())
-                .map(ends)
-                .collect(),
-            cables: lab
-                .nodes
-                .iter()
-                .filter(|node| !node.unplugged.is_empty())
-                .map(|node| {
-                    (node.name.clone(), node.unplugged.iter().filter_map(network_name).collect())
-                })
-                .collect(),
-            storage: lab
-                .nodes
-                .iter()
-                .filter(|node| node.storage_cut)
-                .map(|node| node.name.clone())
-                .collect(),
-            devices: lab.cut_devices.iter().cloned().collect(),
+            faults: lab.faults.clone(),
             device_paths: BTreeMap::new(),
             limitations: lab.limitations.iter().cloned().collect(),
             sites: lab

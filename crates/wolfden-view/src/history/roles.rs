@@ -661,8 +661,11 @@ impl HistoryState {
 
         let node_incident =
             self.nodes.get(node).filter(|node| node.is_unhealthy()).and_then(|node| node.incident);
-        let device_cut =
-            self.incidents.active_cuts.iter().find(|cut| cut.cuts.devices.contains(&item.name));
+        let device_cut = self
+            .incidents
+            .active_cuts
+            .iter()
+            .find(|cut| cut.cuts.faults.devices.contains(&item.name));
         match track.current_incident().or(node_incident).or(device_cut.map(|cut| cut.incident)) {
             Some(number) => {
                 track.incident = Some(number);

@@ -456,8 +456,9 @@ impl Step {
             NamedKind::Role => (names, Vec::new()),
             NamedKind::Resource => (self.roles().into_iter().cloned().collect(), names),
         };
-        let is_storage =
-            !cuts.storage.is_empty() && Cuts { storage: BTreeSet::new(), ..cuts }.is_empty();
+        let mut other_cuts = cuts;
+        let storage = std::mem::take(&mut other_cuts.faults.storage);
+        let is_storage = !storage.is_empty() && other_cuts.is_empty();
 
         IncidentCause {
             at: self.at,

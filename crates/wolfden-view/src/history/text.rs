@@ -6,6 +6,7 @@ pub(super) use wolfden_engine::wording::plural;
 
 use super::output::{NamedKind, Text, TextPart};
 use super::record::Cuts;
+use crate::active_faults::ActiveFaults;
 
 /// More names than this are counted instead of listed.
 pub(super) const MAX_NAMES: usize = 3;
@@ -177,17 +178,33 @@ impl Cuts {
         *self == Cuts::default()
     }
 
-    /// What is cut here and not in `other`.
+    /// The links that are cut on some networks only, one direction each.
+    pub(super) fn partial_links(&self) -> BTreeSet<(String, String)> {
+        let links =
+            self.faults.network_links.iter().map(|(from, to, _)| (from.clone(), to.clone()));
+        links.filter(|link| !self.faults.links.contains(link)).collect()
+    }
+
+    /// The nodes that have a pulled cable.
+    pub(super) fn unplugged_nodes(&self) -> BTreeSet<&String> {
+        self.faults.cables.iter().map(|(node, _)| node).collect()
+    }
+
+    /// What is cut here and not in `other`. Links and cables are compared by their nodes, because a
+    /// network may have been renamed in between.
     pub(super) fn without(&self, other: &Cuts) -> Cuts {
-        let mut cables = self.cables.clone();
-        cables.retain(|node, _| !other.cables.contains_key(node));
+        let partial = &(&self.partial_links() - &other.partial_links()) - &other.faults.links;
+        let unplugged = other.unplugged_nodes();
+
+        let mut faults = self.faults.clone();
+        faults.links = &faults.links - &other.faults.links;
+        faults.network_links.retain(|(from, to, _)| partial.contains(&(from.clone(), to.clone())));
+        faults.cables.retain(|(node, _)| !unplugged.contains(node));
+        faults.storage = &faults.storage - &other.faults.storage;
+        faults.devices = &faults.devices - &other.faults.devices;
         Cuts {
-            links: &self.links - &other.links,
-            partial_links: &(&self.partial_links - &other.partial_links) - &other.links,
-            cables,
-            storage: &self.storage - &other.storage,
+            faults,
             sites: &self.sites - &other.sites,
-            devices: &self.devices - &other.devices,
             // They are a consequence of `sites` and `links`, and not a separate cut.
             device_paths: BTreeMap::new(),
             limitations: &self.limitations - &other.limitations,
@@ -195,19 +212,17 @@ impl Cuts {
     }
 
     pub(super) fn extend(&mut self, other: Cuts) {
-        self.links.extend(other.links);
-        self.partial_links.extend(other.partial_links);
-        self.cables.extend(other.cables);
-        self.storage.extend(other.storage);
+        self.faults.extend(other.faults);
         self.sites.extend(other.sites);
-        self.devices.extend(other.devices);
         self.limitations.extend(other.limitations);
     }
 
     /// The nodes that it touches.
     pub(super) fn nodes(&self) -> BTreeSet<&String> {
-        let ends = self.links.iter().chain(&self.partial_links).flat_map(|(from, to)| [from, to]);
-        ends.chain(self.cables.keys()).chain(&self.storage).collect()
+        let ActiveFaults { links, network_links, storage, .. } = &self.faults;
+        let ends = links.iter().flat_map(|(from, to)| [from, to]);
+        let network_ends = network_links.iter().flat_map(|(from, to, _)| [from, to]);
+        ends.chain(network_ends).chain(self.unplugged_nodes()).chain(storage).collect()
     }
 
     /// A clause such as `n1 is cut off from n2 and n3`.
@@ -222,7 +237,8 @@ impl Cuts {
         let word = |cut, restored| if tense == CutStatus::Restored { restored } else { cut };
 
         let mut clauses = Vec::new();
-        for (links, suffix) in [(&self.links, ""), (&self.partial_links, " on some networks")] {
+        let partial_links = self.partial_links();
+        for (links, suffix) in [(&self.faults.links, ""), (&partial_links, " on some networks")] {
             let pairs: BTreeSet<(&String, &String)> =
                 links.iter().map(|(a, b)| (a.min(b), a.max(b))).collect();
             let (senders, receivers): (BTreeSet<&String>, BTreeSet<&String>) =
@@ -261,24 +277,30 @@ impl Cuts {
             });
         }
 
-        let count: usize = self.cables.values().map(|networks| networks.len().max(1)).sum();
+        let count = self.faults.cables.len();
         if count > 0 {
-            let owners = nodes(self.cables.keys());
-            let networks: BTreeSet<&String> = self.cables.values().flatten().collect();
-            let cables = match networks.first() {
-                Some(network) if count == 1 => text!("{}'s cable to {}", owners, network.as_str()),
+            let owners = nodes(self.unplugged_nodes());
+            let cables = match self.faults.cables.first() {
+                Some((_, network)) if count == 1 => {
+                    text!("{}'s cable to {}", owners, network.as_str())
+                }
                 _ => text!("{} of {}", plural(count, "a cable", "cables"), owners),
             };
             clauses.push(text!("{} {} {}", cables, be(count), word("pulled", "plugged in")));
         }
 
-        let count = self.storage.len();
+        let count = self.faults.storage.len();
         if count > 0 {
             let verb = word("cut off from", "reconnected to");
-            clauses.push(text!("{} {} {} the storage", nodes(&self.storage), be(count), verb));
+            clauses.push(text!(
+                "{} {} {} the storage",
+                nodes(&self.faults.storage),
+                be(count),
+                verb
+            ));
         }
 
-        for device in &self.devices {
+        for device in &self.faults.devices {
             clauses.push(text!(
                 "{} {} {} all nodes",
                 names_or_count(NamedKind::Resource, "devices", [device]),

@@ -200,13 +200,11 @@ impl ScenarioCluster {
             }
         }
 
-        let responses = faults::inject(&client, &lab, &fault, None).await?;
-        for error in responses.into_iter().filter_map(Result::err).map(to_request_error) {
-            let is_no_op = matches!(&error, RequestError::Refused(refusal)
-                if refusal.code == win32::ERROR_INVALID_STATE
-                    && !wolfden_lab::is_start_failure(refusal));
+        if let Err(refusal) = self.running_lab()?.inject(&fault).await {
+            let is_no_op = refusal.code == win32::ERROR_INVALID_STATE
+                && !wolfden_lab::is_start_failure(&refusal);
             if !(may_be_no_op && is_no_op) {
-                bail!("{error}");
+                bail!("{refusal}");
             }
         }
 
@@ -229,19 +227,12 @@ impl ScenarioCluster {
             });
         }
 
-        self.cut_devices.clone_from(&lab.cut_devices);
         let is_frozen = |node: &LabNodeView| !node.is_running() && !node.is_stopped();
         self.update_host_check(|hosts, _| {
             hosts.frozen.retain(|name| lab.node(name).is_some_and(is_frozen))
         });
 
-        let is_unplugged =
-            |name: &str| lab.node(name).is_some_and(|node| !node.unplugged.is_empty());
-        let cut = lab
-            .links
-            .iter()
-            .filter(|link| link.cut || !link.cut_on.is_empty() || is_unplugged(&link.from));
-        self.cut_nodes = cut.flat_map(|link| [link.from.clone(), link.to.clone()]).collect();
+        self.faults = lab.faults;
         Ok(())
     }
 

@@ -118,7 +118,7 @@ impl ScenarioCluster {
     /// Checks that a cluster without quorum has settled. Fails if the running nodes have enough
     /// votes to form a quorum.
     async fn check_quorum_unreachable(&self, status: &LabStatus) -> Result<()> {
-        if !self.cut_nodes.is_empty() {
+        if self.faults.has_network_fault() {
             return Ok(());
         }
 
@@ -136,8 +136,10 @@ impl ScenarioCluster {
             let is_witness_cut = view
                 .quorum_resource
                 .as_ref()
-                .is_some_and(|witness| self.cut_devices.contains(witness));
-            let access = if !is_witness_cut && running.iter().any(|p| !p.storage_cut) {
+                .is_some_and(|witness| self.faults.devices.contains(witness));
+            let access = if !is_witness_cut
+                && running.iter().any(|p| !self.faults.storage.contains(&p.name))
+            {
                 WitnessAccess::Owned
             } else {
                 WitnessAccess::Unreachable
@@ -154,7 +156,10 @@ impl ScenarioCluster {
             let name = node.name.as_str();
             let quorate = status.is_quorate(name);
             let is_running = status.processes.iter().any(|p| p.name == name && p.is_running());
-            let is_cut = self.cut_nodes.contains(&node.name);
+            let is_end = |from: &String, to: &String| from == name || to == name;
+            let is_cut = !self.faults.cables.is_empty()
+                || self.faults.links.iter().any(|(from, to)| is_end(from, to))
+                || self.faults.network_links.iter().any(|(from, to, _)| is_end(from, to));
             let can_join = is_running && !is_cut && node.status_information != "Quarantined";
 
             let problem = match node.state {

@@ -50,6 +50,7 @@ use wolfden_sim::scenario::script::{
     self, AdminRequest, Condition, Moment, Script, Setup, WriteOutcome,
 };
 use wolfden_sim::scenario::{Report, RunHistory, Runner, run_script};
+use wolfden_view::active_faults::ActiveFaults;
 
 use self::lab_client::LabClient;
 use self::notice_listener::NoticeListener;
@@ -110,7 +111,6 @@ struct RealRunner {
     /// Removes `directory`; `None` if that is to be kept.
     _scratch: Option<ScratchDir>,
     clock: Clock,
-    lab: Option<RunningLab>,
     /// The lab time of `begin`.
     began_at: Option<Duration>,
     timing: Timing,
@@ -126,6 +126,8 @@ struct RealRunner {
 
 /// The scenario's cluster: its nodes and objects, and the faults and writes applied so far.
 struct ScenarioCluster {
+    /// `None` until the script sets up its nodes, and after the run.
+    lab: Option<RunningLab>,
     client: LabClient,
     listener: NoticeListener,
     host_check: Arc<Mutex<SingleHostCheck>>,
@@ -136,10 +138,7 @@ struct ScenarioCluster {
     /// The folder of each resource.
     resources: BTreeMap<String, PathBuf>,
     devices: BTreeMap<String, Witness>,
-    /// The nodes that have a cut link or a pulled cable, or are linked to a node with one.
-    cut_nodes: Vec<String>,
-    /// The devices that no node can reach.
-    cut_devices: Vec<String>,
+    faults: ActiveFaults,
     writes: u32,
     /// Names of the registry values whose writes were acknowledged.
     acknowledged: Vec<String>,
@@ -182,6 +181,7 @@ impl RealRunner {
 
         let clock = Clock::start();
         let cluster = ScenarioCluster {
+            lab: None,
             client: LabClient::default(),
             listener: NoticeListener::default(),
             host_check: Arc::default(),
@@ -190,8 +190,7 @@ impl RealRunner {
             nodes: Vec::new(),
             resources: BTreeMap::new(),
             devices: BTreeMap::new(),
-            cut_nodes: Vec::new(),
-            cut_devices: Vec::new(),
+            faults: ActiveFaults::default(),
             writes: 0,
             acknowledged: Vec::new(),
             last_write: None,
@@ -205,7 +204,6 @@ impl RealRunner {
             library: options.library.clone(),
             _scratch: scratch,
             clock,
-            lab: None,
             began_at: None,
             timing: Timing::default(),
             cluster,
@@ -242,7 +240,7 @@ impl RealRunner {
     /// Stops the lab.
     fn close(&mut self) {
         self.entries = self.cluster.listener.entries();
-        if let Some(lab) = self.lab.take() {
+        if let Some(lab) = self.cluster.lab.take() {
             let began = self.cluster.listener.with_transcript(|transcript| transcript.started_at());
             if let Some(began) = began
                 && let Ok(client) = self.cluster.client.lab()
@@ -281,7 +279,7 @@ impl RealRunner {
 
         let lab = self.runtime.block_on(RunningLab::new(options))?;
         // Stored before it starts, so that it is stopped whatever happens next.
-        let lab = self.lab.insert(lab);
+        let lab = self.cluster.lab.insert(lab);
         self.cluster.lab_clock =
             Some(LabClock::open(lab.clock_path()).with_path(lab.clock_path())?);
 
@@ -309,7 +307,7 @@ impl RealRunner {
 impl Drop for RealRunner {
     /// Cleans up after an error or a panic.
     fn drop(&mut self) {
-        if self.lab.is_some() {
+        if self.cluster.lab.is_some() {
             self.close();
         }
     }
@@ -440,6 +438,10 @@ impl Runner for RealRunner {
 }
 
 impl ScenarioCluster {
+    fn running_lab(&self) -> Result<&RunningLab> {
+        self.lab.as_ref().context("the lab has not been started")
+    }
+
     /// The time on the lab's clock. A script's waits use it, so that a stall of the computer does
     /// not shorten them.
     fn lab_time(&self) -> Duration {

@@ -1,0 +1,46 @@
+//! The lab's folder: what it contains, and who may use it. Nothing here knows of a running node.
+//!
+//! | Module | Responsibility |
+//! |---|---|
+//! | `copy_detection` | recognises a folder that is a copy of another lab's |
+//! | `layout` | which nodes are on which network |
+//! | `lab_dir` | one lab at a time in a folder |
+//! | `node_list` | the names and numbers of the nodes |
+//! | `spare_disks` | numbered disks that no resource uses yet |
+//! | `addresses` | keeps other labs from using this lab's addresses |
+
+pub(crate) mod addresses;
+pub(crate) mod copy_detection;
+pub(crate) mod lab_dir;
+pub(crate) mod layout;
+pub(crate) mod node_list;
+pub(crate) mod spare_disks;
+
+use wolfden_node::security::certificate_authority;
+
+use crate::{banner, detach};
+
+/// What a lab makes in its folder, beside the folders of its nodes.
+pub(crate) const OWN_ENTRIES: [&str; 9] = [
+    "shared",
+    banner::REDIRECT_PAGE,
+    certificate_authority::FILE_NAME,
+    CLOUD_WITNESS_FOLDER,
+    wolfden_client::token::FILE_NAME,
+    detach::LOG_FILE,
+    LAYOUT_FILE,
+    NODE_LIST_FILE,
+    LOCK_FILE,
+];
+
+pub(crate) const NODE_LIST_FILE: &str = "nodes.json";
+
+/// The file in which a lab with subnets keeps its layout, since a node that is rebuilt no longer
+/// knows its addresses.
+pub(crate) const LAYOUT_FILE: &str = "subnets.json";
+
+/// The folder of the lab's own witness server.
+pub(crate) const CLOUD_WITNESS_FOLDER: &str = "cloud-witness";
+
+/// The lock, and who holds it.
+const LOCK_FILE: &str = "lab.lock";
