@@ -46,5 +46,6 @@ mod subnets;
 mod time_zone;
 mod unshared_disks;
 mod user_files;
+mod waiting_for_faults;
 mod windows;
 mod witness_parity;

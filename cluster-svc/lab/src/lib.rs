@@ -83,6 +83,7 @@ use self::processes::{actions, membership, startup};
 use self::routes::cloud_witness;
 pub use self::samples::find_built_library;
 use self::state::LabState;
+pub use crate::nodes::settling::Unsettled;
 
 /// How long a starting lab waits for the cluster to say what it emulates.
 const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -409,6 +410,15 @@ impl RunningLab {
     /// frozen.
     pub async fn inject(&self, fault: &Fault) -> Result<(), Refusal> {
         faults::inject(&self.state, fault).await
+    }
+
+    /// Checks that no node is joining or leaving, no group is moving and no resource is pending.
+    /// A cluster without quorum has settled if it cannot form one.
+    ///
+    /// # Errors
+    /// What is still in progress.
+    pub async fn check_settled(&self) -> Result<(), Unsettled> {
+        nodes::settling::check_settled(&self.state).await
     }
 
     /// Where the dashboard and the API are.

@@ -13,16 +13,16 @@ use wolfden_api::codes::win32;
 use wolfden_client::rest;
 use wolfden_server::http::error::ApiError;
 use wolfden_server::rest::handlers::commands;
-use wolfden_server::rest::parse_json_body;
+use wolfden_server::rest::{MAX_WAIT_S, parse_json_body};
 use wolfden_sim::fault::{Fault, ServiceFault};
 use wolfden_view::Accepted;
-use wolfden_view::admin_command::AdminCommand;
 use wolfden_view::admin_command::verbs::{LabChange, NodeChange, ResourceChange, StartNode};
+use wolfden_view::admin_command::{AdminCommand, CommandLine};
 use wolfden_view::lab::{LabView, NewNode};
 use wolfden_view::request::RunCommand;
 
 use crate::faults;
-use crate::nodes::{configuration, health};
+use crate::nodes::{configuration, health, settling};
 use crate::processes::actions;
 use crate::routes::wait::{Wait, check_can_come_up, run_to_end};
 use crate::state::LabState;
@@ -38,9 +38,9 @@ pub(crate) async fn run(
             format!("invalid request: {error}; send {{ Words }}"),
         )
     })?;
-    let line = commands::parse(&body)?;
+    let line = CommandLine::parse(&body.words).map_err(Refusal::from)?;
     let client = &lab.rest;
-    let wait = line.wait;
+    let wait = line.wait.map(|seconds| seconds.min(MAX_WAIT_S));
 
     match line.command {
         AdminCommand::StartCluster => {
@@ -113,6 +113,8 @@ async fn wait_for_effect(lab: &LabState, fault: &Fault) {
         actions::wait_until_stopped(lab, nodes).await;
     } else if *fault == Fault::Heal {
         health::wait_until_up(lab, &lab.member_names()).await;
+    } else {
+        settling::wait_until_settled(lab).await;
     }
 }
 

@@ -50,7 +50,7 @@ use wolfden_view::request::PREFIX;
 use crate::faults;
 use crate::faults::{links, sites, storage};
 use crate::ledger_client::LedgerSlot;
-use crate::nodes::{configuration, health, paths};
+use crate::nodes::{configuration, health, paths, settling};
 use crate::processes::{actions, membership};
 use crate::routes::wait::{Wait, check_can_come_up, run_to_end, to_response};
 use crate::state::LabState;
@@ -151,7 +151,7 @@ fn handler(route: LabRoute) -> MethodRouter<Arc<LabState>> {
         LabRoute::Command => on(method, commands::run),
         LabRoute::Site => on(method, change_site),
     };
-    // Every change accepts `?wait=` and no other parameter, although most have nothing to wait for.
+    // Every change accepts `?wait=` and no other parameter, although some have nothing to wait for.
     handler.route_layer(from_extractor::<Wait>())
 }
 
@@ -218,23 +218,25 @@ async fn stop_node(
 async fn kill_node(
     State(lab): State<Arc<LabState>>,
     Path(name): Path<String>,
+    wait: Wait,
     body: Bytes,
 ) -> ApiResult<Response> {
     let FaultScope { service_only } = parse_body(&body, "{ ServiceOnly? }")?;
     let kind = if service_only { ServiceFault::KillService } else { ServiceFault::Kill };
     let result = faults::inject_at(&lab, kind, &lab.resolve_name(&name)).await;
-    Ok(to_response(&lab, result))
+    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
 }
 
 async fn freeze_node(
     State(lab): State<Arc<LabState>>,
     Path(name): Path<String>,
+    wait: Wait,
     body: Bytes,
 ) -> ApiResult<Response> {
     let FaultScope { service_only } = parse_body(&body, "{ ServiceOnly? }")?;
     let kind = if service_only { ServiceFault::FreezeService } else { ServiceFault::Freeze };
     let result = faults::inject_at(&lab, kind, &lab.resolve_name(&name)).await;
-    Ok(to_response(&lab, result))
+    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
 }
 
 async fn thaw_node(
@@ -274,32 +276,48 @@ fn parse_body<T: DeserializeOwned + 'static>(body: &[u8], shape: &str) -> Result
     })
 }
 
-async fn kill(State(lab): State<Arc<LabState>>, body: Bytes) -> ApiResult<Response> {
+async fn kill(State(lab): State<Arc<LabState>>, wait: Wait, body: Bytes) -> ApiResult<Response> {
     let KillRequest { nodes } = parse_body(&body, "{ Nodes: [NAME] }")?;
     let nodes = nodes.iter().map(|name| lab.resolve_name(name)).collect();
     let result = faults::inject(&lab, &Fault::Service { kind: ServiceFault::Kill, nodes }).await;
-    Ok(to_response(&lab, result))
+    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
 }
 
-async fn set_link(State(lab): State<Arc<LabState>>, body: Bytes) -> ApiResult<Response> {
+async fn set_link(
+    State(lab): State<Arc<LabState>>,
+    wait: Wait,
+    body: Bytes,
+) -> ApiResult<Response> {
     let change: LinkChange = parse_body(&body, "{ From, To, Cut, BothWays?, Network? }")?;
     let result = links::set_link(&lab, &change).await;
-    Ok(to_response(&lab, result))
+    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
 }
 
-async fn set_cables(State(lab): State<Arc<LabState>>, body: Bytes) -> ApiResult<Response> {
+async fn set_cables(
+    State(lab): State<Arc<LabState>>,
+    wait: Wait,
+    body: Bytes,
+) -> ApiResult<Response> {
     let CableChange { node, cut, network } = parse_body(&body, "{ Node, Cut, Network? }")?;
     let result = links::set_cables(&lab, &lab.resolve_name(&node), network, cut).await;
-    Ok(to_response(&lab, result))
+    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
 }
 
-async fn set_partition(State(lab): State<Arc<LabState>>, body: Bytes) -> ApiResult<Response> {
+async fn set_partition(
+    State(lab): State<Arc<LabState>>,
+    wait: Wait,
+    body: Bytes,
+) -> ApiResult<Response> {
     let PartitionRequest { sides } = parse_body(&body, "{ Sides: [[node, ...], ...] }")?;
     let result = links::partition(&lab, &sides).await;
-    Ok(to_response(&lab, result))
+    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
 }
 
-async fn set_storage_path(State(lab): State<Arc<LabState>>, body: Bytes) -> ApiResult<Response> {
+async fn set_storage_path(
+    State(lab): State<Arc<LabState>>,
+    wait: Wait,
+    body: Bytes,
+) -> ApiResult<Response> {
     let StorageChange { node, device, cut } = parse_body(&body, "{ Node or Device, Cut }")?;
     let result = match (node, device) {
         (Some(node), None) => paths::set_storage(&lab, &lab.resolve_name(&node), cut),
@@ -309,17 +327,18 @@ async fn set_storage_path(State(lab): State<Arc<LabState>>, body: Bytes) -> ApiR
             "invalid request: send either Node or Device",
         )),
     };
-    Ok(to_response(&lab, result))
+    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
 }
 
 async fn change_site(
     State(lab): State<Arc<LabState>>,
     Path(site): Path<String>,
+    wait: Wait,
     body: Bytes,
 ) -> ApiResult<Response> {
     let action = parse_body(&body, "{ Action: Place|Link|Cut|Kill|Start, ... }")?;
     let result = sites::change_site(&lab, &site, action).await;
-    Ok(to_response(&lab, result))
+    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
 }
 
 async fn heal(State(lab): State<Arc<LabState>>, wait: Wait) -> Response {

@@ -28,7 +28,7 @@ const MAX_DISCARDED_BYTES: usize = 32 << 20;
 pub(super) const MAX_NAME_CHARS: usize = 1024;
 
 /// Longest wait that a client can ask for, in seconds.
-pub(super) const MAX_WAIT_S: u32 = 600;
+pub const MAX_WAIT_S: u32 = 600;
 
 /// Extractor for path parameters.
 pub(super) struct PathParams<T>(pub(super) T);

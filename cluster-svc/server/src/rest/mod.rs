@@ -58,7 +58,7 @@ pub use self::dashboard_files::embed_dashboard;
 
 use self::backend::{Backend, NodeSnapshot};
 use self::consistency::QuorumContact;
-pub use self::extract::{QueryParams, WaitQuery, parse_json_body, reject_dot_segments};
+pub use self::extract::{MAX_WAIT_S, QueryParams, WaitQuery, parse_json_body, reject_dot_segments};
 use self::forward::Forwarder;
 pub use self::handlers::registry::MAX_IMPORT_BYTES;
 use self::history_collector::HistoryCollector;

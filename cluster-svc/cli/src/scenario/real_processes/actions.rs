@@ -175,9 +175,8 @@ impl ScenarioCluster {
         }
     }
 
-    /// Injects a node, network or storage fault, and records the resulting state of the lab. As in
-    /// the simulator, killing or freezing a stopped node and starting a running node change
-    /// nothing.
+    /// Injects a node, network or storage fault. As in the simulator, killing or freezing a
+    /// stopped node and starting a running node change nothing.
     async fn inject_into_lab(&mut self, mut fault: Fault) -> Result<()> {
         let client = self.client.lab()?.clone();
         let lab = client.lab().await?;
@@ -231,8 +230,6 @@ impl ScenarioCluster {
         self.update_host_check(|hosts, _| {
             hosts.frozen.retain(|name| lab.node(name).is_some_and(is_frozen))
         });
-
-        self.faults = lab.faults;
         Ok(())
     }
 

@@ -6,17 +6,11 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use futures_util::future::join_all;
 use wolfden_client::rest::Client;
-use wolfden_engine::quorum::{self, QuorumStatus, WitnessAccess};
 use wolfden_view::lab::LabNodeView;
-use wolfden_view::states::NodeState;
 use wolfden_view::{ClusterView, GroupView, NodeView, QuorumView, ResourceView};
 
 use super::ScenarioCluster;
 
-/// The values of `InternalState` in which a resource is settled.
-const SETTLED_STATES: [&str; 3] = ["Online", "Offline", "Failed"];
-/// The state of a resource that waits for its node, which may be paused or down.
-const WAITING: &str = "WaitingToComeOnline";
 /// A settled cluster has also logged nothing for this many failure detection times.
 const QUIET_DETECTIONS: u64 = 2;
 /// The failure detection time assumed when no node reports one.
@@ -92,17 +86,7 @@ impl ScenarioCluster {
             }
         }
 
-        match status.quorate_node() {
-            Some(node) => {
-                let objects = ClusterObjects::fetch(node)
-                    .await
-                    .context("the node that has quorum is not responding")?;
-                self.check_nodes_settled(&status, &objects)?;
-                check_groups_settled(&objects)?;
-                check_resources_settled(&objects)?;
-            }
-            None => self.check_quorum_unreachable(&status).await?,
-        }
+        self.running_lab()?.check_settled().await?;
 
         let detection = status.responses.first().map(|response| response.cluster.detection_ms);
         let now = self.clock.now();
@@ -113,88 +97,6 @@ impl ScenarioCluster {
             bail!("the last activity was {} ms ago", quiet.0);
         }
         Ok(())
-    }
-
-    /// Checks that a cluster without quorum has settled. Fails if the running nodes have enough
-    /// votes to form a quorum.
-    async fn check_quorum_unreachable(&self, status: &LabStatus) -> Result<()> {
-        if self.faults.has_network_fault() {
-            return Ok(());
-        }
-
-        let running: Vec<&LabNodeView> =
-            status.processes.iter().filter(|p| p.is_running()).collect();
-        for process in &running {
-            let Some(node) = self.client.node(process) else {
-                bail!("{} is not responding yet", process.name)
-            };
-            let Ok(view) = node.quorum().await else { continue };
-
-            let (votes, _, _) = view.to_votes();
-            let reachable = view.voters.iter().filter(|v| running.iter().any(|p| p.name == v.node));
-            let reachable = reachable.map(|v| wolfden_api::NodeId(v.id)).collect();
-            let is_witness_cut = view
-                .quorum_resource
-                .as_ref()
-                .is_some_and(|witness| self.faults.devices.contains(witness));
-            let access = if !is_witness_cut
-                && running.iter().any(|p| !self.faults.storage.contains(&p.name))
-            {
-                WitnessAccess::Owned
-            } else {
-                WitnessAccess::Unreachable
-            };
-            if quorum::quorum_status(&votes, &reachable, access) == QuorumStatus::Quorate {
-                bail!("there are enough votes, but quorum has not formed yet");
-            }
-        }
-        Ok(())
-    }
-
-    fn check_nodes_settled(&self, status: &LabStatus, objects: &ClusterObjects) -> Result<()> {
-        for node in &objects.nodes {
-            let name = node.name.as_str();
-            let quorate = status.is_quorate(name);
-            let is_running = status.processes.iter().any(|p| p.name == name && p.is_running());
-            let is_end = |from: &String, to: &String| from == name || to == name;
-            let is_cut = !self.faults.cables.is_empty()
-                || self.faults.links.iter().any(|(from, to)| is_end(from, to))
-                || self.faults.network_links.iter().any(|(from, to, _)| is_end(from, to));
-            let can_join = is_running && !is_cut && node.status_information != "Quarantined";
-
-            let problem = match node.state {
-                NodeState::Up | NodeState::Paused if !quorate => {
-                    "is not responding but has not been declared down yet"
-                }
-                NodeState::Up | NodeState::Paused if node.drain_status == "InProgress" => {
-                    "is being drained"
-                }
-                NodeState::Joining | NodeState::Down if quorate || can_join => "has not joined yet",
-                _ => continue,
-            };
-            bail!("{name} {problem}");
-        }
-        Ok(())
-    }
-}
-
-fn check_groups_settled(objects: &ClusterObjects) -> Result<()> {
-    match objects.groups.iter().find(|group| group.moving.is_some() || group.deleting) {
-        Some(group) => bail!("group {:?} is being moved or deleted", group.name),
-        None => Ok(()),
-    }
-}
-
-fn check_resources_settled(objects: &ClusterObjects) -> Result<()> {
-    let is_settled = |resource: &&ResourceView| {
-        let state = resource.internal_state.as_str();
-        let owner = objects.node(&resource.owner_node);
-        SETTLED_STATES.contains(&state)
-            || (state == WAITING && owner.is_none_or(|node| node.state != NodeState::Up))
-    };
-    match objects.resources.iter().find(|resource| !is_settled(resource)) {
-        Some(resource) => bail!("{:?} is {:?}", resource.name, resource.internal_state),
-        None => Ok(()),
     }
 }
 

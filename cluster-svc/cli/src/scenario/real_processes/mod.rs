@@ -50,7 +50,6 @@ use wolfden_sim::scenario::script::{
     self, AdminRequest, Condition, Moment, Script, Setup, WriteOutcome,
 };
 use wolfden_sim::scenario::{Report, RunHistory, Runner, run_script};
-use wolfden_view::active_faults::ActiveFaults;
 
 use self::lab_client::LabClient;
 use self::notice_listener::NoticeListener;
@@ -124,7 +123,7 @@ struct RealRunner {
     expected_violations: Option<Vec<String>>,
 }
 
-/// The scenario's cluster: its nodes and objects, and the faults and writes applied so far.
+/// The scenario's cluster: its nodes and objects, and the writes applied so far.
 struct ScenarioCluster {
     /// `None` until the script sets up its nodes, and after the run.
     lab: Option<RunningLab>,
@@ -138,7 +137,6 @@ struct ScenarioCluster {
     /// The folder of each resource.
     resources: BTreeMap<String, PathBuf>,
     devices: BTreeMap<String, Witness>,
-    faults: ActiveFaults,
     writes: u32,
     /// Names of the registry values whose writes were acknowledged.
     acknowledged: Vec<String>,
@@ -190,7 +188,6 @@ impl RealRunner {
             nodes: Vec::new(),
             resources: BTreeMap::new(),
             devices: BTreeMap::new(),
-            faults: ActiveFaults::default(),
             writes: 0,
             acknowledged: Vec::new(),
             last_write: None,
