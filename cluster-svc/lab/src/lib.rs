@@ -141,12 +141,13 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
     let mut terminate = listen_for(SignalKind::terminate())?;
     // The terminal was closed.
     let mut hang_up = listen_for(SignalKind::hangup())?;
+    let stops_on_hang_up = !options.ignores_hang_up;
 
     let lab = tokio::select! {
         lab = RunningLab::new(options) => lab?,
         _ = interrupt.recv() => return Ok(()),
         _ = terminate.recv() => return Ok(()),
-        _ = hang_up.recv() => return Ok(()),
+        _ = hang_up.recv(), if stops_on_hang_up => return Ok(()),
     };
 
     let mut end_request = lab.state.end_request.subscribe();
@@ -158,7 +159,7 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
         }
         _ = interrupt.recv() => Ok(false),
         _ = terminate.recv() => Ok(false),
-        _ = hang_up.recv() => Ok(false),
+        _ = hang_up.recv(), if stops_on_hang_up => Ok(false),
     };
     if !matches!(ready, Ok(true)) {
         lab.abandon().await;
@@ -173,7 +174,7 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
         tokio::select! {
             _ = interrupt.recv() => {}
             _ = terminate.recv() => {}
-            _ = hang_up.recv() => {}
+            _ = hang_up.recv(), if stops_on_hang_up => {}
             _ = end_request.changed() => {}
             () = lab.state.folder.wait_until_gone() => {}
         }

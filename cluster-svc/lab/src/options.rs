@@ -106,6 +106,8 @@ pub struct LabOptions {
     pub service: Option<Vec<OsString>>,
     /// This process is the one that [`start_detached`](crate::start_detached) waits for.
     pub is_detached: bool,
+    /// Keep running when the terminal is closed, as under `nohup`.
+    pub ignores_hang_up: bool,
     /// Write the file by which the `cluster` command finds the lab.
     pub announce: bool,
     /// Settings for third-party clients that use the real protocol (MS-CMRP).
@@ -133,6 +135,7 @@ impl Default for LabOptions {
             cluster_name: None,
             service: None,
             is_detached: false,
+            ignores_hang_up: false,
             announce: true,
             third_party_clients: ForeignClients::default(),
         }

@@ -51,6 +51,13 @@ pub fn start_time(pid: i32) -> Option<String> {
     system::status(pid).map(|status| status.start_time)
 }
 
+/// Whether this process ignores SIGHUP, as it does when it was started with `nohup`. Installing a
+/// handler for the signal ends that.
+#[must_use]
+pub fn ignores_hangup() -> bool {
+    system::ignores_hangup()
+}
+
 /// Whether a process exists and is not about to exit.
 #[must_use]
 pub fn is_running(pid: i32) -> bool {

@@ -5,9 +5,10 @@ use std::net::TcpListener;
 use std::process::Command;
 use std::time::Duration;
 
+use rustix::process::Signal;
 use serde_json::{Value, json};
 use wolfden_tests::artifacts;
-use wolfden_tests::lab::Lab;
+use wolfden_tests::lab::{Lab, signal};
 use wolfden_tests::test_dir::TestDir;
 
 const ALL_NODES: [&str; 3] = ["n1", "n2", "n3"];
@@ -50,6 +51,22 @@ fn killed_lab_regains_quorum_on_every_restart() {
         }
         lab = start_and_verify(&test_dir, usize::try_from(round).expect("the number is in range"));
     }
+    lab.shutdown();
+}
+
+#[test]
+fn lab_that_was_started_with_nohup_survives_a_hang_up() {
+    let test_dir = TestDir::new();
+    let mut command = Command::new("nohup");
+    command.arg(artifacts::cluster()).args(["up", "--port", "0", "--nodes", "1", "--dir"]);
+    command.arg(test_dir.lab_dir());
+    let lab = Lab::start(&test_dir, command);
+
+    signal(lab.pid(), Signal::HUP);
+
+    // A lab that had reacted to the signal would be gone before this wait has ended.
+    lab.request_ok("PUT", "/lab/storage?wait=30", json!({ "Node": "n1", "Cut": true }));
+    write_value(&lab, 1);
     lab.shutdown();
 }
 

@@ -58,12 +58,15 @@ fn prepare_folder_for_name(name: &str) -> Result<PathBuf> {
 }
 
 fn run(setup: LabSetup, options: LabOptions, is_json: bool) -> Result<ExitCode> {
+    // The reset, which is for the sake of the nodes, would also undo `nohup` for the lab.
+    let ignores_hang_up = wolfden_os::process_info::ignores_hangup();
     resapi::ffi::reset_signals();
     if setup.detach && !setup.is_background_process {
         return detach(is_json);
     }
 
     Ok(wolfden_lab::run(LabOptions {
+        ignores_hang_up,
         cluster_name: setup.name,
         nodes: setup.nodes,
         node_names: setup.node_names,

@@ -39,6 +39,16 @@ pub(super) fn status(pid: i32) -> Option<Status> {
     })
 }
 
+pub(super) fn ignores_hangup() -> bool {
+    const SIGHUP_BIT: u64 = 1;
+
+    let status = fs::read("/proc/self/status").unwrap_or_default();
+    let status = String::from_utf8_lossy(&status);
+    let mask = status.lines().find_map(|line| line.strip_prefix("SigIgn:"));
+    mask.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok())
+        .is_some_and(|ignored| ignored & SIGHUP_BIT != 0)
+}
+
 /// The arguments, each followed by a NUL.
 pub(super) fn command_line(pid: i32) -> Vec<u8> {
     fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default()

@@ -28,6 +28,14 @@ struct DescriptorInfo {
     vnode: libc::vnode_info_path,
 }
 
+pub(super) fn ignores_hangup() -> bool {
+    let mut action = MaybeUninit::<libc::sigaction>::zeroed();
+    // SAFETY: without a new action, the function only writes the current one to the buffer.
+    unsafe { libc::sigaction(libc::SIGHUP, std::ptr::null(), action.as_mut_ptr()) };
+    // SAFETY: all zeros are a valid `sigaction`, in case the call has failed.
+    unsafe { action.assume_init() }.sa_sigaction == libc::SIG_IGN
+}
+
 pub(super) fn all_pids() -> Vec<i32> {
     // SAFETY: without a buffer, the function only counts.
     let count = unsafe { libc::proc_listallpids(null_mut(), 0) };
