@@ -103,7 +103,7 @@ fn commands_work_in_simulated_and_real_scenarios() {
     let text = format!("nodes 3\ndisk Q\nquorum node and disk Q\n{setup}begin\n{steps}");
     std::fs::write(&file, text).expect("the file can be written");
 
-    for options in [&[][..], &["--real"]] {
+    for options in [&[][..], &["--real", "--slack", "15"]] {
         let output = run_cli(
             &test_dir,
             &[&["scenario", "run", &file.display().to_string()], options].concat(),

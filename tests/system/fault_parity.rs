@@ -220,7 +220,7 @@ fn compare(cluster: &str, steps: &str) {
         assert!(lines[line - 1].starts_with("expect "), "in the simulator: {text}");
         lines[line - 1].clear();
     }
-    let real = run(&test_dir, &lines.join("\n"), &["--real"]);
+    let real = run(&test_dir, &lines.join("\n"), &["--real", "--slack", "15"]);
 
     let mut differences: Vec<String> =
         real.failures.iter().map(|(line, text)| format!("line {line}: {text}")).collect();

@@ -83,7 +83,8 @@ fn quorum_scenario_dir() -> PathBuf {
 fn run_for_verdict(test_dir: &TestDir, file: &Path, real: bool) -> (Option<i32>, Value) {
     let text = fs::read_to_string(file).expect("a readable file");
     let file = write_scenario(test_dir, text.split("\n---\n").next().unwrap_or_default());
-    let args = [&[file.as_str(), "--json"][..], if real { &["--real"] } else { &[] }].concat();
+    let mode: &[&str] = if real { &["--real", "--slack", "15"] } else { &[] };
+    let args = [&[file.as_str(), "--json"], mode].concat();
     let (code, out) = run_scenario(test_dir, &args);
     let line =
         out.lines().find(|line| line.starts_with('{')).unwrap_or_else(|| panic!("{file}: {out}"));
@@ -223,6 +224,18 @@ fn failing_scenario_is_reported_and_cleaned_up() {
     );
     assert!(text(&html).contains("with real processes") && text(&html).contains("<td>1069</td>"));
     assert_nothing_left(&test_dir);
+}
+
+#[test]
+fn time_limit_is_enforced() {
+    let test_dir = TestDir::new();
+    let source = "nodes 1\ngroup Web on n1\nresource App in Web\nbegin\nApp takes 6s online\n\
+        online Web\nuntil Web is Online within 1s\n";
+
+    let (code, out) = run_scenario(&test_dir, &[&write_scenario(&test_dir, source), "--real"]);
+
+    assert_eq!(code, Some(1), "{out}");
+    assert!(out.contains("not within 1000 ms"), "{out}");
 }
 
 #[test]

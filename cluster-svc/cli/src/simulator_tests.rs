@@ -27,17 +27,14 @@ fn parse(line: &[&str]) -> Result<Command, clap::error::ErrorKind> {
 
 #[test]
 fn arguments_are_parsed() {
-    let run_with_flags = |files: &[&str],
-                          junit: Option<&str>,
-                          html: Option<&str>,
-                          update,
-                          real,
-                          keep| {
-        let log = false;
-        let files = files.iter().map(PathBuf::from).collect();
-        let (junit, html) = (junit.map(Into::into), html.map(Into::into));
-        Ok(Command::Scenario(Scenario::Run(Run { files, junit, html, update, log, real, keep })))
-    };
+    let run_with_flags =
+        |files: &[&str], junit: Option<&str>, html: Option<&str>, update, real, keep| {
+            let log = false;
+            let files = files.iter().map(PathBuf::from).collect();
+            let (junit, html) = (junit.map(Into::into), html.map(Into::into));
+            let run = Run { files, junit, html, update, log, real, keep, slack: None };
+            Ok(Command::Scenario(Scenario::Run(run)))
+        };
     let run = |files: &[&str], junit, html, update| {
         run_with_flags(files, junit, html, update, false, false)
     };

@@ -168,7 +168,7 @@ fn check_locks_in_real_time(compile: impl Fn(&Path, &Path, &[&str]) -> PathBuf) 
     std::fs::write(dir.path().join("pause.scenario"), scenario).expect("it is writable");
     check(
         dir.path(),
-        &["scenario", "run", "--real", "--log", "pause.scenario"],
+        &["scenario", "run", "--real", "--slack", "15", "--log", "pause.scenario"],
         1,
         &["n1 is paused", "owner_keeps"],
     );
@@ -250,7 +250,7 @@ fn custom_witness_can_be_studied_validated_and_forecast() {
 #[test]
 fn witness_in_c_takes_part_in_a_real_scenario() {
     let dir = tempfile::tempdir().expect("a folder");
-    let run = ["scenario", "run", "--real", "pair.scenario"];
+    let run = ["scenario", "run", "--real", "--slack", "15", "pair.scenario"];
     let _library =
         artifacts::c_library(&artifacts::root().join("examples/c/file_lock.c"), dir.path());
     let steps =

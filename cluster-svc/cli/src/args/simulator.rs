@@ -61,6 +61,9 @@ pub struct Run {
     /// Keep the lab folder, including the node logs
     #[arg(long, requires = "real")]
     pub keep: bool,
+    /// Add this time to the limit of every `until` statement, for a slow or busy computer
+    #[arg(long, requires = "real", value_name = "SECONDS")]
+    pub slack: Option<u32>,
 }
 
 /// `cluster sim`

@@ -12,6 +12,7 @@ mod real_processes;
 use std::fs::{self, File};
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::Result;
 use wolfden_analysis::report::{RunnerKind, ScenarioRun, html, junit, scenarios};
@@ -62,7 +63,7 @@ fn run_files(options: &Run, is_json: bool, out: &mut dyn Write) -> Result<u8> {
             break;
         }
         let (result, kept_dir) = if options.real {
-            let run = run_file_real(file, options.keep)?;
+            let run = run_file_real(file, options)?;
             is_interrupted = run.is_interrupted;
             (run.result, run.kept_dir)
         } else {
@@ -111,9 +112,9 @@ struct RealFileRun {
     is_interrupted: bool,
 }
 
-/// Runs one file with real processes; `keep` preserves the lab's folder afterwards. A file that
-/// cannot be read, parsed or run gets an unreadable report instead of an error.
-fn run_file_real(file: &Path, keep: bool) -> Result<RealFileRun> {
+/// Runs one file with real processes. A file that cannot be read, parsed or run gets an unreadable
+/// report instead of an error.
+fn run_file_real(file: &Path, options: &Run) -> Result<RealFileRun> {
     let make_result = |text: String, report| RealFileRun {
         result: ScenarioRun {
             file: file.display().to_string(),
@@ -159,7 +160,8 @@ fn run_file_real(file: &Path, keep: bool) -> Result<RealFileRun> {
         ))
     })?;
 
-    let options = RealOptions { folder: std::env::temp_dir(), library, keep };
+    let slack = Duration::from_secs(options.slack.unwrap_or(0).into());
+    let options = RealOptions { folder: std::env::temp_dir(), library, keep: options.keep, slack };
     match run_real(&script, &options) {
         Ok(outcome) => Ok(RealFileRun {
             kept_dir: outcome.kept_dir,

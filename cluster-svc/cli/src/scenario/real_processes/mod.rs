@@ -59,8 +59,6 @@ use crate::error::PathContext;
 const DIRECTORY_PREFIX: &str = "wolfden-scenario-";
 /// How much later than in the simulator an expectation may be met.
 const TOLERANCE: Duration = Duration::from_secs(3);
-/// Added to the time limit of every wait in a script.
-const WAIT_SLACK: Duration = Duration::from_secs(15);
 /// Time limit for the cluster to settle after the preparations.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(90);
 /// Interval of polling for a condition.
@@ -77,6 +75,8 @@ pub(crate) struct RealOptions {
     pub(crate) library: PathBuf,
     /// Keep the lab's directory, with the logs of the nodes.
     pub(crate) keep: bool,
+    /// Added to the time limit of every `until`.
+    pub(crate) slack: Duration,
 }
 
 /// The result of a run with real processes.
@@ -107,6 +107,7 @@ struct RealRunner {
     interrupt: watch::Receiver<bool>,
     directory: PathBuf,
     library: PathBuf,
+    slack: Duration,
     /// Removes `directory`; `None` if that is to be kept.
     _scratch: Option<ScratchDir>,
     clock: Clock,
@@ -199,6 +200,7 @@ impl RealRunner {
             interrupt,
             directory,
             library: options.library.clone(),
+            slack: options.slack,
             _scratch: scratch,
             clock,
             began_at: None,
@@ -398,7 +400,7 @@ impl Runner for RealRunner {
     }
 
     fn wait(&mut self, condition: &Condition, within: Millis) -> Result<()> {
-        let timeout = Duration::from_millis(within.0) + WAIT_SLACK;
+        let timeout = Duration::from_millis(within.0) + self.slack;
         self.run_step(async |cluster| cluster.wait(condition, timeout).await)
     }
 
