@@ -227,6 +227,37 @@ fn failing_scenario_is_reported_and_cleaned_up() {
 }
 
 #[test]
+fn built_in_type_runs_with_real_processes_and_is_otherwise_simulated() {
+    let test_dir = TestDir::new();
+    let marker = test_dir.path().join("started");
+    let source = format!(
+        r#"nodes 1
+           group Web on n1
+           resource App of "Generic Application" in Web
+           set private CommandLine "sh -c 'touch {}; exec sleep 600'" of App
+           cluster resource create Job --group Web --type "Task Scheduler"
+           online Web
+           begin
+           expect Web Online on n1
+           fail App
+           until event 1069
+           until Web is Online
+           after 1s"#,
+        marker.display()
+    );
+    let file = write_scenario(&test_dir, &source);
+
+    let (code, out) = run_scenario(&test_dir, &[&file]);
+    assert_eq!(code, Some(0), "{out}");
+    assert!(out.contains("Generic Application is only simulated") && !marker.exists(), "{out}");
+
+    let (code, out) = run_scenario(&test_dir, &[&file, "--real"]);
+    assert_eq!(code, Some(0), "{out}");
+    assert!(!out.contains("Generic Application is only") && marker.exists(), "{out}");
+    assert!(out.contains("Task Scheduler is only simulated"), "{out}");
+}
+
+#[test]
 fn time_limit_is_enforced() {
     let test_dir = TestDir::new();
     let source = "nodes 1\ngroup Web on n1\nresource App in Web\nbegin\nApp takes 6s online\n\
@@ -252,6 +283,11 @@ fn unsupported_steps_are_rejected_before_starting() {
         ),
         ("nodes 1\nbegin\nafter 3h\n", "line 3: after 3h: this step exceeds the real-time limit"),
         ("nodes 1\nbegin\nuntil n1 is Up within 11min\n", "limit of 10 min"),
+        (
+            "nodes 1\ngroup G on n1\nresource R of \"IP Address\" in G\nbegin\n\
+             expect n1 runs nothing\n",
+            "works only for resources without a type",
+        ),
         ("nodes 1\njump\n", "line 2, column 1: 'jump' is neither"),
     ] {
         let (code, out) = run_scenario(&test_dir, &[&write_scenario(&test_dir, source), "--real"]);

@@ -202,7 +202,10 @@ impl Runner for LibraryRunner<'_> {
             && self.cluster.host.borrow().library(type_name).is_none()
         {
             if !self.cluster.ensure_provider_type(type_name)? {
-                return Err(StepError::NoLibrary { type_name: type_name.clone() });
+                return match wolfden_api::built_in_types::find(type_name) {
+                    Some(_) => self.simulate(|runner| runner.setup(step)),
+                    None => Err(StepError::NoLibrary { type_name: type_name.clone() }),
+                };
             }
             self.simulate(|runner| runner.setup(step))?;
             self.cluster.configure_provider(name, type_name)?;

@@ -37,8 +37,21 @@ pub fn text(run: &ScenarioRun) -> String {
 
     let mut text = format!("{label:<VERDICT_COLUMNS$} {}{suffix}\n", run.file);
     text.push_str(&failures(&report.failures));
-    if report.verdict == Verdict::Passed {
-        for step in parse(script_text).map(|script| script.steps).unwrap_or_default() {
+    if report.verdict == Verdict::Passed
+        && let Ok(script) = parse(script_text)
+    {
+        for built_in in script.built_in_types() {
+            let name = built_in.name;
+            if !built_in.is_implemented {
+                let _ = writeln!(text, "    {name} is only simulated");
+            } else if run.runner == RunnerKind::Simulated {
+                let _ = writeln!(
+                    text,
+                    "    {name} is only simulated; `cluster scenario run --real` runs it"
+                );
+            }
+        }
+        for step in script.steps {
             if let StepKind::Expect(Condition::Broken { invariant }) = step.kind {
                 let _ = writeln!(
                     text,

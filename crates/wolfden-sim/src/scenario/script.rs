@@ -3,9 +3,11 @@
 //! A script holds names, times and states, but not how they come about. Anything that implements
 //! [`Runner`](super::Runner) can run it: the simulated world, or a lab of real processes.
 
+use wolfden_api::built_in_types::{self, BuiltInType};
 use wolfden_api::{Millis, Witness};
 use wolfden_engine::state::properties::{Profile, Timing};
 use wolfden_engine::{ArbitrationStep, NetworkLayout};
+use wolfden_view::admin_command::verbs::ResourceChange;
 pub use wolfden_view::admin_command::{AdminCommand, CommandLine};
 
 use super::Failure;
@@ -190,6 +192,43 @@ impl Script {
                 *seed = new_seed;
             }
         }
+    }
+
+    /// The built-in types of which the script creates resources, in the order of their first use.
+    #[must_use]
+    pub fn built_in_types(&self) -> Vec<&'static BuiltInType> {
+        let mut types: Vec<&'static BuiltInType> = Vec::new();
+        for built_in in self.typed_resources().filter_map(|(_, name)| built_in_types::find(name)) {
+            if !types.iter().any(|known| known.name == built_in.name) {
+                types.push(built_in);
+            }
+        }
+        types
+    }
+
+    /// The name and the type of each resource that the script creates with a type.
+    pub fn typed_resources(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.steps.iter().flat_map(|step| {
+            let mut resources = Vec::new();
+            if let StepKind::Setup(Setup::Resource { name, type_name: Some(type_name), .. }) =
+                &step.kind
+            {
+                resources.push((name.as_str(), type_name.as_str()));
+            }
+            if let StepKind::Action(Action::Operation(request)) = &step.kind {
+                for line in &request.commands {
+                    if let AdminCommand::Resource(ResourceChange::Create {
+                        name,
+                        resource_type,
+                        ..
+                    }) = &line.command
+                    {
+                        resources.push((name.as_str(), resource_type.as_str()));
+                    }
+                }
+            }
+            resources
+        })
     }
 
     /// The witness that the script's `witness` line declares.

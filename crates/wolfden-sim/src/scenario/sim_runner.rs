@@ -8,7 +8,9 @@ mod sites;
 
 use std::sync::Arc;
 
-use wolfden_api::built_in_types::{CLOUD_WITNESS, SIMULATED, SIMULATED_DISK, SIMULATED_SHARE};
+use wolfden_api::built_in_types::{
+    self, CLOUD_WITNESS, SIMULATED, SIMULATED_DISK, SIMULATED_SHARE,
+};
 use wolfden_api::link::LinkQuality;
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
@@ -41,6 +43,8 @@ const MAX_STEPS: u64 = 20_000_000;
 const RESPONSE_TIMEOUT: Millis = Millis(30_000);
 const SETUP_TIMEOUT: Millis = Millis(600_000);
 const DAY_MS: u64 = 86_400_000;
+/// The `DllName` of a type whose resources are simulated.
+const SIMULATED_LIBRARY: &str = "simulated.dll";
 /// Quorum devices belong to this group.
 const DEVICE_GROUP: &str = "Cluster Group";
 
@@ -513,7 +517,7 @@ impl SimRunner {
         self.set_properties(Object::Group(id), values)
     }
 
-    /// Creates a resource, which runs a real library if `type_name` is given and is simulated
+    /// Creates a resource, which runs a real library if `type_name` has one and is simulated
     /// otherwise. `depends` is a dependency expression, and `possible` lists the possible owners;
     /// an empty list allows every node.
     fn create_resource(
@@ -527,7 +531,9 @@ impl SimRunner {
     ) -> Result<(), SimError> {
         let id = self.world()?.next_guid();
         let group = self.find_group(group)?;
-        if type_name.is_some() {
+        if let Some(type_name) = type_name
+            && !self.simulate_built_in_type(type_name)?
+        {
             if !self.world()?.has_host() {
                 return Err(SimError::NoLibraryHost);
             }
@@ -612,6 +618,24 @@ impl SimRunner {
         self.wait(&online, SETUP_TIMEOUT)
     }
 
+    /// Registers a built-in type as a simulated one, unless the cluster has it already. Returns
+    /// whether this is a built-in type without a library.
+    fn simulate_built_in_type(&mut self, type_name: &str) -> Result<bool, SimError> {
+        let Some(built_in) = built_in_types::find(type_name) else { return Ok(false) };
+        let world = self.world()?;
+        let has_host = world.has_host();
+        let Ok(state) = world.current_state() else { return Ok(false) };
+        if let Ok(registered) = state.find_type(type_name) {
+            return Ok(!has_host || registered.config.dll_name == SIMULATED_LIBRARY);
+        }
+
+        // If this version of Windows lacks the type, the cluster refuses the resource.
+        if built_in.since <= state.config.windows {
+            self.register_missing_type(built_in.name)?;
+        }
+        Ok(true)
+    }
+
     /// A new cluster lacks the type of a cloud witness, and the copy of a real cluster lacks the
     /// simulator's own types.
     fn register_missing_type(&mut self, type_name: &str) -> Result<(), SimError> {
@@ -620,7 +644,7 @@ impl SimRunner {
             let register = Operation::CreateType {
                 name: type_name.to_owned(),
                 display_name: type_name.to_owned(),
-                dll_name: "simulated.dll".to_owned(),
+                dll_name: SIMULATED_LIBRARY.to_owned(),
                 looks_alive_ms: 5_000,
                 is_alive_ms: 60_000,
             };

@@ -153,6 +153,9 @@ impl ScenarioCluster {
     /// Injects a fault.
     pub(super) async fn inject_fault(&mut self, fault: &Fault) -> Result<()> {
         match fault {
+            Fault::Fail(name) if !self.resources.contains_key(name) => {
+                self.request_or_fail(None, |client| client.fail_resource(name)).await
+            }
             Fault::Fail(name) => self.create_trigger(name, behaviour::FAIL_FILE),
             Fault::FailPermanently(name) => {
                 behaviour::update(self.folder_of(name)?, |behaviours| {

@@ -335,12 +335,15 @@ impl Runner for RealRunner {
             }
             Setup::Group { name, on, preferred, values } => self
                 .run_step(async |cluster| cluster.create_group(name, on, preferred, values).await),
-            Setup::Resource { name, type_name: _, group, depends, possible, values } => self
-                .run_step(async |cluster| {
-                    cluster
-                        .create_resource(&directory, name, group, depends, possible, values)
-                        .await
-                }),
+            Setup::Resource { name, type_name, group, depends, possible, values } => {
+                self.run_step(async |cluster| {
+                    match type_name {
+                        Some(type_name) => cluster.create_built_in(name, group, type_name).await?,
+                        None => cluster.create_stand_in(&directory, name, group).await?,
+                    }
+                    cluster.configure_resource(name, depends, possible, values).await
+                })
+            }
             Setup::Device { name, kind, interval } => {
                 let span = interval.unwrap_or(script::default_device_interval(*kind, self.timing));
                 self.run_step(async |cluster| cluster.create_device(name, *kind, span).await)

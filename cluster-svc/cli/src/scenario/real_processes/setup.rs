@@ -23,7 +23,7 @@ use super::{POLL_INTERVAL, SETTLE_TIMEOUT, ScenarioCluster, resource_folder};
 use crate::arbitration::library::missing_library;
 use crate::error::{PathContext, invalid_usage};
 
-/// The type of all of a scenario's resources, except quorum devices.
+/// The type of a scenario's resources that name no type.
 const STAND_IN: &str = built_in_types::LAB_STAND_IN;
 /// The LooksAlive interval of the stand-in type.
 const LOOKS_ALIVE_MS: u32 = 100;
@@ -71,16 +71,12 @@ impl ScenarioCluster {
     }
 
     /// Creates a stand-in resource with its own folder below `directory`, and adds the resource to
-    /// the host check. `depends` is a dependency expression, and `possible` lists the possible
-    /// owners; an empty list allows all nodes.
-    pub(super) async fn create_resource(
+    /// the host check.
+    pub(super) async fn create_stand_in(
         &mut self,
         directory: &Path,
         name: &str,
         group: &str,
-        depends: &str,
-        possible: &[String],
-        values: &[(String, String)],
     ) -> Result<()> {
         let folder = resource_folder(directory, self.resources.len() + 1);
         std::fs::create_dir_all(&folder).with_path(&folder)?;
@@ -95,7 +91,28 @@ impl ScenarioCluster {
             check.resources.clone_from(&cluster.resources);
             check.groups.insert(name.to_owned(), group.to_owned());
         });
+        Ok(())
+    }
 
+    pub(super) async fn create_built_in(
+        &self,
+        name: &str,
+        group: &str,
+        type_name: &str,
+    ) -> Result<()> {
+        let body = new_resource(name, group, type_name, []);
+        self.request_or_fail(None, |client| client.create_resource(&body)).await
+    }
+
+    /// `depends` is a dependency expression, and `possible` lists the possible owners; an empty
+    /// list allows all nodes.
+    pub(super) async fn configure_resource(
+        &self,
+        name: &str,
+        depends: &str,
+        possible: &[String],
+        values: &[(String, String)],
+    ) -> Result<()> {
         if !depends.is_empty() {
             let body = Dependencies { expression: depends.to_owned() };
             self.request_or_fail(None, |client| {
@@ -246,7 +263,7 @@ impl ScenarioCluster {
 
     /// Sends a request that must succeed. ERROR_CLUSTER_NODE_DOWN is retried, because nodes that
     /// have just started do not know each other's addresses yet.
-    async fn request_or_fail(
+    pub(super) async fn request_or_fail(
         &self,
         via_node: Option<&str>,
         request: impl Fn(&Client) -> Call<Accepted>,

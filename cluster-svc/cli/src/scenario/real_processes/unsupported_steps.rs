@@ -1,6 +1,6 @@
 //! Detects up front what a lab of real processes cannot run.
 
-use wolfden_api::Millis;
+use wolfden_api::{Millis, built_in_types};
 use wolfden_sim::fault::{Behaviour, DeviceFault, Fault};
 use wolfden_sim::scenario::Failure;
 use wolfden_sim::scenario::script::{
@@ -18,6 +18,8 @@ pub(super) const NO_OUTAGES: &str =
     "outages are measured in virtual time only; run the scenario without --real";
 const ONE_STORAGE_SITE: &str = "all quorum devices in a lab must be at one site; run the scenario \
     in virtual time (without --real)";
+const NO_STAND_IN: &str = "with real processes, this step works only for resources without a type; \
+    use 'fail' and the states of resources, or run the scenario without --real";
 pub(super) const NO_LIBRARIES: &str =
     "a scenario lab cannot load custom libraries; run the scenario with wolfden-test";
 
@@ -30,6 +32,8 @@ pub(crate) fn find(script: &Script) -> Vec<Failure> {
             && *storage_site.get_or_insert(site) != site
         {
             Some(ONE_STORAGE_SITE.to_owned())
+        } else if needs_stand_ins(&step.kind, script) {
+            Some(NO_STAND_IN.to_owned())
         } else {
             unsupported_reason(&step.kind)
         };
@@ -38,6 +42,28 @@ pub(crate) fn find(script: &Script) -> Vec<Failure> {
         }
     }
     failures
+}
+
+/// Whether a step controls or observes a resource that has a type in a way that only the stand-in
+/// library supports.
+fn needs_stand_ins(kind: &StepKind, script: &Script) -> bool {
+    let has_type = |name: &str| script.typed_resources().any(|(typed, _)| typed == name);
+    if let StepKind::Action(Action::Fault(
+        Fault::FailPermanently(resource)
+        | Fault::Crash(resource)
+        | Fault::SetBehaviour { resource, .. },
+    )) = kind
+    {
+        has_type(resource)
+    } else if let StepKind::Expect(condition)
+    | StepKind::ExpectNot(condition)
+    | StepKind::Until { condition, .. } = kind
+        && let Condition::Runs { resource, .. } = condition
+    {
+        resource.as_deref().map_or_else(|| script.typed_resources().next().is_some(), has_type)
+    } else {
+        false
+    }
 }
 
 /// The message that explains why real processes cannot run this step, or `None` if they can.
@@ -55,8 +81,12 @@ fn unsupported_reason(kind: &StepKind) -> Option<String> {
         StepKind::Setup(Setup::Nodes { clock: Some(_), .. })
         | StepKind::Advance(Moment::Clock(_))
         | StepKind::Action(Action::Fault(Fault::TimeZone { .. })) => Some(NO_CLOCK.into()),
-        StepKind::Setup(Setup::Resource { type_name: Some(_), .. })
-        | StepKind::Expect(Condition::File { .. })
+        StepKind::Setup(Setup::Resource { type_name: Some(type_name), .. })
+            if built_in_types::find(type_name).is_none() =>
+        {
+            Some(NO_LIBRARIES.into())
+        }
+        StepKind::Expect(Condition::File { .. })
         | StepKind::ExpectNot(Condition::File { .. })
         | StepKind::Action(Action::Fault(Fault::EntryPoint { .. })) => Some(NO_LIBRARIES.into()),
         StepKind::Expect(Condition::Outage { .. })

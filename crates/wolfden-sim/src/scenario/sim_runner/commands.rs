@@ -38,6 +38,9 @@ impl SimRunner {
             self.observe()?;
             return Ok(response.map(drop));
         }
+        if let AdminCommand::Resource(ResourceChange::Create { resource_type, .. }) = command {
+            self.simulate_built_in_type(resource_type)?;
+        }
         if *command == AdminCommand::StopCluster {
             self.world()?.remember_resources();
         }
