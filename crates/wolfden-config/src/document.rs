@@ -13,7 +13,7 @@ use wolfden_engine::state::properties::{self, common};
 
 use crate::setting::{Setting, Settings};
 
-/// A cluster configuration. Objects of each kind are sorted by name.
+/// A cluster configuration. Objects of each kind are sorted by name, except for the nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Document {
@@ -22,6 +22,7 @@ pub struct Document {
     /// How votes are counted.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub quorum: Option<Quorum>,
+    /// In the order of their ids, which decides ties in voting and in placement.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<SimpleObject>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -265,7 +266,7 @@ impl Document {
         }
     }
 
-    /// Sorts everything by name, so that equal configurations give equal text.
+    /// Sorts everything but the nodes by name, so that equal configurations give equal text.
     pub fn sort(&mut self) {
         fn by_name<T>(items: &mut [T], name: impl Fn(&T) -> &str) {
             items.sort_by_cached_key(|item| {
@@ -273,7 +274,6 @@ impl Document {
             });
         }
 
-        by_name(&mut self.nodes, |item| &item.name);
         by_name(&mut self.networks, |item| &item.name);
         by_name(&mut self.resource_types, |item| &item.name);
         by_name(&mut self.group_sets, |item| &item.name);

@@ -123,7 +123,10 @@ impl HiveReader<'_> {
     /// Reads all nodes or all networks. `name_value` is the registry value that holds the name.
     fn read_simple_objects(&mut self, kind: Kind, name_value: &str) -> Vec<SimpleObject> {
         let mut objects = Vec::new();
-        for key in subkeys(self.hive, folder(kind)) {
+        // The key of a node is its id.
+        let mut keys: Vec<Key<'_>> = subkeys(self.hive, folder(kind)).collect();
+        keys.sort_by_key(|key| key.name().parse::<u32>().ok());
+        for key in keys {
             let Some(name) = string_value(&key, name_value) else {
                 self.findings.add(
                     Treatment::LeftOut,

@@ -409,3 +409,15 @@ fn group_can_join_the_set_that_it_no_longer_depends_on() {
     let state = wolfden_config::build_cluster(&document("", "'S'")).unwrap();
     assert_eq!(plan(&state, &document("'A'", ""), false).problems, []);
 }
+
+/// Node ids decide which of two nodes has the vote.
+#[test]
+fn nodes_keep_the_order_of_their_ids() {
+    let names = ["west", "east", "k", "j", "i", "h", "g", "f", "e", "d", "c"];
+    let text: String = names.iter().map(|name| format!("[[nodes]]\nname = '{name}'\n")).collect();
+
+    let copy = cluster(&export(&cluster(&text)).to_text(Format::Toml));
+
+    let by_id: Vec<&str> = copy.nodes.values().map(|node| node.config.name.as_str()).collect();
+    assert_eq!(by_id, names);
+}

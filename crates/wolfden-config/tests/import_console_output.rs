@@ -116,7 +116,7 @@ fn a_pasted_session_is_read() {
         );
         assert_eq!(
             document.nodes.iter().map(|node| &node.name).collect::<Vec<_>>(),
-            ["perch", "trout"]
+            ["trout", "perch"]
         );
         assert_eq!(
             document.quorum.as_ref().and_then(|quorum| quorum.witness.as_deref()),

@@ -257,7 +257,7 @@ fn ids_get_their_names_from_file_names_and_from_other_lines() {
     let source = Source { name: "logs/alpha.corp.example_Cluster.log", bytes: text.as_bytes() };
     let imported = read(&[source], false).expect("a log");
     assert_eq!(events(&imported), ["alpha: gamma Down"]);
-    assert_eq!(node_names(&imported), ["alpha", "gamma", "node 2"]);
+    assert_eq!(node_names(&imported), ["alpha", "node 2", "gamma"]);
 }
 
 #[test]
