@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use wolfden_engine::state::properties::{
-    LAB_HEARTBEAT_DELAY_MS, LAB_HEARTBEAT_THRESHOLD, Profile, Timing,
+    LAB_GROUP_WAIT_S, LAB_HEARTBEAT_DELAY_MS, LAB_HEARTBEAT_THRESHOLD, Profile, Timing,
 };
 use wolfden_server::cmrp::ForeignClients;
 use wolfden_server::rest::exposure::Exposure;
@@ -29,9 +29,6 @@ const DEFAULT_RESTART_DELAY: Duration = Duration::from_secs(15);
 /// How long a service may take until it is ready; joining may wait for a quorum.
 pub(super) const READY_TIMEOUT: Duration = Duration::from_secs(75);
 
-/// ClusterGroupWaitDelay with lab timing, in seconds: how long groups wait for their node after all
-/// were stopped.
-const LAB_GROUP_WAIT_S: u32 = 15;
 /// The greatest SameSubnetDelay.
 const MAX_HEARTBEAT_DELAY_MS: u32 = 2000;
 

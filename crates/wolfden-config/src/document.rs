@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use wolfden_api::WindowsVersion;
 use wolfden_api::rpc::Kind;
-use wolfden_engine::state::properties::{self, common};
+use wolfden_engine::state::properties::{self, Timing, common};
 
 use crate::setting::{Setting, Settings};
 
@@ -47,6 +47,9 @@ pub struct Cluster {
     /// The version of Windows Server whose defaults hold for the properties that are left out.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub windows: Option<WindowsVersion>,
+    /// Stands for the heartbeat settings and ClusterGroupWaitDelay, unless `properties` has them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub timing: Option<Timing>,
     /// Common properties.
     #[serde(skip_serializing_if = "Settings::is_empty")]
     pub properties: Settings,
@@ -219,6 +222,35 @@ pub struct Checkpoint {
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
+}
+
+impl Cluster {
+    /// The common properties, including those that the timing stands for. `windows` applies if the
+    /// document names no version.
+    pub(crate) fn properties_with_timing(&self, windows: WindowsVersion) -> Settings {
+        let windows = self.windows.unwrap_or(windows);
+        let mut settings = self.properties.clone();
+        for (name, value) in self.timing.iter().flat_map(|timing| timing.properties(windows)) {
+            if !self.properties.keys().any(|given| wolfden_api::names::same(given, name)) {
+                settings.insert(name.to_owned(), Setting::Number(value));
+            }
+        }
+        settings
+    }
+
+    /// States the timing of a cluster whose properties are complete, and leaves out what follows
+    /// from it.
+    pub(crate) fn state_timing(&mut self, timing: Timing, windows: WindowsVersion) {
+        self.timing = Some(Timing::Real);
+        self.properties = self.properties_with_timing(windows);
+
+        self.timing = Some(timing);
+        for (name, value) in timing.properties(windows) {
+            if self.properties.get(name) == Some(&Setting::Number(value)) {
+                self.properties.remove(name);
+            }
+        }
+    }
 }
 
 impl Group {

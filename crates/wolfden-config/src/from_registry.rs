@@ -62,6 +62,7 @@ const MAX_DEPTH: usize = 8;
 #[must_use]
 pub fn export(state: &ClusterState) -> Document {
     let mut document = hive_to_document(&state.hive, false, &mut Findings::default());
+    document.cluster.state_timing(state.config.timing(), state.config.windows);
     document.quorum = Some(Quorum {
         model: state.quorum.model.name().to_owned(),
         witness: state.chosen_quorum_resource().map(|witness| witness.config.name.clone()),
@@ -115,6 +116,7 @@ impl HiveReader<'_> {
         Cluster {
             name: self.hive.sz("", "ClusterName").filter(|name| !name.is_empty()),
             windows: properties::named_windows_version(self.hive),
+            timing: None,
             properties: self.read_properties(Kind::Cluster, &root, "the cluster"),
             parameters: self.read_parameters(&root),
         }

@@ -167,7 +167,7 @@ fn exact_apply_removes_what_the_document_omits() {
     expect![[r#"
         ~ the cluster
             Name: SHOP -> CLUSTER
-            SameSubnetDelay: 250 -> not set
+            SameSubnetDelay: 250 -> 1000
             LowerQuorumPriorityNodeId: 2 -> not set
         ~ quorum: NodeAndDiskMajority with 'Witness' -> NodeMajority
         ~ node 'n2': Description: the old one -> not set
@@ -420,4 +420,29 @@ fn nodes_keep_the_order_of_their_ids() {
 
     let by_id: Vec<&str> = copy.nodes.values().map(|node| node.config.name.as_str()).collect();
     assert_eq!(by_id, names);
+}
+
+/// Windows Server 2022 declares a node down after 20 heartbeats of 1 s, and a lab after 4 of 250 ms.
+#[test]
+fn export_carries_its_timing_into_a_cluster_with_another() {
+    let one_node =
+        |settings: &str| cluster(&format!("nodes = [{{ name = 'n1' }}]\n[cluster]\n{settings}"));
+    let cases = [
+        ("", 20_000),
+        ("timing = 'lab'", 1_000),
+        (
+            "timing = 'lab'\nproperties = { SameSubnetThreshold = 20, CrossSubnetThreshold = 20 }",
+            5_000,
+        ),
+        ("windows = '2012R2'", 5_000),
+    ];
+    for (source, detection_ms) in cases {
+        let exported = parse(&export(&one_node(source)).to_text(Format::Toml));
+        for target in ["timing = 'real'", "timing = 'lab'"] {
+            let mut state = one_node(target);
+            converge(&mut state, &exported, false);
+            assert_eq!(state.config.detection_time().0, detection_ms, "{source} into {target}");
+            assert_eq!(state.config.group_wait_delay, one_node(source).config.group_wait_delay);
+        }
+    }
 }

@@ -152,6 +152,7 @@ impl Pseudonyms {
             cluster: Cluster {
                 name: real.cluster.name.as_deref().map(|name| self.name(Kind::Cluster, name)),
                 windows: real.cluster.windows,
+                timing: real.cluster.timing,
                 properties: self.properties(Kind::Cluster, &real.cluster.properties),
                 parameters: self.parameters(&real.cluster.parameters),
             },

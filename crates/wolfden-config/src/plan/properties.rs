@@ -45,7 +45,7 @@ impl Planner<'_> {
         self.change_properties(
             &Object::Cluster,
             &subject,
-            &wanted.properties,
+            &wanted.properties_with_timing(self.scratch.state.config.windows),
             &wanted.parameters,
             details,
         );

@@ -25,7 +25,8 @@ use wolfden_api::registry::{Value, ValueType};
 use wolfden_api::rpc::Kind;
 
 pub use self::profile::{
-    LAB_HEARTBEAT_DELAY_MS, LAB_HEARTBEAT_THRESHOLD, ParseTimingError, Profile, Timing,
+    LAB_GROUP_WAIT_S, LAB_HEARTBEAT_DELAY_MS, LAB_HEARTBEAT_THRESHOLD, ParseTimingError, Profile,
+    Timing,
 };
 pub use self::table::TABLE;
 use wolfden_api::Refusal;

@@ -3,6 +3,8 @@
 
 use std::str::FromStr;
 
+use serde::{Deserialize, Serialize};
+use wolfden_api::rpc::Kind;
 use wolfden_api::{Millis, WindowsVersion, names};
 
 use super::common::cluster;
@@ -12,8 +14,21 @@ pub const LAB_HEARTBEAT_DELAY_MS: u32 = 250;
 /// SameSubnetThreshold and CrossSubnetThreshold with [`Timing::Lab`].
 pub const LAB_HEARTBEAT_THRESHOLD: u32 = 4;
 
+/// ClusterGroupWaitDelay of a lab with [`Timing::Lab`], in seconds: how long groups wait for their
+/// node after all were stopped.
+pub const LAB_GROUP_WAIT_S: u32 = 15;
+
+/// The heartbeat settings of [`Timing::Lab`].
+const LAB_HEARTBEATS: [(&str, u32); 4] = [
+    (cluster::SAME_SUBNET_DELAY, LAB_HEARTBEAT_DELAY_MS),
+    (cluster::SAME_SUBNET_THRESHOLD, LAB_HEARTBEAT_THRESHOLD),
+    (cluster::CROSS_SUBNET_DELAY, LAB_HEARTBEAT_DELAY_MS),
+    (cluster::CROSS_SUBNET_THRESHOLD, LAB_HEARTBEAT_THRESHOLD),
+];
+
 /// How long heartbeats and arbitration take.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Timing {
     /// Shorter than on Windows, so that nobody has to wait: a node is declared down after one
     /// second, and arbitration for the witness takes less than that.
@@ -21,6 +36,22 @@ pub enum Timing {
     Lab,
     /// The defaults of the version of Windows.
     Real,
+}
+
+impl Timing {
+    /// The cluster properties that depend on the timing, with their values in this version of
+    /// Windows.
+    pub fn properties(self, windows: WindowsVersion) -> impl Iterator<Item = (&'static str, u64)> {
+        let group_wait = (cluster::CLUSTER_GROUP_WAIT_DELAY, LAB_GROUP_WAIT_S);
+        LAB_HEARTBEATS.into_iter().chain([group_wait]).map(move |(name, lab_value)| match self {
+            Timing::Lab => (name, lab_value.into()),
+            Timing::Real => {
+                let property = super::find(Kind::Cluster, name);
+                let default = property.and_then(|property| property.default_in(windows));
+                (name, default.expect("these properties have defaults"))
+            }
+        })
+    }
 }
 
 /// A word that names no [`Timing`].
@@ -59,12 +90,7 @@ impl Profile {
     #[must_use]
     pub fn cluster_properties(self) -> Vec<(String, u32)> {
         let mut properties = match self.effective_timing() {
-            Timing::Lab => vec![
-                (cluster::SAME_SUBNET_DELAY, LAB_HEARTBEAT_DELAY_MS),
-                (cluster::SAME_SUBNET_THRESHOLD, LAB_HEARTBEAT_THRESHOLD),
-                (cluster::CROSS_SUBNET_DELAY, LAB_HEARTBEAT_DELAY_MS),
-                (cluster::CROSS_SUBNET_THRESHOLD, LAB_HEARTBEAT_THRESHOLD),
-            ],
+            Timing::Lab => LAB_HEARTBEATS.to_vec(),
             Timing::Real => Vec::new(),
         };
         if let Some(version) = self.windows {
