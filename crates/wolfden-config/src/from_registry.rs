@@ -343,9 +343,11 @@ impl HiveReader<'_> {
                 &self.names,
                 self.findings,
             ),
+            // An import may lack the nodes that a list refers to.
             possible_owners: key
                 .value("PossibleOwners")
-                .map(|_| self.node_names(key, "PossibleOwners")),
+                .map(|_| self.node_names(key, "PossibleOwners"))
+                .filter(|owners| !owners.is_empty() || !self.is_foreign),
             properties: self.read_properties(Kind::Resource, key, &name),
             parameters,
             keys,

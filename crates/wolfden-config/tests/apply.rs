@@ -446,3 +446,24 @@ fn export_carries_its_timing_into_a_cluster_with_another() {
         }
     }
 }
+
+#[test]
+fn display_name_and_empty_list_of_owners_are_applied() {
+    let text = |display_name: &str, owners: &str| {
+        format!(
+            "nodes = [{{ name = 'n1' }}]
+             resource_types = [{{ name = 'Task Scheduler', {display_name} library = 'clusres.dll' }}]
+             groups = [{{ name = 'G', resources = [{{ {owners} name = 'R', type = 'Task Scheduler' }}] }}]"
+        )
+    };
+    let changed = text("display_name = 'Jobs',", "possible_owners = [],");
+    let mut existing = cluster(&text("", ""));
+    converge(&mut existing, &parse(&changed), false);
+
+    for state in [existing, cluster(&changed)] {
+        let resource = state.find_resource("R").expect("it was created");
+        assert_eq!(resource.config.possible_owners, Some(Vec::new()));
+        let resource_type = state.find_type("Task Scheduler").expect("it was registered");
+        assert_eq!(resource_type.config.display_name, "Jobs");
+    }
+}

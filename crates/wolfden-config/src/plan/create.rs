@@ -174,9 +174,10 @@ impl Planner<'_> {
         let mut batch = batch.create_key(key).set_value("Name", Value::sz(&resource.name));
         batch = batch.set_value("Type", Value::sz(&resource.type_name));
 
-        if let Some(owners) = &resource.possible_owners {
-            let owners = self.node_ids(&subject, owners);
-            if !owners.is_empty() && owners.len() < self.scratch.state.nodes.len() {
+        if let Some(names) = &resource.possible_owners {
+            let owners = self.node_ids(&subject, names);
+            let are_all_unknown = owners.is_empty() && !names.is_empty();
+            if !are_all_unknown && owners.len() < self.scratch.state.nodes.len() {
                 batch = batch.set_value("PossibleOwners", Value::multi_sz(owners));
             }
         }

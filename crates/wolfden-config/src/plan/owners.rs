@@ -166,8 +166,8 @@ impl Planner<'_> {
         self.resolve_possible_owners(resource).or_else(|| self.exact.then(all_nodes))
     }
 
-    /// Resolves the document's possible owners. If none of them is in the cluster, all nodes are
-    /// possible.
+    /// Resolves the document's possible owners. If it lists some and none of them is in the
+    /// cluster, all nodes are possible.
     fn resolve_possible_owners(&self, resource: &Resource) -> Option<BTreeSet<NodeId>> {
         let names = resource.possible_owners.as_ref()?;
         let nodes: BTreeSet<NodeId> = names
@@ -175,7 +175,7 @@ impl Planner<'_> {
             .filter_map(|name| self.scratch.state.find_node(name))
             .map(|node| node.id)
             .collect();
-        Some(if nodes.is_empty() {
+        Some(if nodes.is_empty() && !names.is_empty() {
             self.scratch.state.nodes.keys().copied().collect()
         } else {
             nodes

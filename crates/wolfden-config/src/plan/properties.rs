@@ -14,7 +14,7 @@ use super::create::{common_value, matching_group, resolve_value};
 use super::{DiffAction, Planner, Subject, find_object};
 use crate::from_registry::is_default;
 use crate::name_references::id_lookup;
-use crate::setting::Settings;
+use crate::setting::{Setting, Settings};
 use crate::{NODE_ID_PROPERTIES, Problem, SIMULATED};
 
 /// Longer values are truncated in a diff.
@@ -94,13 +94,14 @@ impl Planner<'_> {
                 );
             }
 
-            self.change_properties(
-                &object,
-                &subject,
-                &item.properties,
-                &item.parameters,
-                Vec::new(),
-            );
+            // The display name of a type is its common property `Name`.
+            let mut properties = item.properties.clone();
+            let display_name = item.display_name.as_ref().or(self.exact.then_some(&item.name));
+            if let Some(name) = display_name {
+                properties
+                    .insert(common::resource_type::NAME.to_owned(), Setting::Text(name.clone()));
+            }
+            self.change_properties(&object, &subject, &properties, &item.parameters, Vec::new());
         }
 
         for item in &self.document.groups {
