@@ -64,3 +64,23 @@ fn address_fails_if_the_only_network_admits_no_clients() {
            expect event 1223"#,
     );
 }
+
+#[test]
+fn address_outside_all_subnets_fails_over_with_the_first_client_network() {
+    assert_passes(
+        r#"nodes 3 networks 2
+           group G on n1
+           resource IP of "IP Address" in G
+           set private Address 172.16.10.130 of IP
+           online G
+           begin
+           cut network "Cluster Network 2" of n1
+           after 1min
+           expect G Online on n1
+           restore all
+           cut network "Cluster Network 1" of n1
+           after 1min
+           expect G Online
+           expect n1 runs nothing"#,
+    );
+}

@@ -2,8 +2,9 @@
 //! there that has not failed.
 //!
 //! If the interface fails, so does the address, and its group moves to a node reachable on that
-//! network. This does not apply to an address outside all of several networks. With a single
-//! network, every address is on it, and only a pulled cable fails an address.
+//! network. An address outside all subnets belongs to the first client network that connects all
+//! nodes, if there is one. With a single network, every address is on it, and only a pulled cable
+//! fails an address.
 //!
 //! A network whose Role does not admit clients takes no address. One that is there already fails
 //! when it is next brought online.
@@ -33,19 +34,12 @@ impl ClusterState {
         {
             return None;
         }
-        self.configured_network(resource).filter(|network| !network.interfaces.is_empty())
+        self.network_of_address(resource).filter(|network| !network.interfaces.is_empty())
     }
 
-    /// The network to show for an address resource whose private property `Network` is not set. One
-    /// outside all subnets is shown on the first network that admits clients.
+    /// The network of an address, for display and for policy; `None` for other resources.
     #[must_use]
     pub fn network_of_address(&self, resource: &Resource) -> Option<&Network> {
-        self.configured_network(resource)
-            .or_else(|| self.config.networks.iter().find(|network| network.is_open_to_clients()))
-    }
-
-    /// The network that an address's private properties select; `None` for other resources.
-    pub(in crate::state) fn configured_network(&self, resource: &Resource) -> Option<&Network> {
         let type_name = &resource.config.type_name;
         let is_address = resource.config.class == Class::Address
             || type_name.strip_suffix(STAND_IN_SUFFIX).map(Class::of) == Some(Class::Address);
@@ -58,6 +52,7 @@ impl ClusterState {
         let named = parameters.sz("Network").filter(|name| !name.is_empty());
         let address = parameters.sz("Address").filter(|_| is_address);
         match (self.config.networks.as_slice(), named, address) {
+            (_, None, None) if is_address => self.default_client_network(),
             (_, None, None) => None,
             ([only], _, _) => Some(only),
             (networks, Some(named), _) => networks.iter().find(|network| {
@@ -65,8 +60,18 @@ impl ClusterState {
             }),
             (networks, None, Some(address)) => networks
                 .iter()
-                .find(|network| network.subnet.is_some_and(|subnet| subnet.contains(&address))),
+                .find(|network| network.subnet.is_some_and(|subnet| subnet.contains(&address)))
+                .or_else(|| self.default_client_network()),
         }
+    }
+
+    /// The first network that admits clients and that no node is known to be without.
+    fn default_client_network(&self) -> Option<&Network> {
+        let connects_all = |network: &Network| {
+            network.interfaces.is_empty() || self.nodes.keys().all(|node| network.has_node(*node))
+        };
+        let mut networks = self.config.networks.iter();
+        networks.find(|network| network.is_open_to_clients() && connects_all(network))
     }
 
     /// Updates the addresses that refer to a network by the name that it had in `before`. Libraries
@@ -86,7 +91,7 @@ impl ClusterState {
             return;
         }
 
-        for address in before.resources.values().filter(|r| before.configured_network(r).is_some())
+        for address in before.resources.values().filter(|r| before.network_of_address(r).is_some())
         {
             let key = Object::Resource(address.id).parameters_key();
             let has_old_name = |state: &ClusterState| {

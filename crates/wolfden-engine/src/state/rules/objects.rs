@@ -155,14 +155,14 @@ pub(super) fn address_is_on_a_client_network(
     resource: &Resource,
 ) -> Verdict {
     let Some(network) =
-        state.configured_network(resource).filter(|network| !network.is_open_to_clients())
+        state.network_of_address(resource).filter(|network| !network.is_open_to_clients())
     else {
         return Ok(());
     };
     let was_closed =
         before.config.networks.iter().any(|old| old.id == network.id && !old.is_open_to_clients());
     let old_network =
-        before.resources.get(&resource.id).and_then(|old| before.configured_network(old));
+        before.resources.get(&resource.id).and_then(|old| before.network_of_address(old));
     if !was_closed || old_network.is_some_and(|old| old.id == network.id) {
         return Ok(());
     }
