@@ -129,6 +129,7 @@ fn thread_count(pid: u32) -> usize {
 fn online_offline_cycles_do_not_leak() {
     const DLLS: u128 = 10;
     const WARMUP_CYCLES: u64 = 100;
+    const CYCLES_PER_SAMPLE: u64 = 30;
     const MAX_KIB_PER_CYCLE: u64 = 2;
     let cycles: u64 = std::env::var("WOLFDEN_LEAK_CYCLES")
         .map_or(400, |text| text.parse().expect("WOLFDEN_LEAK_CYCLES"));
@@ -144,7 +145,7 @@ fn online_offline_cycles_do_not_leak() {
         monitor.open(number, &format!("R{number}"), "Misbehave", &copy);
     }
     let pid = monitor.process.id();
-    let mut before = (0, 0);
+    let mut samples = Vec::new();
     for cycle in 0..cycles {
         for (entry, status) in
             [(EntryPoint::Online, Status::Online), (EntryPoint::Offline, Status::Offline)]
@@ -158,17 +159,26 @@ fn online_offline_cycles_do_not_leak() {
                 }
             }
         }
-        if cycle == WARMUP_CYCLES {
-            before = resource_usage(pid);
+        if cycle >= WARMUP_CYCLES && (cycle - WARMUP_CYCLES).is_multiple_of(CYCLES_PER_SAMPLE) {
+            samples.push(resource_usage(pid));
         }
     }
-    let after = resource_usage(pid);
+    let (before, after) = (samples[0], resource_usage(pid));
     report_metric(&format!(
         "ten DLLs, {cycles} cycles: {} -> {} KiB, {} -> {} files",
         before.0, after.0, before.1, after.1
     ));
-    let limit_kib = before.0 + MAX_KIB_PER_CYCLE * (cycles - WARMUP_CYCLES);
-    assert!(after.0 < limit_kib, "memory grew from {} to {} KiB", before.0, after.0);
+
+    // Under Wine, a thread costs 1 MiB. The pool adds threads whenever a call stalls, and memory
+    // stays one thread higher after the first of them has ended. A leak shows in most intervals.
+    let mut growth_kib: Vec<u64> =
+        samples.windows(2).map(|pair| pair[1].0.saturating_sub(pair[0].0)).collect();
+    growth_kib.sort_unstable();
+    let median_kib = growth_kib[growth_kib.len() / 2];
+    assert!(
+        median_kib < MAX_KIB_PER_CYCLE * CYCLES_PER_SAMPLE,
+        "memory keeps growing: {samples:?}"
+    );
     assert!(after.1 <= before.1 + 4, "open files grew from {} to {}", before.1, after.1);
     monitor.shutdown();
 }
