@@ -1,6 +1,5 @@
 //! The startup message about the emulated Windows version, and how the lab's timing differs.
 
-use wolfden_api::WindowsVersion;
 use wolfden_api::rpc::Kind;
 use wolfden_engine::state::properties::common::cluster::{
     SAME_SUBNET_DELAY, SAME_SUBNET_THRESHOLD,
@@ -11,7 +10,7 @@ use wolfden_view::ClusterView;
 /// Returns the lines to print. An existing cluster keeps the version and the timing that it was
 /// formed with, whatever is `requested` now.
 pub(super) fn describe(cluster: &ClusterView, requested: Profile) -> Vec<String> {
-    let version: WindowsVersion = cluster.windows_version.parse().unwrap_or_default();
+    let version = cluster.windows_version;
     let default = |name| {
         properties::find(Kind::Cluster, name)
             .and_then(|p| p.default_in(version))

@@ -31,8 +31,8 @@ mod types;
 pub use network::interface::subnet_length;
 pub use network::samba::write_file_server_login;
 pub use storage::disk_info::{
-    Disk, DiskIdentity, FILE_SYSTEM, SHARED_FILE_SYSTEM, create_numbered_disk, free_disks,
-    list_disks, next_disk_number,
+    Disk, DiskIdentity, SHARED_FILE_SYSTEM, create_numbered_disk, free_disks, list_disks,
+    next_disk_number,
 };
 pub use types::cloud_witness::CloudWitness;
 pub use types::distributed_network_name::DistributedNetworkName;

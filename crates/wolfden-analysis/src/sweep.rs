@@ -22,6 +22,7 @@ use wolfden_sim::world::from_state::Snapshot;
 use wolfden_sim::world::outages::GroupOutage;
 use wolfden_view::history::format_duration;
 use wolfden_view::simulation::Conditions;
+use wolfden_view::states::GroupState;
 
 use crate::forecast::{self, ClusterCopy, ForecastError, Question};
 use crate::text::align_columns;
@@ -261,7 +262,7 @@ pub struct GroupStatus {
     /// The node where any of it actually runs.
     pub node: Option<String>,
     /// Its state as the quorate side shows it; `Offline` when there is none.
-    pub state: String,
+    pub state: GroupState,
 }
 
 /// One case.
@@ -392,7 +393,7 @@ pub(crate) fn cluster_status(world: &World) -> ClusterStatus {
             };
             let node = world.machines().values().find(runs).map(|m| m.name.clone());
             let state =
-                quorate_state.map_or("Offline", |s| s.group_state(group.id).as_str()).to_owned();
+                quorate_state.map_or(GroupState::Offline, |s| s.group_state(group.id).into());
             groups.push(GroupStatus { name: group.config.name.clone(), node, state });
         }
     }
@@ -551,9 +552,11 @@ fn table_row(case: Option<&Case>, before: &ClusterStatus) -> Vec<String> {
     let mut cells = vec![label, quorum, took, outage, members];
     for GroupStatus { name, .. } in &before.groups {
         let place = match status.groups.iter().find(|g| g.name == *name) {
-            Some(GroupStatus { node: Some(node), state, .. }) if state == "Online" => node.clone(),
+            Some(GroupStatus { node: Some(node), state, .. }) if *state == GroupState::Online => {
+                node.clone()
+            }
             Some(GroupStatus { node: Some(node), state, .. }) => format!("{node} ({state})"),
-            Some(GroupStatus { node: None, state, .. }) => state.clone(),
+            Some(GroupStatus { node: None, state, .. }) => state.to_string(),
             None => "-".to_owned(),
         };
         let outage = case.and_then(|case| case.outages.iter().find(|outage| outage.name == *name));

@@ -1,6 +1,7 @@
 //! Sweeping a cluster over every fault and every pair of faults.
 
 use wolfden_analysis::sweep::{self, Case, Options, Source, Sweep, SweepError};
+use wolfden_view::states::GroupState;
 
 const THREE_NODES: &str = "\
 nodes 3
@@ -29,17 +30,17 @@ fn sweep_reports_quorum_and_group_placement() {
             case(faults).after.groups.iter().find(|g| g.name == name).cloned().expect("the group");
         (group.node, group.state)
     };
-    assert_eq!(placement(&["kill n3"], "Web"), (Some("n1".to_owned()), "Online".to_owned()));
+    assert_eq!(placement(&["kill n3"], "Web"), (Some("n1".to_owned()), GroupState::Online));
     let (node, state) = placement(&["kill n1"], "Web");
-    assert!(node.is_some_and(|n| n != "n1") && state == "Online");
+    assert!(node.is_some_and(|n| n != "n1") && state == GroupState::Online);
     assert!(
         case(&["kill n1"]).after.quorum && case(&["kill n1"]).took_ms.is_some_and(|ms| ms > 1_000)
     );
     // Two of three at once: no majority is left.
     let lost = case(&["kill n1", "kill n2"]);
     assert!(!lost.after.quorum && lost.after.groups.iter().all(|g| g.node.is_none()), "{lost:?}");
-    assert!(placement(&["fail App permanently"], "Web").1 != "Online");
-    assert_eq!(placement(&["fail App permanently"], "Db").1, "Online");
+    assert!(placement(&["fail App permanently"], "Web").1 != GroupState::Online);
+    assert_eq!(placement(&["fail App permanently"], "Db").1, GroupState::Online);
     let table = result.table();
     assert!(table.lines().count() == 107 && table.contains("LOST"), "{table}");
     let json = serde_json::to_value(&result).expect("JSON");

@@ -26,6 +26,7 @@ use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, Operation};
 use wolfden_engine::state::{ClusterState, Command, ImportItem, ResourceState};
+use wolfden_view::Sign;
 
 pub use self::create::resource_ids;
 use crate::document::{Document, Quorum};
@@ -119,11 +120,11 @@ pub enum DiffAction {
 impl DiffAction {
     /// The sign that marks this action in a diff.
     #[must_use]
-    pub fn sign(self) -> char {
+    pub fn sign(self) -> Sign {
         match self {
-            DiffAction::Create => '+',
-            DiffAction::Change => '~',
-            DiffAction::Delete => '-',
+            DiffAction::Create => Sign::Created,
+            DiffAction::Change => Sign::Changed,
+            DiffAction::Delete => Sign::Deleted,
         }
     }
 }

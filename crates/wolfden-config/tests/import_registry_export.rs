@@ -8,6 +8,7 @@ use wolfden_analysis::sweep;
 use wolfden_config::import::{Imported, Source, read};
 use wolfden_config::{Document, Format, Treatment, build_cluster, plan};
 use wolfden_engine::state::ResourceState;
+use wolfden_view::states::GroupState;
 
 const RETAIL: &str = include_str!("../../../examples/exports/retail.reg");
 const HEADER: &str = "Windows Registry Editor Version 5.00\r\n\r\n";
@@ -68,9 +69,9 @@ fn a_registry_export_becomes_a_cluster() {
             sweep.cases.iter().find(|case| case.faults == [fault]).expect("a fault of the sweep");
         let group =
             case.after.groups.iter().find(|candidate| candidate.name == group).expect("a group");
-        (group.node.clone(), group.state.clone())
+        (group.node.clone(), group.state)
     };
-    let online = |node: &str| (Some(node.to_owned()), "Online".to_owned());
+    let online = |node: &str| (Some(node.to_owned()), GroupState::Online);
     assert_eq!(
         after("kill RTL-SQL01", "SQL Server (STORES)"),
         online("RTL-SQL02"),

@@ -58,7 +58,7 @@ fn role_survives_the_loss_of_any_node() {
     // The cases of the three nodes come first.
     for case in &sweep.cases[..3] {
         let role = case.after.groups.iter().find(|group| group.name == "Orders").expect("listed");
-        assert_eq!(role.state, "Online", "{}", sweep.table());
+        assert_eq!(role.state, GroupState::Online.into(), "{}", sweep.table());
     }
 }
 

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use wolfden_api::object::Object;
 use wolfden_api::{Guid, NodeId};
 use wolfden_engine::state::{
-    ClusterState, DrainStatus, ImportReport, ImportRow, NodeState, ResourceState,
+    ClusterState, DrainStatus, ImportOutcome, ImportReport, ImportRow, NodeState, ResourceState,
 };
 
 use super::{GroupView, NodeView, QuorumView, ResourceView, ViewContext};
@@ -66,8 +66,8 @@ pub struct ImportView {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct ImportRowView {
-    /// `Created`, `Changed` or `LeftOut`.
-    pub outcome: String,
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::ImportOutcome))]
+    pub outcome: ImportOutcome,
     /// E.g. `group 'Web'`.
     pub object: String,
     /// What differs, or why it was left out.
@@ -79,7 +79,7 @@ impl Accepted {
     #[must_use]
     pub fn with_import(self, report: &ImportReport) -> Accepted {
         let row = |row: &ImportRow| ImportRowView {
-            outcome: row.outcome.as_str().to_owned(),
+            outcome: row.outcome,
             object: row.item.to_string(),
             detail: row.detail.clone(),
         };

@@ -8,9 +8,10 @@ use wolfden_api::built_in_types::Class;
 use wolfden_api::names::same;
 use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;
-use wolfden_api::{Guid, NodeId, Refusal};
+use wolfden_api::{Guid, NodeId, Refusal, WindowsVersion};
+use wolfden_engine::quorum::Model;
 use wolfden_engine::state::{
-    ClusterState, NetworkState, NodeState, Resource, ResourceState, properties,
+    ClusterState, InterfaceState, NetworkState, NodeState, Resource, ResourceState, properties,
 };
 
 use super::{ViewContext, rfc3339};
@@ -51,7 +52,8 @@ pub struct ClusterView {
     /// The incarnation of this node's service: different at each start.
     pub incarnation: u64,
     /// How votes are counted.
-    pub quorum_type: String,
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::QuorumType))]
+    pub quorum_type: Model,
     /// The witness, if there is one.
     pub quorum_resource: Option<String>,
     /// How long a silent node is presumed alive, ms.
@@ -64,8 +66,9 @@ pub struct ClusterView {
     pub lab: bool,
     /// Version of the service.
     pub version: String,
-    /// The version of Windows Server that is emulated: `2012R2`, `2016`, `2019`, `2022` or `2025`.
-    pub windows_version: String,
+    /// The version of Windows Server that is emulated.
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::WindowsVersion))]
+    pub windows_version: WindowsVersion,
     /// ClusterFunctionalLevel of the emulated version of Windows.
     pub functional_level: u32,
     /// Common properties that are set.
@@ -90,14 +93,14 @@ impl ClusterView {
             applied: state.applied,
             time: rfc3339(local.cluster_time),
             incarnation: state.nodes.get(&node_info.node).map_or(0, |n| n.incarnation),
-            quorum_type: state.quorum.model.name().to_owned(),
+            quorum_type: state.quorum.model,
             quorum_resource: state.chosen_quorum_resource().map(|r| r.config.name.clone()),
             detection_ms: state.config.detection_time().0,
             grace_ms: state.config.heartbeats().grace_timeout().0,
             fence_ms: local.fence.0,
             lab: node_info.lab,
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            windows_version: state.config.windows.name().to_owned(),
+            windows_version: state.config.windows,
             functional_level: state.config.windows.functional_level(),
             properties: stored_properties(state),
         }
@@ -123,7 +126,8 @@ pub struct NetworkView {
     pub id: String,
     /// With several networks: `Up`, `Partitioned`, `Down` or `Unavailable`, based on heartbeats.
     /// With one: `Up`, or `Down` if no node is up.
-    pub state: String,
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::NetworkState))]
+    pub state: NetworkState,
     /// Property Role: 0 none, 1 cluster, 2 clients, 3 both.
     pub role: u32,
 }
@@ -137,7 +141,7 @@ impl NetworkView {
         Ok(NetworkView {
             name: context.state.name_of(network)?,
             id: network.id(),
-            state: network_state(context, network).as_str().to_owned(),
+            state: network_state(context, network),
             role: properties::dword(
                 context.state.config.windows,
                 context.state.hive.values(&network.key()),
@@ -175,7 +179,8 @@ pub struct InterfaceView {
     pub mapped_address: Option<String>,
     /// `Up` if its node is up and heard on it; else `Failed`, or `Unreachable` if the fault may be
     /// elsewhere.
-    pub state: String,
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::InterfaceState))]
+    pub state: InterfaceState,
 }
 
 impl InterfaceView {
@@ -194,9 +199,9 @@ impl InterfaceView {
         let is_up =
             || owner.and_then(|id| state.nodes.get(&id)).is_some_and(|n| n.state == NodeState::Up);
         let status = match state.find_network_if_multiple(&stored("Network")).zip(owner) {
-            Some((network, owner)) => state.interface_state(network, owner).as_str(),
-            None if is_up() => "Up",
-            None => "Failed",
+            Some((network, owner)) => state.interface_state(network, owner),
+            None if is_up() => InterfaceState::Up,
+            None => InterfaceState::Failed,
         };
 
         Ok(InterfaceView {
@@ -206,7 +211,7 @@ impl InterfaceView {
             network: named(Kind::Network, &stored("Network")).unwrap_or_else(|| stored("Network")),
             address: stored("Address"),
             mapped_address: state.hive.sz(&interface.key(), "MappedAddress"),
-            state: status.to_owned(),
+            state: status,
         })
     }
 

@@ -1,6 +1,7 @@
 //! The result of applying a configuration document.
 
 use serde::{Deserialize, Serialize};
+use wolfden_engine::quorum::Model;
 
 /// What applying a document did, or would do.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -53,21 +54,35 @@ impl ConfigurationView {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct DifferenceView {
-    /// `+` created, `~` changed, `-` deleted.
-    pub sign: String,
+    pub sign: Sign,
     /// E.g. `group 'Web'`.
     pub object: String,
     /// What differs.
     pub details: Vec<String>,
 }
 
+/// The sign that marks a difference: `+` created, `~` changed, `-` deleted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum Sign {
+    #[serde(rename = "+")]
+    Created,
+    #[serde(rename = "~")]
+    Changed,
+    #[serde(rename = "-")]
+    Deleted,
+}
+
+display_as_json!(Sign);
+
 /// The desired quorum settings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct WantedQuorum {
-    /// E.g. `NodeAndDiskMajority`.
-    pub quorum_type: String,
+    /// How votes are counted.
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::QuorumType))]
+    pub quorum_type: Model,
     /// The witness.
     pub quorum_resource: Option<String>,
 }

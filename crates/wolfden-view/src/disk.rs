@@ -1,7 +1,9 @@
 //! The disks that the nodes see, whether a resource uses them or not.
 
 use serde::{Deserialize, Serialize};
-use wolfden_engine::state::{ClusterState, Node, Resource, ResourceState, SharedVolume};
+use wolfden_engine::state::{
+    ClusterState, Node, Resource, ResourceState, SharedVolume, VolumeState,
+};
 
 /// A disk: a folder that all nodes see.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,7 +24,7 @@ pub struct DiskView {
     /// backslash.
     pub device_name: String,
     /// `NTFS`, or `CSVFS` for a shared volume.
-    pub file_system: String,
+    pub file_system: FileSystem,
     /// The folder, on the node that answers.
     pub path: String,
     /// The path for programs and properties. It works on whichever node owns the disk, while the
@@ -40,6 +42,15 @@ pub struct DiskView {
     /// Absent unless it is a Cluster Shared Volume.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shared_volume: Option<SharedVolumeView>,
+}
+
+/// The file system that a disk reports.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "UPPERCASE")]
+pub enum FileSystem {
+    Ntfs,
+    Csvfs,
 }
 
 /// A Cluster Shared Volume.
@@ -64,8 +75,8 @@ pub struct SharedVolumeView {
 #[serde(rename_all = "PascalCase")]
 pub struct VolumeNodeView {
     pub node: String,
-    /// `Direct`, `FileSystemRedirected`, `BlockRedirected`, `Paused` or `Unavailable`.
-    pub state: String,
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::VolumeState))]
+    pub state: VolumeState,
     pub has_disk_connectivity: bool,
 }
 
@@ -76,7 +87,7 @@ impl SharedVolumeView {
         let redirected_access = state.is_redirected(volume);
         let on_node = |node: &Node| VolumeNodeView {
             node: node.config.name.clone(),
-            state: state.volume_state(volume, node.id).name().to_owned(),
+            state: state.volume_state(volume, node.id),
             has_disk_connectivity: state.has_disk_connectivity(node.id),
         };
 

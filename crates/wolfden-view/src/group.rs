@@ -60,8 +60,9 @@ pub struct GroupView {
 pub struct MovingView {
     /// The destination node.
     pub to: String,
-    /// `Manual`, `Failure`, `NodeDown`, `Drain` or `Failback`.
-    pub kind: String,
+    /// Why it moves.
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::MoveKind))]
+    pub kind: MoveKind,
 }
 
 impl GroupView {
@@ -88,10 +89,10 @@ impl GroupView {
                 .collect(),
             depends_on: sorted_names(state, state.providers(&Object::Group(group.id))),
             group_set: state.group_set_of(group.id).and_then(|set| state.name_of(&set).ok()),
-            moving: group.moving.as_ref().map(|m| MovingView {
-                to: lookup::node_name(state, m.to),
-                kind: move_kind_name(m.kind).to_owned(),
-            }),
+            moving: group
+                .moving
+                .as_ref()
+                .map(|m| MovingView { to: lookup::node_name(state, m.to), kind: m.kind }),
             deleting: group.deleting,
             status_information: status_information(context, group),
             resources,
@@ -139,16 +140,6 @@ fn status_information(context: ViewContext<'_>, group: &Group) -> String {
     }
 
     parts.join("; ")
-}
-
-pub(crate) fn move_kind_name(kind: MoveKind) -> &'static str {
-    match kind {
-        MoveKind::Manual => "Manual",
-        MoveKind::Failure => "Failure",
-        MoveKind::NodeDown => "NodeDown",
-        MoveKind::Drain => "Drain",
-        MoveKind::Failback => "Failback",
-    }
 }
 
 /// Where a failover would put a group, and why.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use wolfden_api::Guid;
 use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;
-use wolfden_engine::state::{ClusterState, RULE_TYPES};
+use wolfden_engine::state::ClusterState;
 
 /// A group set.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,11 +28,24 @@ pub struct SetView {
 pub struct RuleView {
     /// Its name.
     pub name: String,
-    /// `SameFaultDomain`, `SameNode`, `DifferentFaultDomain` or `DifferentNode`.
-    pub rule_type: String,
+    /// How its groups are placed.
+    pub rule_type: RuleTypeView,
     /// Names of its groups.
     pub groups: Vec<String>,
 }
+
+/// CLUS_AFFINITY_RULE_TYPE. Unlike the type in a request, a stored type can be `None`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum RuleTypeView {
+    None,
+    SameFaultDomain,
+    SameNode,
+    DifferentFaultDomain,
+    DifferentNode,
+}
+
+display_as_json!(RuleTypeView);
 
 /// The sorted names of these groups and group sets.
 pub(super) fn sorted_names(
@@ -75,13 +88,15 @@ impl RuleView {
     /// One affinity rule.
     #[must_use]
     pub fn new(state: &ClusterState, rule: &Object) -> RuleView {
-        let number = state.hive.dword(&rule.key(), "RuleType");
-        let rule_type = RULE_TYPES
-            .iter()
-            .find(|(_, known)| Some(*known) == number)
-            .map_or("None", |(name, _)| name);
+        let rule_type = match state.hive.dword(&rule.key(), "RuleType") {
+            Some(1) => RuleTypeView::SameFaultDomain,
+            Some(2) => RuleTypeView::SameNode,
+            Some(3) => RuleTypeView::DifferentFaultDomain,
+            Some(4) => RuleTypeView::DifferentNode,
+            _ => RuleTypeView::None,
+        };
         let name = state.name_of(rule).unwrap_or_default();
-        RuleView { name, rule_type: rule_type.to_owned(), groups: group_names(state, rule) }
+        RuleView { name, rule_type, groups: group_names(state, rule) }
     }
 
     /// All affinity rules, by name.

@@ -6,6 +6,7 @@ use wolfden_api::codes::win32;
 use wolfden_api::link::LinkQuality;
 
 use crate::active_faults::ActiveFaults;
+use crate::states::ProcessState;
 
 /// `GET /lab`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -64,8 +65,8 @@ impl LabView {
 #[serde(rename_all = "PascalCase")]
 pub struct LabNodeView {
     pub name: String,
-    /// The state of its service process: `running`, `frozen` or `stopped`.
-    pub process: String,
+    /// The state of its service process.
+    pub process: ProcessState,
     pub process_id: Option<u32>,
     pub api_address: Option<String>,
     pub restarts: u32,
@@ -79,13 +80,13 @@ impl LabNodeView {
     /// Whether the node's service runs and is not frozen.
     #[must_use]
     pub fn is_running(&self) -> bool {
-        self.process == "running"
+        self.process == ProcessState::Running
     }
 
     /// Whether all of the node's processes have exited.
     #[must_use]
     pub fn is_stopped(&self) -> bool {
-        self.process == "stopped"
+        self.process == ProcessState::Stopped
     }
 }
 

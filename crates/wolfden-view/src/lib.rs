@@ -8,6 +8,17 @@
 // A pure crate: see clippy.toml.
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+/// Implements `Display` for enums without fields, with the spelling that they have in JSON.
+macro_rules! display_as_json {
+    ($($name:ty),*) => {$(
+        impl std::fmt::Display for $name {
+            fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+                serde::Serialize::serialize(self, f)
+            }
+        }
+    )*};
+}
+
 mod accepted_change;
 pub mod active_faults;
 pub mod admin_command;
@@ -34,6 +45,8 @@ pub mod request;
 mod resource;
 pub mod role;
 mod role_address;
+#[cfg(feature = "schema")]
+mod schemas;
 pub mod simulation;
 pub mod states;
 pub mod trace;
@@ -43,17 +56,17 @@ pub mod witness_procedure;
 
 pub use self::accepted_change::{Accepted, ChangeTarget, ImportRowView, ImportView, SettleStatus};
 pub use self::cluster::{ClusterView, InterfaceView, NameView, NetworkView, network_state};
-pub use self::configuration::{ConfigurationView, DifferenceView, WantedQuorum};
+pub use self::configuration::{ConfigurationView, DifferenceView, Sign, WantedQuorum};
 pub use self::context::{LocalStatus, NodeInfo, NodeProcesses, ViewContext};
 pub use self::credentials::{DashboardLink, RotationView};
-pub use self::disk::{DiskView, SharedVolumeView, VolumeNodeView};
+pub use self::disk::{DiskView, FileSystem, SharedVolumeView, VolumeNodeView};
 pub use self::group::{CandidateView, GroupView, MovingView, PlacementView};
-pub use self::group_sets::{RuleView, SetView};
-pub use self::library::{ControlResult, FindingView, LibraryView, VersionsView};
+pub use self::group_sets::{RuleTypeView, RuleView, SetView};
+pub use self::library::{ControlResult, FindingKind, FindingView, LibraryView, VersionsView};
 pub use self::node::NodeView;
 pub use self::notices::{
-    ChangeView, Cursor, NoticeView, ParameterView, Snapshot, SubjectView, level_name, parse_level,
-    subject_parts,
+    ChangeValue, ChangeView, Cursor, NoticeView, ParameterView, Snapshot, SubjectKind, SubjectView,
+    level_name, parse_level,
 };
 pub use self::quorum::{QuorumView, VoterView, WitnessProblemView, WitnessView};
 pub use self::refusal::{Outcome, RefusalBody, RefusalView, code_name};

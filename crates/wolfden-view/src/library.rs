@@ -42,8 +42,7 @@ pub struct VersionsView {
 pub struct FindingView {
     /// The node on which it happened.
     pub node: String,
-    /// ForbiddenCall, SlowCall, Deadlock or Crash.
-    pub kind: String,
+    pub kind: FindingKind,
     /// The library.
     pub dll_name: String,
     /// The resource type; empty if unknown.
@@ -67,6 +66,22 @@ pub struct FindingView {
     /// Last seen.
     pub last: String,
 }
+
+/// The kind of violation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum FindingKind {
+    /// A call that the reference forbids where it was made (01.9).
+    ForbiddenCall,
+    /// An entry point took longer than 300 ms (01.3).
+    SlowCall,
+    /// An entry point did not return within DeadlockTimeout (01.7).
+    Deadlock,
+    /// The monitor process ended while it was in this entry point.
+    Crash,
+}
+
+display_as_json!(FindingKind);
 
 /// Result of a control call.
 #[derive(Clone, Debug, Serialize, Deserialize)]

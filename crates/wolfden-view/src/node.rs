@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use wolfden_engine::state::{ClusterState, DrainStatus, Node};
 
 use super::ViewContext;
-use super::states::NodeState;
+use super::states::{NodeState, NodeStatusInformation};
 
 /// A node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -28,16 +28,16 @@ pub struct NodeView {
     /// 1 if its vote counts; 0 if the cluster removed it because the node is not up or to keep the
     /// total odd.
     pub dynamic_weight: u32,
-    /// `Normal`, `Quarantined` (may not join for a while) or `Isolated` (silent, and may still run
-    /// something).
-    pub status_information: String,
+    /// Whether it is quarantined or isolated.
+    pub status_information: NodeStatusInformation,
     /// Time until its quarantine expires, ms; null if it is not quarantined or must be released
     /// manually.
     pub quarantine_ends_ms: Option<u64>,
     /// 1 if quorum was forced without this node. The node has to join, and must not form a cluster.
     pub needs_prevent_quorum: u32,
-    /// `NotInitiated`, `InProgress`, `Completed` or `Failed`.
-    pub drain_status: String,
+    /// The progress of its drain.
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::DrainStatus))]
+    pub drain_status: DrainStatus,
     /// The software version it last started; null if unknown.
     pub version: Option<String>,
     /// The process id of its service; null if unknown.
@@ -66,11 +66,11 @@ impl NodeView {
         let groups =
             state.groups.values().filter(|g| g.owner == node.id).map(|g| g.config.name.clone());
         let status_information = if node.quarantined_until.is_some() {
-            "Quarantined"
+            NodeStatusInformation::Quarantined
         } else if node.isolated_since.is_some() {
-            "Isolated"
+            NodeStatusInformation::Isolated
         } else {
-            "Normal"
+            NodeStatusInformation::Normal
         };
 
         NodeView {
@@ -81,13 +81,13 @@ impl NodeView {
             quorum_owner: state.quorum_owner() == Some(node.id),
             node_weight: node.config.weight,
             dynamic_weight: dynamic_weight(state, node),
-            status_information: status_information.to_owned(),
+            status_information,
             quarantine_ends_ms: node
                 .quarantined_until
                 .filter(|at| at.0 != u64::MAX)
                 .map(|at| at.since(local.cluster_time).0),
             needs_prevent_quorum: needs_prevent_quorum(state, node),
-            drain_status: drain_status_name(node.drain).to_owned(),
+            drain_status: node.drain,
             version: node.program_version.clone(),
             process_id: peer.and_then(|p| p.process_id),
             address: node.config.address.clone(),
@@ -130,13 +130,4 @@ fn dynamic_weight(state: &ClusterState, node: &Node) -> u32 {
 /// (reference 7.6).
 fn needs_prevent_quorum(state: &ClusterState, node: &Node) -> u32 {
     u32::from(state.needs_prevent_quorum(node))
-}
-
-fn drain_status_name(status: DrainStatus) -> &'static str {
-    match status {
-        DrainStatus::NotInitiated => "NotInitiated",
-        DrainStatus::InProgress => "InProgress",
-        DrainStatus::Completed => "Completed",
-        DrainStatus::Failed => "Failed",
-    }
 }

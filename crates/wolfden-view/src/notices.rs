@@ -4,12 +4,13 @@ use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
-use wolfden_api::{Guid, Level, names};
-use wolfden_engine::state::{MoveKind, ResourceState};
-use wolfden_engine::{Change, Notice, NoticePosition, ProcessState, Subject};
+use wolfden_api::{Level, names};
+use wolfden_engine::quorum::Model;
+use wolfden_engine::state::MoveKind;
+use wolfden_engine::{ArbitrationStep, Change, Notice, NoticePosition, Subject};
 
 use super::{ClusterView, GroupView, NodeView, QuorumView, ResourceView, ViewContext};
-use crate::group::move_kind_name;
+use crate::states::{ProcessState, ResourceState};
 use crate::values::rfc3339;
 
 /// Something that happened.
@@ -22,8 +23,8 @@ pub struct NoticeView {
     pub id: Option<String>,
     /// When.
     pub time: String,
-    /// `Debug`, `Information`, `Warning`, `Error` or `Critical`.
-    pub level: String,
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::Level))]
+    pub level: Level,
     /// The reporting component, as in the cluster log.
     pub component: String,
     /// The event id that the real service would write.
@@ -39,111 +40,110 @@ pub struct NoticeView {
     pub why: Vec<String>,
     /// The reporting node; null for cluster-wide notices.
     pub node: Option<String>,
-    /// The quorum device arbitration step: `Needed`, `Challenge`, `Said`, `Won`, `Lost`,
-    /// `TakenOver`, `Refused`, `Hosted` or `Ended`; null for everything else.
+    /// The quorum device arbitration step; null for everything else.
     #[serde(default)]
-    pub step: Option<String>,
+    #[cfg_attr(feature = "schema", schema(value_type = Option<crate::schemas::ArbitrationStep>))]
+    pub step: Option<ArbitrationStep>,
     /// The state change it reports, if any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<ChangeView>,
 }
 
 /// A state change of the notice's subject or, if it has none, of the reporting node or the cluster.
+/// `From` is null if it is implied. docs/reference/rest-api.md lists the values for each `What`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
-#[serde(rename_all = "PascalCase")]
-pub struct ChangeView {
-    /// `State`, `Restart` or `Invariant` of a resource; `Owner` or `Move` of a group; `Member`,
-    /// `Quorum`, `Pause` or `Process` of a node; `Object` of any of them; `Vote`, `Model`,
-    /// `Cluster` or `Links` of the cluster.
-    pub what: String,
-    /// The previous value; null if implied.
-    pub from: Option<String>,
-    /// The new value; docs/reference/rest-api.md lists the values for each `What`.
-    pub to: String,
-    /// The node whose `Vote` it is; absent for the witness's vote and for other changes.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub node: Option<String>,
+#[serde(tag = "What")]
+pub enum ChangeView {
+    #[serde(rename_all = "PascalCase")]
+    State { from: ResourceState, to: ResourceState },
+    #[serde(rename_all = "PascalCase")]
+    Restart { from: Option<ChangeValue>, to: ChangeValue },
+    #[serde(rename_all = "PascalCase")]
+    Move {
+        from: Option<ChangeValue>,
+        #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::MoveKind))]
+        to: MoveKind,
+    },
+    #[serde(rename_all = "PascalCase")]
+    Owner { from: String, to: String },
+    #[serde(rename_all = "PascalCase")]
+    Member { from: Option<ChangeValue>, to: ChangeValue },
+    #[serde(rename_all = "PascalCase")]
+    Quorum { from: Option<ChangeValue>, to: ChangeValue },
+    #[serde(rename_all = "PascalCase")]
+    Pause { from: Option<ChangeValue>, to: ChangeValue },
+    #[serde(rename_all = "PascalCase")]
+    Process { from: Option<ChangeValue>, to: ProcessState },
+    #[serde(rename_all = "PascalCase")]
+    Object { from: Option<ChangeValue>, to: ChangeValue },
+    #[serde(rename_all = "PascalCase")]
+    Vote {
+        from: Option<ChangeValue>,
+        to: ChangeValue,
+        /// Absent for the witness's vote.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        node: Option<String>,
+    },
+    #[serde(rename_all = "PascalCase")]
+    Model {
+        from: Option<ChangeValue>,
+        #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::QuorumType))]
+        to: Model,
+    },
+    #[serde(rename_all = "PascalCase")]
+    Cluster { from: Option<ChangeValue>, to: ChangeValue },
+    #[serde(rename_all = "PascalCase")]
+    Links { from: Option<ChangeValue>, to: ChangeValue },
+    #[serde(rename_all = "PascalCase")]
+    Invariant { from: Option<ChangeValue>, to: String },
+}
+
+/// The values of the changes that have no type of their own.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum ChangeValue {
+    Scheduled,
+    Up,
+    Leaving,
+    Down,
+    Kept,
+    Lost,
+    Paused,
+    Resumed,
+    Deleted,
+    Granted,
+    Removed,
+    Stopped,
+    Restored,
 }
 
 impl From<&Change> for ChangeView {
     fn from(change: &Change) -> ChangeView {
-        let (kind, from, to) = match change {
-            Change::Resource { from, to, .. } => {
-                ("State", Some(from.client_name()), to.client_name())
-            }
-            Change::Owner { from, to } => ("Owner", Some(from.as_str()), to.as_str()),
-            Change::Member(is_member) => ("Member", None, if *is_member { "Up" } else { "Down" }),
-            Change::Left => ("Member", Some("Leaving"), "Down"),
-            Change::Quorum(is_quorate) => {
-                ("Quorum", None, if *is_quorate { "Kept" } else { "Lost" })
-            }
-            Change::Paused(is_paused) => {
-                ("Pause", None, if *is_paused { "Paused" } else { "Resumed" })
-            }
-            Change::Processes(ProcessState::Running) => ("Process", None, "running"),
-            Change::Processes(ProcessState::Frozen) => ("Process", None, "frozen"),
-            Change::Processes(ProcessState::Ended) => ("Process", None, "stopped"),
-            Change::RestartScheduled => ("Restart", None, "Scheduled"),
-            Change::MoveStarted(kind) => ("Move", None, move_kind_name(*kind)),
-            Change::Deleted => ("Object", None, "Deleted"),
-            Change::Vote { has_vote, .. } => {
-                ("Vote", None, if *has_vote { "Granted" } else { "Removed" })
-            }
-            Change::Model(model) => ("Model", None, model.name()),
-            Change::ClusterStopped => ("Cluster", None, "Stopped"),
-            Change::LinksRestored => ("Links", None, "Restored"),
-            Change::InvariantBroken(name) => ("Invariant", None, name.as_str()),
-        };
+        use ChangeValue::*;
 
-        let node = if let Change::Vote { node, .. } = change { node.clone() } else { None };
-        ChangeView { what: kind.to_owned(), from: from.map(str::to_owned), to: to.to_owned(), node }
-    }
-}
-
-impl ChangeView {
-    /// Converts a view back, for clients that follow a cluster's notices. `None` if this version
-    /// does not know it.
-    ///
-    /// A view has less than [`Change::Resource`]: the id is nil, and all pending states are
-    /// `OnlinePending` or `OfflinePending`.
-    #[must_use]
-    pub fn to_change(&self) -> Option<Change> {
-        use MoveKind::{Drain, Failback, Failure, Manual, NodeDown};
-        use ResourceState::{Failed, Offline, OfflinePending, Online, OnlinePending};
-
-        let state = |name: &str| {
-            [Offline, OnlinePending, Online, OfflinePending, Failed]
-                .into_iter()
-                .find(|s| s.client_name() == name)
-        };
-
-        Some(match (self.what.as_str(), self.from.as_deref(), self.to.as_str()) {
-            ("State", Some(from), to) => {
-                Change::Resource { resource: Guid(0), from: state(from)?, to: state(to)? }
-            }
-            ("Owner", Some(from), to) => Change::Owner { from: from.to_owned(), to: to.to_owned() },
-            ("Member", Some("Leaving"), "Down") => Change::Left,
-            ("Member", _, to) => Change::Member(to == "Up"),
-            ("Quorum", _, to) => Change::Quorum(to == "Kept"),
-            ("Pause", _, to) => Change::Paused(to == "Paused"),
-            ("Process", _, "running") => Change::Processes(ProcessState::Running),
-            ("Process", _, "frozen") => Change::Processes(ProcessState::Frozen),
-            ("Process", _, "stopped") => Change::Processes(ProcessState::Ended),
-            ("Restart", _, "Scheduled") => Change::RestartScheduled,
-            ("Move", _, to) => Change::MoveStarted(
-                [Manual, Failure, NodeDown, Drain, Failback]
-                    .into_iter()
-                    .find(|kind| move_kind_name(*kind) == to)?,
-            ),
-            ("Object", _, "Deleted") => Change::Deleted,
-            ("Vote", _, to) => Change::Vote { node: self.node.clone(), has_vote: to == "Granted" },
-            ("Model", _, to) => Change::Model(to.parse().ok()?),
-            ("Cluster", _, "Stopped") => Change::ClusterStopped,
-            ("Links", _, "Restored") => Change::LinksRestored,
-            ("Invariant", _, name) => Change::InvariantBroken(name.to_owned()),
-            _ => return None,
-        })
+        let from = None;
+        match change.clone() {
+            Change::Resource { from, to, .. } => Self::State { from: from.into(), to: to.into() },
+            Change::Owner { from, to } => Self::Owner { from, to },
+            Change::Member(true) => Self::Member { from, to: Up },
+            Change::Member(false) => Self::Member { from, to: Down },
+            Change::Left => Self::Member { from: Some(Leaving), to: Down },
+            Change::Quorum(true) => Self::Quorum { from, to: Kept },
+            Change::Quorum(false) => Self::Quorum { from, to: Lost },
+            Change::Paused(true) => Self::Pause { from, to: Paused },
+            Change::Paused(false) => Self::Pause { from, to: Resumed },
+            Change::Processes(state) => Self::Process { from, to: state.into() },
+            Change::RestartScheduled => Self::Restart { from, to: Scheduled },
+            Change::MoveStarted(to) => Self::Move { from, to },
+            Change::Deleted => Self::Object { from, to: Deleted },
+            Change::Vote { node, has_vote: true } => Self::Vote { from, to: Granted, node },
+            Change::Vote { node, has_vote: false } => Self::Vote { from, to: Removed, node },
+            Change::Model(to) => Self::Model { from, to },
+            Change::ClusterStopped => Self::Cluster { from, to: Stopped },
+            Change::LinksRestored => Self::Links { from, to: Restored },
+            Change::InvariantBroken(to) => Self::Invariant { from, to },
+        }
     }
 }
 
@@ -171,21 +171,41 @@ fn parameters(notice: &Notice) -> Vec<ParameterView> {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct SubjectView {
-    /// `Node`, `Group`, `Resource` or `ResourceType`.
-    pub kind: String,
+    pub kind: SubjectKind,
     /// Its name.
     pub name: String,
 }
 
-impl SubjectView {
-    /// Converts a view back. `None` if this version does not know its kind.
-    #[must_use]
-    pub fn to_subject(&self) -> Option<Subject> {
-        let kinds = [Subject::Node, Subject::Group, Subject::Resource, Subject::ResourceType];
-        kinds
-            .into_iter()
-            .map(|kind| kind(self.name.clone()))
-            .find(|subject| subject_parts(subject).0 == self.kind)
+/// The kind of object that a notice is about.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum SubjectKind {
+    Node,
+    Group,
+    Resource,
+    ResourceType,
+}
+
+impl From<Subject> for SubjectView {
+    fn from(subject: Subject) -> SubjectView {
+        let (kind, name) = match subject {
+            Subject::Node(name) => (SubjectKind::Node, name),
+            Subject::Group(name) => (SubjectKind::Group, name),
+            Subject::Resource(name) => (SubjectKind::Resource, name),
+            Subject::ResourceType(name) => (SubjectKind::ResourceType, name),
+        };
+        SubjectView { kind, name }
+    }
+}
+
+impl From<SubjectView> for Subject {
+    fn from(SubjectView { kind, name }: SubjectView) -> Subject {
+        match kind {
+            SubjectKind::Node => Subject::Node(name),
+            SubjectKind::Group => Subject::Group(name),
+            SubjectKind::Resource => Subject::Resource(name),
+            SubjectKind::ResourceType => Subject::ResourceType(name),
+        }
     }
 }
 
@@ -196,31 +216,17 @@ impl NoticeView {
         NoticeView {
             id: notice.position.map(|p| Cursor(p).to_string()),
             time: rfc3339(notice.at),
-            level: level_name(notice.level).to_owned(),
+            level: notice.level,
             component: notice.component.tag().to_owned(),
             event_id: notice.event,
             parameters: parameters(notice),
             text: notice.text().into_owned(),
-            subject: notice.subject.as_ref().map(|s| {
-                let (kind, name) = subject_parts(s);
-                SubjectView { kind: kind.to_owned(), name: name.to_owned() }
-            }),
+            subject: notice.subject.clone().map(SubjectView::from),
             why: notice.reasons.clone(),
             node: notice.position.is_none().then(|| node.to_owned()),
-            step: notice.step.map(|step| step.as_str().to_owned()),
+            step: notice.step,
             change: notice.change.as_ref().map(ChangeView::from),
         }
-    }
-}
-
-/// Kind and name of a subject.
-#[must_use]
-pub fn subject_parts(subject: &Subject) -> (&'static str, &str) {
-    match subject {
-        Subject::Node(name) => ("Node", name),
-        Subject::Group(name) => ("Group", name),
-        Subject::Resource(name) => ("Resource", name),
-        Subject::ResourceType(name) => ("ResourceType", name),
     }
 }
 
@@ -298,41 +304,35 @@ impl Snapshot {
 
 #[cfg(test)]
 mod tests {
-    use wolfden_engine::quorum::Model;
+    use wolfden_api::Guid;
+    use wolfden_engine::state::ResourceState::{Failed, Terminating};
 
     use super::*;
 
+    fn check(change: Change, expected: &str) {
+        let view = ChangeView::from(&change);
+        assert_eq!(serde_json::to_string(&view).expect("a view is JSON"), expected);
+        assert_eq!(serde_json::from_str::<ChangeView>(expected).expect("it is a view"), view);
+    }
+
     #[test]
-    fn every_change_is_recovered_from_its_view() {
-        let both = |change: fn(bool) -> Change| [true, false].map(change);
-        let others = [
-            Change::Resource {
-                resource: Guid(0),
-                from: ResourceState::OfflinePending,
-                to: ResourceState::Failed,
-            },
-            Change::Owner { from: "n1".to_owned(), to: "n2".to_owned() },
-            Change::Left,
-            Change::RestartScheduled,
-            Change::MoveStarted(MoveKind::Failure),
-            Change::Deleted,
+    fn every_change_has_what_from_and_to() {
+        check(
+            Change::Resource { resource: Guid(1), from: Terminating, to: Failed },
+            r#"{"What":"State","From":"OfflinePending","To":"Failed"}"#,
+        );
+        check(Change::Left, r#"{"What":"Member","From":"Leaving","To":"Down"}"#);
+        check(
+            Change::Processes(wolfden_engine::ProcessState::Ended),
+            r#"{"What":"Process","From":null,"To":"stopped"}"#,
+        );
+        check(
             Change::Vote { node: Some("n1".to_owned()), has_vote: false },
+            r#"{"What":"Vote","From":null,"To":"Removed","Node":"n1"}"#,
+        );
+        check(
             Change::Vote { node: None, has_vote: true },
-            Change::ClusterStopped,
-            Change::LinksRestored,
-            Change::InvariantBroken("one_owner".into()),
-        ];
-        let changes = [Change::Member, Change::Quorum, Change::Paused]
-            .into_iter()
-            .flat_map(both)
-            .chain(
-                [ProcessState::Running, ProcessState::Frozen, ProcessState::Ended]
-                    .map(Change::Processes),
-            )
-            .chain(Model::ALL.map(Change::Model))
-            .chain(others);
-        for change in changes {
-            assert_eq!(ChangeView::from(&change).to_change(), Some(change));
-        }
+            r#"{"What":"Vote","From":null,"To":"Granted"}"#,
+        );
     }
 }

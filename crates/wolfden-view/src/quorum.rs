@@ -10,7 +10,7 @@
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
 use wolfden_api::{Millis, NodeId, Witness};
-use wolfden_engine::quorum::{self, NodeVote, Votes, WitnessVote};
+use wolfden_engine::quorum::{self, Model, NodeVote, Votes, WitnessVote};
 use wolfden_engine::state::{Node, NodeState, ResourceState, WitnessState};
 use wolfden_engine::{Reach, ReachReport};
 
@@ -23,9 +23,9 @@ use crate::states;
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct QuorumView {
-    /// How votes are counted: `NodeMajority`, `NodeAndDiskMajority`, `NodeAndFileShareMajority` or
-    /// `DiskOnly`.
-    pub quorum_type: String,
+    /// How votes are counted.
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::QuorumType))]
+    pub quorum_type: Model,
     /// The witness, if there is one.
     pub quorum_resource: Option<String>,
     /// Path of the quorum log on the device.
@@ -88,8 +88,7 @@ pub struct VoterView {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct WitnessView {
-    /// `Disk`, `FileShare` or `Cloud`.
-    #[cfg_attr(feature = "schema", schema(value_type = String))]
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::WitnessKind))]
     pub kind: Witness,
     /// The quorum resource.
     pub resource: String,
@@ -143,7 +142,7 @@ impl QuorumView {
         let present = voters.iter().filter(|v| v.up).map(|v| v.vote).sum::<u32>() + from_witness;
 
         QuorumView {
-            quorum_type: state.quorum.model.name().to_owned(),
+            quorum_type: state.quorum.model,
             quorum_resource: state.chosen_quorum_resource().map(|r| r.config.name.clone()),
             path: state.hive.sz("Quorum", "Path").unwrap_or_default(),
             max_quorum_log_size: state
@@ -171,8 +170,7 @@ impl QuorumView {
     #[must_use]
     pub fn to_votes(&self) -> (Votes, VecSet<NodeId>, bool) {
         let vote = |v: &VoterView| {
-            let is_configured =
-                v.node_weight == 1 && self.quorum_type != quorum::Model::DiskOnly.name();
+            let is_configured = v.node_weight == 1 && self.quorum_type != Model::DiskOnly;
             let weight = is_configured || v.vote == 1;
             (NodeId(v.id), NodeVote { weight, dynamic: v.dynamic_weight == 1 })
         };

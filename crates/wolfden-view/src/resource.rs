@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use wolfden_api::names::same;
 use wolfden_api::{NodeId, Time, built_in_types};
-use wolfden_engine::state::{ClusterState, Resource, ResourceType};
+use wolfden_engine::state::{ClusterState, Resource, ResourceState, ResourceType};
 
 use super::ViewContext;
 use crate::context::monitor_process_id;
@@ -22,9 +22,9 @@ pub struct ResourceView {
     pub id: String,
     /// `Online`, `Offline`, `Failed`, `OnlinePending` or `OfflinePending`.
     pub state: states::ResourceState,
-    /// The detailed state, as in the cluster log: `WaitingToComeOnline`, `OnlineCallIssued` and so
-    /// on.
-    pub internal_state: String,
+    /// The detailed state, as in the cluster log.
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::InternalState))]
+    pub internal_state: ResourceState,
     /// The group it is in.
     pub owner_group: String,
     /// The node that owns the group.
@@ -101,7 +101,7 @@ impl ResourceView {
             name: config.name.clone(),
             id: resource.id.to_string(),
             state: resource.state.into(),
-            internal_state: resource.state.name().to_owned(),
+            internal_state: resource.state,
             owner_group: group.map(|g| g.config.name.clone()).unwrap_or_default(),
             owner_node: group.map(|g| lookup::node_name(state, g.owner)).unwrap_or_default(),
             resource_type: config.type_name.clone(),

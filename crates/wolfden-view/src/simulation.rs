@@ -15,6 +15,7 @@ use wolfden_engine::{Change, Notice};
 use crate::ViewContext;
 use crate::active_faults::ActiveFaults;
 use crate::lab::{LabView, SiteLinkView, SiteView};
+use crate::states::ProcessState;
 use crate::trace::EntryPointFault;
 
 /// How many measurements of each call are kept.
@@ -139,7 +140,7 @@ impl SimulationState {
         let conditions = &mut self.conditions;
         conditions.source = ConditionSource::Lab;
         conditions.running = names(&|node| node.is_running());
-        conditions.frozen = names(&|node| node.process == "frozen");
+        conditions.frozen = names(&|node| node.process == ProcessState::Frozen);
         conditions.faults = lab.faults.clone();
         conditions.sites = lab.sites.clone();
         conditions.site_links = lab.site_links.clone();

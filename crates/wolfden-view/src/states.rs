@@ -1,9 +1,9 @@
 //! The states of objects as clients see them (reference 02). The engine distinguishes more.
 
-use std::fmt;
-
 use serde::{Deserialize, Serialize};
 use wolfden_engine::state as engine;
+
+display_as_json!(NodeState, NodeStatusInformation, ProcessState, GroupState, ResourceState);
 
 /// CLUSTER_NODE_STATE. A paused node is one that is up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,12 +13,6 @@ pub enum NodeState {
     Down,
     Paused,
     Joining,
-}
-
-impl fmt::Display for NodeState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Debug::fmt(self, f)
-    }
 }
 
 impl From<&engine::Node> for NodeState {
@@ -32,6 +26,37 @@ impl From<&engine::Node> for NodeState {
     }
 }
 
+/// The StatusInformation of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+pub enum NodeStatusInformation {
+    Normal,
+    /// It may not join for a while.
+    Quarantined,
+    /// It is silent, and may still run something.
+    Isolated,
+}
+
+/// The state of a lab node's service process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "lowercase")]
+pub enum ProcessState {
+    Running,
+    Frozen,
+    Stopped,
+}
+
+impl From<wolfden_engine::ProcessState> for ProcessState {
+    fn from(state: wolfden_engine::ProcessState) -> ProcessState {
+        match state {
+            wolfden_engine::ProcessState::Running => ProcessState::Running,
+            wolfden_engine::ProcessState::Frozen => ProcessState::Frozen,
+            wolfden_engine::ProcessState::Ended => ProcessState::Stopped,
+        }
+    }
+}
+
 /// CLUSTER_GROUP_STATE.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
@@ -41,12 +66,6 @@ pub enum GroupState {
     Failed,
     PartialOnline,
     Pending,
-}
-
-impl fmt::Display for GroupState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Debug::fmt(self, f)
-    }
 }
 
 impl From<engine::GroupState> for GroupState {
@@ -70,12 +89,6 @@ pub enum ResourceState {
     Failed,
     OnlinePending,
     OfflinePending,
-}
-
-impl fmt::Display for ResourceState {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Debug::fmt(self, f)
-    }
 }
 
 impl From<engine::ResourceState> for ResourceState {

@@ -3,7 +3,10 @@
 mod perfetto;
 
 use serde::{Deserialize, Serialize};
+use wolfden_api::Level;
 use wolfden_api::call::Fault;
+
+use crate::level_name;
 
 /// What a resource's code has done on all nodes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -49,8 +52,9 @@ pub struct TraceRecordView {
     pub result: Option<String>,
     /// The result as a Win32 code, if the function returns one.
     pub code: Option<u32>,
-    /// The level, with the same values as for events. `Error` for a call that failed.
-    pub level: String,
+    /// `Error` for a call that failed.
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::Level))]
+    pub level: Level,
     /// The checkpoint of a status report.
     pub checkpoint: Option<u32>,
     /// Where in the library: `file:line`, or module and offset.
@@ -102,7 +106,9 @@ impl TraceRecordView {
                 };
                 format!("SetResourceStatus {name}{checkpoint} {detail}")
             }
-            TraceRecordKind::Log => format!("log, {}: {detail}", self.level.to_lowercase()),
+            TraceRecordKind::Log => {
+                format!("log, {}: {detail}", level_name(self.level).to_lowercase())
+            }
             TraceRecordKind::Monitor => format!("monitor: {detail}"),
             TraceRecordKind::Guard => format!("guard: {detail}"),
             TraceRecordKind::Finding => format!("verifier, {name}: {detail}"),

@@ -6,6 +6,7 @@ use std::process::{Child, Command};
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use wolfden_api::Level;
 use wolfden_test_requirements::requires;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::processes::combined_output;
@@ -241,7 +242,7 @@ fn check_faults(test_dir: &TestDir, lab: &Lab) {
     run(test_dir, "resource fault Box IsAlive fail 5 --once");
     assert_eq!(run(test_dir, "resource call Box IsAlive"), "IsAlive returned FALSE.\n");
     let failed = wait_for(lab, "failure", |record| {
-        line(record) == "IsAlive -> FALSE" && record.level == "Error"
+        line(record) == "IsAlive -> FALSE" && record.level == Level::Error
     });
     assert_eq!(
         lines_inside(lab, &failed),

@@ -200,7 +200,7 @@ async fn render_status(
         }
         Kind::Network => {
             let networks: Vec<NetworkView> = fetch_one_or_all(session, kind, name).await?;
-            table(&NETWORKS, networks.into_iter().map(|n| [n.name, state_label(&n.state)]))
+            table(&NETWORKS, networks.into_iter().map(|n| [n.name, state_label(n.state.as_str())]))
         }
         Kind::NetInterface => {
             interfaces_table(&fetch_one_or_all::<InterfaceView>(session, kind, name).await?)
@@ -304,7 +304,9 @@ fn resources_table(resources: &[ResourceView]) -> String {
 fn interfaces_table(interfaces: &[InterfaceView]) -> String {
     table(
         &INTERFACES,
-        interfaces.iter().map(|i| [i.node.clone(), i.network.clone(), state_label(&i.state)]),
+        interfaces
+            .iter()
+            .map(|i| [i.node.clone(), i.network.clone(), state_label(i.state.as_str())]),
     )
 }
 

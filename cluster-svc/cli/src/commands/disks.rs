@@ -74,7 +74,7 @@ fn volume_table(disks: &[DiskView]) -> String {
                 volume.name.clone(),
                 volume.coordinator.clone(),
                 node.node.clone(),
-                format!("{}{suffix}", node.state),
+                format!("{}{suffix}", node.state.name()),
             ]
         }));
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::Result;
 use futures_util::{StreamExt as _, stream};
 use wolfden_api::rpc::Kind;
-use wolfden_view::{NoticeView, parse_level};
+use wolfden_view::{NoticeView, level_name, parse_level};
 
 use crate::args::Events;
 use crate::error::{is_no_response, usage_error};
@@ -145,8 +145,7 @@ async fn follow_once(session: &Session, options: &Events, progress: &mut Progres
 
 fn matches_filter(options: &Events, notice: &NoticeView) -> bool {
     let min_level = parse_level(&options.level);
-    let is_severe_enough = min_level
-        .is_none_or(|min_level| parse_level(&notice.level).is_none_or(|level| level >= min_level));
+    let is_severe_enough = min_level.is_none_or(|min_level| notice.level >= min_level);
     let subject = notice.subject.as_ref().map(|s| s.name.as_str());
     is_severe_enough
         && options
@@ -162,7 +161,8 @@ fn print_notice(session: &Session, options: &Events, notice: &NoticeView) -> Res
 
     let event = notice.event_id.map(|id| format!(" (event {id})")).unwrap_or_default();
     let node = notice.node.as_ref().map(|n| format!(" on {n}")).unwrap_or_default();
-    let NoticeView { time, level, component, text, .. } = notice;
+    let NoticeView { time, component, text, .. } = notice;
+    let level = level_name(notice.level);
     let reasons = if options.reasons {
         notice.why.iter().map(|reason| format!("    because {reason}\n")).collect()
     } else {

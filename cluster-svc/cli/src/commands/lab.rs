@@ -356,7 +356,7 @@ fn format_lab(lab: &LabView) -> String {
         let api_address = node.api_address.clone().unwrap_or_default();
         [
             node.name.clone(),
-            node.process.clone(),
+            node.process.to_string(),
             process_id,
             api_address,
             node.restarts.to_string(),

@@ -8,10 +8,11 @@ use wolfden_api::codes::win32::{
 };
 use wolfden_api::rpc::Kind;
 use wolfden_client::{rest, tls};
+use wolfden_engine::state::DrainStatus;
 use wolfden_view::NodeView;
 use wolfden_view::lab::{LabNodeView, StartSwitches};
 use wolfden_view::request::{Pause, Resume};
-use wolfden_view::states::NodeState;
+use wolfden_view::states::{NodeState, NodeStatusInformation};
 
 use super::objects;
 use crate::args::{CommonVerb, Node, NodeChange, StartNode};
@@ -70,8 +71,9 @@ async fn change(session: &Session, verb: NodeChange) -> Result<()> {
 /// With `--wait`, a drain that leaves groups on the node is an error.
 async fn pause(session: &Session, name: &str, request: &Pause) -> Result<()> {
     let settled = session.change_and_settle(session.client.pause_node(name, request)).await?;
-    let Some(node) =
-        settled.and_then(|settled| settled.node).filter(|node| node.drain_status == "Failed")
+    let Some(node) = settled
+        .and_then(|settled| settled.node)
+        .filter(|node| node.drain_status == DrainStatus::Failed)
     else {
         return Ok(());
     };
@@ -181,7 +183,7 @@ async fn wait_for_state(session: &Session, name: &str, wanted: &str) -> Result<(
         let state = match client.node(name).await {
             Ok(node) => {
                 outage = Outage::default();
-                if wanted == UP && node.status_information == "Quarantined" {
+                if wanted == UP && node.status_information == NodeStatusInformation::Quarantined {
                     "quarantined; use --clear-quarantine".to_owned()
                 } else {
                     node.state.to_string()
@@ -211,7 +213,7 @@ async fn wait_for_state(session: &Session, name: &str, wanted: &str) -> Result<(
 
 /// The cause, remaining time and cure of the node's quarantine, if it is quarantined.
 pub(super) fn quarantine_advice(node: &NodeView) -> Option<String> {
-    if node.status_information != "Quarantined" {
+    if node.status_information != NodeStatusInformation::Quarantined {
         return None;
     }
 
@@ -237,7 +239,11 @@ pub(super) fn state_text(node: &NodeView, state_prefix: &str) -> String {
 /// The columns of Get-ClusterNode.
 pub(crate) fn table(nodes: &[NodeView], state_prefix: &str) -> String {
     let status = |n: &NodeView| {
-        if n.status_information == "Normal" { String::new() } else { n.status_information.clone() }
+        if n.status_information == NodeStatusInformation::Normal {
+            String::new()
+        } else {
+            n.status_information.to_string()
+        }
     };
     let version = |n: &NodeView| n.version.clone().unwrap_or_default();
     let row = |n: &NodeView| {

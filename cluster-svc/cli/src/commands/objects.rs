@@ -404,7 +404,8 @@ pub(crate) async fn network(session: &Session, verb: Network) -> Result<()> {
 /// Lists the networks in priority order, with the columns of Get-ClusterNetwork.
 async fn list_networks(session: &Session) -> Result<()> {
     let networks = session.client.networks().await?;
-    let rows = networks.iter().map(|n| [n.name.clone(), n.state.clone(), n.role.to_string()]);
+    let rows =
+        networks.iter().map(|n| [n.name.clone(), n.state.as_str().to_owned(), n.role.to_string()]);
     session.print(&networks, || output::table(&["Name", "State", "Role"], rows))
 }
 
@@ -430,7 +431,7 @@ pub(crate) async fn interface(session: &Session, verb: Interface) -> Result<()> 
             Some(mapped) => format!("{} (at {mapped})", i.address),
             None => i.address.clone(),
         };
-        [i.name.clone(), i.node.clone(), i.network.clone(), i.state.clone(), address]
+        [i.name.clone(), i.node.clone(), i.network.clone(), i.state.as_str().to_owned(), address]
     });
     let headings = ["Name", "Node", "Network", "State", "Address"];
     session.print(&interfaces, || output::table(&headings, rows))
@@ -523,8 +524,9 @@ pub(crate) async fn affinity_rule(session: &Session, verb: AffinityRule) -> Resu
     match verb {
         AffinityRule::List => {
             let rules = session.client.affinity_rules().await?;
-            let rows =
-                rules.iter().map(|r| [r.name.clone(), r.rule_type.clone(), r.groups.join(", ")]);
+            let rows = rules
+                .iter()
+                .map(|r| [r.name.clone(), r.rule_type.to_string(), r.groups.join(", ")]);
             session.print(&rules, || output::table(&["Name", "RuleType", "Groups"], rows))
         }
         AffinityRule::Change(verb) => change_affinity_rule(session, verb).await,

@@ -2,7 +2,8 @@
 
 use anyhow::Result;
 use serde_json::json;
-use wolfden_view::states::{GroupState, NodeState, ResourceState};
+use wolfden_engine::state::DrainStatus;
+use wolfden_view::states::{GroupState, NodeState, NodeStatusInformation, ResourceState};
 use wolfden_view::{ClusterView, GroupView, NodeView, ResourceView};
 
 use crate::output;
@@ -101,11 +102,11 @@ fn nodes_table(nodes: &[NodeView], state_prefix: &str) -> String {
         if n.node_weight == 0 || n.dynamic_weight == 0 {
             notes.push("node has no vote".to_owned());
         }
-        if n.status_information != "Normal" {
-            notes.push(n.status_information.clone());
+        if n.status_information != NodeStatusInformation::Normal {
+            notes.push(n.status_information.to_string());
         }
-        if n.drain_status != "NotInitiated" {
-            notes.push(format!("drain {}", n.drain_status));
+        if n.drain_status != DrainStatus::NotInitiated {
+            notes.push(format!("drain {:?}", n.drain_status));
         }
 
         let notes =
@@ -172,7 +173,7 @@ fn groups_table(
     let mut groups: Vec<&GroupView> = groups.iter().collect();
     groups.sort_by_cached_key(|group| sort_key(&group.name));
     for group in groups {
-        let moving = group.moving.as_ref().map(|m| format!("moving to {} ({})", m.to, m.kind));
+        let moving = group.moving.as_ref().map(|m| format!("moving to {} ({:?})", m.to, m.kind));
         let note = moving
             .or_else(|| group.waiting.first().cloned())
             .unwrap_or_else(|| format_addresses(group));

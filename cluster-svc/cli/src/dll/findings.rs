@@ -29,7 +29,7 @@ fn table(findings: &[FindingView]) -> String {
         let location =
             finding.entry_point.clone().unwrap_or_else(|| format!("({})", finding.thread));
         let resource = finding.resource.clone().unwrap_or_else(|| finding.resource_type.clone());
-        let kind = finding.kind.clone();
+        let kind = finding.kind.to_string();
         let node = finding.node.clone();
         let dll = finding.dll_name.clone();
         [
@@ -103,7 +103,7 @@ mod tests {
     fn one_line_per_finding() {
         let finding = |entry_point: Option<&str>| FindingView {
             node: "n1".into(),
-            kind: "ForbiddenCall".into(),
+            kind: wolfden_view::FindingKind::ForbiddenCall,
             dll_name: "a.so".into(),
             resource_type: "A".into(),
             resource: entry_point.map(|_| "one".into()),

@@ -55,7 +55,7 @@ async fn run_step(lab: &LabState, step: CreationStep) -> Result<(), rest::Error>
             let applied = send(|| lab.rest.apply_configuration(&text, options)).await?;
             if let Some(wanted) = applied.quorum {
                 let quorum = SetQuorum {
-                    quorum_type: Some(wanted.quorum_type),
+                    quorum_type: Some(wanted.quorum_type.to_string()),
                     quorum_resource: wanted.quorum_resource,
                     keep_previous: true,
                     ..SetQuorum::default()

@@ -10,6 +10,7 @@ use wolfden_api::names::same;
 use wolfden_config::{Document, Lab, SiteLink};
 use wolfden_os::private_files;
 use wolfden_view::DifferenceView;
+use wolfden_view::Sign;
 
 use crate::faults::sites;
 use crate::folder::client_file;
@@ -122,7 +123,7 @@ pub(crate) fn differences(lab: &LabState, document: &Document, exact: bool) -> V
     if details.is_empty() {
         return Vec::new();
     }
-    vec![DifferenceView { sign: "~".to_owned(), object: "the lab".to_owned(), details }]
+    vec![DifferenceView { sign: Sign::Changed, object: "the lab".to_owned(), details }]
 }
 
 /// Creates the spare disks, and writes the files as executable scripts.

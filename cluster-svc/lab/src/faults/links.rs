@@ -233,7 +233,7 @@ pub(crate) fn plug_all_cables(lab: &LabState) -> Result<(), Refusal> {
 /// The cluster's witness, if it is a file share.
 async fn share_witness(lab: &LabState) -> Option<Device> {
     let quorum = lab.rest.quorum().await.ok()?;
-    if quorum.quorum_type != Model::NodeAndFileShareMajority.name() {
+    if quorum.quorum_type != Model::NodeAndFileShareMajority {
         return None;
     }
     storage::find_device(lab, &quorum.quorum_resource?).await.ok()

@@ -24,6 +24,7 @@ use wolfden_sim::scenario::{Names, parse_line};
 use wolfden_view::admin_command::verbs::LabChange;
 use wolfden_view::admin_command::{AdminCommand, CommandLine};
 use wolfden_view::lab::{LabView, LinkChange, SiteAction, StartSwitches};
+use wolfden_view::states::NodeStatusInformation;
 use wolfden_view::states::ResourceState;
 
 use crate::nodes::paths;
@@ -187,8 +188,11 @@ pub async fn find_unhealed(client: &Client) -> Result<Unhealed, rest::Error> {
         .await?
         .into_iter()
         .filter(|resource| resource.state == ResourceState::Failed);
-    let quarantined =
-        client.nodes().await?.into_iter().filter(|node| node.status_information == "Quarantined");
+    let quarantined = client
+        .nodes()
+        .await?
+        .into_iter()
+        .filter(|node| node.status_information == NodeStatusInformation::Quarantined);
 
     Ok(Unhealed {
         failed_resources: failed.map(|resource| resource.name).collect(),

@@ -8,8 +8,9 @@ use wolfden_api::built_in_types::Class;
 use wolfden_api::rpc::Kind;
 use wolfden_client::rest::Client;
 use wolfden_engine::quorum::{self, QuorumStatus, WitnessAccess};
+use wolfden_engine::state::{DrainStatus, NetworkState};
 use wolfden_view::lab::{LabNodeView, LabView};
-use wolfden_view::states::{NodeState, ResourceState};
+use wolfden_view::states::{NodeState, NodeStatusInformation, ResourceState};
 use wolfden_view::{ClusterView, GroupView, NetworkView, NodeView, ResourceView};
 
 use super::health::FAST_INTERVAL;
@@ -212,14 +213,15 @@ impl Survey {
             || faults.links.iter().any(|(from, to)| is_end(from, to))
             || faults.network_links.iter().any(|(from, to, _)| is_end(from, to));
         let is_running = self.lab.node(name).is_some_and(LabNodeView::is_running);
-        let can_join = is_running && !is_cut && node.status_information != "Quarantined";
+        let can_join =
+            is_running && !is_cut && node.status_information != NodeStatusInformation::Quarantined;
 
         let is_quorate = self.is_quorate(name);
         let problem = match node.state {
             NodeState::Up | NodeState::Paused if !is_quorate => {
                 "is not responding but has not been declared down yet"
             }
-            NodeState::Up | NodeState::Paused if node.drain_status == "InProgress" => {
+            NodeState::Up | NodeState::Paused if node.drain_status == DrainStatus::InProgress => {
                 "is being drained"
             }
             NodeState::Joining | NodeState::Down if is_quorate || can_join => "has not joined yet",
@@ -235,7 +237,10 @@ impl Objects {
     }
 
     fn has_working_networks(&self) -> bool {
-        !self.networks.iter().any(|network| matches!(&*network.state, "Down" | "Partitioned"))
+        !self
+            .networks
+            .iter()
+            .any(|network| matches!(network.state, NetworkState::Down | NetworkState::Partitioned))
     }
 
     /// Whether the votes are those of a cluster in which the witness, if there is one, works.
@@ -256,15 +261,17 @@ impl Objects {
 
     fn check_resources(&self) -> Result<(), Unsettled> {
         let is_settled = |resource: &&ResourceView| {
-            let state = resource.internal_state.as_str();
+            let state = resource.internal_state.name();
             SETTLED_STATES.contains(&state)
                 || (state == WAITING
                     && self.node_state(&resource.owner_node) != Some(NodeState::Up))
         };
         match self.resources.iter().find(|resource| !is_settled(resource)) {
-            Some(resource) => {
-                Err(Unsettled(format!("{:?} is {:?}", resource.name, resource.internal_state)))
-            }
+            Some(resource) => Err(Unsettled(format!(
+                "{:?} is {:?}",
+                resource.name,
+                resource.internal_state.name()
+            ))),
             None => Ok(()),
         }
     }
@@ -299,7 +306,9 @@ impl Objects {
         let is_member =
             |name: &str| matches!(self.node_state(name), Some(NodeState::Up | NodeState::Paused));
         let looks_healthy = |name: &str| {
-            self.networks.iter().any(|network| network.name == name && network.state == "Up")
+            self.networks
+                .iter()
+                .any(|network| network.name == name && network.state == NetworkState::Up)
         };
 
         let mut links = lab.faults.links.iter();

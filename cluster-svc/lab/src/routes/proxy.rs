@@ -338,7 +338,7 @@ fn merge_lab_events(
         list.first().and_then(|first| first["Time"].as_str()).unwrap_or_default().to_owned();
     let lab_events =
         lab.events(0).into_iter().filter(|(_, event)| is_complete || event.time >= oldest);
-    let lab_events = lab_events.filter(|(_, event)| parse_level(&event.level) >= min_level);
+    let lab_events = lab_events.filter(|(_, event)| Some(event.level) >= min_level);
     list.extend(lab_events.filter_map(|(_, event)| serde_json::to_value(&*event).ok()));
 
     // All times are UTC in the same format, so they can be compared as text. The sort is stable.

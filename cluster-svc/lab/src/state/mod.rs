@@ -459,7 +459,7 @@ impl LabState {
         shown.retain(|(_, member)| !member.is_evicted || member.process != ServiceProcess::Stopped);
         let nodes = shown.iter().map(|&(name, member)| LabNodeView {
             name: name.clone(),
-            process: member.state_name().to_owned(),
+            process: member.process_state(),
             process_id: member.process_id(),
             api_address: member.ready.as_ref().map(|ready| ready.api.clone()),
             restarts: member.restarts,
@@ -538,7 +538,7 @@ impl LabState {
         }
         Err(invalid_state(
             name,
-            format!("{name} is {}, but must be {required} for this action", member.state_name()),
+            format!("{name} is {}, but must be {required} for this action", member.process_state()),
         ))
     }
 

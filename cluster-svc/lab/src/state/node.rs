@@ -14,6 +14,7 @@ use wolfden_node::process_files::NodeProcess;
 use wolfden_os::process_set::ProcessSet;
 use wolfden_server::startup::ReadyLine;
 use wolfden_view::lab::StartSwitches;
+use wolfden_view::states::ProcessState;
 
 use crate::error::NodeFailure;
 use crate::folder::lab_dir::has_node;
@@ -145,11 +146,11 @@ impl LabNode {
     }
 
     /// The process state as the API shows it.
-    pub(crate) fn state_name(&self) -> &'static str {
+    pub(crate) fn process_state(&self) -> ProcessState {
         match self.process {
-            ServiceProcess::Starting(_) | ServiceProcess::Running(_) => "running",
-            ServiceProcess::Frozen(_) => "frozen",
-            ServiceProcess::Stopped => "stopped",
+            ServiceProcess::Starting(_) | ServiceProcess::Running(_) => ProcessState::Running,
+            ServiceProcess::Frozen(_) => ProcessState::Frozen,
+            ServiceProcess::Stopped => ProcessState::Stopped,
         }
     }
 

@@ -25,6 +25,7 @@ use wolfden_engine::state::{NodeCommand, Update};
 use wolfden_resmon_client::cluster_queries::{self, QueryAction};
 use wolfden_resmon_client::registry_calls::{self, RegistryAction};
 use wolfden_resmon_client::{EngineInput, engine_input, log_text};
+use wolfden_view::FindingKind;
 
 use super::client_requests::ReplyTo;
 use super::input::Input;
@@ -33,7 +34,7 @@ use crate::log::LogLine;
 use crate::monitors::change_notifications::{
     self, Notification, Recipient, operation_context, state_change_reason,
 };
-use crate::monitors::library_findings::{FindingKind, Violation};
+use crate::monitors::library_findings::Violation;
 use crate::monitors::{LibraryQuery, ResourceTypeRef, checkpoint_changes};
 use crate::wine::host_selection::MonitorHost;
 

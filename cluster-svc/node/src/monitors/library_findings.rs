@@ -8,23 +8,11 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use wolfden_api::{Guid, Time};
+use wolfden_view::FindingKind;
 
 /// The most distinct findings kept. Later ones are dropped, but the first of each kind is still
 /// logged.
 pub const MAX_FINDINGS: usize = 1_000;
-
-/// The kind of violation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum FindingKind {
-    /// A call that the reference forbids where it was made (01.9).
-    ForbiddenCall,
-    /// An entry point took longer than 300 ms (01.3).
-    SlowCall,
-    /// An entry point did not return within DeadlockTimeout (01.7).
-    Deadlock,
-    /// The monitor process ended while it was in this entry point.
-    Crash,
-}
 
 /// Identifies a finding; equal ones are counted together.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use clusres::storage::device::{self, DiskSelector};
 use clusres::storage::shared_volumes::common_path;
-use clusres::{Disk, DiskIdentity, FILE_SYSTEM, SHARED_FILE_SYSTEM};
+use clusres::{Disk, DiskIdentity};
 use resapi_sys_mock::abi::CLUS_RESCLASS_STORAGE;
 use wolfden_api::built_in_types::Class;
 use wolfden_api::built_in_values::drive_letter;
@@ -21,7 +21,7 @@ use wolfden_api::object::Object;
 use wolfden_api::{Guid, Refusal, RequestError};
 use wolfden_engine::state::{ClusterState, Resource};
 use wolfden_node::shared_storage;
-use wolfden_view::{DiskView, SharedVolumeView};
+use wolfden_view::{DiskView, FileSystem, SharedVolumeView};
 
 use super::backend::Backend;
 
@@ -79,8 +79,10 @@ pub(crate) async fn views(
         let drive =
             user.and_then(|id| state.hive.sz(&Object::Resource(id).parameters_key(), "Drive"));
         let (letter, file_system, volume_path) = match &shared_volume {
-            Some(volume) => (None, SHARED_FILE_SYSTEM, common_path(&shared_dir, &volume.name)),
-            None => (drive.and_then(|text| drive_letter(&text).ok()), FILE_SYSTEM, disk.volume),
+            Some(volume) => (None, FileSystem::Csvfs, common_path(&shared_dir, &volume.name)),
+            None => {
+                (drive.and_then(|text| drive_letter(&text).ok()), FileSystem::Ntfs, disk.volume)
+            }
         };
 
         let resource = resource.map(|resource| resource.config.name.clone());
@@ -91,7 +93,7 @@ pub(crate) async fn views(
             volume_name: disk.identity.volume_name(),
             device_name: disk.identity.device_name(letter),
             name: disk.identity.name,
-            file_system: file_system.to_owned(),
+            file_system,
             path: disk.folder.display().to_string(),
             volume_path: volume_path.display().to_string(),
             size: disk.total_bytes,

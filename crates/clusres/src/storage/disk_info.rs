@@ -20,7 +20,7 @@ use crate::storage::mounts::NodeMounts;
 const NUMBERED_PREFIX: &str = "disk";
 
 /// The file systems that disks report, whichever one holds their folders.
-pub const FILE_SYSTEM: &str = "NTFS";
+const FILE_SYSTEM: &str = "NTFS";
 pub const SHARED_FILE_SYSTEM: &str = "CSVFS";
 
 /// CLUSPROP_PIFLAG_STICKY and CLUSPROP_PIFLAG_USABLE.

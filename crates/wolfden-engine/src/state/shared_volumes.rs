@@ -5,6 +5,7 @@
 //! volume is a function of the state ([`ClusterState::volume_state`]), and the volume's events are
 //! the changes of that function.
 
+use serde::{Deserialize, Serialize};
 use wolfden_api::built_in_types::Class;
 use wolfden_api::codes::{events, win32};
 use wolfden_api::object::Object;
@@ -34,7 +35,7 @@ pub struct SharedVolume<'a> {
 }
 
 /// The state of a shared volume on one node, with the numbers of CLUSTER_SHARED_VOLUME_STATE.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum VolumeState {
     Unavailable = 0,
     /// The volume is between two coordinators. Open files stay valid.

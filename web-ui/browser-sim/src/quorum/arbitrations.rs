@@ -7,11 +7,12 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use wolfden_api::reservation::logged;
-use wolfden_engine::{ArbitrationStep, Change, ProcessState};
+use wolfden_engine::ArbitrationStep;
 use wolfden_sim::arbitration::sequence::{
     Event, EventKind, LaneState, Sequence, TAKES_RESERVATION,
 };
-use wolfden_view::{ChangeView, SubjectView};
+use wolfden_view::states::ProcessState;
+use wolfden_view::{ChangeValue, ChangeView, SubjectKind, SubjectView};
 
 /// Older arbitrations are left out.
 const MAX_ARBITRATIONS: usize = 20;
@@ -42,7 +43,7 @@ pub(crate) struct TimedNotice {
     subject: Option<SubjectView>,
     text: String,
     why: Vec<String>,
-    step: Option<String>,
+    step: Option<ArbitrationStep>,
     change: Option<ChangeView>,
 }
 
@@ -110,7 +111,7 @@ pub(super) fn find(notices: &[TimedNotice], mut events: Vec<Event>, now: u64) ->
 }
 
 /// Converts notices to diagram events in chronological order. A notice without a `step` is read as
-/// a state change, and one with an unrecognized `step` as a line of the quorum resource's log.
+/// a state change, and the step `Said` as a line of the quorum resource's log.
 fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
     let mut events = Vec::new();
     // The winner whose `Hosted` is still to come.
@@ -124,9 +125,9 @@ fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
         let subject = notice
             .subject
             .as_ref()
-            .filter(|subject| subject.kind == "Node")
+            .filter(|subject| subject.kind == SubjectKind::Node)
             .map(|node| node.name.as_str());
-        let Some(step) = notice.step.as_deref() else {
+        let Some(step) = notice.step else {
             events.extend(from_change(notice, subject));
             continue;
         };
@@ -134,26 +135,32 @@ fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
         let Some(node) = notice.node.as_deref().or(subject) else { continue };
         let event = |kind: EventKind, text: &str| Event::new(notice.at, node, kind, text);
         let (kind, text) = match step {
-            "Needed" => (EventKind::Note, "lacks only the witness's vote for a majority"),
-            "Challenge" if notice.why.iter().any(|why| why == ArbitrationStep::DEFENCE) => {
+            ArbitrationStep::Needed => {
+                (EventKind::Note, "lacks only the witness's vote for a majority")
+            }
+            ArbitrationStep::Challenge
+                if notice.why.iter().any(|why| why == ArbitrationStep::DEFENCE) =>
+            {
                 defenders.insert(node);
                 (EventKind::Note, "calls Arbitrate to defend the device")
             }
-            "Challenge" => {
+            ArbitrationStep::Challenge => {
                 defenders.remove(node);
                 (EventKind::Arbitrate, "calls Arbitrate")
             }
-            "Won" if defenders.contains(node) => (EventKind::Note, "keeps it: Arbitrate returns 0"),
-            "Won" => (EventKind::Won, "wins: Arbitrate returns 0"),
-            "Lost" => (EventKind::Failed, "does not win"),
-            "TakenOver" => {
+            ArbitrationStep::Won if defenders.contains(node) => {
+                (EventKind::Note, "keeps it: Arbitrate returns 0")
+            }
+            ArbitrationStep::Won => (EventKind::Won, "wins: Arbitrate returns 0"),
+            ArbitrationStep::Lost => (EventKind::Failed, "does not win"),
+            ArbitrationStep::TakenOver => {
                 events.push(event(EventKind::Write, "raises the epoch"));
                 (EventKind::Note, "takes over the witness's store, which fences its previous host")
             }
-            "Refused" => (EventKind::Released, "cannot use the witness's store"),
-            "Hosted" => (EventKind::Note, "hosts the witness from now on"),
-            "Ended" => (EventKind::Lost, "no longer hosts the witness"),
-            _ => {
+            ArbitrationStep::Refused => (EventKind::Released, "cannot use the witness's store"),
+            ArbitrationStep::Hosted => (EventKind::Note, "hosts the witness from now on"),
+            ArbitrationStep::Ended => (EventKind::Lost, "no longer hosts the witness"),
+            ArbitrationStep::Said => {
                 events.push(from_log_line(notice, node));
                 continue;
             }
@@ -161,7 +168,7 @@ fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
 
         // A node's local `Won` notice is lost when its service exits, but `Hosted` is replicated.
         // So `Hosted` without a preceding win still proves that the node owns the device.
-        if step == "Hosted" && winner.take() != Some(node) {
+        if step == ArbitrationStep::Hosted && winner.take() != Some(node) {
             events.push(event(EventKind::Owns, ""));
         } else if kind == EventKind::Won {
             winner = Some(node);
@@ -181,19 +188,23 @@ fn from_notices(notices: &[TimedNotice]) -> Vec<Event> {
 }
 
 fn from_change(notice: &TimedNotice, node: Option<&str>) -> Option<Event> {
-    let change = notice.change.as_ref()?.to_change()?;
-    if let Change::InvariantBroken(_) = change {
-        return Some(Event::new(notice.at, "", EventKind::Violation, &notice.text));
-    }
-
-    let meanings = [
-        (Change::Processes(ProcessState::Ended), EventKind::Stopped, "ends"),
-        (Change::Processes(ProcessState::Frozen), EventKind::Paused(None), "is frozen"),
-        (Change::Processes(ProcessState::Running), EventKind::Started, "runs again"),
-        (Change::Left, EventKind::Stopped, "leaves the cluster"),
-        (Change::Member(false), EventKind::Note, "is removed from the membership"),
-    ];
-    let (_, kind, text) = meanings.into_iter().find(|(known, ..)| *known == change)?;
+    let (kind, text) = match notice.change.as_ref()? {
+        ChangeView::Invariant { .. } => {
+            return Some(Event::new(notice.at, "", EventKind::Violation, &notice.text));
+        }
+        ChangeView::Process { to, .. } => match to {
+            ProcessState::Stopped => (EventKind::Stopped, "ends"),
+            ProcessState::Frozen => (EventKind::Paused(None), "is frozen"),
+            ProcessState::Running => (EventKind::Started, "runs again"),
+        },
+        ChangeView::Member { from: Some(ChangeValue::Leaving), .. } => {
+            (EventKind::Stopped, "leaves the cluster")
+        }
+        ChangeView::Member { to: ChangeValue::Down, .. } => {
+            (EventKind::Note, "is removed from the membership")
+        }
+        _ => return None,
+    };
     Some(Event { details: notice.why.clone(), ..Event::new(notice.at, node?, kind, text) })
 }
 

@@ -134,7 +134,7 @@ fn mark_partially_applied(error: rest::Error) -> rest::Error {
 
 async fn set_quorum(session: &Session, quorum: &WantedQuorum) -> Result<()> {
     let body = SetQuorum {
-        quorum_type: Some(quorum.quorum_type.clone()),
+        quorum_type: Some(quorum.quorum_type.to_string()),
         quorum_resource: quorum.quorum_resource.clone(),
         // The document decides which resources exist.
         keep_previous: true,

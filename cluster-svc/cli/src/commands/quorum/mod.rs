@@ -31,7 +31,7 @@ pub(crate) async fn show(session: &Session) -> Result<()> {
     let witness = quorum.quorum_resource.clone().unwrap_or_default();
     let header = output::table(
         &["Cluster", "QuorumResource", "QuorumType"],
-        [[cluster.name, witness, quorum.quorum_type.clone()]],
+        [[cluster.name, witness, quorum.quorum_type.to_string()]],
     );
     let quorum_state = if quorum.quorate { "The cluster has quorum." } else { "NO QUORUM." };
     let sentences = quorum.explanation.join("\n");

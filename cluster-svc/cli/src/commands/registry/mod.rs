@@ -179,7 +179,8 @@ pub(super) fn format_import(import: Option<&ImportView>, is_dry_run: bool) -> St
 
     let table = output::table(
         &["Outcome", "Object", "Detail"],
-        rows.iter().map(|row| [row.outcome.clone(), row.object.clone(), row.detail.clone()]),
+        rows.iter()
+            .map(|row| [row.outcome.as_str().to_owned(), row.object.clone(), row.detail.clone()]),
     );
     let more = match (created + changed + left_out).saturating_sub(rows.len()) {
         0 => String::new(),

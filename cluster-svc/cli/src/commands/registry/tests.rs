@@ -4,6 +4,7 @@ use expect_test::expect;
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{Guid, Operation};
+use wolfden_engine::state::ImportOutcome;
 
 use super::format_import;
 use crate::commands::tests::check_on;
@@ -106,14 +107,14 @@ fn terminal_control_characters_are_escaped() {
 
 #[test]
 fn import_report_lists_rows_and_totals() {
-    let row = |outcome: &str, object: &str, detail: &str| {
-        let [outcome, object, detail] = [outcome, object, detail].map(str::to_owned);
+    let row = |outcome, object: &str, detail: &str| {
+        let [object, detail] = [object, detail].map(str::to_owned);
         ImportRowView { outcome, object, detail }
     };
     let rows = vec![
-        row("Created", "resource 'Web IP'", "IP Address in group 'Web'"),
-        row("Changed", "group 'Mail'", "Priority: 2000 -> 3000"),
-        row("LeftOut", "node 'n1'", "Address: it is this cluster's own"),
+        row(ImportOutcome::Created, "resource 'Web IP'", "IP Address in group 'Web'"),
+        row(ImportOutcome::Changed, "group 'Mail'", "Priority: 2000 -> 3000"),
+        row(ImportOutcome::LeftOut, "node 'n1'", "Address: it is this cluster's own"),
     ];
     let import = ImportView { created: 1, changed: 4, left_out: 1, rows };
     let empty = ImportView { created: 0, changed: 0, left_out: 0, rows: Vec::new() };

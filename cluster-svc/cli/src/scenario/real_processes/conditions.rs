@@ -7,6 +7,7 @@ use stand_in::behaviour;
 use wolfden_engine::state::InterfaceState;
 use wolfden_sim::scenario::script::Condition;
 use wolfden_sim::scenario::{Mismatch, describe_votes, describe_witness};
+use wolfden_view::ChangeView;
 use wolfden_view::QuorumView;
 use wolfden_view::operational_log::{self, CurrentResource};
 use wolfden_view::states::ResourceState;
@@ -76,7 +77,9 @@ impl ScenarioCluster {
         const ALL_EVENTS: u32 = 10_000;
         let events = self.client.lab()?.events(ALL_EVENTS, None, None).await?;
         let changes = events.into_iter().filter_map(|event| event.change);
-        Ok(changes.filter(|change| change.what == "Invariant").map(|change| change.to).collect())
+        let broken_invariant =
+            |change| if let ChangeView::Invariant { to, .. } = change { Some(to) } else { None };
+        Ok(changes.filter_map(broken_invariant).collect())
     }
 
     async fn count_events(&self, id: u32, at: Option<&str>) -> Result<usize> {
@@ -176,8 +179,8 @@ impl ScenarioCluster {
                     .filter(|view| view.name == *volume)
                     .flat_map(|view| view.nodes)
                     .find(|view| view.node == *node);
-                let actual = found.context("it is not a shared volume")?.state;
-                ensure(actual == *state, format!("it is {actual}"))
+                let actual = found.context("it is not a shared volume")?.state.name();
+                ensure(actual == state, format!("it is {actual}"))
             }
             Condition::File { .. } => bail!(super::unsupported_steps::NO_FILES),
             Condition::Outage { .. } => bail!(NO_OUTAGES),
@@ -204,7 +207,7 @@ impl ScenarioCluster {
         let Some(node) = node else {
             let found = client.networks().await?.into_iter().find(|view| view.name == network);
             return found
-                .map(|view| view.state)
+                .map(|view| view.state.as_str().to_owned())
                 .with_context(|| format!("there is no network '{network}'"));
         };
 
@@ -213,7 +216,7 @@ impl ScenarioCluster {
             .await?
             .into_iter()
             .find(|view| view.network == network && view.node == node);
-        Ok(found.map_or_else(|| InterfaceState::Unavailable.as_str().to_owned(), |view| view.state))
+        Ok(found.map_or(InterfaceState::Unavailable, |view| view.state).as_str().to_owned())
     }
 
     /// The resources that run on a node, judged by the lock that a stand-in resource holds while

@@ -8,12 +8,13 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use wolfden_api::Time;
+use wolfden_api::{Guid, Level, Time};
 use wolfden_client::rest::Client;
-use wolfden_engine::ArbitrationStep;
+use wolfden_engine::state::ResourceState;
+use wolfden_engine::{Change, Subject};
 use wolfden_sim::scenario::Transcript;
 use wolfden_sim::scenario::log_entry::{Entry, NoticeEntry};
-use wolfden_view::{Cursor, NoticeView};
+use wolfden_view::{ChangeValue, ChangeView, Cursor, NoticeView, states};
 
 use super::lab_client::LabClient;
 
@@ -23,8 +24,6 @@ const RETRY_PAUSE: Duration = Duration::from_millis(50);
 const HISTORY_LIMIT: u32 = 1_000;
 /// Time limit for opening a stream.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
-/// The levels that are recorded in the scenario's log.
-const LOGGED_LEVELS: [&str; 4] = ["Information", "Warning", "Error", "Critical"];
 
 /// Collects the notices of all nodes into one transcript. Clones share it.
 #[derive(Clone, Debug, Default)]
@@ -88,9 +87,9 @@ impl NoticeListener {
         }
     }
 
-    /// Records a notice unless it is below the logged levels or a duplicate.
+    /// Records a notice unless it is a debug message or a duplicate.
     fn record(&self, notice: NoticeView, node: &str) {
-        if !LOGGED_LEVELS.contains(&notice.level.as_str()) {
+        if notice.level < Level::Information {
             return;
         }
         let Some(timestamp) = parse_time(&notice.time) else { return };
@@ -105,9 +104,9 @@ impl NoticeListener {
             } else {
                 notice.node.or_else(|| Some(node.to_owned()))
             },
-            subject: notice.subject.and_then(|view| view.to_subject()),
-            step: notice.step.as_deref().and_then(parse_step),
-            change: notice.change.and_then(|view| view.to_change()),
+            subject: notice.subject.map(Subject::from),
+            step: notice.step,
+            change: notice.change.and_then(operational_change),
             text: notice.text,
         };
 
@@ -121,6 +120,28 @@ impl NoticeListener {
     }
 }
 
+/// The change, if [`wolfden_view::operational_log`] derives events from it. A transcript reads no
+/// others, and identifies a resource by the notice's subject, so the id is nil.
+fn operational_change(view: ChangeView) -> Option<Change> {
+    let engine_state = |state| match state {
+        states::ResourceState::Online => ResourceState::Online,
+        states::ResourceState::Offline => ResourceState::Offline,
+        states::ResourceState::Failed => ResourceState::Failed,
+        states::ResourceState::OnlinePending => ResourceState::OnlinePending,
+        states::ResourceState::OfflinePending => ResourceState::OfflinePending,
+    };
+    Some(match view {
+        ChangeView::State { from, to } => {
+            Change::Resource { resource: Guid(0), from: engine_state(from), to: engine_state(to) }
+        }
+        ChangeView::Owner { from, to } => Change::Owner { from, to },
+        ChangeView::Move { to, .. } => Change::MoveStarted(to),
+        ChangeView::Member { from: Some(ChangeValue::Leaving), .. } => Change::Left,
+        ChangeView::Member { to, .. } => Change::Member(to == ChangeValue::Up),
+        _ => return None,
+    })
+}
+
 /// Parses a timestamp such as `2026-01-31T12:00:00.123Z`.
 fn parse_time(text: &str) -> Option<Time> {
     let stamp =
@@ -128,13 +149,10 @@ fn parse_time(text: &str) -> Option<Time> {
     u64::try_from(stamp.unix_timestamp_nanos() / 1_000_000).ok().map(Time)
 }
 
-fn parse_step(name: &str) -> Option<ArbitrationStep> {
-    ArbitrationStep::ALL.into_iter().find(|step| step.as_str() == name)
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use wolfden_engine::ArbitrationStep;
 
     use super::*;
 

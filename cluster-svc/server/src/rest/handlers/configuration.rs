@@ -25,7 +25,7 @@ const MAX_LISTED_PROBLEMS: usize = 8;
 
 fn plan_view(plan: &Plan, accepted: bool) -> ConfigurationView {
     let to_view = |difference: &Difference| DifferenceView {
-        sign: difference.action.sign().to_string(),
+        sign: difference.action.sign(),
         object: difference.subject.to_string(),
         details: difference.details.clone(),
     };
@@ -37,7 +37,7 @@ fn plan_view(plan: &Plan, accepted: bool) -> ConfigurationView {
         later: plan.deferred.clone(),
         problems: to_strings(&plan.problems),
         quorum: plan.quorum.as_ref().map(|quorum| WantedQuorum {
-            quorum_type: quorum.model.clone(),
+            quorum_type: quorum.model.parse().expect("only a valid document is planned"),
             quorum_resource: quorum.witness.clone(),
         }),
     }

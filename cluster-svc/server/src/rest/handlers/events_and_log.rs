@@ -12,9 +12,7 @@ use wolfden_api::codes::win32;
 use wolfden_api::names::same;
 use wolfden_api::{Level, Refusal};
 use wolfden_view::operational_log::{self, CurrentResource};
-use wolfden_view::{
-    Cursor, NoticeView, ParameterView, ViewContext, level_name, lookup, parse_level,
-};
+use wolfden_view::{Cursor, NoticeView, ParameterView, ViewContext, lookup, parse_level};
 
 use crate::http::error::ApiResult;
 use crate::requests::backend::{Backend, NumberedNotice};
@@ -96,7 +94,7 @@ pub(in crate::rest) async fn events(
     let matches_query = |view: &NoticeView| {
         // A node that forwards the request already has the replicated notices.
         (!hop.is_forwarded() || view.id.is_none() && view.event_id.is_some())
-            && min_level.is_none_or(|min_level| parse_level(&view.level) >= Some(min_level))
+            && min_level.is_none_or(|min_level| view.level >= min_level)
             && query.subject.as_ref().is_none_or(|wanted| {
                 view.subject.as_ref().is_some_and(|subject| same(&subject.name, wanted))
             })
@@ -173,7 +171,7 @@ fn event_log(
                 .map(|(name, value)| ParameterView { name: name.into(), value: value.into() });
             views.push(NoticeView {
                 event_id: Some(event.id),
-                level: level_name(Level::Information).to_owned(),
+                level: Level::Information,
                 text: event.text(),
                 parameters: parameters.collect(),
                 node: Some(event.node.to_owned()),

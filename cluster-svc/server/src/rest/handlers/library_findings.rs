@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use axum::http::{Method, Uri};
-use wolfden_node::monitors::library_findings::{FindingKind, FindingRecord};
+use wolfden_node::monitors::library_findings::FindingRecord;
 use wolfden_view::{FindingView, rfc3339};
 
 use crate::http::error::ApiResult;
@@ -20,7 +20,7 @@ fn finding_view(node: &str, finding: &FindingRecord) -> FindingView {
     let violation = finding.violation.clone();
     FindingView {
         node: node.to_owned(),
-        kind: kind_name(violation.kind).to_owned(),
+        kind: violation.kind,
         dll_name: violation.dll_name,
         resource_type: violation.resource_type,
         resource: violation.resource_name,
@@ -32,15 +32,6 @@ fn finding_view(node: &str, finding: &FindingRecord) -> FindingView {
         count: finding.count,
         first: rfc3339(finding.first_seen),
         last: rfc3339(finding.last_seen),
-    }
-}
-
-fn kind_name(kind: FindingKind) -> &'static str {
-    match kind {
-        FindingKind::ForbiddenCall => "ForbiddenCall",
-        FindingKind::SlowCall => "SlowCall",
-        FindingKind::Deadlock => "Deadlock",
-        FindingKind::Crash => "Crash",
     }
 }
 
@@ -67,6 +58,7 @@ pub(in crate::rest) async fn list(
 #[cfg(test)]
 mod tests {
     use wolfden_api::{Guid, Time};
+    use wolfden_view::FindingKind;
 
     use super::*;
     use crate::fake_cluster::{FakeBackend, TestServer, run_async};

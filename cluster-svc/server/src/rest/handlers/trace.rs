@@ -22,12 +22,12 @@ use tokio::time::{Instant, sleep};
 use wolfden_api::codes::win32;
 use wolfden_api::names::same;
 use wolfden_api::{Guid, NodeId, Refusal};
-use wolfden_engine::Notice;
 use wolfden_engine::state::ClusterState;
+use wolfden_engine::{Notice, Subject};
 use wolfden_node::monitors::traces::StoredRecord;
 use wolfden_view::request::PREFIX;
 use wolfden_view::trace::{TraceRecordKind, TraceRecordView, TraceView};
-use wolfden_view::{Cursor, level_name, lookup, subject_parts};
+use wolfden_view::{Cursor, lookup};
 
 use super::event_stream::encode_event;
 use super::events_and_log::notices_after;
@@ -224,8 +224,7 @@ fn new_events(api: &Api, resource: &str, cursor: &mut TraceCursor) -> Vec<TraceR
         }
 
         cursor.last_event = Some(position);
-        let subject = notice.subject.as_ref().map(subject_parts);
-        if subject.is_some_and(|(kind, name)| kind == "Resource" && same(name, resource)) {
+        if matches!(&notice.subject, Some(Subject::Resource(name)) if same(name, resource)) {
             records.push(event_view(position, &notice));
         }
     }
@@ -248,7 +247,7 @@ fn event_view(position: Cursor, notice: &Notice) -> TraceRecordView {
         duration_us: None,
         result: None,
         code: None,
-        level: level_name(notice.level).to_owned(),
+        level: notice.level,
         checkpoint: None,
         location: None,
     }
@@ -288,7 +287,7 @@ fn record_view(state: &ClusterState, node: &str, stored: StoredRecord) -> TraceR
         duration_us: record.outcome.as_ref().map(|outcome| outcome.duration_us),
         code: record.outcome.as_ref().and_then(|outcome| outcome.code),
         result: record.outcome.map(|outcome| outcome.result),
-        level: level_name(record.level).to_owned(),
+        level: record.level,
         checkpoint: record.checkpoint,
         location: record.location,
     }

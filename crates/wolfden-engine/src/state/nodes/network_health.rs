@@ -13,6 +13,7 @@
 //!    blamed, as on Windows.
 
 use clusreg::VecSet;
+use serde::{Deserialize, Serialize};
 use wolfden_api::codes::events::{
     TM_EVENT_CLUSTER_NETINTERFACE_FAILED, TM_EVENT_CLUSTER_NETINTERFACE_UNREACHABLE,
     TM_EVENT_CLUSTER_NETINTERFACE_UP, TM_EVENT_CLUSTER_NETWORK_DOWN,
@@ -31,7 +32,7 @@ use crate::state::model::cluster_state::{ClusterState, NodeState};
 pub type LostLink = (NodeId, NodeId, Guid);
 
 /// The state of a node's interface; the numbers are those of CLUSTER_NETINTERFACE_STATE.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum InterfaceState {
     /// Its node is not up, or the network is not used.
     Unavailable = 0,
@@ -44,7 +45,7 @@ pub enum InterfaceState {
 }
 
 /// The state of a network; the numbers are those of CLUSTER_NETWORK_STATE.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum NetworkState {
     /// Nobody uses it, or no node that is up has an interface on it.
     Unavailable = 0,
