@@ -25,8 +25,12 @@ const failedPoll = (id: string, seconds: number) =>
   poll(id, seconds, 'IsAlive', { Result: 'FALSE', Level: 'Error' });
 const failedEvent = (id: string, seconds: number) =>
   record(id, seconds, { Kind: 'Event', Name: '1069', Node: null });
-const logLine = (id: string, Parent: string, Detail: string, Level = 'Error') =>
-  record(id, 1, { Kind: 'Log', Parent, Detail, Level });
+const logLine = (
+  id: string,
+  Parent: string,
+  Detail: string,
+  Level: TraceRecord['Level'] = 'Error',
+) => record(id, 1, { Kind: 'Log', Parent, Detail, Level });
 const failureOf = (...records: TraceRecord[]) => latestFailure(buildTree(records));
 
 describe('a trace', () => {

@@ -7,6 +7,7 @@
 import { quote as shellQuote } from 'shlex';
 import { quoteName } from '../sim/scenario-lines';
 import { encodeSegment, REQUEST_TIMEOUT_MS, type ApiRequest } from './client';
+import type { Schemas } from './types';
 
 export interface Action {
   /** The button's text. */
@@ -109,7 +110,7 @@ export const pauseNode = (node: string, drain: boolean): Action =>
 
 export const resumeNode = (
   node: string,
-  failback: 'NoFailback' | 'Immediate' | 'Policy' = 'NoFailback',
+  failback: Schemas['FailbackMode'] = 'NoFailback',
 ): Action =>
   simulated(
     createAction(

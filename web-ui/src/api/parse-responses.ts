@@ -122,12 +122,8 @@ function parseChange(value: unknown): Change | null {
   if (!isObject(value) || typeof value.What !== 'string' || typeof value.To !== 'string')
     return null;
 
-  const change = {
-    What: value.What as Change['What'],
-    From: stringOrNull(value.From),
-    To: value.To,
-  };
-  return typeof value.Node === 'string' ? { ...change, Node: value.Node } : change;
+  const change = { What: value.What, From: stringOrNull(value.From), To: value.To };
+  return (typeof value.Node === 'string' ? { ...change, Node: value.Node } : change) as Change;
 }
 
 /** Skips invalid items. */

@@ -1,7 +1,6 @@
 /**
  * The types of the REST API, with their JSON field names. They derive from `openapi.json`
- * (`npm run types`); this file adds which fields the page requires and narrows strings to their
- * possible values.
+ * (`npm run types`); this file adds which fields the page requires.
  *
  * An older or newer service may omit fields, so the rest are optional, and `parse-responses.ts`
  * fills in missing lists.
@@ -20,14 +19,12 @@ type WithRequired<Shape, RequiredKeys extends keyof Shape> = Partial<Shape> & {
 export type NodeState = Schemas['NodeState'];
 export type GroupState = Schemas['GroupState'];
 export type ResourceState = Schemas['ResourceState'];
+export type Level = Schemas['Level'];
 /** In ascending order of severity. */
-export const LEVELS = ['Debug', 'Information', 'Warning', 'Error', 'Critical'] as const;
-export type Level = (typeof LEVELS)[number];
-export type ProcessState = 'running' | 'frozen' | 'stopped';
-export type ObjectKind = 'Node' | 'Group' | 'Resource' | 'ResourceType';
-/** The steps of an arbitration for the quorum device, and of hosting the witness. */
-export type ArbitrationStep =
-  'Needed' | 'Challenge' | 'Said' | 'Won' | 'Lost' | 'TakenOver' | 'Refused' | 'Hosted' | 'Ended';
+export const LEVELS: readonly Level[] = ['Debug', 'Information', 'Warning', 'Error', 'Critical'];
+export type ProcessState = Schemas['ProcessState'];
+export type ObjectKind = Schemas['SubjectKind'];
+export type ArbitrationStep = Schemas['ArbitrationStep'];
 
 export type Cluster = WithRequired<Schemas['ClusterView'], 'Name'>;
 export type ClusterNode = WithRequired<Schemas['NodeView'], 'Name' | 'State'>;
@@ -77,47 +74,24 @@ export type Property = WithRequired<Schemas['PropertyView'], 'Value'>;
 export type Properties = Record<string, Property>;
 
 /** One event of the cluster's history. */
-export type Notice = Omit<
-  WithRequired<
-    Schemas['NoticeView'],
-    'Id' | 'Time' | 'Component' | 'EventId' | 'Text' | 'Why' | 'Node'
-  >,
-  'Level' | 'Subject' | 'Step' | 'Change'
-> & {
-  Level: Level;
-  Subject: { Kind: ObjectKind; Name: string } | null;
-  Step: ArbitrationStep | null;
-  Change: Change | null;
-};
+export type Notice = WithRequired<
+  Schemas['NoticeView'],
+  | 'Id'
+  | 'Time'
+  | 'Level'
+  | 'Component'
+  | 'EventId'
+  | 'Text'
+  | 'Subject'
+  | 'Why'
+  | 'Node'
+  | 'Step'
+  | 'Change'
+>;
+export type Change = Schemas['ChangeView'];
 
 /** The values of `EventId` that the page knows (docs/reference/data/events.csv). */
 export const EVENT_ID = { resourceFailed: 1069, quorumLost: 1177 } as const;
-
-/**
- * A state change of a notice's subject or, if it has none, of the reporting node or the cluster
- * (docs/reference/rest-api.md).
- */
-export interface Change {
-  What:
-    | 'State'
-    | 'Restart'
-    | 'Move'
-    | 'Owner'
-    | 'Member'
-    | 'Quorum'
-    | 'Pause'
-    | 'Process'
-    | 'Object'
-    | 'Vote'
-    | 'Model'
-    | 'Cluster'
-    | 'Links'
-    | 'Invariant';
-  From: string | null;
-  To: string;
-  /** The node whose `Vote` it is; absent for the witness. */
-  Node?: string;
-}
 
 /** GET /quorum/steps. */
 export interface StepsResponse {
