@@ -11,7 +11,7 @@ use std::fs::File;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-use wolfden_api::Guid;
+use wolfden_api::{EntryPointKind, Guid};
 
 use crate::mutex::lock;
 use crate::platform;
@@ -33,7 +33,7 @@ pub struct InterruptedCall {
     pub resource: Option<Guid>,
     pub resource_type: String,
     pub dll_name: String,
-    pub call: String,
+    pub call: EntryPointKind,
 }
 
 /// The call record file of the monitor with this process id.
@@ -55,12 +55,12 @@ pub fn take(run_dir: &Path, process_id: u32) -> Vec<InterruptedCall> {
 fn parse_slot(slot: &[u8]) -> Option<InterruptedCall> {
     let text = String::from_utf8_lossy(slot.split(|byte| *byte == 0).next()?);
     let mut parts = text.split(SEPARATOR);
-    let call = parts.next().filter(|call| !call.is_empty())?;
+    let call = EntryPointKind::from_name(parts.next()?)?;
     let resource = parts.next()?;
     let resource_type = parts.next()?.to_owned();
     let dll_name = parts.next()?.to_owned();
     let resource = u128::from_str_radix(resource, 16).ok().map(Guid);
-    Some(InterruptedCall { resource, resource_type, dll_name, call: call.to_owned() })
+    Some(InterruptedCall { resource, resource_type, dll_name, call })
 }
 
 /// Writes the call record file.
@@ -104,7 +104,8 @@ impl CallRecord {
 
         let resource =
             call_info.resource.map_or_else(|| "-".to_owned(), |id| format!("{:x}", id.0));
-        let parts = [call_info.call, &resource, &call_info.resource_type, &call_info.dll_name];
+        let parts =
+            [call_info.call.name(), &resource, &call_info.resource_type, &call_info.dll_name];
         let mut bytes = parts.join(&SEPARATOR.to_string()).into_bytes();
         bytes.resize(SLOT_BYTES, 0);
         bytes[SLOT_BYTES - 1] = 0;
@@ -144,7 +145,7 @@ fn write_at(file: &File, bytes: &[u8], at: u64) -> std::io::Result<()> {
 mod tests {
     use super::*;
 
-    fn call_info_for(call: &'static str, resource: Option<u128>) -> CallInfo {
+    fn call_info_for(call: EntryPointKind, resource: Option<u128>) -> CallInfo {
         CallInfo {
             resource: resource.map(Guid),
             resource_type: "A Type".into(),
@@ -158,17 +159,20 @@ mod tests {
     fn calls_in_progress_can_be_read_back() {
         let dir = tempfile::tempdir().expect("a folder");
         let record = CallRecord::default();
-        assert!(record.begin(&call_info_for("Open", Some(1))).is_none(), "not open");
+        assert!(record.begin(&call_info_for(EntryPointKind::Open, Some(1))).is_none(), "not open");
         record.open(dir.path()).expect("writable");
-        let first = record.begin(&call_info_for("Online", Some(7)));
-        let second = record.begin(&call_info_for("IsAlive", Some(8)));
+        let first = record.begin(&call_info_for(EntryPointKind::Online, Some(7)));
+        let second = record.begin(&call_info_for(EntryPointKind::IsAlive, Some(8)));
         record.end(second);
-        let third = record.begin(&call_info_for("ResourceTypeControl", None));
+        let third = record.begin(&call_info_for(EntryPointKind::ResourceTypeControl, None));
         assert!(first.is_some() && third.is_some());
         let calls = take(dir.path(), std::process::id());
         let summary: Vec<_> =
-            calls.iter().map(|call| (call.call.as_str(), call.resource.map(|id| id.0))).collect();
-        assert_eq!(summary, [("Online", Some(7)), ("ResourceTypeControl", None)]);
+            calls.iter().map(|call| (call.call, call.resource.map(|id| id.0))).collect();
+        assert_eq!(
+            summary,
+            [(EntryPointKind::Online, Some(7)), (EntryPointKind::ResourceTypeControl, None)]
+        );
         assert_eq!(
             (calls[0].resource_type.as_str(), calls[0].dll_name.as_str()),
             ("A Type", "/x/é.so")

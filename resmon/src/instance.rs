@@ -19,7 +19,7 @@ use wolfden_api::codes::win32::{
     ERROR_BUSY, ERROR_INVALID_FUNCTION, ERROR_RESMON_INVALID_STATE, ERROR_RESOURCE_NOT_AVAILABLE,
     ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS,
 };
-use wolfden_api::{Guid, Level};
+use wolfden_api::{EntryPointKind, Guid, Level};
 
 use crate::log_line;
 use crate::protocol::{FromMonitor, LogComponent, RequestId, ToMonitor};
@@ -85,7 +85,6 @@ pub(crate) enum ConcurrentCall {
 
 /// What the owner of an instance must do, in order.
 #[derive(Debug, PartialEq)]
-#[expect(clippy::large_enum_variant, reason = "most values are of the large variant")]
 pub(crate) enum Output {
     Send(FromMonitor),
     Start(ConcurrentCall),
@@ -499,9 +498,9 @@ impl Instance {
     }
 
     /// Handles the last error that was left by a failed poll, or by Terminate or Close.
-    pub(crate) fn on_last_error(&mut self, call: &str, code: u32) {
+    pub(crate) fn on_last_error(&mut self, call: EntryPointKind, code: u32) {
         let code = format_win32_code(code);
-        if call == "IsAlive" {
+        if call == EntryPointKind::IsAlive {
             self.last_error.record_unless_explained(&format!(
                 "{}, with the last error {code}",
                 Cause::IsAlive
@@ -579,7 +578,7 @@ impl Instance {
 
     /// A thread is about to enter the library; DeadlockTimeout runs until
     /// [`Instance::on_library_left`].
-    pub(crate) fn on_library_entered(&mut self, call: &'static str) -> (CallId, CallInfo) {
+    pub(crate) fn on_library_entered(&mut self, call: EntryPointKind) -> (CallId, CallInfo) {
         let info = CallInfo {
             resource: Some(self.id),
             resource_type: self.resource_type.name.clone(),
@@ -597,8 +596,10 @@ impl Instance {
         let Some(took_ms) = took_ms else { return };
         // A slow Terminate is tolerated (reference 01.3), and Arbitrate has to watch the owner of
         // the device (07.4).
-        if took_ms > SLOW_CALL_MS && !matches!(call, "Terminate" | "Arbitrate") {
-            self.send(FromMonitor::Slow { resource: self.id, call: call.into(), took_ms });
+        if took_ms > SLOW_CALL_MS
+            && !matches!(call, EntryPointKind::Terminate | EntryPointKind::Arbitrate)
+        {
+            self.send(FromMonitor::Slow { resource: self.id, call, took_ms });
         }
     }
 
@@ -606,7 +607,7 @@ impl Instance {
 
     /// ExtendControlCall.
     pub(crate) fn on_control_extended(&mut self, timeout_ms: u32) {
-        self.calls.extend("ResourceControl", self.now, timeout_ms);
+        self.calls.extend(EntryPointKind::ResourceControl, self.now, timeout_ms);
     }
 
     /// SetResourceStatus. `event` is the failure event that came with it, if it is being watched.

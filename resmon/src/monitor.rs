@@ -30,7 +30,7 @@ use std::time::{Duration, Instant};
 
 use wolfden_api::call::{EntryPoint, OpenSpec, Status, TypeSpec};
 use wolfden_api::codes::win32::{ERROR_BUSY, ERROR_INVALID_FUNCTION, ERROR_NOT_ENOUGH_MEMORY};
-use wolfden_api::{Guid, Level, Refusal};
+use wolfden_api::{EntryPointKind, Guid, Level, Refusal};
 
 use self::driver::RealTimeDriver;
 use self::injected_faults::InjectedFaults;
@@ -293,8 +293,9 @@ impl Monitor {
         self.spawn("inspect", move || {
             let spec = TypeSpec { name: String::new(), dll_name };
             let caller = TypeCaller { monitor: &monitor, spec: &spec };
-            let result =
-                caller.call("Startup", || monitor.type_loader.inspect(&spec.dll_name, &candidates));
+            let result = caller.call(EntryPointKind::Startup, || {
+                monitor.type_loader.inspect(&spec.dll_name, &candidates)
+            });
             let result = result.map_err(|error| Refusal::new(error.code(), error.to_string()));
             monitor.outbox.push(FromMonitor::InspectResponse { request, result });
         });
@@ -327,12 +328,13 @@ impl Monitor {
         if let Some(bytes) = call.probe_bytes {
             let probe = || loaded_type.probe_type(call.code, &call.input, bytes as usize);
             let ProbeResult { code, bytes_returned: returned, has_overrun, output } =
-                caller.call("ResourceTypeControl", probe);
+                caller.call(EntryPointKind::ResourceTypeControl, probe);
             return FromMonitor::ProbeResponse { request, code, returned, has_overrun, output };
         }
 
-        let (code, output) =
-            caller.call("ResourceTypeControl", || loaded_type.type_control(call.code, &call.input));
+        let (code, output) = caller.call(EntryPointKind::ResourceTypeControl, || {
+            loaded_type.type_control(call.code, &call.input)
+        });
         if code != ERROR_INVALID_FUNCTION {
             return response((code, output));
         }
@@ -524,7 +526,7 @@ struct TypeCaller<'a> {
 }
 
 impl Caller for TypeCaller<'_> {
-    fn call<R>(&self, call: &'static str, enter: impl FnOnce() -> R) -> R {
+    fn call<R>(&self, call: EntryPointKind, enter: impl FnOnce() -> R) -> R {
         let Self { monitor, spec } = self;
         let info = CallInfo {
             resource: None,
@@ -575,7 +577,7 @@ impl MonitorCallbacks for Monitor {
     }
 
     fn extend_type_control(&self, timeout_ms: u32) {
-        lock(&self.calls).extend("ResourceTypeControl", now_ms(), timeout_ms);
+        lock(&self.calls).extend(EntryPointKind::ResourceTypeControl, now_ms(), timeout_ms);
         self.arm_watchdog();
     }
 

@@ -21,7 +21,7 @@ use std::path::PathBuf;
 use serde::{Deserialize, Serialize};
 use wolfden_api::call::{Arguments, EntryPoint, Status, StatusDetails, TypeSpec};
 use wolfden_api::frame::FrameCodec;
-use wolfden_api::{Guid, Level, Refusal};
+use wolfden_api::{EntryPointKind, Guid, Level, Refusal};
 
 pub use self::trace::{
     FAULT_ENTRY_POINTS, Fault, FaultChange, InjectedFault, TraceKind, TraceOutcome, TraceRecord,
@@ -192,14 +192,14 @@ pub enum FromMonitor {
         resource: Option<Guid>,
         resource_type: String,
         dll_name: String,
-        call: String,
+        call: EntryPointKind,
         waited_ms: u64,
     },
     /// A cluster log line, from a library's LogEvent or from the monitor itself.
     Log { level: Level, component: LogComponent, resource: Option<Guid>, text: String },
     /// An entry point took longer than 300 ms (reference 01.3): a performance problem, not an
     /// error.
-    Slow { resource: Guid, call: String, took_ms: u64 },
+    Slow { resource: Guid, call: EntryPointKind, took_ms: u64 },
     /// A library called a ClusterReg function. The calling thread waits for the response.
     Registry { request: RequestId, call: RegistryCall },
     /// A quorum-capable resource lost its ownership (QuorumResourceLost).
@@ -221,7 +221,7 @@ pub enum FromMonitor {
     /// Records for the traces of resources, oldest first. Dropped if the service does not keep up.
     Trace(Vec<TraceRecord>),
     /// A fault for one call has taken effect.
-    FaultUsed { resource: Guid, entry_point: String },
+    FaultUsed { resource: Guid, entry_point: EntryPointKind },
 }
 
 /// Identifies one build of a library.
@@ -299,7 +299,7 @@ pub struct Finding {
     /// What to do instead.
     pub remedy: String,
     /// The entry point on whose thread it happened.
-    pub entry_point: Option<String>,
+    pub entry_point: Option<EntryPointKind>,
     /// The kind of thread: `entry point`, `worker` or `other thread`.
     pub thread: String,
     /// What was done about it.
@@ -312,7 +312,7 @@ impl Finding {
     /// Whether this forbidden call also appears in the code that Microsoft's own wizard generates.
     #[must_use]
     pub fn is_customary(&self) -> bool {
-        self.call == "ClusterRegCreateKey" && self.entry_point.as_deref() == Some("Open")
+        self.call == "ClusterRegCreateKey" && self.entry_point == Some(EntryPointKind::Open)
     }
 }
 

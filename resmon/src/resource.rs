@@ -8,7 +8,7 @@
 use std::sync::{Arc, Mutex, Weak};
 
 use wolfden_api::call::OpenSpec;
-use wolfden_api::{Guid, Refusal};
+use wolfden_api::{EntryPointKind, Guid, Refusal};
 
 use crate::call_record::CallRecord;
 use crate::checkpoints::StoredCheckpoint;
@@ -77,7 +77,7 @@ pub(crate) trait Driver: Send + Sync {
 
     /// Surrounds each call of an entry point of the resource. If it does not call `enter`, its
     /// result (success or a Win32 code) replaces the library's.
-    fn intercept(&self, _call: &'static str, enter: &mut dyn FnMut()) -> Result<(), u32> {
+    fn intercept(&self, _call: EntryPointKind, enter: &mut dyn FnMut()) -> Result<(), u32> {
         enter();
         Ok(())
     }

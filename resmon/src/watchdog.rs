@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use wolfden_api::Guid;
+use wolfden_api::{EntryPointKind, Guid};
 
 use crate::protocol::FromMonitor;
 
@@ -28,7 +28,7 @@ pub(crate) struct CallInfo {
     /// The registered name of the library.
     pub(crate) dll_name: String,
     /// The entry point, e.g. `Online`.
-    pub(crate) call: &'static str,
+    pub(crate) call: EntryPointKind,
     /// DeadlockTimeout.
     pub(crate) deadlock_timeout_ms: u32,
 }
@@ -43,13 +43,7 @@ pub(crate) struct OverdueCall {
 impl From<OverdueCall> for FromMonitor {
     fn from(OverdueCall { info, waited_ms }: OverdueCall) -> Self {
         let CallInfo { resource, resource_type, dll_name, call, deadlock_timeout_ms: _ } = info;
-        FromMonitor::Deadlocked {
-            resource,
-            resource_type,
-            dll_name,
-            call: call.to_owned(),
-            waited_ms,
-        }
+        FromMonitor::Deadlocked { resource, resource_type, dll_name, call, waited_ms }
     }
 }
 
@@ -85,7 +79,7 @@ impl CallTable {
 
     /// Gives the calls of this entry point `timeout_ms` from now on, in the place of their
     /// DeadlockTimeout.
-    pub(crate) fn extend(&mut self, call: &str, now: u64, timeout_ms: u32) {
+    pub(crate) fn extend(&mut self, call: EntryPointKind, now: u64, timeout_ms: u32) {
         for running in self.calls.values_mut().filter(|running| running.info.call == call) {
             running.deadline_ms = now.saturating_add(u64::from(timeout_ms));
         }
@@ -133,7 +127,7 @@ mod tests {
             resource: Some(Guid(number)),
             resource_type: "T".into(),
             dll_name: "t.so".into(),
-            call: "Online",
+            call: EntryPointKind::Online,
             deadlock_timeout_ms: limit_ms,
         }
     }
@@ -158,9 +152,9 @@ mod tests {
     fn extended_call_has_its_new_timeout_from_then_on() {
         let mut table = CallTable::default();
         table.begin(0, call(1, 100));
-        table.extend("ResourceControl", 90, 500);
+        table.extend(EntryPointKind::ResourceControl, 90, 500);
         assert_eq!(table.next_deadline(), Some(100), "another entry point");
-        table.extend("Online", 90, 500);
+        table.extend(EntryPointKind::Online, 90, 500);
         assert_eq!(table.take_overdue(589), []);
         assert_eq!(table.take_overdue(590), [OverdueCall { info: call(1, 100), waited_ms: 590 }]);
     }

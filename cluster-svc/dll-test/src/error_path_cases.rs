@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use wolfden_api::EntryPointKind;
 use wolfden_api::call::{EntryPoint, Status};
 use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES,
@@ -157,7 +158,10 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
         .record(polls)?
         .points
         .into_iter()
-        .filter(|point| point.stack.entry_point.ends_with("Alive"))
+        .filter(|point| {
+            point.stack.is_from(EntryPointKind::LooksAlive)
+                || point.stack.is_from(EntryPointKind::IsAlive)
+        })
         .collect();
 
     // A connection to its own socket is the usual way to wake a thread that is to stop.
@@ -165,7 +169,8 @@ fn elsewhere(fixture: &mut CaseFixture) -> CaseResult {
         ["socket", "WSASocket", "connect"].iter().any(|name| point.function.starts_with(name))
     };
     let mut offline_points = harness.record(|harness| harness.offline(id))?.points;
-    offline_points.retain(|point| point.stack.entry_point == "Offline" && !may_wake_thread(point));
+    offline_points
+        .retain(|point| point.stack.is_from(EntryPointKind::Offline) && !may_wake_thread(point));
 
     let offline = |harness: &mut Harness| harness.call_and_wait(id, EntryPoint::Offline).map(drop);
     let works: [(Vec<Point>, Work<'_>); 2] = [(poll_points, &polls), (offline_points, &offline)];
@@ -232,7 +237,7 @@ fn fail_threads(
                 Ok(harness.unsolicited_statuses(POLL_PAUSE).is_ok() && !harness.is_alive(id)?)
             };
             if !harness.wait_until(NOTICE_TIMEOUT, has_failed)? {
-                let stack = harness.result_of("IsAlive")?;
+                let stack = harness.result_of(EntryPointKind::IsAlive)?;
                 harness.report(
                     Rule::Health,
                     "IsAlive still succeeds after the resource's last thread exited with an error",

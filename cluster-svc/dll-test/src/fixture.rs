@@ -4,10 +4,10 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, bail};
-use wolfden_api::Millis;
 use wolfden_api::call::{EntryPoint, Status, Timing, TypeSpec};
 use wolfden_api::codes::win32::ERROR_OBJECT_ALREADY_EXISTS;
 use wolfden_api::registry::Batch;
+use wolfden_api::{EntryPointKind, Millis};
 use wolfden_config::ClientCommand;
 use wolfden_os::lab_clock::Instant;
 use wolfden_project::client::{self, ADDRESS_VARIABLE, Client, ClientError, Properties};
@@ -313,7 +313,7 @@ impl Harness {
 
         if lost > 0 {
             let writes = if lost == 1 { "write is" } else { "writes are" };
-            let place = self.result_of("Online")?;
+            let place = self.result_of(EntryPointKind::Online)?;
             self.report(
                 Rule::DataLoss,
                 format!("{lost} acknowledged {writes} missing {when}"),

@@ -4,6 +4,7 @@
 use anyhow::{Context, Result, bail};
 use resapi_sys_mock::abi::CLUS_CHAR_QUORUM;
 use resapi_sys_mock::{property_list, wide};
+use wolfden_api::EntryPointKind;
 use wolfden_api::call::{EntryPoint, Status};
 use wolfden_api::codes::control::{
     self, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, CLUSCTL_RESOURCE_GET_CLASS_INFO,
@@ -53,9 +54,10 @@ pub(super) const ALL: &[Case] = &[
 /// quorum-capable must also have Arbitrate and Release.
 fn startup(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
-    let place = harness
-        .activity()
-        .map_or_else(|_| Stack::default(), |activity| stack_of(&activity.entry_points, "Startup"));
+    let place = harness.activity().map_or_else(
+        |_| Stack::default(),
+        |activity| stack_of(&activity.entry_points, EntryPointKind::Startup),
+    );
     let characteristics =
         harness.probe(id, CLUSCTL_RESOURCE_GET_CHARACTERISTICS, &[], OUTPUT_BYTES)?;
     fixture.close(harness, id)?;

@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::{Result, anyhow, bail};
 use object::Object;
 use resmon::protocol::{GO_EXPORTS, HELLO_FRAMES};
+use wolfden_api::EntryPointKind;
 use wolfden_os::admission::blocking::{self, Connection};
 use wolfden_os::lab_clock::Instant;
 use wolfden_verifier::protocol::{
@@ -139,7 +140,7 @@ impl Harness {
     }
 
     /// Where the last result of an entry point came from; nowhere without instrumentation.
-    pub(super) fn result_of(&mut self, entry_point: &str) -> Result<Stack> {
+    pub(super) fn result_of(&mut self, entry_point: EntryPointKind) -> Result<Stack> {
         if self.instrumentation.is_none() {
             return Ok(Stack::default());
         }
@@ -159,7 +160,7 @@ impl Harness {
 
         self.wait_until(NOTICE_TIMEOUT, |harness| {
             let threads = harness.activity()?.threads;
-            Ok(!threads.iter().any(|thread| thread.stack.entry_point == "IsAlive"))
+            Ok(!threads.iter().any(|thread| thread.stack.is_from(EntryPointKind::IsAlive)))
         })?;
         self.looks_alive(id)
     }
@@ -206,11 +207,12 @@ impl Harness {
 
         let activity = self.activity()?;
         let entry_point = when.split(' ').next().unwrap_or_default();
+        let kind = EntryPointKind::from_name(entry_point);
+        let place = kind.map(|kind| stack_of(&activity.entry_points, kind)).unwrap_or_default();
         for running in in_service(&activity) {
             let text = format!("{} started here is still active after {when}", running.kind.noun());
             let finding = Finding::error(Rule::StillRunning, text, running.stack.clone());
-            self.evidence
-                .report(finding.with(entry_point, stack_of(&activity.entry_points, entry_point)));
+            self.evidence.report(finding.with(entry_point, place.clone()));
         }
         Ok(false)
     }
@@ -282,7 +284,7 @@ pub(super) fn count(activity: &Activity, kind: Kind) -> usize {
 }
 
 /// Finds the stack of an entry point. Returns a stack without frames if there is none.
-pub(super) fn stack_of(stacks: &[Stack], entry_point: &str) -> Stack {
-    let found = stacks.iter().find(|stack| stack.entry_point == entry_point).cloned();
-    found.unwrap_or_else(|| Stack { entry_point: entry_point.into(), ..Stack::default() })
+pub(super) fn stack_of(stacks: &[Stack], entry_point: EntryPointKind) -> Stack {
+    let found = stacks.iter().find(|stack| stack.is_from(entry_point)).cloned();
+    found.unwrap_or_else(|| Stack { entry_point: entry_point.to_string(), ..Stack::default() })
 }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use resapi_sys_mock::property_list::{self, Value};
+use wolfden_api::EntryPointKind;
 use wolfden_api::call::{EntryPoint, Status};
 use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_VALIDATE_PRIVATE_PROPERTIES,
@@ -74,8 +75,9 @@ fn nothing_left_running(fixture: &mut CaseFixture) -> CaseResult {
     let (mut harness, id) = fixture.open_quiet_resource()?;
     harness.expect_stopped("Open has returned")?;
 
-    let by_offline = stop_and_compare(&mut harness, id, "Offline", Harness::offline)?;
-    let by_terminate = stop_and_compare(&mut harness, id, "Terminate", Harness::terminate)?;
+    let by_offline = stop_and_compare(&mut harness, id, EntryPointKind::Offline, Harness::offline)?;
+    let by_terminate =
+        stop_and_compare(&mut harness, id, EntryPointKind::Terminate, Harness::terminate)?;
     // Whatever one of the two entry points cleans up, the other must clean up too.
     for (stop, other) in [(&by_offline, &by_terminate), (&by_terminate, &by_offline)] {
         let report_leftover = |what: &str, verb: &str, stack: &Stack| {
@@ -84,10 +86,10 @@ fn nothing_left_running(fixture: &mut CaseFixture) -> CaseResult {
                 stop.entry_point, other.entry_point
             );
             let finding = Finding::error(Rule::StillRunning, text, stack.clone());
-            fixture.evidence.report(
-                finding
-                    .with(stop.entry_point, stack_of(&stop.after.entry_points, stop.entry_point)),
-            );
+            fixture.evidence.report(finding.with(
+                stop.entry_point.name(),
+                stack_of(&stop.after.entry_points, stop.entry_point),
+            ));
         };
 
         let is_files_only = in_service(&stop.online).is_empty();
@@ -132,7 +134,7 @@ fn nothing_left_running(fixture: &mut CaseFixture) -> CaseResult {
 
 /// The library's activity before and after Offline or Terminate.
 struct Stop {
-    entry_point: &'static str,
+    entry_point: EntryPointKind,
     online: Activity,
     after: Activity,
 }
@@ -158,13 +160,13 @@ impl Stop {
 }
 
 fn is_online_thread(running: &Running) -> bool {
-    running.kind == Kind::Thread && running.stack.entry_point == "Online"
+    running.kind == Kind::Thread && running.stack.is_from(EntryPointKind::Online)
 }
 
 fn stop_and_compare(
     harness: &mut Harness,
     id: u128,
-    entry_point: &'static str,
+    entry_point: EntryPointKind,
     stop: fn(&mut Harness, u128) -> Result<()>,
 ) -> Result<Stop> {
     harness.online(id)?;
@@ -199,11 +201,11 @@ fn idle(fixture: &mut CaseFixture) -> CaseResult {
     }
 
     if file_counts.is_sorted_by(|earlier, later| earlier < later) {
-        let stack = harness.result_of("IsAlive")?;
+        let stack = harness.result_of(EntryPointKind::IsAlive)?;
         harness.report(Rule::Leak, "every poll leaves another file in the temporary folder", stack);
     }
     if looks_alive_failures == POLLS {
-        let stack = harness.result_of("LooksAlive")?;
+        let stack = harness.result_of(EntryPointKind::LooksAlive)?;
         harness.report(Rule::Health, "LooksAlive always fails although IsAlive succeeds", stack);
     }
     if let Some(stack) = find_busy_thread(&mut harness)? {

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use wolfden_api::EntryPointKind;
 use wolfden_api::call::{Cause, EntryPoint, Status, Timing};
 use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_GET_CLASS_INFO, CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES,
@@ -159,14 +160,14 @@ fn explain_failed_check(harness: &mut Harness, id: u128) -> CaseResult {
     let (rule, call, text) = if harness.is_alive(id)? {
         (
             Rule::Status,
-            "Online",
+            EntryPointKind::Online,
             "Online is reported before the application is ready: IsAlive fails at first, and \
              succeeds later",
         )
     } else {
         (
             Rule::Health,
-            "IsAlive",
+            EntryPointKind::IsAlive,
             "IsAlive fails after a successful Online, even if the application gets time to start",
         )
     };

@@ -637,12 +637,13 @@ impl Harness {
             }
             FromMonitor::Slow { .. } | FromMonitor::Finding(_) if is_verified => {}
             FromMonitor::Slow { call, took_ms, .. } => {
-                self.report(Rule::Slow, format!("{call} took {took_ms} ms"), place(&call))
+                self.report(Rule::Slow, format!("{call} took {took_ms} ms"), place(call.name()))
             }
             FromMonitor::Finding(finding) => {
                 let make = if finding.is_customary() { Finding::warning } else { Finding::error };
-                let location =
-                    finding.entry_point.unwrap_or_else(|| format!("a {}", finding.thread));
+                let location = finding
+                    .entry_point
+                    .map_or_else(|| format!("a {}", finding.thread), |entry| entry.to_string());
                 let text = format!(
                     "{} in {location} ({}: {})",
                     finding.call, finding.usage, finding.remedy
@@ -699,7 +700,7 @@ impl Harness {
             .map_or_else(|| "it does not answer".into(), |status| status.to_string());
 
         let calls = call_record::take(&self.run_dir, self.process.id);
-        let calls: Vec<String> = calls.into_iter().map(|call| call.call).collect();
+        let calls: Vec<&str> = calls.iter().map(|call| call.call.name()).collect();
         let location = if calls.is_empty() {
             "outside of any entry point".to_owned()
         } else {

@@ -10,6 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use resapi_sys_mock::property_list::{self, Description, Format, Value};
 use resmon::protocol::DESCRIBE_PRIVATE_PROPERTIES;
+use wolfden_api::EntryPointKind;
 use wolfden_api::call::{EntryPoint, Status};
 use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_GET_RO_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES as SET,
@@ -543,7 +544,7 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
                      new monitor uses the new one",
                     property.name
                 );
-                let stack = harness.result_of("Online")?;
+                let stack = harness.result_of(EntryPointKind::Online)?;
                 harness.report(Rule::Property, text, stack);
             }
             fixture.close(fresh, id)?;
@@ -578,7 +579,7 @@ fn take_effect(fixture: &mut CaseFixture) -> CaseResult {
                     property.name,
                     port + 0x1_0000
                 );
-                let stack = harness.result_of("ResourceControl")?;
+                let stack = harness.result_of(EntryPointKind::ResourceControl)?;
                 harness.report(Rule::Property, text, stack);
             }
             restore(fixture, &mut harness, id, &stored)?;
@@ -605,7 +606,7 @@ fn change_while_online(
     harness.instruct(Command::Record)?;
     let stored_before = fixture.registry.parameters(id);
     let code = send(harness, id, SET, name, value)?;
-    let place = harness.result_of("ResourceControl")?;
+    let place = harness.result_of(EntryPointKind::ResourceControl)?;
 
     // A library may keep its properties elsewhere, but then it must report the new value.
     if is_accepted(code)
@@ -630,7 +631,8 @@ fn change_while_online(
         let text = format!(
             "IsAlive fails after a change of {name} that should take effect only at the next Online"
         );
-        let finding = Finding::error(Rule::Property, text, harness.result_of("IsAlive")?);
+        let finding =
+            Finding::error(Rule::Property, text, harness.result_of(EntryPointKind::IsAlive)?);
         harness.evidence.report(finding.with("changed", place));
     }
 

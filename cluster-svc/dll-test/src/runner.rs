@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
+use wolfden_api::EntryPointKind;
 use wolfden_node::wine::host_selection::is_windows_dll;
 use wolfden_node::wine::standalone_session::StandaloneSession;
 use wolfden_os::private_files;
@@ -38,17 +39,17 @@ const MIN_PREPARED_BYTES: u64 = 1 << 20;
 const SLOW_CASE: &str = "300 ms";
 const FORBIDDEN_CASE: &str = "forbidden calls";
 const WARNINGS_CASE: &str = "nothing to complain about";
-const ENTRY_POINTS: [&str; 10] = [
-    "Open",
-    "Close",
-    "Online",
-    "Offline",
-    "Terminate",
-    "LooksAlive",
-    "IsAlive",
-    "Arbitrate",
-    "ResourceControl",
-    "ResourceTypeControl",
+const ENTRY_POINTS: [EntryPointKind; 10] = [
+    EntryPointKind::Open,
+    EntryPointKind::Close,
+    EntryPointKind::Online,
+    EntryPointKind::Offline,
+    EntryPointKind::Terminate,
+    EntryPointKind::LooksAlive,
+    EntryPointKind::IsAlive,
+    EntryPointKind::Arbitrate,
+    EntryPointKind::ResourceControl,
+    EntryPointKind::ResourceTypeControl,
 ];
 
 pub(super) struct Runner<'a> {
@@ -517,8 +518,10 @@ fn case_across_all(rule: Rule) -> Option<&'static str> {
 pub(super) fn place_of(problem: &str, activity: Option<&Activity>) -> Stack {
     // The expected state, such as "Online", must not be mistaken for the name of an entry point.
     let problem = problem.split("; the state should be").next().unwrap_or_default();
-    let named =
-        ENTRY_POINTS.into_iter().filter_map(|name| Some((problem.rfind(name)?, name))).max();
+    let named = ENTRY_POINTS
+        .into_iter()
+        .filter_map(|entry| Some((problem.rfind(entry.name())?, entry)))
+        .max();
     let results = activity.map(|activity| &activity.results[..]).unwrap_or_default();
-    named.map(|(_, name)| stack_of(results, name)).unwrap_or_default()
+    named.map(|(_, entry)| stack_of(results, entry)).unwrap_or_default()
 }

@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use resmon::protocol::{CALL_IS_ALIVE, CALL_LOOKS_ALIVE};
+use wolfden_api::EntryPointKind;
 use wolfden_api::call::{EntryPoint, Status};
 use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_GET_PRIVATE_PROPERTIES, CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES,
@@ -112,7 +113,8 @@ fn release(harness: &mut Harness) -> Result<()> {
 /// Otherwise, such a thread would act during the next schedule, which would be blamed for it.
 fn finish_workers(harness: &mut Harness, before: &[ThreadState]) -> Result<()> {
     let is_left_over = |thread: &ThreadState| {
-        thread.stack.entry_point == "Online" && before.iter().all(|earlier| earlier.id != thread.id)
+        thread.stack.is_from(EntryPointKind::Online)
+            && before.iter().all(|earlier| earlier.id != thread.id)
     };
     let have_ended =
         |harness: &mut Harness| Ok(!harness.activity()?.threads.iter().any(is_left_over));
@@ -243,7 +245,7 @@ fn while_online(fixture: &mut CaseFixture) -> CaseResult {
         harness.terminate(id)?;
         let limit = if code == CALL_IS_ALIVE { MAX_POINTS } else { MAX_POINTS / 2 };
         let is_part_of_call =
-            |point: &Point| !point.is_on_worker || point.stack.entry_point == "IsAlive";
+            |point: &Point| !point.is_on_worker || point.stack.is_from(EntryPointKind::IsAlive);
         let points = fixture.choose(points.into_iter().filter(is_part_of_call), limit);
 
         tried += both_sides(fixture, &points, "Terminate", |_, fault| {
@@ -287,7 +289,7 @@ fn against_offline(
 
     let recorded = harness.record(|harness| harness.offline(id))?.points;
     let offline_points = fixture.choose(
-        recorded.into_iter().filter(|point| point.stack.entry_point == "Offline"),
+        recorded.into_iter().filter(|point| point.stack.is_from(EntryPointKind::Offline)),
         MAX_POINTS,
     );
 

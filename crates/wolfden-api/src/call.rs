@@ -14,7 +14,10 @@ use crate::failure_event::FailureEvent;
 use crate::{Guid, Millis};
 
 /// The digest of these types: part of the version of every protocol that uses them.
-pub const DIGEST: u32 = crate::digest(crate::DIGEST_BASIS, include_bytes!("call.rs"));
+pub const DIGEST: u32 = {
+    let kinds = crate::digest(crate::DIGEST_BASIS, include_bytes!("entry_point_kind.rs"));
+    crate::digest(kinds, include_bytes!("call.rs"))
+};
 
 /// An entry point that the engine calls.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

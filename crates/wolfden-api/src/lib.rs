@@ -30,6 +30,7 @@
 pub mod checkpoint;
 pub mod codes;
 pub mod device;
+mod entry_point_kind;
 pub mod failure_event;
 pub mod fields;
 pub mod flags;
@@ -67,6 +68,7 @@ mod time;
 #[cfg(feature = "messages")]
 mod windows_version;
 
+pub use self::entry_point_kind::EntryPointKind;
 #[cfg(feature = "messages")]
 pub use self::{
     id::{Guid, NodeId, ParseGuidError},

@@ -34,8 +34,8 @@ pub fn engine_input(monitor: MonitorKey, message: &FromMonitor) -> Option<Engine
         FromMonitor::Status { resource, generation, ref status } => {
             EngineInput::Event(Event::Resource { resource, generation, status: status.clone() })
         }
-        FromMonitor::Deadlocked { resource, ref call, .. } => {
-            let culprit = resource.map(|resource| (resource, call.clone()));
+        FromMonitor::Deadlocked { resource, call, .. } => {
+            let culprit = resource.map(|resource| (resource, call.to_string()));
             EngineInput::Event(Event::MonitorHung { monitor, culprit })
         }
         FromMonitor::QuorumResourceLost { resource } => {

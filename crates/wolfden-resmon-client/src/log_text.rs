@@ -1,5 +1,6 @@
 //! The lines that the service writes to the cluster log about a monitor's messages.
 
+use wolfden_api::EntryPointKind;
 use wolfden_api::Guid;
 
 /// For `Status::OpenFailed`.
@@ -10,7 +11,7 @@ pub fn open_failed(resource: Guid, code: u32, message: &str) -> String {
 
 /// For `FromMonitor::Deadlocked`. `name` is that of the resource, or else of its type.
 #[must_use]
-pub fn deadlock(call: &str, name: &str, dll_name: &str, waited_ms: u64) -> String {
+pub fn deadlock(call: EntryPointKind, name: &str, dll_name: &str, waited_ms: u64) -> String {
     format!(
         "{call} of '{name}' ({dll_name}) did not return for {waited_ms} ms; terminating the monitor"
     )
@@ -18,6 +19,6 @@ pub fn deadlock(call: &str, name: &str, dll_name: &str, waited_ms: u64) -> Strin
 
 /// For `FromMonitor::Slow`.
 #[must_use]
-pub fn slow_call(call: &str, resource_name: &str, took_ms: u64) -> String {
+pub fn slow_call(call: EntryPointKind, resource_name: &str, took_ms: u64) -> String {
     format!("{call} of '{resource_name}' took {took_ms} ms; it should return within 300 ms")
 }

@@ -7,9 +7,9 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use wolfden_api::Millis;
 use wolfden_api::call;
 use wolfden_api::link::LinkQuality;
+use wolfden_api::{EntryPointKind, Millis};
 use wolfden_view::admin_command::verbs::StartNode;
 
 use crate::scenario::quote_name;
@@ -87,7 +87,7 @@ pub enum Fault {
     EntryPoint {
         resource: String,
         /// One of [`ENTRY_POINTS`].
-        entry: &'static str,
+        entry: EntryPointKind,
         fault: call::Fault,
         /// Only its next call on each node.
         once: bool,
@@ -203,17 +203,17 @@ pub enum SiteFault {
 }
 
 /// The entry points that [`Fault::EntryPoint`] can override.
-pub const ENTRY_POINTS: [&str; 10] = [
-    "Open",
-    "Close",
-    "Online",
-    "Offline",
-    "Terminate",
-    "LooksAlive",
-    "IsAlive",
-    "ResourceControl",
-    "Arbitrate",
-    "Release",
+pub const ENTRY_POINTS: [EntryPointKind; 10] = [
+    EntryPointKind::Open,
+    EntryPointKind::Close,
+    EntryPointKind::Online,
+    EntryPointKind::Offline,
+    EntryPointKind::Terminate,
+    EntryPointKind::LooksAlive,
+    EntryPointKind::IsAlive,
+    EntryPointKind::ResourceControl,
+    EntryPointKind::Arbitrate,
+    EntryPointKind::Release,
 ];
 
 /// What happens to a node or to its Cluster service.

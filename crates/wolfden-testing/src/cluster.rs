@@ -452,7 +452,7 @@ impl Cluster {
             entry.name(),
             if once { ", once" } else { "" }
         ));
-        self.host.borrow_mut().set_fault(id, &self.all_nodes(), entry.name(), fault, once);
+        self.host.borrow_mut().set_fault(id, &self.all_nodes(), entry.kind(), fault, once);
     }
 
     /// Runs any scenario line that is valid after `begin`, such as `pause n1 drain`,

@@ -3,12 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use wolfden_api::{Guid, NodeId};
+use wolfden_api::{EntryPointKind, Guid, NodeId};
 
 use crate::Fault;
 
 /// An entry point of a resource on a node.
-pub(crate) type InjectionPoint = (NodeId, Guid, &'static str);
+pub(crate) type InjectionPoint = (NodeId, Guid, EntryPointKind);
 
 #[derive(Default)]
 pub(crate) struct InjectedFaults {

@@ -115,6 +115,7 @@ pub use property_value::Setting;
 pub use resmon::virtual_monitor::Fault;
 pub use resource_host::RecordedCall;
 pub use storm::seeds;
+use wolfden_api::EntryPointKind;
 
 /// An entry point of a resource type, for [`Cluster::fault`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -145,17 +146,21 @@ impl EntryPoint {
     /// Its name in the interface and the log.
     #[must_use]
     pub const fn name(self) -> &'static str {
+        self.kind().name()
+    }
+
+    const fn kind(self) -> EntryPointKind {
         match self {
-            EntryPoint::Open => "Open",
-            EntryPoint::Close => "Close",
-            EntryPoint::Online => "Online",
-            EntryPoint::Offline => "Offline",
-            EntryPoint::Terminate => "Terminate",
-            EntryPoint::LooksAlive => "LooksAlive",
-            EntryPoint::IsAlive => "IsAlive",
-            EntryPoint::ResourceControl => "ResourceControl",
-            EntryPoint::Arbitrate => "Arbitrate",
-            EntryPoint::Release => "Release",
+            EntryPoint::Open => EntryPointKind::Open,
+            EntryPoint::Close => EntryPointKind::Close,
+            EntryPoint::Online => EntryPointKind::Online,
+            EntryPoint::Offline => EntryPointKind::Offline,
+            EntryPoint::Terminate => EntryPointKind::Terminate,
+            EntryPoint::LooksAlive => EntryPointKind::LooksAlive,
+            EntryPoint::IsAlive => EntryPointKind::IsAlive,
+            EntryPoint::ResourceControl => EntryPointKind::ResourceControl,
+            EntryPoint::Arbitrate => EntryPointKind::Arbitrate,
+            EntryPoint::Release => EntryPointKind::Release,
         }
     }
 }

@@ -9,7 +9,7 @@ use resmon::protocol::DESCRIBE_PRIVATE_PROPERTIES;
 use wolfden_api::built_in_types::{self, Class};
 use wolfden_api::names::{fold, same};
 use wolfden_api::object::Object;
-use wolfden_api::{Guid, NodeId};
+use wolfden_api::{EntryPointKind, Guid, NodeId};
 use wolfden_config::{Document, Group, NewCluster, Reference, ResourceType, plan};
 use wolfden_engine::state::Command;
 use wolfden_project::client::{self, ADDRESS_VARIABLE, Properties, ScenarioClient};
@@ -231,7 +231,10 @@ impl Cluster {
         let Some(files) = self.files_on_disks(id) else { return Ok(()) };
         check.uses_disks |= files.iter().any(|file| file.bytes >= PAGE_BYTES)
             || Some(files) != files_before
-            || self.calls(&resource).iter().any(|call| call.entry == "Offline");
+            || self
+                .calls(&resource)
+                .iter()
+                .any(|call| call.entry == EntryPointKind::Offline.name());
         let has_moved = *check.first_owner.get_or_insert(owner) != owner;
         if has_moved && found > 0 && !check.uses_disks {
             return Err(StepError::DataNotOnDisk { resource, node });

@@ -29,7 +29,7 @@ use wolfden_api::codes::control::{
 };
 use wolfden_api::codes::win32::ERROR_INVALID_FUNCTION;
 use wolfden_api::object::Object;
-use wolfden_api::{Guid, Millis, NodeId, Time, names};
+use wolfden_api::{EntryPointKind, Guid, Millis, NodeId, Time, names};
 use wolfden_engine::state::ClusterState;
 use wolfden_os::node_paths::NodePaths;
 use wolfden_os::scratch_dir::ScratchDir;
@@ -240,7 +240,7 @@ impl ResourceHost {
         &mut self,
         resource: Guid,
         nodes: &[NodeId],
-        entry: &'static str,
+        entry: EntryPointKind,
         fault: Fault,
         is_once: bool,
     ) {
@@ -262,7 +262,7 @@ impl ResourceHost {
         for &(node, resource, entry) in points {
             if let Some(hosted) = self.hosted.get_mut(&Key { node, resource }) {
                 let fault = self.faults.at((node, resource, entry));
-                hosted.session.push(Input::SetFault { entry: entry.to_owned(), fault });
+                hosted.session.push(Input::SetFault { entry, fault });
             }
         }
     }

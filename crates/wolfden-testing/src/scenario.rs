@@ -307,7 +307,7 @@ impl Runner for LibraryRunner<'_> {
             self.cluster.host.borrow_mut().set_fault(
                 id,
                 &self.affected_nodes(nodes)?,
-                entry,
+                *entry,
                 *fault,
                 *once,
             );

@@ -2,6 +2,7 @@
 //! codes.
 
 use serde::{Deserialize, Serialize};
+use wolfden_api::EntryPointKind;
 
 /// The library version that a resource uses on a node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -50,7 +51,8 @@ pub struct FindingView {
     /// The resource name, if known.
     pub resource: Option<String>,
     /// The entry point in which it happened.
-    pub entry_point: Option<String>,
+    #[cfg_attr(feature = "schema", schema(value_type = Option<crate::schemas::EntryPoint>))]
+    pub entry_point: Option<EntryPointKind>,
     /// `entry point`, `worker` or `other thread`.
     pub thread: String,
     /// The function or control code that was called; empty for the other kinds.

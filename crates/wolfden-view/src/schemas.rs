@@ -25,6 +25,7 @@ macro_rules! schemas {
 schemas! {
     ArbitrationStep = wolfden_engine::ArbitrationStep,
     DrainStatus = state::DrainStatus,
+    EntryPoint = wolfden_api::EntryPointKind,
     ImportOutcome = state::ImportOutcome,
     InterfaceState = state::InterfaceState,
     InternalState = state::ResourceState,

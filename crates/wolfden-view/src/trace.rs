@@ -3,8 +3,8 @@
 mod perfetto;
 
 use serde::{Deserialize, Serialize};
-use wolfden_api::Level;
 use wolfden_api::call::Fault;
+use wolfden_api::{EntryPointKind, Level};
 
 use crate::level_name;
 
@@ -161,7 +161,8 @@ pub struct HealthCheck {
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct HealthCheckView {
-    pub entry_point: String,
+    #[cfg_attr(feature = "schema", schema(value_type = crate::schemas::EntryPoint))]
+    pub entry_point: EntryPointKind,
     pub result: bool,
 }
 
@@ -189,14 +190,26 @@ pub struct EntryPointFault {
 
 impl EntryPointFault {
     #[must_use]
-    pub fn new(entry_point: &str, fault: Fault, once: bool, nodes: Vec<String>) -> EntryPointFault {
+    pub fn new(
+        entry_point: EntryPointKind,
+        fault: Fault,
+        once: bool,
+        nodes: Vec<String>,
+    ) -> EntryPointFault {
         let (fault, code, delay_ms) = match fault {
             Fault::Fail(code) => (FaultKind::Fail, Some(code), None),
             Fault::Hang => (FaultKind::Hang, None, None),
             Fault::Lie => (FaultKind::Lie, None, None),
             Fault::Delay(delay) => (FaultKind::Delay, None, u32::try_from(delay.as_millis()).ok()),
         };
-        EntryPointFault { entry_point: entry_point.to_owned(), fault, code, delay_ms, once, nodes }
+        EntryPointFault { entry_point: entry_point.to_string(), fault, code, delay_ms, once, nodes }
+    }
+
+    /// The entry point of a fault that a node has reported. The field is text, because a request
+    /// may spell it in any case.
+    #[must_use]
+    pub fn entry_point_kind(&self) -> Option<EntryPointKind> {
+        EntryPointKind::from_name(&self.entry_point)
     }
 }
 

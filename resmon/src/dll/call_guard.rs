@@ -17,10 +17,10 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use resapi_sys_mock::call_guard::forbidden_calls::{CallSite, EntryPoint, Forbidden, check_call};
+use resapi_sys_mock::call_guard::forbidden_calls::{CallSite, Forbidden, check_call};
 use resapi_sys_mock::wide;
-use wolfden_api::Level;
 use wolfden_api::codes::win32::{ERROR_POSSIBLE_DEADLOCK, ERROR_RESOURCE_CALL_TIMED_OUT};
+use wolfden_api::{EntryPointKind, Level};
 
 use crate::dll::{MonitorCallbacks, entry_points, monitor, verifier};
 use crate::mutex::lock;
@@ -150,7 +150,8 @@ pub(crate) fn check(function: &str, control: u32) -> Result<(), u32> {
         Some(call_info) if is_in_entry_point => Some(call_info.call),
         _ => None,
     };
-    let location = entry_point.map_or_else(|| format!("a {}", site.as_str()), str::to_owned);
+    let location =
+        entry_point.map_or_else(|| format!("a {}", site.as_str()), |entry| entry.to_string());
     let text = format!(
         "{} in {location} ({}: {})",
         forbidden.row,
@@ -193,8 +194,7 @@ pub(crate) fn current_resource() -> Option<wolfden_api::Guid> {
 fn current_call_site() -> (CallSite, Option<Arc<CallInfo>>) {
     let site = THREAD_CONTEXT.try_with(|context| match &*context.borrow() {
         Some(ThreadContext::EntryPoint(call_info)) => {
-            let entry = EntryPoint::from_name(call_info.call).unwrap_or(EntryPoint::Startup);
-            (CallSite::EntryPoint(entry), Some(Arc::clone(call_info)))
+            (CallSite::EntryPoint(call_info.call), Some(Arc::clone(call_info)))
         }
         Some(ThreadContext::Worker(call_info)) => (CallSite::Worker, call_info.clone()),
         None => (CallSite::Other, None),
@@ -237,7 +237,7 @@ fn report_violation(
     dll_name: String,
 ) {
     let entry_point = match site {
-        CallSite::EntryPoint(entry) => Some(entry.name()),
+        CallSite::EntryPoint(entry) => Some(entry),
         CallSite::Worker | CallSite::Other => None,
     };
     let resource = call_info.and_then(|call_info| call_info.resource);
@@ -245,7 +245,7 @@ fn report_violation(
         resource_type.clone(),
         resource.map(|id| id.0),
         forbidden.row,
-        entry_point.unwrap_or(site.as_str()),
+        entry_point.map_or(site.as_str(), EntryPointKind::name),
     );
 
     let count = {
@@ -263,7 +263,7 @@ fn report_violation(
 
     if count == 1 {
         let location = match site {
-            CallSite::EntryPoint(entry) => format!("in {}", entry.name()),
+            CallSite::EntryPoint(entry) => format!("in {entry}"),
             CallSite::Worker => "on a worker".to_owned(),
             CallSite::Other => "on a thread of its own".to_owned(),
         };
@@ -284,7 +284,7 @@ fn report_violation(
         call: forbidden.row.to_owned(),
         usage: forbidden.usage.as_str().to_owned(),
         remedy: forbidden.usage.remedy().to_owned(),
-        entry_point: entry_point.map(str::to_owned),
+        entry_point,
         thread: site.as_str().to_owned(),
         mode,
         count,
@@ -296,7 +296,7 @@ mod tests {
     use super::*;
     use wolfden_api::Guid;
 
-    fn call_info_for(call: &'static str) -> Arc<CallInfo> {
+    fn call_info_for(call: EntryPointKind) -> Arc<CallInfo> {
         Arc::new(CallInfo {
             resource: Some(Guid(1)),
             resource_type: "T".into(),
@@ -309,8 +309,8 @@ mod tests {
     #[test]
     fn call_site_distinguishes_entry_points_workers_and_other_threads() {
         assert_eq!(current_call_site().0, CallSite::Other);
-        let token = with_entry_point(&call_info_for("Online"), || {
-            assert_eq!(current_call_site().0, CallSite::EntryPoint(EntryPoint::Online));
+        let token = with_entry_point(&call_info_for(EntryPointKind::Online), || {
+            assert_eq!(current_call_site().0, CallSite::EntryPoint(EntryPointKind::Online));
             new_worker_token()
         });
         assert_eq!(current_call_site().0, CallSite::Other);
@@ -332,17 +332,8 @@ mod tests {
 
     #[test]
     fn calls_are_allowed_when_no_monitor_is_bound() {
-        with_entry_point(&call_info_for("Open"), || {
+        with_entry_point(&call_info_for(EntryPointKind::Open), || {
             assert_eq!(check("OnlineClusterResource", 0), Ok(()))
         });
-    }
-
-    #[test]
-    fn every_entry_point_is_recognised_by_name() {
-        for entry in EntryPoint::ALL {
-            with_entry_point(&call_info_for(entry.name()), || {
-                assert_eq!(current_call_site().0, CallSite::EntryPoint(entry))
-            });
-        }
     }
 }

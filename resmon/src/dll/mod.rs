@@ -13,7 +13,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use wolfden_api::{Guid, Level, Refusal};
+use wolfden_api::{EntryPointKind, Guid, Level, Refusal};
 
 use crate::instance::status_details::DetailsError;
 use crate::instance::status_report::{ExitState, StatusReport};
@@ -120,10 +120,18 @@ pub(crate) fn monitor() -> Option<&'static Arc<dyn MonitorCallbacks>> {
 
 /// Checks for heap corruption after an entry point has returned, where the system supports it, so
 /// that the corruption can be attributed to that call.
-pub(crate) fn check_heap_after(call: &str) {
+pub(crate) fn check_heap_after(call: EntryPointKind) {
     #[cfg(windows)]
-    if matches!(call, "Startup" | "Open" | "Online" | "Offline" | "Terminate" | "Close") {
-        windows::exit_if_heap_corrupt(call);
+    if matches!(
+        call,
+        EntryPointKind::Startup
+            | EntryPointKind::Open
+            | EntryPointKind::Online
+            | EntryPointKind::Offline
+            | EntryPointKind::Terminate
+            | EntryPointKind::Close
+    ) {
+        windows::exit_if_heap_corrupt(call.name());
     }
     // On other systems the C library aborts by itself when it detects corruption.
     #[cfg(not(windows))]

@@ -92,7 +92,12 @@ mod implementation {
         None
     }
 
-    pub(crate) fn on_forbidden_call(_function: &str, _entry_point: Option<&str>, _text: &str) {}
+    pub(crate) fn on_forbidden_call(
+        _function: &str,
+        _entry_point: Option<wolfden_api::EntryPointKind>,
+        _text: &str,
+    ) {
+    }
 
     /// # Safety
     /// None here.

@@ -154,7 +154,7 @@ fn close_waits_for_cancel_and_nothing_overtakes_it() {
 fn overdue_call_is_reported_once_at_its_deadline() {
     let mut instance = opened();
     instance.set_time(100);
-    instance.on_library_entered("IsAlive");
+    instance.on_library_entered(EntryPointKind::IsAlive);
     assert_eq!(instance.next_deadline(), Some(100 + DEADLOCK_TIMEOUT_MS));
     for (elapsed_ms, reports) in
         [(DEADLOCK_TIMEOUT_MS - 1, 0), (DEADLOCK_TIMEOUT_MS, 1), (DEADLOCK_TIMEOUT_MS + 1, 0)]
@@ -174,7 +174,7 @@ fn overdue_call_is_reported_once_at_its_deadline() {
 #[test]
 fn extended_control_call_has_a_new_deadline() {
     let mut instance = opened();
-    instance.on_library_entered("ResourceControl");
+    instance.on_library_entered(EntryPointKind::ResourceControl);
     instance.set_time(100);
     instance.on_control_extended(9_000);
     assert_eq!(instance.next_deadline(), Some(9_100));
@@ -205,16 +205,16 @@ fn terminate_does_not_wait_for_the_running_job() {
 #[test]
 fn only_terminate_and_arbitrate_may_be_slow() {
     let cases = [
-        ("Online", 300, false),
-        ("Online", 301, true),
-        ("Terminate", 301, false),
-        ("Arbitrate", 301, false),
+        (EntryPointKind::Online, 300, false),
+        (EntryPointKind::Online, 301, true),
+        (EntryPointKind::Terminate, 301, false),
+        (EntryPointKind::Arbitrate, 301, false),
     ];
     for (call, took_ms, is_reported) in cases {
         let mut instance = opened();
         let (id, _) = instance.on_library_entered(call);
         instance.on_library_left(id, Some(took_ms));
-        let report = Output::Send(FromMonitor::Slow { resource: ID, call: call.into(), took_ms });
+        let report = Output::Send(FromMonitor::Slow { resource: ID, call, took_ms });
         assert_eq!(
             instance.take_outputs(),
             Vec::from_iter(is_reported.then_some(report)),

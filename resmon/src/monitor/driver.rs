@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use wolfden_api::{Guid, Refusal};
+use wolfden_api::{EntryPointKind, Guid, Refusal};
 
 use super::Monitor;
 use super::scheduler::Timer;
@@ -75,7 +75,7 @@ impl Driver for RealTimeDriver {
         &self.monitor.call_record
     }
 
-    fn intercept(&self, call: &'static str, enter: &mut dyn FnMut()) -> Result<(), u32> {
+    fn intercept(&self, call: EntryPointKind, enter: &mut dyn FnMut()) -> Result<(), u32> {
         self.monitor.intercept(self.id, call, enter)
     }
 }

@@ -6,7 +6,7 @@ use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use wolfden_api::codes::win32::ERROR_OPERATION_ABORTED;
-use wolfden_api::{Guid, Level};
+use wolfden_api::{EntryPointKind, Guid, Level};
 
 use super::Monitor;
 use crate::instance::state_machine::format_win32_code;
@@ -25,7 +25,7 @@ struct FaultState {
     faults: Vec<InjectedFault>,
     /// The calls that a fault has affected and that have not returned. Clearing a resource's faults
     /// removes its calls, which releases them.
-    affected_calls: BTreeSet<(Guid, &'static str)>,
+    affected_calls: BTreeSet<(Guid, EntryPointKind)>,
 }
 
 impl InjectedFaults {
@@ -40,7 +40,7 @@ impl InjectedFaults {
 
     /// Returns the fault for a call that is beginning, and removes the fault if it applies only
     /// once.
-    fn take(&self, resource: Guid, call: &'static str) -> Option<InjectedFault> {
+    fn take(&self, resource: Guid, call: EntryPointKind) -> Option<InjectedFault> {
         let mut state = lock(&self.state);
         let index = state
             .faults
@@ -55,7 +55,7 @@ impl InjectedFaults {
     }
 
     /// Blocks for this long, or until the resource's faults are cleared.
-    fn hold(&self, resource: Guid, call: &'static str, duration: Duration) {
+    fn hold(&self, resource: Guid, call: EntryPointKind, duration: Duration) {
         let is_held = |state: &mut FaultState| state.affected_calls.contains(&(resource, call));
         let waited = self.cleared.wait_timeout_while(lock(&self.state), duration, is_held);
         let (mut state, _) = waited.unwrap_or_else(PoisonError::into_inner);
@@ -68,7 +68,7 @@ impl Monitor {
     pub(super) fn intercept(
         &self,
         resource: Guid,
-        call: &'static str,
+        call: EntryPointKind,
         enter: &mut dyn FnMut(),
     ) -> Result<(), u32> {
         /// Longer than any DeadlockTimeout.
@@ -103,7 +103,7 @@ impl Monitor {
             Fault::Fail(code) => (Duration::ZERO, Err(code)),
             Fault::Lie => {
                 // Open cannot be faked, because only the library can create a RESID.
-                if call == "Open" {
+                if call == EntryPointKind::Open {
                     enter();
                 }
                 (Duration::ZERO, Ok(()))

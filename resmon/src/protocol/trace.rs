@@ -2,21 +2,21 @@
 
 use serde::{Deserialize, Serialize};
 pub use wolfden_api::call::Fault;
-use wolfden_api::{Guid, Level};
+use wolfden_api::{EntryPointKind, Guid, Level};
 
 /// The entry points into which a fault can be injected.
-pub const FAULT_ENTRY_POINTS: [&str; 11] = [
-    "Open",
-    "Close",
-    "Online",
-    "Offline",
-    "Terminate",
-    "LooksAlive",
-    "IsAlive",
-    "ResourceControl",
-    "Arbitrate",
-    "Release",
-    "Cancel",
+pub const FAULT_ENTRY_POINTS: [EntryPointKind; 11] = [
+    EntryPointKind::Open,
+    EntryPointKind::Close,
+    EntryPointKind::Online,
+    EntryPointKind::Offline,
+    EntryPointKind::Terminate,
+    EntryPointKind::LooksAlive,
+    EntryPointKind::IsAlive,
+    EntryPointKind::ResourceControl,
+    EntryPointKind::Arbitrate,
+    EntryPointKind::Release,
+    EntryPointKind::Cancel,
 ];
 
 /// Something that a resource's code did, or that was said about it. A record of a kind that
@@ -93,7 +93,7 @@ impl TraceKind {
 pub struct InjectedFault {
     pub resource: Guid,
     /// One of [`FAULT_ENTRY_POINTS`].
-    pub entry_point: String,
+    pub entry_point: EntryPointKind,
     pub fault: Fault,
     /// For the next call only.
     pub is_once: bool,
@@ -105,7 +105,7 @@ pub enum FaultChange {
     /// Replaces the fault that the entry point has.
     Inject(InjectedFault),
     /// A fault for one call has taken effect.
-    Used { resource: Guid, entry_point: String },
+    Used { resource: Guid, entry_point: EntryPointKind },
     /// Removes all faults of the resource, and releases the calls that they are blocking.
     Clear { resource: Guid },
 }

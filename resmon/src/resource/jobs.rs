@@ -12,7 +12,10 @@ use std::sync::{Arc, Weak};
 
 use resapi_sys_mock::abi::CLUS_CHAR_REQUIRES_STATE_CHANGE_REASON;
 use resapi_sys_mock::property_list::{DESCRIBE_PROPERTY_TABLE, Description};
-use wolfden_api::Level;
+use wolfden_api::EntryPointKind::{
+    Arbitrate, Cancel, Close, IsAlive, LooksAlive, Offline, Online, Open, Release, ResourceControl,
+    ResourceTypeControl, Terminate,
+};
 use wolfden_api::call::{Arguments, Status};
 use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_CHECK_DRAIN_VETO, CLUSCTL_RESOURCE_GET_CHARACTERISTICS,
@@ -24,6 +27,7 @@ use wolfden_api::codes::win32::{
     ERROR_DEPENDENCY_NOT_FOUND, ERROR_INVALID_FUNCTION, ERROR_IO_PENDING, ERROR_NOT_ENOUGH_MEMORY,
     ERROR_OPERATION_ABORTED, ERROR_RESOURCE_NOT_ONLINE, ERROR_SUCCESS,
 };
+use wolfden_api::{EntryPointKind, Level};
 
 use super::library_call::{Caller, enter_library, load_type};
 use super::{OpenResource, Resource, required_dependencies, resource_key_path};
@@ -132,17 +136,16 @@ impl Resource {
                     self.call_release(opened);
                 }
                 self.call_entry_point(
-                    "Terminate",
+                    Terminate,
                     || opened.loaded_type.terminate(&opened.resid),
                     |_| (),
                 );
-                self.report_last_error("Terminate");
+                self.report_last_error(Terminate);
                 self.update(Instance::on_terminate_returned);
             }
             ConcurrentCall::Cancel => {
                 let cancel = || opened.loaded_type.cancel(&opened.resid);
-                let code =
-                    self.call_entry_point("Cancel", cancel, |result| Some(win32_code(result)));
+                let code = self.call_entry_point(Cancel, cancel, |result| Some(win32_code(result)));
                 self.update(|instance| instance.on_cancel_returned(code));
             }
             ConcurrentCall::Release(generation) => {
@@ -197,7 +200,7 @@ impl Resource {
             })
         };
         // Only the library can make a RESID, so Open always fails if the driver skips the call.
-        match self.call_entry_point("Open", open, |result| Err(win32_code(result))) {
+        match self.call_entry_point(Open, open, |result| Err(win32_code(result))) {
             Ok(resid) => Ok(OpenResource { loaded_type, resid, handle }),
             Err(code) => {
                 self.close_handles(handle);
@@ -305,7 +308,7 @@ impl Resource {
 
         let online = || opened.loaded_type.online(&opened.resid, arguments);
         let (code, event) = self.call_traced(
-            "Online",
+            Online,
             || trace::describe_arguments(arguments),
             online,
             |result| (win32_code(result), 0),
@@ -358,7 +361,7 @@ impl Resource {
 
     /// The output of a type control code without input; empty if the library refuses it.
     fn ask_type(&self, opened: &OpenResource, code: u32) -> Vec<u8> {
-        match self.call("ResourceTypeControl", || opened.loaded_type.type_control(code, &[])) {
+        match self.call(ResourceTypeControl, || opened.loaded_type.type_control(code, &[])) {
             (ERROR_SUCCESS, output) => output,
             _ => Vec::new(),
         }
@@ -371,12 +374,8 @@ impl Resource {
 
         let opened = self.opened();
         let offline = || opened.loaded_type.offline(&opened.resid, arguments);
-        let code = self.call_traced(
-            "Offline",
-            || trace::describe_arguments(arguments),
-            offline,
-            win32_code,
-        );
+        let code =
+            self.call_traced(Offline, || trace::describe_arguments(arguments), offline, win32_code);
 
         self.save_checkpoints(true);
         self.update(|instance| instance.on_attempt_returned(attempt, code, None));
@@ -410,8 +409,8 @@ impl Resource {
     }
 
     fn call_close(&self, opened: &OpenResource) {
-        self.call_entry_point("Close", || opened.loaded_type.close(&opened.resid), |_| ());
-        self.report_last_error("Close");
+        self.call_entry_point(Close, || opened.loaded_type.close(&opened.resid), |_| ());
+        self.report_last_error(Close);
         let left_open = self.close_handles(opened.handle);
         if left_open > 0 {
             let text =
@@ -433,7 +432,7 @@ impl Resource {
     fn arbitrate(&self, generation: u64) {
         let opened = self.opened();
         let mut code = self.call_entry_point(
-            "Arbitrate",
+            Arbitrate,
             || opened.loaded_type.arbitrate(&opened.resid),
             win32_code,
         );
@@ -453,7 +452,7 @@ impl Resource {
 
     /// Whatever the result, this node no longer owns the device.
     fn call_release(&self, opened: &OpenResource) -> u32 {
-        self.call_entry_point("Release", || opened.loaded_type.release(&opened.resid), win32_code)
+        self.call_entry_point(Release, || opened.loaded_type.release(&opened.resid), win32_code)
     }
 
     fn control(&self, code: u32, input: &[u8]) -> (u32, Vec<u8>) {
@@ -499,7 +498,7 @@ impl Resource {
     fn call_control(&self, opened: &OpenResource, code: u32, input: &[u8]) -> (u32, Vec<u8>) {
         let control = || opened.loaded_type.control(&opened.resid, code, input);
         self.call_traced(
-            "ResourceControl",
+            ResourceControl,
             || trace::control_name(code),
             control,
             |result| (win32_code(result), Vec::new()),
@@ -522,7 +521,7 @@ impl Resource {
         let opened = self.opened();
         let probe = || opened.loaded_type.probe(&opened.resid, code, input, output_bytes as usize);
         let ProbeResult { code, bytes_returned: returned, has_overrun, output } =
-            self.call("ResourceControl", probe);
+            self.call(ResourceControl, probe);
         self.driver.send(FromMonitor::ProbeResponse {
             request,
             code,
@@ -550,15 +549,15 @@ impl Resource {
         let substitute = |result: Result<(), u32>| result.is_ok();
         let is_alive = match poll {
             Poll::LooksAlive => {
-                self.call_entry_point("LooksAlive", || loaded_type.looks_alive(resid), substitute)
+                self.call_entry_point(LooksAlive, || loaded_type.looks_alive(resid), substitute)
             }
             Poll::IsAlive => {
-                self.call_entry_point("IsAlive", || loaded_type.is_alive(resid), substitute)
+                self.call_entry_point(IsAlive, || loaded_type.is_alive(resid), substitute)
             }
         };
 
         if !is_alive {
-            self.report_last_error(if poll == Poll::IsAlive { "IsAlive" } else { "LooksAlive" });
+            self.report_last_error(if poll == Poll::IsAlive { IsAlive } else { LooksAlive });
         }
         if poll == Poll::IsAlive {
             self.save_checkpoints(false);
@@ -641,7 +640,7 @@ impl Resource {
     }
 
     /// Passes on the last error that an entry point has just left on this thread, if any.
-    fn report_last_error(&self, call: &str) {
+    fn report_last_error(&self, call: EntryPointKind) {
         let code = last_error::take();
         if code != ERROR_SUCCESS {
             self.update(|instance| instance.on_last_error(call, code));
@@ -656,7 +655,7 @@ impl Resource {
     /// driver's result into that of the entry point.
     fn call_entry_point<R: EntryPointResult>(
         &self,
-        call: &'static str,
+        call: EntryPointKind,
         enter: impl FnOnce() -> R,
         substitute: impl FnOnce(Result<(), u32>) -> R,
     ) -> R {
@@ -666,7 +665,7 @@ impl Resource {
     /// Like [`Resource::call_entry_point`], with the arguments that the trace shows.
     fn call_traced<R: EntryPointResult>(
         &self,
-        call: &'static str,
+        call: EntryPointKind,
         arguments: impl FnOnce() -> String,
         enter: impl FnOnce() -> R,
         substitute: impl FnOnce(Result<(), u32>) -> R,
@@ -679,7 +678,7 @@ impl Resource {
         // Clear any stale error: the thread may have served another resource, and the driver may
         // skip this call.
         last_error::take();
-        trace::begin_entry_point(self.id, call, arguments);
+        trace::begin_entry_point(self.id, call.name(), arguments);
         let intercepted =
             self.driver.intercept(call, &mut || returned = enter.take().map(|enter| enter()));
         let (result, took_ms) = returned.unwrap_or_else(|| (substitute(intercepted), 0));
@@ -689,7 +688,12 @@ impl Resource {
         result
     }
 
-    fn call_watched<R>(&self, call: &'static str, is_timed: bool, enter: impl FnOnce() -> R) -> R {
+    fn call_watched<R>(
+        &self,
+        call: EntryPointKind,
+        is_timed: bool,
+        enter: impl FnOnce() -> R,
+    ) -> R {
         let (id, info) = self.update(|instance| instance.on_library_entered(call));
         let (result, took_ms) = enter_library(self.driver.call_record(), info, enter);
         self.update(|instance| instance.on_library_left(id, is_timed.then_some(took_ms)));
@@ -698,11 +702,11 @@ impl Resource {
 }
 
 impl Caller for Resource {
-    fn call<R>(&self, call: &'static str, enter: impl FnOnce() -> R) -> R {
+    fn call<R>(&self, call: EntryPointKind, enter: impl FnOnce() -> R) -> R {
         self.call_watched(call, true, enter)
     }
 
-    fn call_untimed<R>(&self, call: &'static str, enter: impl FnOnce() -> R) -> R {
+    fn call_untimed<R>(&self, call: EntryPointKind, enter: impl FnOnce() -> R) -> R {
         self.call_watched(call, false, enter)
     }
 }

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use wolfden_api::EntryPointKind;
 use wolfden_api::call::TypeSpec;
 use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_TYPE_STARTING_PHASE1, CLUSCTL_RESOURCE_TYPE_STARTING_PHASE2,
@@ -18,10 +19,10 @@ use crate::watchdog::CallInfo;
 /// On whose behalf, and so under whose watchdog, a library is called.
 pub(crate) trait Caller {
     /// Runs one call of the entry point `call` under DeadlockTimeout.
-    fn call<R>(&self, call: &'static str, enter: impl FnOnce() -> R) -> R;
+    fn call<R>(&self, call: EntryPointKind, enter: impl FnOnce() -> R) -> R;
 
     /// Like [`Caller::call`], for work that is never reported as slow.
-    fn call_untimed<R>(&self, call: &'static str, enter: impl FnOnce() -> R) -> R {
+    fn call_untimed<R>(&self, call: EntryPointKind, enter: impl FnOnce() -> R) -> R {
         self.call(call, enter)
     }
 }
@@ -53,12 +54,13 @@ pub(crate) fn load_type(
 ) -> Result<Arc<LoadedType>, LoadError> {
     // Copying and mapping the file can hang or crash like an entry point, but does not count
     // towards an entry point's limit of 300 ms.
-    caller.call_untimed("Startup", || type_loader.load_library(&spec.dll_name))?;
-    let loaded_type = caller.call("Startup", || type_loader.load_type(spec))?;
+    caller.call_untimed(EntryPointKind::Startup, || type_loader.load_library(&spec.dll_name))?;
+    let loaded_type = caller.call(EntryPointKind::Startup, || type_loader.load_type(spec))?;
     loaded_type.notify_startup_once(|| {
         for code in [CLUSCTL_RESOURCE_TYPE_STARTING_PHASE1, CLUSCTL_RESOURCE_TYPE_STARTING_PHASE2] {
             // The result is ignored.
-            let _ = caller.call("ResourceTypeControl", || loaded_type.type_control(code, &[]));
+            let _ = caller
+                .call(EntryPointKind::ResourceTypeControl, || loaded_type.type_control(code, &[]));
         }
     });
     Ok(loaded_type)

@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 
 use resapi::clock::Clock;
 use wolfden_api::codes::win32::{ERROR_OPERATION_ABORTED, RPC_S_SERVER_UNAVAILABLE};
-use wolfden_api::{Guid, Level, Refusal};
+use wolfden_api::{EntryPointKind, Guid, Level, Refusal};
 
 use super::activity_and_call_routing::{self, ActivitySignal};
 use super::{Fault, MonitorEvent, Options};
@@ -61,7 +61,7 @@ struct State {
     now: u64,
     events: Vec<MonitorEvent>,
     /// The fault of each entry point, and whether it applies to the next call only.
-    faults: BTreeMap<&'static str, (Fault, bool)>,
+    faults: BTreeMap<EntryPointKind, (Fault, bool)>,
     unstarted: Vec<(&'static str, Task)>,
     threads: Vec<DriverThread>,
     /// The clocks of `Worker::sleep`, by resource handle. There are two while the library is
@@ -84,7 +84,7 @@ struct State {
 struct DriverThread {
     id: ThreadId,
     /// The entry point that it entered last.
-    call: &'static str,
+    call: EntryPointKind,
     activity: Activity,
 }
 
@@ -187,7 +187,7 @@ impl VirtualDriver {
             let id = started.expect("a test cannot go on without threads").thread().id();
             state.threads.push(DriverThread {
                 id,
-                call: "Startup",
+                call: EntryPointKind::Startup,
                 activity: Activity::Running(Instant::now()),
             });
         }
@@ -217,7 +217,7 @@ impl VirtualDriver {
                 Some(left) => remaining = remaining.max(Some(left)),
                 None => {
                     thread.activity = Activity::Abandoned;
-                    abandoned.push(thread.call);
+                    abandoned.push(thread.call.name());
                 }
             }
         }
@@ -249,11 +249,11 @@ impl VirtualDriver {
         std::mem::take(&mut lock(&self.state).events)
     }
 
-    pub(super) fn set_fault(&self, entry: &'static str, fault: Option<(Fault, bool)>) {
+    pub(super) fn set_fault(&self, entry: EntryPointKind, fault: Option<(Fault, bool)>) {
         let mut state = lock(&self.state);
         match fault {
             Some(fault) => state.faults.insert(entry, fault),
-            None => state.faults.remove(entry),
+            None => state.faults.remove(&entry),
         };
     }
 
@@ -280,7 +280,7 @@ impl VirtualDriver {
 
     /// Records a call by this thread, and returns the fault that applies to it with the current
     /// virtual time.
-    fn begin_call(&self, call: &'static str) -> (Option<Fault>, u64) {
+    fn begin_call(&self, call: EntryPointKind) -> (Option<Fault>, u64) {
         let mut state = lock(&self.state);
         if let Some(thread) = state.this_thread() {
             thread.call = call;
@@ -288,12 +288,12 @@ impl VirtualDriver {
         }
         state.events.push(MonitorEvent::Called(call));
 
-        let fault = state.faults.get(call).copied();
+        let fault = state.faults.get(&call).copied();
         if let Some((fault, is_once)) = fault {
             let text = format!("{call}: fault injected by the test, {fault:?}");
             state.events.push(self.log_event(Level::Information, &text));
             if is_once {
-                state.faults.remove(call);
+                state.faults.remove(&call);
             }
         }
         (fault.map(|(fault, _)| fault), state.now)
@@ -424,12 +424,12 @@ impl Driver for VirtualDriver {
         lock(&self.state).clocks.remove(&handle);
     }
 
-    fn intercept(&self, call: &'static str, enter: &mut dyn FnMut()) -> Result<(), u32> {
+    fn intercept(&self, call: EntryPointKind, enter: &mut dyn FnMut()) -> Result<(), u32> {
         let (fault, now) = self.begin_call(call);
         match fault {
             Some(Fault::Fail(code)) => return Err(code),
             // Open cannot be faked, because only the library can create a RESID.
-            Some(Fault::Lie) if call != "Open" => {}
+            Some(Fault::Lie) if call != EntryPointKind::Open => {}
             Some(Fault::Lie) | None => enter(),
             Some(Fault::Hang) => {
                 self.hold_until(NEVER);

@@ -19,9 +19,9 @@ use std::time::Duration;
 
 use resapi::ResourceType;
 use resapi_sys_mock::abi::STARTUP_EX_ROUTINE;
-use wolfden_api::Guid;
 use wolfden_api::call::{OpenSpec, TypeSpec};
 use wolfden_api::codes::win32::ERROR_INVALID_FUNCTION;
+use wolfden_api::{EntryPointKind, Guid};
 
 pub use crate::protocol::Fault;
 pub use activity_and_call_routing::ActivitySignal;
@@ -56,10 +56,9 @@ pub struct Options {
 
 /// What a virtual monitor has done.
 #[derive(Clone, Debug, PartialEq)]
-#[expect(clippy::large_enum_variant, reason = "most values are of the large variant")]
 pub enum MonitorEvent {
     /// It called this entry point of the resource, or would have without an injected fault.
-    Called(&'static str),
+    Called(EntryPointKind),
     /// It sent what a monitor process sends to the Cluster service. A [`FromMonitor::Registry`]
     /// must be answered.
     Sent(FromMonitor),
@@ -150,7 +149,7 @@ impl VirtualMonitor {
 
     /// Injects a fault into an entry point, given by its name; with `true`, for the next call only.
     /// `None` clears it.
-    pub fn set_fault(&self, entry: &'static str, fault: Option<(Fault, bool)>) {
+    pub fn set_fault(&self, entry: EntryPointKind, fault: Option<(Fault, bool)>) {
         self.driver.set_fault(entry, fault);
     }
 
@@ -193,8 +192,8 @@ fn type_control(
         Err(error) => return (error.code(), Vec::new()),
     };
 
-    let (result, output) =
-        resource.call("ResourceTypeControl", || loaded_type.type_control(code, input));
+    let (result, output) = resource
+        .call(EntryPointKind::ResourceTypeControl, || loaded_type.type_control(code, input));
     if result != ERROR_INVALID_FUNCTION {
         return (result, output);
     }

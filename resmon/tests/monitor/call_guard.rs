@@ -5,7 +5,7 @@ use std::time::Duration;
 use resmon::protocol::{Finding, FromMonitor, GuardMode, LogComponent};
 use wolfden_api::call::{Cause, EntryPoint, Status, Timing};
 use wolfden_api::codes::win32::ERROR_POSSIBLE_DEADLOCK;
-use wolfden_api::{Guid, Millis};
+use wolfden_api::{EntryPointKind, Guid, Millis};
 
 use crate::fake_service::{EXIT_SERVICE_LOST, FakeService, timing, type_spec};
 use crate::fixture_libraries::misbehave_example;
@@ -43,7 +43,7 @@ fn forbidden_call_is_reported_with_entry_point_thread_and_resource() {
             "forbidden-call-in-online",
             "OnlineClusterResource",
             "do-not-use",
-            Some("Online"),
+            Some(EntryPointKind::Online),
             "entry point",
             true,
         ),
@@ -51,7 +51,7 @@ fn forbidden_call_is_reported_with_entry_point_thread_and_resource() {
             "writes-registry-in-online",
             "ClusterRegSetValue",
             "some-entry-points-ok",
-            Some("Online"),
+            Some(EntryPointKind::Online),
             "entry point",
             true,
         ),
@@ -76,10 +76,7 @@ fn forbidden_call_is_reported_with_entry_point_thread_and_resource() {
             );
             let finding = wait_for_finding(&mut service);
             assert_eq!((finding.call.as_str(), finding.usage.as_str()), (call, usage));
-            assert_eq!(
-                (finding.entry_point.as_deref(), finding.thread.as_str()),
-                (entry_point, thread)
-            );
+            assert_eq!((finding.entry_point, finding.thread.as_str()), (entry_point, thread));
             assert_eq!(finding.resource.is_some(), has_resource, "{misbehaviour}");
             assert_eq!(
                 (finding.mode, finding.count, finding.resource_type.as_str()),
@@ -117,8 +114,8 @@ fn only_forbidden_calls_are_reported() {
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);
     let finding = wait_for_finding(&mut service);
     assert_eq!(
-        (finding.call.as_str(), finding.entry_point.as_deref()),
-        ("CLUSCTL_GROUP_GET_NAME", Some("IsAlive"))
+        (finding.call.as_str(), finding.entry_point),
+        ("CLUSCTL_GROUP_GET_NAME", Some(EntryPointKind::IsAlive))
     );
     service.shut_down();
     let mut service = open("nothing", None, timing());
@@ -154,11 +151,11 @@ fn deadlock_mode_blocks_until_the_deadlock_timeout() {
     assert_eq!(wait_for_finding(&mut service).mode, GuardMode::Deadlock);
     let (call, waited_ms) = service.wait_for("a deadlock", |message| match message {
         FromMonitor::Deadlocked { resource: Some(Guid(1)), call, waited_ms, .. } => {
-            Some((call.clone(), *waited_ms))
+            Some((*call, *waited_ms))
         }
         _ => None,
     });
-    assert_eq!(call, "Online");
+    assert_eq!(call, EntryPointKind::Online);
     assert!(waited_ms >= limit_ms, "{waited_ms} ms");
     service.disconnect();
     assert_eq!(service.wait_for_exit().code(), Some(EXIT_SERVICE_LOST));

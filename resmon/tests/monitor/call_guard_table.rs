@@ -129,7 +129,7 @@ fn check(library: &Path, mode: GuardMode) {
             (finding.mode, finding.count, finding.resource_type.as_str()),
             (mode, 1, "Forbidden")
         );
-        let site = finding.entry_point.clone().unwrap_or_else(|| finding.thread.clone());
+        let site = finding.entry_point.map_or(finding.thread.clone(), |entry| entry.to_string());
         // Startup is called for the resource that is opened first. A thread that the library
         // created has no resource.
         let has_resource = !matches!(site.as_str(), "ResourceTypeControl" | "other thread");

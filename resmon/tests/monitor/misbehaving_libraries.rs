@@ -8,7 +8,7 @@ use wolfden_api::codes::win32::{
     ERROR_ACCESS_DENIED, ERROR_BAD_EXE_FORMAT, ERROR_CLUSTER_RESNAME_NOT_FOUND,
     ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_GEN_FAILURE,
 };
-use wolfden_api::{Guid, Millis};
+use wolfden_api::{EntryPointKind, Guid, Millis};
 
 use crate::fake_service::{EXIT_SERVICE_LOST, FakeService, timing, type_spec};
 use crate::fixture_libraries::{misbehaving_library, panicking_library};
@@ -103,13 +103,13 @@ fn hung_call_is_reported_once_and_does_not_block_terminate() {
     service.send_call(1, EntryPoint::Online);
     let deadlock = service.wait_for("a deadlock", |message| match message {
         FromMonitor::Deadlocked { resource, resource_type, dll_name, call, waited_ms } => {
-            Some((*resource, resource_type.clone(), dll_name.clone(), call.clone(), *waited_ms))
+            Some((*resource, resource_type.clone(), dll_name.clone(), *call, *waited_ms))
         }
         _ => None,
     });
     assert_eq!(
-        (deadlock.0, deadlock.1.as_str(), deadlock.3.as_str()),
-        (Some(Guid(1)), "Misbehaving", "Online")
+        (deadlock.0, deadlock.1.as_str(), deadlock.3),
+        (Some(Guid(1)), "Misbehaving", EntryPointKind::Online)
     );
     assert_eq!(Path::new(&deadlock.2), misbehaving_library());
     assert!(deadlock.4 >= 400, "{} ms", deadlock.4);
@@ -150,10 +150,10 @@ fn result_of_a_call_preempted_by_terminate_is_ignored() {
 fn slow_call_is_reported() {
     let mut service = check_online("slow", timing(), Status::Online);
     let (call, took_ms) = service.wait_for("a slow call", |message| match message {
-        FromMonitor::Slow { resource: Guid(1), call, took_ms } => Some((call.clone(), *took_ms)),
+        FromMonitor::Slow { resource: Guid(1), call, took_ms } => Some((*call, *took_ms)),
         _ => None,
     });
-    assert_eq!(call, "Online");
+    assert_eq!(call, EntryPointKind::Online);
     assert!(took_ms > 300, "{took_ms} ms");
     service.shut_down();
 }

@@ -3,7 +3,7 @@
 use resmon::protocol::{FromMonitor, ToMonitor};
 use wolfden_api::call::{Cause, EntryPoint, Status, Timing};
 use wolfden_api::codes::win32::{ERROR_OPERATION_ABORTED, ERROR_SUCCESS};
-use wolfden_api::{Guid, Millis};
+use wolfden_api::{EntryPointKind, Guid, Millis};
 
 use crate::fake_service::{FakeService, built_in_type, timing, type_spec};
 use crate::fixture_libraries::quorum_library;
@@ -177,7 +177,7 @@ fn hung_arbitration_is_subject_to_deadlock_timeout() {
     service.send_call(1, EntryPoint::Arbitrate);
     service.wait_for("Deadlocked", |message| match message {
         FromMonitor::Deadlocked { resource: Some(Guid(1)), call, .. } => {
-            (call == "Arbitrate").then_some(())
+            (*call == EntryPointKind::Arbitrate).then_some(())
         }
         _ => None,
     });

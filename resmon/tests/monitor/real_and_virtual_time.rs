@@ -19,7 +19,7 @@ use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_UNKNOWN,
 };
 use wolfden_api::codes::win32::{ERROR_FILE_NOT_FOUND, ERROR_SUCCESS};
-use wolfden_api::{Guid, Millis};
+use wolfden_api::{EntryPointKind, Guid, Millis};
 
 use super::call_guard_table::forbidden_calls_source;
 use crate::fake_service::{
@@ -254,8 +254,9 @@ fn forbidden_calls_in_entry_points_are_refused_and_reported_alike() {
         for (entry_points, count) in forbidden {
             for entry_point in entry_points {
                 session.wait_for_log(&format!("{entry_point} refused {count} of 105"));
-                let is_here =
-                    |finding: &&Finding| finding.entry_point.as_deref() == Some(entry_point);
+                let is_here = |finding: &&Finding| {
+                    finding.entry_point.map(EntryPointKind::name) == Some(entry_point)
+                };
                 let reported: Vec<Finding> =
                     session.findings.iter().filter(is_here).cloned().collect();
                 assert_eq!(reported.len(), count, "findings in {entry_point}");

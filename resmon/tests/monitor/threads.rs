@@ -4,7 +4,7 @@
 use resmon::protocol::{Fault, FaultChange, FromMonitor, InjectedFault, ToMonitor};
 use wolfden_api::call::{Cause, EntryPoint, Status, Timing};
 use wolfden_api::codes::win32::ERROR_OPERATION_ABORTED;
-use wolfden_api::{Guid, Millis};
+use wolfden_api::{EntryPointKind, Guid, Millis};
 use wolfden_test_wait::holds_within;
 
 use crate::fake_service::{FakeService, TIMEOUT, timing, type_spec};
@@ -68,7 +68,7 @@ fn calls_that_hang_do_not_hold_up_other_resources() {
     for id in 1..=HANGING {
         let fault = InjectedFault {
             resource: Guid(id),
-            entry_point: "Online".into(),
+            entry_point: EntryPointKind::Online,
             fault: Fault::Hang,
             is_once: true,
         };

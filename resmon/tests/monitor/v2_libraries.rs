@@ -3,7 +3,7 @@
 use resmon::protocol::{FromMonitor, ToMonitor};
 use wolfden_api::call::{Cause, EntryPoint, Status, Timing};
 use wolfden_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_CANCELLED};
-use wolfden_api::{Guid, Millis};
+use wolfden_api::{EntryPointKind, Guid, Millis};
 
 use crate::fake_service::{FakeService, resource_key_path, timing, type_spec};
 use crate::fixture_libraries::v2_library;
@@ -207,10 +207,10 @@ fn hung_cancel_is_reported_after_deadlock_timeout() {
         arguments: Default::default(),
     });
     let call = service.wait_for("a deadlock", |message| match message {
-        FromMonitor::Deadlocked { resource: Some(Guid(1)), call, .. } => Some(call.clone()),
+        FromMonitor::Deadlocked { resource: Some(Guid(1)), call, .. } => Some(*call),
         _ => None,
     });
-    assert_eq!(call, "Cancel");
+    assert_eq!(call, EntryPointKind::Cancel);
 }
 
 #[test]

@@ -44,6 +44,7 @@ mod windows;
 use linux as system;
 #[cfg(windows)]
 use windows as system;
+use wolfden_api::EntryPointKind;
 
 pub use callbacks::{wrap_callbacks, wrap_log_routine, wrap_status_routine};
 pub use cluster_api::wrap_host_table;
@@ -59,13 +60,14 @@ pub const IS_SUPPORTED: bool = true;
 
 /// Reports a forbidden call that the monitor's call guard has detected on this thread, with its
 /// stack. Does nothing in a lab, where the guard's own report is enough.
-pub fn on_forbidden_call(function: &str, entry_point: Option<&str>, text: &str) {
+pub fn on_forbidden_call(function: &str, entry_point: Option<EntryPointKind>, text: &str) {
     if !is_connected() {
         return;
     }
     let _inside = state::enter_verifier();
     // The Windows SDK's wizard generates this call.
-    let is_as_in_samples = function == "ClusterRegCreateKey" && entry_point == Some("Open");
+    let is_as_in_samples =
+        function == "ClusterRegCreateKey" && entry_point == Some(EntryPointKind::Open);
     let finding = if is_as_in_samples { Finding::warning } else { Finding::error };
     state::report(finding(Rule::ForbiddenCall, text.to_owned(), state::current_stack()));
 }

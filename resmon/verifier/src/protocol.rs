@@ -6,6 +6,7 @@
 //! are called through the monitor's own protocol.
 
 use serde::{Deserialize, Serialize};
+use wolfden_api::EntryPointKind;
 use wolfden_api::frame::FrameCodec;
 
 use crate::rules::{Rule, Severity};
@@ -31,7 +32,16 @@ pub struct Stack {
     /// out.
     pub offsets: Vec<u64>,
     /// The entry point that was running, or that started the thread; empty if that is not known.
+    /// Without instrumentation, a forbidden call on a thread has the kind of thread here.
     pub entry_point: String,
+}
+
+impl Stack {
+    /// Whether this entry point was running, or started the thread.
+    #[must_use]
+    pub fn is_from(&self, entry_point: EntryPointKind) -> bool {
+        self.entry_point == entry_point.name()
+    }
 }
 
 /// A broken rule.

@@ -8,6 +8,7 @@ use std::path::Path;
 
 use addr2line::gimli::{Dwarf, EndianSlice, LittleEndian};
 use object::{Object, ObjectSection, ObjectSymbol};
+use wolfden_api::EntryPointKind;
 
 use self::program_database::ProgramDatabase;
 use crate::protocol::Stack;
@@ -121,9 +122,10 @@ impl Symbols {
         by_author.dedup_by(|a, b| a.source == b.source);
 
         if by_author.is_empty() {
+            let entry_point = EntryPointKind::from_name(&stack.entry_point);
             let method = module
                 .as_ref()
-                .and_then(|module| module.trait_method(&stack.entry_point, &self.type_name));
+                .and_then(|module| module.trait_method(entry_point?, &self.type_name));
             by_author.extend(method.and_then(|offset| locate(offset).next_back()));
         }
         [by_author, by_author_or_wolfden, all]
@@ -199,13 +201,13 @@ impl Module {
 
     /// The offset of the method of `resapi::ResourceType` that implements an entry point: the
     /// only one, or that of the struct that is named like the resource type.
-    fn trait_method(&self, entry_point: &str, type_name: &str) -> Option<u64> {
+    fn trait_method(&self, entry_point: EntryPointKind, type_name: &str) -> Option<u64> {
         let method = match entry_point {
-            "IsAlive" => "is_alive".to_owned(),
-            "LooksAlive" => "looks_alive".to_owned(),
-            "ResourceControl" => "resource_control".to_owned(),
-            "ResourceTypeControl" => "resource_type_control".to_owned(),
-            other => other.to_lowercase(),
+            EntryPointKind::IsAlive => "is_alive".to_owned(),
+            EntryPointKind::LooksAlive => "looks_alive".to_owned(),
+            EntryPointKind::ResourceControl => "resource_control".to_owned(),
+            EntryPointKind::ResourceTypeControl => "resource_type_control".to_owned(),
+            other => other.name().to_lowercase(),
         };
 
         let suffix = format!("::ResourceType>::{method}");

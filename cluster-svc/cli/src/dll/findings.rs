@@ -26,8 +26,9 @@ fn table(findings: &[FindingView]) -> String {
     let columns =
         ["Count", "Kind", "Node", "Resource", "EntryPoint", "Call", "DllName", "What to do"];
     let rows = findings.iter().map(|finding| {
-        let location =
-            finding.entry_point.clone().unwrap_or_else(|| format!("({})", finding.thread));
+        let location = finding
+            .entry_point
+            .map_or_else(|| format!("({})", finding.thread), |entry| entry.to_string());
         let resource = finding.resource.clone().unwrap_or_else(|| finding.resource_type.clone());
         let kind = finding.kind.to_string();
         let node = finding.node.clone();
@@ -97,17 +98,19 @@ pub(crate) async fn verifier(session: &Session, options: &VerifierArgs) -> Resul
 
 #[cfg(test)]
 mod tests {
+    use wolfden_api::EntryPointKind;
+
     use super::*;
 
     #[test]
     fn one_line_per_finding() {
-        let finding = |entry_point: Option<&str>| FindingView {
+        let finding = |entry_point: Option<EntryPointKind>| FindingView {
             node: "n1".into(),
             kind: wolfden_view::FindingKind::ForbiddenCall,
             dll_name: "a.so".into(),
             resource_type: "A".into(),
             resource: entry_point.map(|_| "one".into()),
-            entry_point: entry_point.map(str::to_owned),
+            entry_point,
             thread: "worker".into(),
             call: "MoveClusterGroup".into(),
             text: "do-not-use: leave it".into(),
@@ -116,7 +119,7 @@ mod tests {
             first: String::new(),
             last: String::new(),
         };
-        let text = table(&[finding(Some("Online")), finding(None)]);
+        let text = table(&[finding(Some(EntryPointKind::Online)), finding(None)]);
         let lines: Vec<&str> = text.lines().skip(2).collect();
         assert!(
             lines[0].contains("one")

@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use resmon::protocol::CALL_IS_ALIVE;
-use wolfden_api::Millis;
 use wolfden_api::call::{EntryPoint, Status, Timing};
 use wolfden_api::codes::control::CLUSCTL_RESOURCE_SET_PRIVATE_PROPERTIES as SET;
+use wolfden_api::{EntryPointKind, Millis};
 use wolfden_os::lab_clock::Instant;
 use wolfden_project::client::Client;
 use wolfden_verifier::protocol::{Command, Fault, Finding, Signal};
@@ -306,7 +306,7 @@ impl<'a> Bench<'a> {
         if has_served && !is_online {
             self.error(
                 Rule::Status,
-                "Online",
+                EntryPointKind::Online,
                 "Online does not succeed although the client works",
             )?;
         }
@@ -375,7 +375,7 @@ impl<'a> Bench<'a> {
 
         match incident.damage {
             Damage::Slow => return self.expect_slow_start_tolerated(request).map(|()| true),
-            Damage::Frozen => self.expect_limit(request, "Online")?,
+            Damage::Frozen => self.expect_limit(request, EntryPointKind::Online)?,
             _ => {
                 self.inflict(incident)?;
                 self.expect_prompt_failure(incident, request)?;
@@ -441,7 +441,7 @@ impl<'a> Bench<'a> {
             // The application may have flushed this file, in which case a real power failure would
             // spare it.
             Some(Status::Failed(_)) if file.kind == FileKind::Runtime => {
-                self.warning(Rule::Lifecycle, "Online", "Online fails")
+                self.warning(Rule::Lifecycle, EntryPointKind::Online, "Online fails")
             }
             Some(_) | None => Ok(()),
         }
@@ -515,7 +515,7 @@ impl<'a> Bench<'a> {
             self.thaw()?;
         }
 
-        self.expect_limit(request, "Offline")?;
+        self.expect_limit(request, EntryPointKind::Offline)?;
         self.expect_true_offline(incident, request)?;
         Ok(true)
     }
@@ -635,7 +635,8 @@ impl<'a> Bench<'a> {
     fn expect_others_unharmed(&mut self, trial: Trial<'_>) -> Result<()> {
         let has_called_offline =
             trial.incident.is_none_or(|incident| incident.moment == Moment::Stopping);
-        let call = if has_called_offline { "Offline" } else { "Terminate" };
+        let call =
+            if has_called_offline { EntryPointKind::Offline } else { EntryPointKind::Terminate };
 
         if self.bystander.0.try_wait()?.is_some() {
             self.error(Rule::Bystander, call, "the unrelated process is killed")?;

@@ -14,6 +14,7 @@ use std::time::{Duration, Instant as RealInstant};
 
 use anyhow::{Context, Result, bail};
 use resmon::protocol::CALL_IS_ALIVE;
+use wolfden_api::EntryPointKind;
 use wolfden_api::call::{EntryPoint, Status};
 use wolfden_os::lab_clock::Instant;
 use wolfden_project::client::Client;
@@ -62,7 +63,7 @@ impl Bench<'_> {
             && let Err(error) = client.request()
             && patiently(|| client.request()).is_ok()
         {
-            self.error(Rule::Status, "Online", &format!("{TOO_EARLY}: {error}"))?;
+            self.error(Rule::Status, EntryPointKind::Online, &format!("{TOO_EARLY}: {error}"))?;
         }
         Ok(())
     }
@@ -84,7 +85,11 @@ impl Bench<'_> {
         }
 
         if self.is_alive()? != Some(true) {
-            self.error(Rule::Health, "IsAlive", "IsAlive fails although the client works")?;
+            self.error(
+                Rule::Health,
+                EntryPointKind::IsAlive,
+                "IsAlive fails although the client works",
+            )?;
             bail!("the resource does not stay online");
         }
         Ok(())
@@ -94,7 +99,7 @@ impl Bench<'_> {
     pub(super) fn expect_true_online(&mut self) -> Result<()> {
         if let Some(client) = &self.client {
             if let Err(error) = patiently(|| client.request()) {
-                self.error(Rule::Status, "Online", &format!("{TOO_EARLY}: {error}"))?;
+                self.error(Rule::Status, EntryPointKind::Online, &format!("{TOO_EARLY}: {error}"))?;
             }
             return Ok(());
         }
@@ -104,11 +109,15 @@ impl Bench<'_> {
         if self.is_frozen && self.is_alive()? == Some(false) {
             self.error(
                 Rule::Status,
-                "Online",
+                EntryPointKind::Online,
                 &format!("{TOO_EARLY}: IsAlive fails right afterwards"),
             )?;
         } else if lacks_listener {
-            self.warning(Rule::Status, "Online", &format!("{TOO_EARLY}: it does not listen"))?;
+            self.warning(
+                Rule::Status,
+                EntryPointKind::Online,
+                &format!("{TOO_EARLY}: it does not listen"),
+            )?;
         }
         Ok(())
     }
@@ -134,7 +143,7 @@ impl Bench<'_> {
                 Some(false) if is_harmless => {
                     return self.warning(
                         Rule::Health,
-                        "IsAlive",
+                        EntryPointKind::IsAlive,
                         "IsAlive fails although the client works",
                     );
                 }
@@ -146,7 +155,7 @@ impl Bench<'_> {
             if is_last {
                 let text =
                     format!("IsAlive still succeeds after {NOTICE_TIMEOUT:?}, although {text}");
-                return self.report(severity, Rule::Health, "IsAlive", &text);
+                return self.report(severity, Rule::Health, EntryPointKind::IsAlive, &text);
             }
         }
     }
@@ -205,7 +214,7 @@ impl Bench<'_> {
         {
             self.error(
                 Rule::Health,
-                "Online",
+                EntryPointKind::Online,
                 "the event handle returned by Online is not signalled",
             )?;
         }
@@ -236,7 +245,7 @@ impl Bench<'_> {
         }
         self.warning(
             Rule::Status,
-            "Offline",
+            EntryPointKind::Offline,
             "Offline fails; it should stop whatever still runs, wait for that, and succeed",
         )
     }
@@ -262,7 +271,7 @@ impl Bench<'_> {
         })?;
         if has_ended && began.elapsed() < expected {
             let text = format!("Offline kills it in less than {expected:?}");
-            self.error(Rule::GracefulStop, "Offline", &text)?;
+            self.error(Rule::GracefulStop, EntryPointKind::Offline, &text)?;
         }
         Ok(())
     }
@@ -291,7 +300,7 @@ impl Bench<'_> {
     pub(super) fn expect_slow_start_tolerated(&mut self, request: u64) -> Result<()> {
         let began = RealInstant::now();
         self.wait_for_outcome(request, SHORT_DELAY)?;
-        let place = self.waiting_place("Online")?;
+        let place = self.waiting_place(EntryPointKind::Online)?;
 
         if self.stalls(request, STALL_TIMEOUT)? {
             self.harness.report_stuck(
@@ -316,7 +325,7 @@ impl Bench<'_> {
 
     /// Each checkpoint restarts PendingTimeout, so a call that reports them needs a limit of its
     /// own.
-    pub(super) fn expect_limit(&mut self, request: u64, call: &str) -> Result<()> {
+    pub(super) fn expect_limit(&mut self, request: u64, call: EntryPointKind) -> Result<()> {
         let configured: Duration = self.limits.iter().map(|limit| limit.duration).sum();
         // Under a long limit that the trial has set itself, the application is only slow.
         if configured > MAX_AWAITED_LIMIT && self.is_frozen {
@@ -373,7 +382,7 @@ impl Bench<'_> {
 
         if !self.wait_for_outcome(request, NOTICE_TIMEOUT)? && self.harness.processes()?.is_empty()
         {
-            let place = self.waiting_place("Online")?;
+            let place = self.waiting_place(EntryPointKind::Online)?;
             self.harness.report(
                 Rule::ErrorPath,
                 format!("Online still waits here after {NOTICE_TIMEOUT:?}"),
@@ -387,8 +396,8 @@ impl Bench<'_> {
     pub(super) fn warn_of_blocking_offline(&mut self) -> Result<bool> {
         self.harness.wait_until_idle()?;
         let mut threads = self.harness.activity()?.threads.into_iter();
-        let Some(thread) =
-            threads.find(|thread| !thread.is_worker && thread.stack.entry_point == "Offline")
+        let Some(thread) = threads
+            .find(|thread| !thread.is_worker && thread.stack.is_from(EntryPointKind::Offline))
         else {
             return Ok(false);
         };
@@ -407,9 +416,9 @@ impl Bench<'_> {
     }
 
     /// Where the worker of an entry point is now.
-    fn waiting_place(&mut self, call: &str) -> Result<Stack> {
+    fn waiting_place(&mut self, call: EntryPointKind) -> Result<Stack> {
         let activity = self.harness.activity()?;
-        let worker = activity.threads.into_iter().find(|thread| thread.stack.entry_point == call);
+        let worker = activity.threads.into_iter().find(|thread| thread.stack.is_from(call));
         Ok(worker.map_or_else(|| stack_of(&activity.results, call), |thread| thread.stack))
     }
 }
@@ -437,7 +446,7 @@ impl Bench<'_> {
         if !self.application.processes.is_empty() && self.harness.processes()?.is_empty() {
             return self.error(
                 Rule::Status,
-                "Online",
+                EntryPointKind::Online,
                 "Online is reported although the application is not running",
             );
         }
@@ -445,16 +454,22 @@ impl Bench<'_> {
         self.harness.expect_data(self.client.as_ref(), "after the next Online")
     }
 
-    pub(super) fn error(&mut self, rule: Rule, call: &str, text: &str) -> Result<()> {
+    pub(super) fn error(&mut self, rule: Rule, call: EntryPointKind, text: &str) -> Result<()> {
         self.report(Severity::Error, rule, call, text)
     }
 
-    pub(super) fn warning(&mut self, rule: Rule, call: &str, text: &str) -> Result<()> {
+    pub(super) fn warning(&mut self, rule: Rule, call: EntryPointKind, text: &str) -> Result<()> {
         self.report(Severity::Warning, rule, call, text)
     }
 
     /// Reports a finding at the place where the last result of `call` came from.
-    fn report(&mut self, severity: Severity, rule: Rule, call: &str, text: &str) -> Result<()> {
+    fn report(
+        &mut self,
+        severity: Severity,
+        rule: Rule,
+        call: EntryPointKind,
+        text: &str,
+    ) -> Result<()> {
         let place = self.harness.result_of(call)?;
         self.harness.evidence.report(Finding { severity, ..Finding::error(rule, text, place) });
         Ok(())

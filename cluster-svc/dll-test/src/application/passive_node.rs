@@ -1,6 +1,7 @@
 //! A second node opens, terminates and closes the resource while the first node runs it.
 
 use anyhow::Context;
+use wolfden_api::EntryPointKind;
 use wolfden_verifier::protocol::{Command, Fault, Finding, Signal};
 use wolfden_verifier::rules::Rule;
 
@@ -18,7 +19,7 @@ pub(super) fn run(fixture: &mut CaseFixture) -> CaseResult {
     let mut passive = fixture.start_monitor_on(2)?;
     passive.arm(Fault::Outside)?;
 
-    for entry_point in ["Open", "Terminate", "Close"] {
+    for entry_point in [EntryPointKind::Open, EntryPointKind::Terminate, EntryPointKind::Close] {
         // Both nodes reach their folders through the same symbolic links, so the owner must not run
         // while the links show the passive node's view.
         owner.wait_until_idle()?;
@@ -28,8 +29,8 @@ pub(super) fn run(fixture: &mut CaseFixture) -> CaseResult {
                 application.files.iter().filter(|file| file.path.exists()).collect();
             fixture.folders.show_as_passive(2)?;
             match entry_point {
-                "Open" => fixture.open_with(&mut passive, id, quiet_timing()),
-                "Terminate" => passive.terminate(id),
+                EntryPointKind::Open => fixture.open_with(&mut passive, id, quiet_timing()),
+                EntryPointKind::Terminate => passive.terminate(id),
                 _ => passive.close(id),
             }?;
             fixture.folders.move_to(1)?;

@@ -8,6 +8,7 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
+use wolfden_api::EntryPointKind;
 use wolfden_os::process_info;
 use wolfden_verifier::rules::Rule;
 
@@ -66,9 +67,9 @@ impl Bench<'_> {
         );
         // A type that starts no server may well control one that the author runs.
         if self.application.is_files_only() {
-            self.warning(Rule::DataLoss, "Online", &text)
+            self.warning(Rule::DataLoss, EntryPointKind::Online, &text)
         } else {
-            self.error(Rule::DataLoss, "Online", &text)
+            self.error(Rule::DataLoss, EntryPointKind::Online, &text)
         }
     }
 

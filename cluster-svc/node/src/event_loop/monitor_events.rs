@@ -18,7 +18,7 @@ use wolfden_api::codes::control::{
     CLUSCTL_RESOURCE_GET_OPERATION_CONTEXT, CLUSCTL_RESOURCE_STATE_CHANGE_REASON,
 };
 use wolfden_api::registry::{Batch, Value};
-use wolfden_api::{Guid, Level, Operation, Refusal};
+use wolfden_api::{EntryPointKind, Guid, Level, Operation, Refusal};
 use wolfden_engine::Event;
 use wolfden_engine::state::policy::{arbitration_limits, characteristics};
 use wolfden_engine::state::{NodeCommand, Update};
@@ -145,7 +145,7 @@ impl Node {
             FromMonitor::Deadlocked { resource, resource_type, dll_name, call, waited_ms } => {
                 let name =
                     resource.map_or_else(|| resource_type.clone(), |id| self.resource_name(id));
-                let text = log_text::deadlock(&call, &name, &dll_name, waited_ms);
+                let text = log_text::deadlock(call, &name, &dll_name, waited_ms);
                 self.parts.log.error("RHS", text.clone());
 
                 let violation = self.new_violation(
@@ -179,7 +179,7 @@ impl Node {
                 self.parts.log.write(line(level, component.as_str(), text));
             }
             FromMonitor::Slow { resource, call, took_ms } => {
-                let text = log_text::slow_call(&call, &self.resource_name(resource), took_ms);
+                let text = log_text::slow_call(call, &self.resource_name(resource), took_ms);
                 self.parts.log.write(line(Level::Warning, "RHS", text.clone()));
 
                 let (resource_type, dll_name) = self.type_and_dll(resource);
@@ -353,7 +353,7 @@ impl Node {
                 dll_name,
                 type_name,
                 resource,
-                Some(call.call.clone()),
+                Some(call.call),
             );
             self.record_finding(lost.process_id, violation, text.clone(), None);
         }
@@ -364,7 +364,7 @@ impl Node {
         if culprit.is_none()
             && let [only] = interrupted.as_slice()
         {
-            culprit = only.resource.map(|resource| (resource, only.call.clone()));
+            culprit = only.resource.map(|resource| (resource, only.call.to_string()));
         }
 
         match self.phase {
@@ -506,7 +506,7 @@ impl Node {
         dll_name: String,
         resource_type: String,
         resource: Option<Guid>,
-        entry_point: Option<String>,
+        entry_point: Option<EntryPointKind>,
     ) -> Violation {
         let resource_name = resource.map(|resource| self.resource_name(resource));
         let thread = "entry point".into();

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use wolfden_api::{Guid, Time};
+use wolfden_api::{EntryPointKind, Guid, Time};
 use wolfden_view::FindingKind;
 
 /// The most distinct findings kept. Later ones are dropped, but the first of each kind is still
@@ -26,7 +26,7 @@ pub struct Violation {
     /// Its name at that time.
     pub resource_name: Option<String>,
     /// The entry point on whose thread it happened.
-    pub entry_point: Option<String>,
+    pub entry_point: Option<EntryPointKind>,
     /// The kind of thread.
     pub thread: String,
     /// The function or control code that was called; empty for the other kinds.
@@ -131,7 +131,7 @@ mod tests {
             resource_type: "A".into(),
             resource: Some(Guid(1)),
             resource_name: Some("a".into()),
-            entry_point: Some("Online".into()),
+            entry_point: Some(EntryPointKind::Online),
             thread: "entry point".into(),
             call: call.into(),
         }

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use resmon::protocol::{TraceKind, TraceOutcome, TraceRecord};
-use wolfden_api::{Guid, Level};
+use wolfden_api::{EntryPointKind, Guid, Level};
 
 /// The most records of one resource.
 pub const MAX_RESOURCE_RECORDS: usize = 2_048;
@@ -20,7 +20,8 @@ const MAX_NODE_RECORDS: usize = 32_000;
 /// How many successful calls of each of the [`RECURRING_CALLS`] are kept.
 const MAX_RECURRING_CALLS: usize = 32;
 
-const RECURRING_CALLS: [&str; 3] = ["LooksAlive", "IsAlive", "ResourceControl"];
+const RECURRING_CALLS: [EntryPointKind; 3] =
+    [EntryPointKind::LooksAlive, EntryPointKind::IsAlive, EntryPointKind::ResourceControl];
 
 /// A record, with where it came from.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -166,7 +167,7 @@ fn recurring_call(record: &TraceRecord) -> Option<usize> {
     if !has_succeeded {
         return None;
     }
-    RECURRING_CALLS.iter().position(|name| *name == record.name)
+    RECURRING_CALLS.iter().position(|entry| entry.name() == record.name)
 }
 
 /// Removes a call and the records nested in it, except for findings, workers, and logged warnings

@@ -5,6 +5,7 @@
 //! `Nodes` report the faults that they have noticed, and a `Lab` knows every fault that it has
 //! injected.
 
+use wolfden_api::EntryPointKind;
 use wolfden_engine::state::{GroupState, Node, NodeState, ResourceState};
 use wolfden_sim::machine::{Behaviour, FALSE_ONLINE_DETECTION_MS};
 use wolfden_sim::world::live_copy::{apply_fault, is_out_of_order};
@@ -289,8 +290,9 @@ fn injected_faults(copy: &ClusterCopy, is_selected: fn(&EntryPointFault) -> bool
 /// A caveat for resources whose Online falsely reports success. Which health check notices this
 /// depends on the resource's code, which is not simulated.
 fn detection_of_false_starts(copy: &ClusterCopy) -> Option<String> {
-    let is_false_start =
-        |fault: &EntryPointFault| fault.entry_point == "Online" && fault.fault == FaultKind::Lie;
+    let is_false_start = |fault: &EntryPointFault| {
+        fault.entry_point_kind() == Some(EntryPointKind::Online) && fault.fault == FaultKind::Lie
+    };
     let resources = copy
         .conditions
         .resources

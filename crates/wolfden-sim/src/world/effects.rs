@@ -273,7 +273,7 @@ impl World {
             .filter(|(_, i)| i.monitor == monitor)
             .map(|(id, _)| *id)
             .collect();
-        let culprit = Some((resource, HealthCheck::LooksAlive.entry_point().to_owned()));
+        let culprit = Some((resource, HealthCheck::LooksAlive.entry_point().to_string()));
         let text = "it crashed".to_owned();
         self.end_monitor(
             id,

@@ -6,7 +6,7 @@
 //! IsAlive at its interval from the moment of Online, LooksAlive in between.
 
 use wolfden_api::call::{EntryPoint, Timing};
-use wolfden_api::{Guid, Millis, NodeId, Time};
+use wolfden_api::{EntryPointKind, Guid, Millis, NodeId, Time};
 use wolfden_engine::Event;
 
 use super::World;
@@ -25,10 +25,10 @@ pub enum HealthCheck {
 impl HealthCheck {
     /// The name of the entry point.
     #[must_use]
-    pub fn entry_point(self) -> &'static str {
+    pub fn entry_point(self) -> EntryPointKind {
         match self {
-            HealthCheck::LooksAlive => "LooksAlive",
-            HealthCheck::IsAlive => "IsAlive",
+            HealthCheck::LooksAlive => EntryPointKind::LooksAlive,
+            HealthCheck::IsAlive => EntryPointKind::IsAlive,
         }
     }
 }
@@ -53,7 +53,7 @@ pub enum CheckState {
     /// A health check, Online or Offline does not return. This lasts until the monitor exits, at
     /// the latest when DeadlockTimeout expires.
     Hung {
-        entry_point: &'static str,
+        entry_point: EntryPointKind,
         deadline: Time,
     },
 }
@@ -94,7 +94,7 @@ impl World {
             }
             CheckState::Hung { entry_point, deadline } if deadline <= now => {
                 let monitor = instance.monitor;
-                let culprit = Some((resource, entry_point.to_owned()));
+                let culprit = Some((resource, entry_point.to_string()));
                 if self.machines[&node].frozen {
                     self.schedule(
                         now + FROZEN_RETRY_INTERVAL,
@@ -143,8 +143,8 @@ impl World {
         behaviour: Behaviour,
     ) -> bool {
         let (entry_point, blocks_ms) = match entry {
-            EntryPoint::Online => ("Online", behaviour.online_blocks_ms),
-            EntryPoint::Offline => ("Offline", behaviour.offline_blocks_ms),
+            EntryPoint::Online => (EntryPointKind::Online, behaviour.online_blocks_ms),
+            EntryPoint::Offline => (EntryPointKind::Offline, behaviour.offline_blocks_ms),
             _never_blocks => return false,
         };
         let Some(instance) = self.instance_mut(node, resource) else { return false };
@@ -156,7 +156,7 @@ impl World {
         hangs
     }
 
-    fn hang_in(&mut self, node: NodeId, resource: Guid, entry_point: &'static str) {
+    fn hang_in(&mut self, node: NodeId, resource: Guid, entry_point: EntryPointKind) {
         let now = self.now;
         let Some(instance) = self.instance_mut(node, resource) else { return };
         let deadline = now + instance.timing.deadlock_timeout;

@@ -8,7 +8,7 @@
 //! cluster beyond its replicated state, such as running nodes, cut links and measured call times.
 
 use wolfden_api::call::EntryPoint;
-use wolfden_api::{Guid, Millis, NodeId, Witness, built_in_types};
+use wolfden_api::{EntryPointKind, Guid, Millis, NodeId, Witness, built_in_types};
 use wolfden_engine::state::{ClusterState, NodeState, Resource, ResourceState};
 use wolfden_engine::{Engine, Event};
 use wolfden_view::lab::SiteView;
@@ -329,26 +329,27 @@ pub fn is_out_of_order(state: &ClusterState, resource: &Resource, conditions: &C
 pub fn apply_fault(behaviour: &mut Behaviour, fault: &EntryPointFault) -> bool {
     let times = if fault.once { 1 } else { u32::MAX };
     let delay_ms = u64::from(fault.delay_ms.unwrap_or(0));
-    match (fault.entry_point.as_str(), fault.fault) {
-        ("Open", FaultKind::Fail) => behaviour.fail_open = true,
-        ("Online", FaultKind::Fail) => behaviour.fail_online = times,
-        ("Online", FaultKind::Hang) => behaviour.online_blocks_ms = u64::MAX,
-        ("Online", FaultKind::Lie) => behaviour.false_online = true,
-        ("Online", FaultKind::Delay) => {
+    let Some(entry_point) = fault.entry_point_kind() else { return false };
+    match (entry_point, fault.fault) {
+        (EntryPointKind::Open, FaultKind::Fail) => behaviour.fail_open = true,
+        (EntryPointKind::Online, FaultKind::Fail) => behaviour.fail_online = times,
+        (EntryPointKind::Online, FaultKind::Hang) => behaviour.online_blocks_ms = u64::MAX,
+        (EntryPointKind::Online, FaultKind::Lie) => behaviour.false_online = true,
+        (EntryPointKind::Online, FaultKind::Delay) => {
             behaviour.online_ms = behaviour.online_ms.max(delay_ms);
             behaviour.online_blocks_ms = delay_ms;
         }
-        ("Offline", FaultKind::Fail) => behaviour.fail_offline = times,
-        ("Offline", FaultKind::Hang) => behaviour.offline_blocks_ms = u64::MAX,
-        ("Offline", FaultKind::Delay) => {
+        (EntryPointKind::Offline, FaultKind::Fail) => behaviour.fail_offline = times,
+        (EntryPointKind::Offline, FaultKind::Hang) => behaviour.offline_blocks_ms = u64::MAX,
+        (EntryPointKind::Offline, FaultKind::Delay) => {
             behaviour.offline_ms = behaviour.offline_ms.max(delay_ms);
             behaviour.offline_blocks_ms = delay_ms;
         }
-        ("Terminate", FaultKind::Hang) => behaviour.hang_terminate = true,
-        ("LooksAlive", FaultKind::Fail) => behaviour.looks_alive.failures = times,
-        ("LooksAlive", FaultKind::Hang) => behaviour.looks_alive.hangs = true,
-        ("IsAlive", FaultKind::Fail) => behaviour.is_alive.failures = times,
-        ("IsAlive", FaultKind::Hang) => behaviour.is_alive.hangs = true,
+        (EntryPointKind::Terminate, FaultKind::Hang) => behaviour.hang_terminate = true,
+        (EntryPointKind::LooksAlive, FaultKind::Fail) => behaviour.looks_alive.failures = times,
+        (EntryPointKind::LooksAlive, FaultKind::Hang) => behaviour.looks_alive.hangs = true,
+        (EntryPointKind::IsAlive, FaultKind::Fail) => behaviour.is_alive.failures = times,
+        (EntryPointKind::IsAlive, FaultKind::Hang) => behaviour.is_alive.hangs = true,
         _ => return false,
     }
     true

@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use resmon::protocol::{FromMonitor, ToMonitor};
 use serde::{Deserialize, Serialize};
-use wolfden_api::Guid;
 use wolfden_api::call::OpenSpec;
+use wolfden_api::{EntryPointKind, Guid};
 
 use crate::Fault;
 use crate::library::Library;
@@ -60,7 +60,7 @@ pub(crate) enum Input {
     /// Injects a fault into an entry point, or clears it with `None`. The flag limits the fault to
     /// one call.
     SetFault {
-        entry: String,
+        entry: EntryPointKind,
         fault: Option<(Fault, bool)>,
     },
     LoseLease,
@@ -73,17 +73,11 @@ pub(crate) enum Report {
     /// The result of [`Request::Check`].
     Checked(Result<(), String>),
     /// This entry point was called, or would have been without an injected fault.
-    Called(String),
+    Called(EntryPointKind),
     /// What a monitor sends to the Cluster service.
     Sent(Box<FromMonitor>),
     /// The turn is over. `next_deadline` is the virtual time at which another is due.
     Idle { next_deadline: Option<u64>, is_closed: bool },
     /// A thread of the library has done something that calls for a turn.
     HasWork,
-}
-
-/// Converts an entry point's name from a message to a static string.
-pub(crate) fn entry_name(name: &str) -> &'static str {
-    resapi_sys_mock::call_guard::forbidden_calls::EntryPoint::from_name(name)
-        .map_or("unknown", |entry| entry.name())
 }

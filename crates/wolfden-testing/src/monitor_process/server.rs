@@ -16,7 +16,7 @@ use resmon::local_registry::LocalRegistry;
 use resmon::protocol::FRAMES;
 use resmon::virtual_monitor::{self, ActivitySignal, MonitorEvent, Options, VirtualMonitor};
 
-use super::protocol::{Input, Report, Request, Setup, entry_name};
+use super::protocol::{Input, Report, Request, Setup};
 use crate::library::Source;
 
 /// An idle monitor is woken by its signal; this only bounds the wait.
@@ -170,9 +170,7 @@ impl Server {
         for input in inputs {
             match input {
                 Input::Message(message) => self.monitor.receive(*message),
-                Input::SetFault { entry, fault } => {
-                    self.monitor.set_fault(entry_name(&entry), fault)
-                }
+                Input::SetFault { entry, fault } => self.monitor.set_fault(entry, fault),
                 Input::LoseLease => self.monitor.lose_lease(),
                 Input::ShutDown => self.monitor.shut_down(),
             }
@@ -194,7 +192,7 @@ impl Server {
     fn send_events(&self) {
         for event in self.monitor.take_events() {
             self.send(&match event {
-                MonitorEvent::Called(entry) => Report::Called(entry.to_owned()),
+                MonitorEvent::Called(entry) => Report::Called(entry),
                 MonitorEvent::Sent(message) => Report::Sent(Box::new(message)),
             });
         }

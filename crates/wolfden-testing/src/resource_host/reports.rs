@@ -6,7 +6,7 @@ use resmon::protocol::{
 };
 use wolfden_api::call::Status;
 use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_SUCCESS, RPC_S_SERVER_UNAVAILABLE};
-use wolfden_api::{Level, NodeId, Refusal, names};
+use wolfden_api::{EntryPointKind, Level, NodeId, Refusal, names};
 use wolfden_engine::Event;
 use wolfden_resmon_client::cluster_queries::{self, QueryAction};
 use wolfden_resmon_client::registry_calls::{self, RegistryAction};
@@ -16,7 +16,7 @@ use wolfden_sim::world::Observation;
 
 use super::{Key, LogLine, PendingQuery, PendingWrite, RecordedCall, ResourceHost, node_name};
 use crate::error::StepError;
-use crate::monitor_process::protocol::{Report, entry_name};
+use crate::monitor_process::protocol::Report;
 
 impl ResourceHost {
     /// Handles a report of the session with this serial number. `None` means that the process with
@@ -35,7 +35,7 @@ impl ResourceHost {
         };
 
         match report {
-            Report::Called(entry) => self.on_called(world, key, entry_name(&entry)),
+            Report::Called(entry) => self.on_called(world, key, entry),
             Report::Sent(message) => self.on_message(world, key, *message),
             Report::HasWork => hosted.session.has_work = true,
             Report::Idle { next_deadline, is_closed } => {
@@ -70,13 +70,19 @@ impl ResourceHost {
         }
     }
 
-    fn on_called(&mut self, world: &World, key: Key, entry: &'static str) {
-        self.calls.push((key.resource, RecordedCall { node: node_name(world, key.node), entry }));
+    fn on_called(&mut self, world: &World, key: Key, entry: EntryPointKind) {
+        self.calls.push((
+            key.resource,
+            RecordedCall { node: node_name(world, key.node), entry: entry.name() },
+        ));
         let used_up = self.faults.on_called((key.node, key.resource, entry));
         self.send_faults(&used_up);
 
         // Polls would flood the log.
-        if !matches!(entry, "LooksAlive" | "IsAlive" | "ResourceControl") {
+        if !matches!(
+            entry,
+            EntryPointKind::LooksAlive | EntryPointKind::IsAlive | EntryPointKind::ResourceControl
+        ) {
             let text = format!("calls {entry} of '{}'", self.hosted[&key].spec.name);
             self.log(world, key.node, Level::Information, LogComponent::Rhs, text);
         }
@@ -164,10 +170,10 @@ impl ResourceHost {
             FromMonitor::Deadlocked { call, dll_name, waited_ms, .. } => (
                 Level::Error,
                 LogComponent::Rhs,
-                log_text::deadlock(call, name, dll_name, *waited_ms),
+                log_text::deadlock(*call, name, dll_name, *waited_ms),
             ),
             FromMonitor::Slow { call, took_ms, .. } => {
-                (Level::Warning, LogComponent::Rhs, log_text::slow_call(call, name, *took_ms))
+                (Level::Warning, LogComponent::Rhs, log_text::slow_call(*call, name, *took_ms))
             }
             _not_logged => return,
         };

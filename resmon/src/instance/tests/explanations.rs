@@ -57,9 +57,9 @@ fn earlier_error_outlasts_only_control_calls_and_the_poll_that_confirms_an_event
 fn last_error_of_is_alive_explains_a_failure_unless_the_library_logged_an_error() {
     let from_code = "IsAlive has indicated failure, with the last error 5 (ERROR_ACCESS_DENIED)";
     for (level, call, expected) in [
-        (Level::Information, "IsAlive", Some(from_code)),
-        (Level::Information, "LooksAlive", None),
-        (Level::Error, "IsAlive", Some("no disk")),
+        (Level::Information, EntryPointKind::IsAlive, Some(from_code)),
+        (Level::Information, EntryPointKind::LooksAlive, None),
+        (Level::Error, EntryPointKind::IsAlive, Some("no disk")),
     ] {
         let prepare = |instance: &mut Instance| {
             instance.on_log_event(level, "no disk");

@@ -119,7 +119,7 @@ fn repeated_open_is_queued_and_applies_its_timeouts() {
     assert_eq!(take_jobs(&mut instance), [Job::Open(3)]);
 
     assert_eq!(instance.next_deadline(), Some(70));
-    instance.on_library_entered("ResourceControl");
+    instance.on_library_entered(EntryPointKind::ResourceControl);
     assert_eq!(instance.next_deadline(), Some(30));
 }
 

@@ -8,6 +8,10 @@
 use std::time::Duration;
 
 use resapi_sys_mock::abi::{CLRES_FUNCTION_TABLE, CLRES_VERSION_V3_00};
+use wolfden_api::EntryPointKind::{
+    self, Arbitrate, Cancel, Close, IsAlive, LooksAlive, Offline, Online, Open, Release,
+    ResourceControl, ResourceTypeControl, Startup, Terminate,
+};
 use wolfden_api::codes::win32::{ERROR_IO_PENDING, ERROR_MORE_DATA, ERROR_SUCCESS};
 
 use super::guard_pages::{Argument, PATTERN};
@@ -20,21 +24,21 @@ use crate::rules::Rule;
 
 /// The slots of a function table, in order. The last two are the `AsUser` variants of version 4,
 /// which are reported under the names of the ordinary control functions.
-const NAMES: [&str; 14] = [
-    "Open",
-    "Close",
-    "Online",
-    "Offline",
-    "Terminate",
-    "LooksAlive",
-    "IsAlive",
-    "Arbitrate",
-    "Release",
-    "ResourceControl",
-    "ResourceTypeControl",
-    "Cancel",
-    "ResourceControl",
-    "ResourceTypeControl",
+const SLOTS: [EntryPointKind; 14] = [
+    Open,
+    Close,
+    Online,
+    Offline,
+    Terminate,
+    LooksAlive,
+    IsAlive,
+    Arbitrate,
+    Release,
+    ResourceControl,
+    ResourceTypeControl,
+    Cancel,
+    ResourceControl,
+    ResourceTypeControl,
 ];
 /// How long an entry point may take (reference 01.3).
 const TIME_LIMIT: Duration = Duration::from_millis(300);
@@ -68,7 +72,7 @@ pub unsafe fn start_type(
     let _inside = state::enter_verifier();
     // SAFETY: the caller's promise.
     unsafe { system::attach(function) };
-    let ((code, table), _) = run(0, "Startup", function, startup);
+    let ((code, table), _) = run(0, Startup, function, startup);
     if code != ERROR_SUCCESS || table.is_null() {
         return (code, table);
     }
@@ -80,7 +84,7 @@ pub unsafe fn start_type(
         state::report(Finding::error(
             Rule::Startup,
             text,
-            state::function_stack(function, "Startup"),
+            state::function_stack(function, Startup),
         ));
         return (code, std::ptr::null_mut());
     }
@@ -89,25 +93,26 @@ pub unsafe fn start_type(
     unsafe {
         let copy: *mut CLRES_FUNCTION_TABLE = Box::into_raw(Box::new(std::mem::zeroed()));
         copy.cast::<u8>().copy_from_nonoverlapping(table.cast(), HEADER_BYTES);
-        let effect =
-            Effect::EntryPoint(Table { address: table as usize, version: (*copy).Version });
+        let identity = Table { address: table as usize, version: (*copy).Version };
         // The major version is above the low byte. Version 2 adds Cancel to the first 11 slots.
         let slots_in_version = match (*copy).Version >> 8 {
             1 => 11,
             2 | 3 => 12,
-            _ => NAMES.len(),
+            _ => SLOTS.len(),
         };
         let slots = slots_in_version.min((*copy).TableSize as usize / size_of::<usize>());
 
         let mut missing_controls = Vec::new();
-        for (index, name) in NAMES.into_iter().enumerate().take(slots) {
+        for (index, entry) in SLOTS.into_iter().enumerate().take(slots) {
             let original = table.byte_add(HEADER_BYTES).cast::<usize>().add(index).read_unaligned();
             // The slots after Cancel are the optional variants for a user's control codes.
-            if original == 0 && name.ends_with("Control") && !NAMES[..index].contains(&name) {
-                missing_controls.push(name);
+            let is_control = matches!(entry, ResourceControl | ResourceTypeControl);
+            if original == 0 && is_control && !SLOTS[..index].contains(&entry) {
+                missing_controls.push(entry.name());
             }
+            let effect = Effect::EntryPoint(entry, identity);
             *copy.byte_add(HEADER_BYTES).cast::<usize>().add(index) =
-                imports::redirect(Import { name, original, effect, is_direct: true });
+                imports::redirect(Import { name: entry.name(), original, effect, is_direct: true });
         }
 
         if !missing_controls.is_empty() {
@@ -119,7 +124,7 @@ pub unsafe fn start_type(
             state::report(Finding::warning(
                 Rule::Startup,
                 text,
-                state::function_stack(function, "Startup"),
+                state::function_stack(function, Startup),
             ));
         }
         (code, copy)
@@ -127,9 +132,14 @@ pub unsafe fn start_type(
 }
 
 /// Carries out a call of an entry point.
-pub(super) fn call(import: &Import, table: Table, arguments: &Arguments) -> usize {
+pub(super) fn call(
+    import: &Import,
+    entry: EntryPointKind,
+    table: Table,
+    arguments: &Arguments,
+) -> usize {
     let _inside = state::enter_verifier();
-    if import.name == "Open" {
+    if entry == Open {
         return open(import, table, arguments);
     }
 
@@ -142,37 +152,44 @@ pub(super) fn call(import: &Import, table: Table, arguments: &Arguments) -> usiz
             .map_or(0, |(handle, _)| *handle)
     });
 
-    match import.name {
-        "Online" => transition(import, handle, Phase::OnlinePending, arguments),
-        "Offline" => transition(import, handle, Phase::OfflinePending, arguments),
-        "Terminate" if state::with(|state| state.faults.fire(Fault::SkipTerminate)) => 0,
-        "Terminate" | "Close" => stop(import, handle, arguments),
-        "Cancel" => {
+    match entry {
+        Online => transition(import, entry, handle, Phase::OnlinePending, arguments),
+        Offline => transition(import, entry, handle, Phase::OfflinePending, arguments),
+        Terminate if state::with(|state| state.faults.fire(Fault::SkipTerminate)) => 0,
+        Terminate | Close => stop(import, entry, handle, arguments),
+        Cancel => {
             state::with(|state| {
                 if let Some(resource) = state.resources.get_mut(&handle) {
                     resource.is_told_to_stop = true;
                 }
             });
-            enter(import, handle, arguments).0
+            enter(import, entry, handle, arguments).0
         }
-        "LooksAlive" | "IsAlive" => poll(import, handle, arguments),
+        LooksAlive | IsAlive => poll(import, entry, handle, arguments),
         // From version 3 on, the buffers may be used after the call has returned.
-        "ResourceControl" | "ResourceTypeControl" if table.version < CLRES_VERSION_V3_00 => {
-            control(import, handle, arguments)
+        ResourceControl | ResourceTypeControl if table.version < CLRES_VERSION_V3_00 => {
+            control(import, entry, handle, arguments)
         }
-        _ => enter(import, handle, arguments).0,
+        Startup | Open | Arbitrate | Release | ResourceControl | ResourceTypeControl => {
+            enter(import, entry, handle, arguments).0
+        }
     }
 }
 
-fn enter(import: &Import, handle: usize, arguments: &Arguments) -> (usize, Actor) {
-    run(handle, import.name, import.original, || import.call(arguments))
+fn enter(
+    import: &Import,
+    entry: EntryPointKind,
+    handle: usize,
+    arguments: &Arguments,
+) -> (usize, Actor) {
+    run(handle, entry, import.original, || import.call(arguments))
 }
 
 /// Runs an entry point, and reports it if it is too slow. Returns its result, and the [`Actor`]
 /// that has recorded what it did.
 fn run<R>(
     handle: usize,
-    name: &'static str,
+    name: EntryPointKind,
     function: usize,
     call: impl FnOnce() -> R,
 ) -> (R, Actor) {
@@ -190,7 +207,7 @@ fn run<R>(
         // An armed fault excuses a slow call. But LooksAlive must be quick even if the test has
         // broken something outside the library, such as the application (`Fault::Outside`).
         let is_timed =
-            state.faults.armed.is_none_or(|fault| fault == Fault::Outside && name == "LooksAlive");
+            state.faults.armed.is_none_or(|fault| fault == Fault::Outside && name == LooksAlive);
         (id, is_timed.then_some(state.faults.changes))
     });
 
@@ -205,7 +222,7 @@ fn run<R>(
     // Arbitration has its own limit of many seconds. A call is also excused if a fault was armed or
     // disarmed while it ran.
     if took > TIME_LIMIT
-        && name != "Arbitrate"
+        && name != Arbitrate
         && fault_changes == Some(state::with(|state| state.faults.changes))
     {
         let took = took.saturating_sub(system::scheduling_delay().saturating_sub(delay_before));
@@ -246,7 +263,7 @@ fn run<R>(
         }
     }
 
-    if !matches!(name, "Online" | "Offline") {
+    if !matches!(name, Online | Offline) {
         state::with(|state| state.results.insert(name, actor.last_place()));
     }
     (result, actor)
@@ -280,7 +297,7 @@ fn open(import: &Import, table: Table, arguments: &Arguments) -> usize {
     arguments.0[0] = guarded.address;
 
     state::with(|state| state.resources.insert(handle, Resource::new(name, key)));
-    let (resid, actor) = enter(import, handle, &arguments);
+    let (resid, actor) = enter(import, Open, handle, &arguments);
     let place = actor.last_place();
 
     let findings = state::with(|state| {
@@ -300,7 +317,7 @@ fn open(import: &Import, table: Table, arguments: &Arguments) -> usize {
             findings.push(Finding::error(
                 Rule::Open,
                 text,
-                state::function_stack(import.original, "Open"),
+                state::function_stack(import.original, Open),
             ));
         }
 
@@ -317,18 +334,24 @@ fn open(import: &Import, table: Table, arguments: &Arguments) -> usize {
 }
 
 /// Online or Offline.
-fn transition(import: &Import, handle: usize, pending: Phase, arguments: &Arguments) -> usize {
+fn transition(
+    import: &Import,
+    entry: EntryPointKind,
+    handle: usize,
+    pending: Phase,
+    arguments: &Arguments,
+) -> usize {
     if pending == Phase::OnlinePending {
         lab::before_online(handle);
     }
     state::with(|state| {
-        state.results.insert(import.name, state::function_stack(import.original, import.name));
+        state.results.insert(entry, state::function_stack(import.original, entry));
         if let Some(resource) = state.resources.get_mut(&handle) {
             resource.begin(pending);
         }
     });
 
-    let (result, actor) = enter(import, handle, arguments);
+    let (result, actor) = enter(import, entry, handle, arguments);
     let event: usize = if pending == Phase::OnlinePending { arguments.read(1) } else { 0 };
 
     let findings = state::with(|state| {
@@ -347,7 +370,7 @@ fn transition(import: &Import, handle: usize, pending: Phase, arguments: &Argume
             _ => Phase::Failed,
         };
         resource.phase = phase;
-        state.results.insert(import.name, actor.last_place());
+        state.results.insert(entry, actor.last_place());
         matches!(phase, Phase::Stopped(_)).then(|| {
             resource::still_running(state, handle, "Offline returns 0", &actor.last_place())
         })
@@ -361,7 +384,7 @@ fn transition(import: &Import, handle: usize, pending: Phase, arguments: &Argume
 }
 
 /// Terminate or Close.
-fn stop(import: &Import, handle: usize, arguments: &Arguments) -> usize {
+fn stop(import: &Import, entry: EntryPointKind, handle: usize, arguments: &Arguments) -> usize {
     let attempt_to_stop = state::with(|state| {
         let resource = state.resources.get_mut(&handle)?;
         resource.stops += 1;
@@ -370,7 +393,7 @@ fn stop(import: &Import, handle: usize, arguments: &Arguments) -> usize {
         (!resource.is_in_transition_call).then_some(resource.attempt)
     });
 
-    let (result, _) = enter(import, handle, arguments);
+    let (result, _) = enter(import, entry, handle, arguments);
     state::with(|state| {
         let Some(resource) = state.resources.get_mut(&handle) else { return };
         resource.stops -= 1;
@@ -378,53 +401,47 @@ fn stop(import: &Import, handle: usize, arguments: &Arguments) -> usize {
             resource.phase = Phase::Stopped("Terminate has returned");
             resource.is_preempted = false;
         }
-        if import.name == "Close" {
+        if entry == Close {
             state.resources.remove(&handle);
         }
     });
 
-    if import.name == "Close" {
+    if entry == Close {
         lab::after_close(handle);
     }
     result
 }
 
 /// LooksAlive or IsAlive.
-fn poll(import: &Import, handle: usize, arguments: &Arguments) -> usize {
-    let (result, actor) = enter(import, handle, arguments);
+fn poll(import: &Import, entry: EntryPointKind, handle: usize, arguments: &Arguments) -> usize {
+    let (result, actor) = enter(import, entry, handle, arguments);
     let is_healthy = result as u32 != 0;
     let find_started_process = |state: &State| {
         let mut running = state.in_service().into_iter();
-        running.find(|(kind, _, entry)| {
-            *kind == Kind::Process
-                && entry.resource == handle
-                && entry.site.stack.entry_point == import.name
+        running.find(|(kind, _, held)| {
+            *kind == Kind::Process && held.resource == handle && held.site.stack.is_from(entry)
         })
     };
 
     let finding = state::with(|state| {
         // A slow check continues on a thread, and may be running a client program.
-        let is_checking =
-            |actor: &Actor| actor.resource == handle && actor.entry_point == import.name;
-        if let Some((_, _, entry)) = find_started_process(state)
+        let is_checking = |actor: &Actor| actor.resource == handle && actor.entry_point == entry;
+        if let Some((_, _, held)) = find_started_process(state)
             && !state.actors.values().any(is_checking)
             && is_healthy
             && state.faults.armed.is_some()
         {
             let text = format!(
-                "{} starts a process here and leaves it running; leave restarts to the cluster",
-                import.name
+                "{entry} starts a process here and leaves it running; leave restarts to the cluster"
             );
-            return Some(Finding::error(Rule::Health, text, entry.site.stack.clone()));
+            return Some(Finding::error(Rule::Health, text, held.site.stack.clone()));
         }
 
         let [looks_alive, is_alive] = &mut state.resources.get_mut(&handle)?.logging_polls;
-        let count = if import.name == "IsAlive" { is_alive } else { looks_alive };
+        let count = if entry == IsAlive { is_alive } else { looks_alive };
         *count = if actor.log_lines > 0 && is_healthy { count.saturating_add(1) } else { 0 };
-        let text = format!(
-            "{} writes to the cluster log here at every poll of a healthy resource",
-            import.name
-        );
+        let text =
+            format!("{entry} writes to the cluster log here at every poll of a healthy resource");
         (*count == LOGGING_POLLS)
             .then(|| Finding::error(Rule::Log, text, actor.last_log.clone().unwrap_or_default()))
     });
@@ -438,7 +455,7 @@ fn poll(import: &Import, handle: usize, arguments: &Arguments) -> usize {
 
 /// ResourceControl or ResourceTypeControl. The output buffer and BytesReturned are filled with a
 /// pattern beforehand, which reveals what the library leaves unset.
-fn control(import: &Import, handle: usize, original: &Arguments) -> usize {
+fn control(import: &Import, entry: EntryPointKind, handle: usize, original: &Arguments) -> usize {
     // Argument positions. Each buffer is followed by its size.
     const INPUT: usize = 2;
     const OUTPUT: usize = 4;
@@ -454,7 +471,7 @@ fn control(import: &Import, handle: usize, original: &Arguments) -> usize {
     arguments.0[OUTPUT] = output.address;
     arguments.write(RETURNED, UNSET);
 
-    let (result, actor) = enter(import, handle, &arguments);
+    let (result, actor) = enter(import, entry, handle, &arguments);
     let is_set = arguments.read::<u32>(RETURNED) != UNSET;
     if !is_set {
         arguments.write(RETURNED, 0_u32);
@@ -495,7 +512,7 @@ fn control(import: &Import, handle: usize, original: &Arguments) -> usize {
         let place = actor.last_place();
         state::report_for(
             handle,
-            Finding::error(Rule::Control, format!("for {code}, {} {problem}", import.name), place),
+            Finding::error(Rule::Control, format!("for {code}, {entry} {problem}"), place),
         );
     }
     result

@@ -9,6 +9,8 @@
 use std::sync::{Mutex, OnceLock};
 use std::time::Instant;
 
+use wolfden_api::EntryPointKind;
+
 use super::{callbacks, effects, entry_points, memory, state};
 
 pub(super) const ARGUMENTS: usize = 16;
@@ -34,7 +36,7 @@ pub(super) struct Import {
 pub(super) enum Effect {
     Allocator(memory::Function),
     Call(effects::Behaviour),
-    EntryPoint(entry_points::Table),
+    EntryPoint(EntryPointKind, entry_points::Table),
     Callback(callbacks::Callback),
 }
 
@@ -109,7 +111,7 @@ fn dispatch(index: usize, arguments: &Arguments) -> usize {
     match import.effect {
         Effect::Allocator(function) => memory::call(import, function, arguments),
         Effect::Call(behaviour) => effects::call(import, behaviour, arguments),
-        Effect::EntryPoint(table) => entry_points::call(import, table, arguments),
+        Effect::EntryPoint(entry, table) => entry_points::call(import, entry, table, arguments),
         Effect::Callback(callback) => callbacks::call(import, callback, arguments),
     }
 }

@@ -8,6 +8,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use wolfden_api::EntryPointKind;
+
 use super::state::{self, Site, State};
 use crate::protocol::{Finding, Stack};
 use crate::rules::Rule;
@@ -149,7 +151,7 @@ impl Locks {
 /// used the opposite order.
 fn check_order(state: &mut State, site: &Arc<Site>, lock: usize) -> Option<Finding> {
     let actor = state.actor()?;
-    let can_overlap = actor.is_worker || actor.entry_point == "Terminate";
+    let can_overlap = actor.is_worker || actor.entry_point == EntryPointKind::Terminate;
     // Under a third lock both orders may be safe.
     let [(held, _)] = actor.locks[..] else { return None };
     if held == lock || state.locks.order.len() >= MAX_REMEMBERED {

@@ -8,6 +8,7 @@ use resapi_sys_mock::abi::{
     CLUSTER_RESOURCE_STATE, ClusterResourceFailed, ClusterResourceOffline,
     ClusterResourceOfflinePending, ClusterResourceOnline, ClusterResourceOnlinePending,
 };
+use wolfden_api::EntryPointKind::{self, Offline, Online};
 
 use super::lab::Leaks;
 use super::state::{self, Actor, LateSleeps, Site, State};
@@ -118,7 +119,11 @@ impl Resource {
     /// Applies a status report from a thread that descends from `entry_point`. `Err` describes why
     /// the report is invalid.
     #[allow(non_upper_case_globals)]
-    fn accept(&mut self, report: Report, entry_point: &str) -> Result<(), String> {
+    fn accept(
+        &mut self,
+        report: Report,
+        entry_point: Option<EntryPointKind>,
+    ) -> Result<(), String> {
         let name = match report.state {
             ClusterResourceOnline => "Online",
             ClusterResourceOffline => "Offline",
@@ -158,7 +163,9 @@ impl Resource {
             (_, ClusterResourceFailed)
             | (Phase::Online | Phase::Failed, ClusterResourceOffline) => Phase::Failed,
             // Offline may be called while Online is pending.
-            (Phase::OfflinePending, _) if entry_point == "Online" => return Ok(()),
+            (Phase::OfflinePending, _) if entry_point == Some(Online) => {
+                return Ok(());
+            }
             (Phase::OnlinePending, _) => {
                 self.phase = Phase::Failed;
                 return Err(format!(
@@ -187,7 +194,7 @@ impl Resource {
 /// The library reports the status of the resource with this handle.
 pub(super) fn on_report(handle: usize, report: Report, site: &Site) {
     let findings = state::with(|state| {
-        let origin = state.actor().map(|actor| (actor.entry_point, actor.last_work.clone()));
+        let origin = state.actor().map(|actor| (Some(actor.entry_point), actor.last_work.clone()));
         let (entry_point, last_work) = origin.unwrap_or_default();
         let error = |text: String| vec![Finding::error(Rule::Status, text, site.stack.clone())];
         let Some(resource) = state.resources.get_mut(&handle) else {
@@ -207,7 +214,7 @@ pub(super) fn on_report(handle: usize, report: Report, site: &Site) {
 
         let after = resource.phase;
         if after != before {
-            let call = if before == Phase::OfflinePending { "Offline" } else { "Online" };
+            let call = if before == Phase::OfflinePending { Offline } else { Online };
             let place = match last_work {
                 Some(cause) if after == Phase::Failed => cause.stack.clone(),
                 _ => site.stack.clone(),
@@ -250,10 +257,8 @@ pub(super) fn still_running(
 /// stopped.
 pub(super) fn on_service_work(site: &Site, work: &str) {
     let finding = state::with(|state| {
-        let handle = state
-            .actor()
-            .filter(|actor| actor.is_worker && actor.entry_point == "Online")?
-            .resource;
+        let handle =
+            state.actor().filter(|actor| actor.is_worker && actor.entry_point == Online)?.resource;
         let when = match state.resources.get(&handle) {
             Some(resource @ Resource { phase: Phase::Stopped(when), .. })
                 if !resource.is_being_stopped() =>
@@ -311,7 +316,7 @@ pub(super) fn on_worker_ended(worker: &Actor) {
             resource.last_wait = Some((Instant::now(), site.stack.clone()));
         }
 
-        let is_transition_worker = matches!(worker.entry_point, "Online" | "Offline");
+        let is_transition_worker = matches!(worker.entry_point, Online | Offline);
         if is_transition_worker && resource.attempt == worker.attempt {
             resource.last_worker = Some(worker.last_place());
         }
@@ -330,7 +335,7 @@ pub(super) fn check_abandoned(handle: usize) {
             && !resource.is_in_transition_call;
         let can_report = |actor: &Actor| {
             actor.is_worker
-                && (actor.resource == handle || !matches!(actor.entry_point, "Online" | "Offline"))
+                && (actor.resource == handle || !matches!(actor.entry_point, Online | Offline))
         };
         let is_abandoned = is_pending && !state.actors.values().any(can_report);
         if is_abandoned { resource.last_worker.clone() } else { None }

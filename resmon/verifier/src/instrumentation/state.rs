@@ -12,6 +12,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
+use wolfden_api::EntryPointKind;
+
 use super::faults::Faults;
 use super::ledger::Ledger;
 use super::locks::Locks;
@@ -72,7 +74,7 @@ pub(super) struct Actor {
     /// The handle of the resource that it works for; 0 for none.
     pub(super) resource: usize,
     /// The entry point, or the one that the thread descends from.
-    pub(super) entry_point: &'static str,
+    pub(super) entry_point: EntryPointKind,
     pub(super) is_worker: bool,
     /// The address of its function.
     pub(super) function: usize,
@@ -123,7 +125,7 @@ pub(super) struct LateSleeps {
 }
 
 impl Actor {
-    pub(super) fn new(resource: usize, entry_point: &'static str, function: usize) -> Actor {
+    pub(super) fn new(resource: usize, entry_point: EntryPointKind, function: usize) -> Actor {
         Actor {
             resource,
             entry_point,
@@ -160,7 +162,8 @@ impl Actor {
     }
 
     pub(super) fn is_poll(&self) -> bool {
-        !self.is_worker && matches!(self.entry_point, "IsAlive" | "LooksAlive")
+        !self.is_worker
+            && matches!(self.entry_point, EntryPointKind::IsAlive | EntryPointKind::LooksAlive)
     }
 }
 
@@ -192,9 +195,9 @@ pub(super) struct State {
     pub(super) ledger: Ledger,
     pub(super) faults: Faults,
     /// Where each entry point's last result came from.
-    pub(super) results: BTreeMap<&'static str, Stack>,
+    pub(super) results: BTreeMap<EntryPointKind, Stack>,
     /// Where each entry point's function begins.
-    pub(super) entry_points: BTreeMap<&'static str, Stack>,
+    pub(super) entry_points: BTreeMap<EntryPointKind, Stack>,
     pub(super) locks: Locks,
     pub(super) threads: Threads,
     /// In a lab: what closed resources have left behind.
@@ -277,7 +280,8 @@ pub(super) fn add_module(module: Module) -> bool {
 
 /// Builds a stack from the addresses that belong to the innermost instrumented library. Also
 /// returns whether that library is written in Rust.
-fn stack_of(addresses: &[usize], entry_point: &str) -> (Stack, bool) {
+fn stack_of(addresses: &[usize], entry_point: Option<EntryPointKind>) -> (Stack, bool) {
+    let entry_point = entry_point.map_or("", EntryPointKind::name);
     let modules = MODULES.read().unwrap_or_else(PoisonError::into_inner);
     let module = addresses
         .iter()
@@ -295,15 +299,15 @@ fn stack_of(addresses: &[usize], entry_point: &str) -> (Stack, bool) {
 }
 
 /// The beginning of a function as a stack.
-pub(super) fn function_stack(function: usize, entry_point: &str) -> Stack {
-    stack_of(&[function], entry_point).0
+pub(super) fn function_stack(function: usize, entry_point: EntryPointKind) -> Stack {
+    stack_of(&[function], Some(entry_point)).0
 }
 
 /// Like [`stack_of`], for a backtrace of this thread. If a tail call has left no frame in the
 /// library, the actor's function is used instead.
 pub(super) fn thread_stack(addresses: &[usize]) -> (Stack, bool) {
     let actor = with(|state| {
-        state.actor().map(|actor| (actor.function, actor.entry_point, actor.origin.clone()))
+        state.actor().map(|actor| (actor.function, Some(actor.entry_point), actor.origin.clone()))
     });
     let (function, entry_point, origin) = actor.unwrap_or_default();
 

@@ -6,6 +6,7 @@ use resapi_sys_mock::abi::{
     PSET_RESOURCE_STATUS_ROUTINE,
 };
 use resapi_sys_mock::host::HostTable;
+use wolfden_api::EntryPointKind;
 
 pub const IS_SUPPORTED: bool = false;
 
@@ -49,4 +50,4 @@ pub fn caller_location() -> Option<String> {
     None
 }
 
-pub fn on_forbidden_call(_function: &str, _entry_point: Option<&str>, _text: &str) {}
+pub fn on_forbidden_call(_function: &str, _entry_point: Option<EntryPointKind>, _text: &str) {}

@@ -176,7 +176,7 @@ impl ScenarioCluster {
                 })?)
             }
             Fault::EntryPoint { resource, entry, fault, once, nodes } => {
-                let body = EntryPointFault::new(entry, *fault, *once, nodes.clone());
+                let body = EntryPointFault::new(*entry, *fault, *once, nodes.clone());
                 let view = self.client.lab()?.inject_fault(resource, &body).await?;
                 let is_wanted = |node: &&String| nodes.is_empty() || nodes.contains(node);
                 for node in view.silent.iter().filter(is_wanted) {

@@ -16,7 +16,7 @@ use resmon::protocol::{
 use wolfden_api::codes::win32;
 use wolfden_api::names::same;
 use wolfden_api::object::Object;
-use wolfden_api::{Guid, Refusal};
+use wolfden_api::{EntryPointKind, Guid, Refusal};
 use wolfden_view::trace::{EntryPointFault, FaultKind, FaultsView, HealthCheck, HealthCheckView};
 use wolfden_view::{ViewContext, code_name, lookup};
 
@@ -81,8 +81,12 @@ async fn check_health(
     hop: Hop,
     JsonBody(body): JsonBody<HealthCheck>,
 ) -> ApiResult<Json<HealthCheckView>> {
-    let entry_point = find_entry_point(&body.entry_point, &["LooksAlive", "IsAlive"])?;
-    let code = if entry_point == "IsAlive" { CALL_IS_ALIVE } else { CALL_LOOKS_ALIVE };
+    let entry_point = find_entry_point(
+        &body.entry_point,
+        &[EntryPointKind::LooksAlive, EntryPointKind::IsAlive],
+    )?;
+    let code =
+        if entry_point == EntryPointKind::IsAlive { CALL_IS_ALIVE } else { CALL_LOOKS_ALIVE };
     let resource = api.resource_of_request(&name, hop).await?;
     let reply = api.control(&Object::Resource(resource), code, Vec::new(), hop).await?;
 
@@ -90,7 +94,7 @@ async fn check_health(
         win32::ERROR_SUCCESS => {
             let has_returned_true = reply.output.iter().any(|byte| *byte != 0);
             let result = has_returned_true && passes_slow_check(&api, &name, resource, hop).await?;
-            return Ok(Json(HealthCheckView { entry_point: entry_point.to_owned(), result }));
+            return Ok(Json(HealthCheckView { entry_point, result }));
         }
         win32::ERROR_RESOURCE_NOT_ONLINE => {
             format!(
@@ -164,7 +168,7 @@ async fn inject(
     JsonBody(body): JsonBody<EntryPointFault>,
 ) -> ApiResult<Json<FaultsView>> {
     let resource = api.resource_of_request(&name, hop).await?;
-    let entry_point = find_entry_point(&body.entry_point, &FAULT_ENTRY_POINTS)?.to_owned();
+    let entry_point = find_entry_point(&body.entry_point, &FAULT_ENTRY_POINTS)?;
     let fault =
         InjectedFault { resource, entry_point, fault: to_fault(&body)?, is_once: body.once };
 
@@ -235,10 +239,11 @@ fn merge(faults: &mut Vec<EntryPointFault>, new: EntryPointFault) {
     }
 }
 
-/// The exact spelling of one of the `allowed` entry points.
-fn find_entry_point(name: &str, allowed: &[&'static str]) -> Result<&'static str, Refusal> {
-    allowed.iter().copied().find(|candidate| same(candidate, name)).ok_or_else(|| {
-        let text = format!("'{name}' is not one of these entry points: {}.", allowed.join(", "));
+/// Finds one of the `allowed` entry points, ignoring case.
+fn find_entry_point(name: &str, allowed: &[EntryPointKind]) -> Result<EntryPointKind, Refusal> {
+    allowed.iter().copied().find(|candidate| same(candidate.name(), name)).ok_or_else(|| {
+        let names: Vec<&str> = allowed.iter().map(|entry| entry.name()).collect();
+        let text = format!("'{name}' is not one of these entry points: {}.", names.join(", "));
         Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("EntryPoint", name)
     })
 }
@@ -260,5 +265,5 @@ fn to_fault(body: &EntryPointFault) -> Result<Fault, Refusal> {
 
 pub(super) fn fault_view(injected: InjectedFault, node: &str) -> EntryPointFault {
     let InjectedFault { entry_point, fault, is_once, .. } = injected;
-    EntryPointFault::new(&entry_point, fault, is_once, vec![node.to_owned()])
+    EntryPointFault::new(entry_point, fault, is_once, vec![node.to_owned()])
 }

@@ -57,7 +57,7 @@ pub(in crate::rest) async fn list(
 
 #[cfg(test)]
 mod tests {
-    use wolfden_api::{Guid, Time};
+    use wolfden_api::{EntryPointKind, Guid, Time};
     use wolfden_view::FindingKind;
 
     use super::*;
@@ -71,7 +71,7 @@ mod tests {
             resource_type: "A".into(),
             resource: Some(Guid(1)),
             resource_name: Some("one".into()),
-            entry_point: Some("Online".into()),
+            entry_point: Some(EntryPointKind::Online),
             thread: "entry point".into(),
             call: "MoveClusterGroup".into(),
         };

@@ -11,6 +11,7 @@ use axum::http::{Method, Uri};
 use axum::response::{IntoResponse, Response};
 use futures_util::future::join_all;
 use resmon::protocol::TraceKind;
+use wolfden_api::EntryPointKind;
 use wolfden_api::codes::win32;
 use wolfden_engine::state::{Node, NodeState};
 use wolfden_node::monitors::traces::StoredRecord;
@@ -120,7 +121,7 @@ fn traced_online_ms(records: &[StoredRecord]) -> Option<u64> {
     let mut called_us = None;
     let mut duration_us = None;
     for StoredRecord { record, .. } in
-        records.iter().filter(|stored| stored.record.name == "Online")
+        records.iter().filter(|stored| stored.record.name == EntryPointKind::Online.name())
     {
         if record.kind == TraceKind::EntryPoint {
             called_us = Some(record.start_us);

@@ -5,9 +5,9 @@
 
 use std::time::Duration;
 
-use wolfden_api::Witness;
 use wolfden_api::call;
 use wolfden_api::rpc::Kind;
+use wolfden_api::{EntryPointKind, Witness};
 use wolfden_engine::quorum::Model;
 use wolfden_engine::state::RULE_TYPES;
 use wolfden_view::admin_command::AdminCommand;
@@ -285,8 +285,8 @@ pub(super) fn parse_entry_point_fault(
     symbols: &mut SymbolTable,
 ) -> ParseResult {
     let resource = tokens.resource(symbols)?;
-    let name = tokens.one_of("an entry point", &ENTRY_POINTS)?;
-    let entry = ENTRY_POINTS.into_iter().find(|entry| *entry == name).expect("it is one of them");
+    let name = tokens.one_of("an entry point", &ENTRY_POINTS.map(EntryPointKind::name))?;
+    let entry = EntryPointKind::from_name(&name).expect("it is one of them");
     let fault = match tokens.one_of("a fault", &["fail", "hang", "lie", "delay"])?.as_str() {
         "fail" => call::Fault::Fail(tokens.number("a Win32 code")?),
         "hang" => call::Fault::Hang,
@@ -596,7 +596,7 @@ fn parse_behaviour(keyword: &str, tokens: &mut Tokens) -> Result<Behaviour, Synt
 fn parse_health_check(tokens: &mut Tokens) -> Option<HealthCheck> {
     [HealthCheck::LooksAlive, HealthCheck::IsAlive]
         .into_iter()
-        .find(|check| tokens.accept(check.entry_point()))
+        .find(|check| tokens.accept(check.entry_point().name()))
 }
 
 /// Parses an optional `COUNT times`. The default is `u32::MAX`, so that the call always fails.
