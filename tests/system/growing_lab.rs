@@ -425,11 +425,10 @@ fn stops_and_starts_wait_and_logs_need_no_node() {
     );
     assert!(combined_output(&run_cli(&test_dir, &["log", "--node", "n2"])).contains(last_line));
 
-    // One of three has no quorum, however long it is waited for.
-    assert_eq!(
-        lab.request_ok("POST", "/lab/nodes/n1/start?wait=1", json!({ "PreventQuorum": true }))["TimedOut"],
-        true
-    );
+    // One of three has no quorum, so there is nothing to wait for.
+    let alone =
+        lab.request_ok("POST", "/lab/nodes/n1/start?wait=60", json!({ "PreventQuorum": true }));
+    assert!(alone["Failure"].as_str().is_some_and(|text| text.contains("no quorum")), "{alone}");
     lab.post_and_wait("/lab/start", Value::Null);
     assert_eq!(column(&lab.get("/nodes"), "State"), "Up Up Up");
     lab.shutdown();

@@ -265,10 +265,11 @@ fn run(cluster: Cluster) -> ExitCode {
         Command::Witness(args::Witness::Serve { dir, listen }) => {
             finish(commands::quorum::cloud_witness::serve(&dir, listen, common.json), common.json)
         }
-        Command::Demo(demo) => lab_lifecycle::demo(demo, common.json)
+        Command::Demo(demo) => lab_lifecycle::demo(demo, &common)
             .unwrap_or_else(|error| finish(Err(error), common.json)),
-        Command::Up(up) => lab_lifecycle::up(up, common.json)
-            .unwrap_or_else(|error| finish(Err(error), common.json)),
+        Command::Up(up) => {
+            lab_lifecycle::up(up, &common).unwrap_or_else(|error| finish(Err(error), common.json))
+        }
         Command::Lab(args::Lab::List) => {
             finish(lab_lifecycle::list(common.json, &mut std::io::stdout().lock()), common.json)
         }

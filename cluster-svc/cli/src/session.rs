@@ -1,4 +1,4 @@
-//! The [`Session`] that each command uses to send requests, wait for changes to settle and print
+//! The [`Session`] that each command uses to send requests, wait for changes to finish and print
 //! results.
 
 use std::cell::RefCell;
@@ -8,17 +8,16 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use serde::Serialize;
 use wolfden_api::RequestError;
-use wolfden_api::codes::win32::{
-    ERROR_ACCESS_DENIED, ERROR_IO_PENDING, ERROR_RESMON_ONLINE_FAILED,
-};
+use wolfden_api::codes::win32::{ERROR_ACCESS_DENIED, ERROR_IO_PENDING};
 use wolfden_api::rpc::Kind;
 use wolfden_client::discovery::{default_address, local_endpoint};
 use wolfden_client::resolver::{self, Destination};
 use wolfden_client::rest::{self, Call, Client};
 use wolfden_client::token;
 use wolfden_view::Accepted;
-use wolfden_view::admin_command;
-use wolfden_view::states::ResourceState;
+use wolfden_view::admin_command::{self, AdminCommand, CommandLine};
+use wolfden_view::request::RunCommand;
+use wolfden_view::wait::{Goal, Wait, timeout_error};
 
 use super::args::Common;
 use super::cluster_exe_syntax::output_format;
@@ -30,7 +29,7 @@ pub(super) struct Session {
     pub(super) client: Client,
     /// Print the response as JSON.
     pub(super) json: bool,
-    /// Seconds to wait for an object to settle.
+    /// Seconds to wait for the consequences of a change.
     pub(super) wait: Option<u32>,
     /// Print the columns of cluster.exe.
     pub(super) is_legacy: bool,
@@ -58,21 +57,24 @@ const MAX_OUTAGE: Duration = Duration::from_secs(60);
 
 /// Tracks how long polls have been failing.
 #[derive(Default)]
-pub(super) struct Outage {
+struct Outage {
     since: Option<Instant>,
 }
 
 impl Outage {
     /// Whether to retry: the error is transient and the outage shorter than `MAX_OUTAGE`. `due` is
     /// when the failed response was expected.
-    pub(super) fn should_retry(&mut self, error: &rest::Error, due: Instant) -> bool {
+    fn should_retry(&mut self, error: &rest::Error, due: Instant) -> bool {
         let since = *self.since.get_or_insert_with(|| due.min(Instant::now()));
-        error.is_transient() && since.elapsed() < MAX_OUTAGE
+        // A poll changes nothing, so it can be repeated whatever has become of it.
+        let is_lost =
+            matches!(error, rest::Error::OutcomeUnknown { .. } | rest::Error::Interrupted { .. });
+        (is_lost || error.is_transient()) && since.elapsed() < MAX_OUTAGE
     }
 }
 
 /// The error for a change that was accepted but whose result cannot be read.
-pub(super) fn result_unreadable(error: &rest::Error) -> anyhow::Error {
+fn result_unreadable(error: &rest::Error) -> anyhow::Error {
     let message = format!("the request was accepted, but its result cannot be read: {error}");
     state_not_reached(ERROR_IO_PENDING, message)
 }
@@ -212,59 +214,62 @@ impl Session {
         self.print(&object, || output::format_list(&object))
     }
 
-    /// Requests a change, waits for its object to settle if `--wait` was given, and prints the
-    /// resulting state.
+    /// Requests a change, waits for its consequences if `--wait` was given, and prints the
+    /// resulting state and the verdict.
     pub(super) async fn change(&self, call: Call<Accepted>) -> Result<()> {
-        self.change_and_settle(call).await.map(drop)
-    }
-
-    /// Like [`Session::change`]; with `--wait`, the object must end up online.
-    pub(super) async fn bring_online(&self, call: Call<Accepted>) -> Result<()> {
-        self.change_and_settle(call).await?.as_ref().map_or(Ok(()), check_online)
-    }
-
-    /// Like [`Session::change`]; with `--wait`, returns the state in which the object has settled.
-    pub(super) async fn change_and_settle(&self, call: Call<Accepted>) -> Result<Option<Accepted>> {
         let accepted = self.send_and_wait(call, self.wait).await?;
-        self.print(&accepted, || {
+        self.print_accepted(&accepted)?;
+        self.report_verdict(&accepted)
+    }
+
+    /// Prints the object after a change.
+    pub(super) fn print_accepted(&self, accepted: &Accepted) -> Result<()> {
+        self.print(accepted, || {
             if self.is_legacy {
-                output_format::render_accepted(&accepted)
+                output_format::render_accepted(accepted)
             } else {
-                format_accepted(&accepted)
+                format_accepted(accepted)
             }
-        })?;
-        self.check_settled(&accepted)?;
-        Ok(self.wait.map(|_| accepted))
+        })
     }
 
-    /// Fails if `--wait` has run out before the object settled.
-    pub(super) fn check_settled(&self, accepted: &Accepted) -> Result<()> {
-        if accepted.pending
-            && let Some(seconds) = self.wait
-        {
-            let message = format!(
-                "the request was accepted, but the object has not settled in {seconds} seconds; \
-                 the operation continues"
-            );
-            return Err(state_not_reached(ERROR_IO_PENDING, message));
+    /// With `--wait`, prints what the service has not awaited, and fails if the wait has run out or
+    /// the service says that the change has failed.
+    pub(super) fn report_verdict(&self, accepted: &Accepted) -> Result<()> {
+        let Some(seconds) = self.wait else { return Ok(()) };
+        if !self.json && !self.is_legacy {
+            self.print_text(&accepted.not_awaited.join("\n"))?;
         }
-        Ok(())
+
+        if accepted.pending {
+            let timeout = timeout_error(seconds.into(), &accepted.waiting_for);
+            return Err(state_not_reached(timeout.code, timeout.message));
+        }
+        match &accepted.failure {
+            Some(failure) => Err(state_not_reached(failure.code, failure.message.clone())),
+            None => Ok(()),
+        }
     }
 
-    /// Requests a change and waits up to `wait` seconds for its object to settle. The wait uses
-    /// separate read-only requests, so if the responding node goes away they can be retried, and
-    /// the change is still known to have been made.
+    /// The body that asks the service to carry out a command. The service responds at once;
+    /// [`Session::send_and_wait`] does the waiting.
+    pub(super) fn command_body(&self, command: AdminCommand) -> RunCommand {
+        RunCommand { words: CommandLine { command, wait: self.wait.map(|_| 0) }.words() }
+    }
+
+    /// Requests a change and waits up to `wait` seconds for its consequences.
     pub(super) async fn send_and_wait(
         &self,
         call: Call<Accepted>,
         wait: Option<u32>,
     ) -> Result<Accepted> {
-        let deadline = Instant::now() + Duration::from_secs(u64::from(wait.unwrap_or(0)));
+        let Some(seconds) = wait else { return Ok(call.await?) };
+        let deadline = Instant::now() + Duration::from_secs(seconds.into());
 
         // Retry while the object is busy. A failing resource restarts and fails over by itself, so
         // the caller cannot know when it will accept a change.
-        let mut accepted = loop {
-            match call.clone().await {
+        let accepted = loop {
+            match call.clone().wait(0).await {
                 Err(error) if is_busy(&error) && Instant::now() < deadline => {
                     tokio::time::sleep(RETRY_INTERVAL).await
                 }
@@ -272,30 +277,38 @@ impl Session {
             }
         };
 
+        let Some(token) = &accepted.wait_token else { return Ok(accepted) };
+        let last = self.continue_wait(token, deadline).await?;
+        Ok(Accepted { note: accepted.note, id: accepted.id, import: accepted.import, ..last })
+    }
+
+    /// Asks the service until a change has finished, or until `deadline`. These requests change
+    /// nothing, so they can be repeated if the responding node goes away.
+    pub(super) async fn continue_wait(&self, token: &str, deadline: Instant) -> Result<Accepted> {
+        // Outside a lab, nothing is left to report that the last service has stopped.
+        let ends_with_silence = Wait::from_token(token)
+            .is_ok_and(|wait| wait.goal == Goal::Stopped && wait.fault.is_none());
+        // Stale answers are expected while a node starts or stops, and are not printed.
+        let client = self.client.clone().on_stale_read(|| ());
+
         let mut outage = Outage::default();
-        while accepted.pending
-            && wait.is_some()
-            && let Some(poll) = self.client.settled(&accepted)
-        {
+        loop {
             let remaining = deadline.saturating_duration_since(Instant::now());
-            let seconds =
-                u32::try_from(remaining.as_secs()).unwrap_or(MAX_LONG_POLL_S).min(MAX_LONG_POLL_S);
+            let seconds = remaining.as_secs_f64().round().min(MAX_LONG_POLL_S.into()) as u32;
             let due = Instant::now() + Duration::from_secs(seconds.into());
-            match poll.wait(seconds).await {
-                Ok(settled) => {
-                    outage = Outage::default();
-                    accepted = merge_poll(accepted, settled);
+            match client.continue_wait(token).wait(seconds).await {
+                Ok(progress) if !progress.pending || Instant::now() >= deadline => {
+                    return Ok(Accepted { timed_out: progress.pending, ..progress });
                 }
-                Err(error) if !remaining.is_zero() && outage.should_retry(&error, due) => {
-                    tokio::time::sleep(RETRY_INTERVAL).await;
+                Ok(_) => outage = Outage::default(),
+                Err(rest::Error::NoResponse(_)) if ends_with_silence => {
+                    return Ok(Accepted::done_at(0));
                 }
+                Err(error) if !remaining.is_zero() && outage.should_retry(&error, due) => {}
                 Err(error) => return Err(result_unreadable(&error)),
             }
-            if remaining.is_zero() {
-                break;
-            }
+            tokio::time::sleep(RETRY_INTERVAL).await;
         }
-        Ok(accepted)
     }
 }
 
@@ -306,24 +319,6 @@ fn is_busy(error: &rest::Error) -> bool {
         refusal.clone().into(),
         RequestError::Refused(refusal) if admin_command::is_busy(&refusal)
     )
-}
-
-/// Adds the note and id of the original response to the result of a poll. An object that has
-/// settled without a state has been deleted.
-fn merge_poll(earlier: Accepted, poll: Accepted) -> Accepted {
-    let merged = Accepted { note: earlier.note, id: earlier.id, ..poll };
-    if !merged.pending {
-        return merged;
-    }
-
-    // A node that is stopping reports no state, but the next poll needs the object's id.
-    Accepted {
-        node: merged.node.or(earlier.node),
-        group: merged.group.or(earlier.group),
-        resource: merged.resource.or(earlier.resource),
-        quorum: merged.quorum.or(earlier.quorum),
-        ..merged
-    }
 }
 
 /// The address of the newest running lab. Prints a note if other labs are running too.
@@ -409,33 +404,6 @@ fn format_accepted(accepted: &Accepted) -> String {
         text.push_str(&format!("{note}\n"));
     }
     text
-}
-
-/// Fails unless the group or resource in the response is online.
-pub(super) fn check_online(accepted: &Accepted) -> Result<()> {
-    let (name, state, cause, waiting) = if let Some(group) = &accepted.group {
-        let cause = group.resources.is_empty().then(|| "it has no resources".to_owned());
-        (&group.name, group.state.to_string(), cause, &group.waiting)
-    } else if let Some(resource) = &accepted.resource {
-        let cause = if resource.state == ResourceState::Failed {
-            resource.last_error.clone()
-        } else {
-            None
-        };
-        (&resource.name, resource.state.to_string(), cause, &resource.waiting)
-    } else {
-        return Ok(());
-    };
-    if state == "Online" {
-        return Ok(());
-    }
-
-    let cause = cause.filter(|cause| !waiting.iter().any(|reason| reason.contains(cause.as_str())));
-    let reasons: Vec<&str> = cause.iter().chain(waiting).map(String::as_str).collect();
-    let reason =
-        if reasons.is_empty() { String::new() } else { format!(": {}", reasons.join("; ")) };
-    let message = format!("'{name}' ended in state {state}{reason}");
-    Err(state_not_reached(ERROR_RESMON_ONLINE_FAILED, message))
 }
 
 #[cfg(test)]

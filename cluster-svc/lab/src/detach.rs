@@ -30,6 +30,9 @@ pub struct DetachedLab {
     pub process_id: u32,
     /// A link that opens the dashboard, once.
     pub dashboard: String,
+    /// With `--wait`: what is still pending, or which role has failed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
 }
 
 /// Runs `command`, which has to run a lab with

@@ -27,6 +27,9 @@ pub enum LabError {
     /// The nodes run, but the cluster has refused a part of the document.
     #[error("the cluster cannot be configured: {0}")]
     Configuration(String),
+    /// With `--wait`: the cluster has not settled in time, or a role has failed.
+    #[error("{0}")]
+    NotStarted(String),
     #[error("a spare disk cannot be created: {0}")]
     Disk(String),
     #[error("the lab cannot run in the background: {0}")]

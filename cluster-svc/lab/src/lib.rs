@@ -74,6 +74,7 @@ use wolfden_server::rest::exposure::Exposure;
 use wolfden_server::startup::init_tracing;
 use wolfden_sim::fault::Fault;
 use wolfden_view::lab::EndRequest;
+use wolfden_view::wait::{Baseline, Goal, Progress, Wait, timeout_error};
 
 use self::client::ClientSlot;
 pub use self::client::command::{PropertiesError, client_properties};
@@ -88,13 +89,12 @@ pub use self::folder::node_list::node_folders;
 use self::folder::{copy_detection, starting_document};
 pub use self::installation::find_built_library;
 use self::nodes::arbitration_observer::RecordReader;
-use self::nodes::{evictions, health, history, status_poll};
+use self::nodes::{evictions, history, settling, status_poll};
 pub use self::options::{DEFAULT_PORT, LabOptions, MAX_DISKS, MAX_NODES, Rebuild};
 pub use self::processes::actions::is_start_failure;
 use self::processes::{actions, membership, startup};
 use self::routes::cloud_witness;
 use self::state::LabState;
-pub use crate::nodes::settling::Unsettled;
 
 /// How long a starting lab waits for the cluster to say what it emulates.
 const DESCRIBE_TIMEOUT: Duration = Duration::from_secs(2);
@@ -220,6 +220,8 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
         is_detached,
         ..
     } = &lab.state.options;
+    let failure = wait_for_start(&lab.state).await.err().map(|failure| failure.message);
+
     let mut remarks = Vec::new();
     // The client starts before the link is printed: whoever sees the link may kill a node at once.
     let is_demo = samples::is_demo(&lab.state);
@@ -297,6 +299,9 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     }
 
     if !is_detached {
+        if let Some(failure) = failure {
+            return Err(LabError::NotStarted(failure));
+        }
         print_line!("Press Ctrl-C to stop the cluster.");
         return Ok(());
     }
@@ -311,8 +316,20 @@ async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
         directory: lab.state.directory.display().to_string(),
         process_id: std::process::id(),
         dashboard: lab.dashboard_url(),
+        failure,
     };
     detach::report_ready(&detached, &lab.state.directory)
+}
+
+/// With `--wait`, waits until the cluster has settled, and fails if a resource has failed.
+async fn wait_for_start(lab: &LabState) -> Result<(), Refusal> {
+    let Some(seconds) = lab.options.wait else { return Ok(()) };
+    let wait = settling::wait_for_nodes(lab, Vec::new(), Goal::NoFailure);
+    let progress = settling::finish(lab, &wait, Duration::from_secs(seconds.into())).await;
+    if !progress.waiting_for.is_empty() {
+        return Err(timeout_error(seconds.into(), &progress.waiting_for));
+    }
+    progress.failure.map_or(Ok(()), Err)
 }
 
 /// Describes how an existing lab differs from the document.
@@ -431,12 +448,10 @@ impl RunningLab {
 
         let timeout =
             if state.options.is_detached { DETACHED_STARTUP_TIMEOUT } else { STARTUP_TIMEOUT };
-        let all_up =
-            async || tokio::time::timeout(timeout, health::wait_until_all_up(state)).await.is_ok();
-        let mut are_all_up = all_up().await;
+        let mut are_all_up = startup::wait_for_members(state, timeout).await;
         if are_all_up && !named_members.is_empty() {
             membership::readmit(state, named_members).await;
-            are_all_up = all_up().await;
+            are_all_up = startup::wait_for_members(state, timeout).await;
         }
         if !are_all_up {
             let text = "some nodes have not joined yet; see their logs";
@@ -455,6 +470,10 @@ impl RunningLab {
             // This folder may hold data, so the lab must remain usable.
             eprintln!("lab: {error}");
             let _ = starting_document::mark_complete(&state.directory);
+        }
+        // With `--wait`, the caller waits for longer or shorter, and reports the result.
+        if self.is_new && state.options.wait.is_none() {
+            creation::wait_for_groups(state).await;
         }
         // A link that loses messages would have disturbed the start.
         nodes::configuration::refresh_sites(state).await;
@@ -476,13 +495,15 @@ impl RunningLab {
         faults::inject(&self.state, fault).await
     }
 
-    /// Checks that no node is joining or leaving, no group is moving and no resource is pending.
-    /// A cluster without quorum has settled if it cannot form one.
-    ///
-    /// # Errors
-    /// What is still in progress.
-    pub async fn check_settled(&self) -> Result<(), Unsettled> {
-        nodes::settling::check_settled(&self.state).await
+    /// What is pending now. Pass it to [`Wait::after`] once a fault has been injected.
+    pub async fn baseline(&self) -> Baseline {
+        settling::baseline(&self.state).await
+    }
+
+    /// What is still pending for `wait`, or its verdict. The times in `wait` are those of the lab's
+    /// clock.
+    pub async fn progress(&self, wait: &Wait) -> Progress {
+        settling::finish(&self.state, wait, Duration::ZERO).await
     }
 
     /// The names of the nodes that are members, in order.

@@ -74,6 +74,9 @@ pub struct LabOptions {
     pub service: Option<Vec<OsString>>,
     /// This process is the one that [`start_detached`](crate::start_detached) waits for.
     pub is_detached: bool,
+    /// `--wait`: how many seconds the start may wait for the cluster to settle. It then fails if
+    /// that takes longer, or if a resource has failed.
+    pub wait: Option<u32>,
     /// Keep running when the terminal is closed, as under `nohup`.
     pub ignores_hang_up: bool,
     /// Write the file by which the `cluster` command finds the lab.
@@ -104,6 +107,7 @@ impl Default for LabOptions {
             cluster_name: None,
             service: None,
             is_detached: false,
+            wait: None,
             ignores_hang_up: false,
             announce: true,
             third_party_clients: ForeignClients::default(),

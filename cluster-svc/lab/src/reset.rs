@@ -18,6 +18,7 @@ use wolfden_view::history::{Fact, Process, RoleSpan, RoleStatus};
 use wolfden_view::lab::ResetRequest;
 use wolfden_view::request::{Resume, Target};
 use wolfden_view::states::{GroupState, NodeState};
+use wolfden_view::wait::{Goal, Scope, Wait};
 use wolfden_view::{GroupView, ResourceView};
 
 use crate::client::ClientSlot;
@@ -25,12 +26,11 @@ use crate::documents::creation::{self, SETTLE_SECONDS, send, wait_for_groups};
 use crate::documents::surroundings;
 use crate::folder::starting_document;
 use crate::nodes::{health, settling};
-use crate::processes::membership;
+use crate::processes::{actions, membership};
 use crate::state::LabState;
 use crate::{discovery, faults, folder};
 
-/// How long the nodes may take to form a cluster again. With the timing of Windows, a service stays
-/// stopped for a minute after it has lost quorum.
+/// How long the nodes may take to form a cluster again, and the cluster to settle.
 const REJOIN_TIMEOUT: Duration = Duration::from_secs(180);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_INTERVAL: Duration = Duration::from_millis(100);
@@ -60,13 +60,12 @@ pub(crate) async fn run(
     }
     surroundings::restore_links(&lab).await?;
 
-    // Votes may still be changing, which would be the first incident of the new history.
-    tokio::select! {
-        () = settling::wait_until_recovered(&lab) => {}
-        // Some clusters never look healthy, such as one whose witness is misconfigured.
-        () = settling::wait_until_settled(&lab) => {}
-        () = tokio::time::sleep(REJOIN_TIMEOUT) => {}
-    }
+    // Votes may still be changing, which would be the first incident of the new history. A group
+    // that is still blocked by another was so in the starting configuration too.
+    wait_for_groups(&lab).await;
+    let baseline = settling::baseline(&lab).await;
+    finish(&lab, &settling::wait_for_nodes(&lab, lab.member_names(), Goal::Joined).after(baseline))
+        .await?;
     forget_failures(&lab).await;
     forget_history(&lab).await;
     if let Some(client) = client_slot.get() {
@@ -90,12 +89,14 @@ async fn create_again(lab: &Arc<LabState>) -> Result<(), Refusal> {
     membership::replace_all_nodes(lab).await?;
     wait_for_nodes(lab).await?;
     creation::configure(lab).await.map_err(|error| incomplete(&error.to_string()))?;
+    wait_for_groups(lab).await;
     discovery::update(lab);
     surroundings::set_sites(lab, &lab.document, true).await
 }
 
 async fn undo_faults(lab: &Arc<LabState>) -> Result<(), Refusal> {
     faults::heal(Arc::clone(lab)).await?;
+    actions::start_cluster(lab).await?;
     wait_for_nodes(lab).await?;
 
     let copy = send(|| lab.rest.simulation_state()).await.map_err(to_refusal)?;
@@ -117,14 +118,24 @@ async fn undo_faults(lab: &Arc<LabState>) -> Result<(), Refusal> {
 /// Waits until all nodes are up. A quarantined node rejoins only when the others have released it,
 /// and they need quorum for that.
 async fn wait_for_nodes(lab: &LabState) -> Result<(), Refusal> {
-    let all_up = async {
+    let released = tokio::time::timeout(REJOIN_TIMEOUT, async {
         while !forget_failures(lab).await {
             tokio::time::sleep(RETRY_INTERVAL).await;
         }
-        health::wait_until_up(lab, &lab.member_names()).await;
-    };
-    let waited = tokio::time::timeout(REJOIN_TIMEOUT, all_up).await;
-    waited.map_err(|_| incomplete("some nodes have not rejoined; see `cluster status`"))
+    });
+    released.await.map_err(|_| incomplete("the cluster has no quorum; see `cluster status`"))?;
+
+    let wait = settling::wait_for_nodes(lab, lab.member_names(), Goal::Joined);
+    finish(lab, &Wait { scope: Scope::Target, ..wait }).await
+}
+
+/// Fails unless `wait` finishes in time, and succeeds.
+async fn finish(lab: &LabState, wait: &Wait) -> Result<(), Refusal> {
+    let progress = settling::finish(lab, wait, REJOIN_TIMEOUT).await;
+    if !progress.waiting_for.is_empty() {
+        return Err(incomplete(&progress.waiting_for.join("; ")));
+    }
+    progress.failure.map_or(Ok(()), |failure| Err(incomplete(&failure.message)))
 }
 
 /// Returns each role to its starting node, and brings those online that have run before. A role
@@ -132,7 +143,7 @@ async fn wait_for_nodes(lab: &LabState) -> Result<(), Refusal> {
 async fn restore_roles(lab: &LabState) -> Result<(), Refusal> {
     // A failed resource is tried again, now that its faults are gone. A busy group cannot move.
     forget_failures(lab).await;
-    wait_for_groups(lab).await.map_err(to_refusal)?;
+    wait_for_groups(lab).await;
     let history = send(|| lab.rest.history()).await.map_err(to_refusal)?;
     let resources = send(|| lab.rest.resources()).await.map_err(to_refusal)?;
     let nodes = lab.member_names();
@@ -165,7 +176,6 @@ async fn restore_roles(lab: &LabState) -> Result<(), Refusal> {
         }
     }
 
-    wait_for_groups(lab).await.map_err(to_refusal)?;
     if refusals.is_empty() { Ok(()) } else { Err(incomplete(&refusals.join("; "))) }
 }
 

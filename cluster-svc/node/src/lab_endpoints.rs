@@ -1,11 +1,11 @@
-//! The lab's endpoints on a node, which cut and restore its links, cables and storage path, and
-//! report the configured sites. They are behind the REST API's guard and exist only on nodes in a
-//! lab.
+//! The lab's endpoints on a node, which cut and restore its links, cables and storage path,
+//! report the configured sites, and tell the lab what is pending. They are behind the REST API's
+//! guard and exist only on nodes in a lab.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use axum::extract::State;
+use axum::extract::{DefaultBodyLimit, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
@@ -14,11 +14,14 @@ use clusres::storage::device::StoragePath;
 use clusres::storage::mounts::NodeMounts;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use wolfden_api::NodeId;
 use wolfden_api::codes::win32;
 use wolfden_api::link::LinkQuality;
-use wolfden_engine::StateVersion;
-use wolfden_engine::state::NodeCommand;
+use wolfden_api::{NodeId, Time};
+use wolfden_engine::state::{ClusterState, NodeCommand};
+use wolfden_engine::{Engine, StateVersion};
+use wolfden_view::LocalStatus;
+use wolfden_view::active_faults::ActiveFaults;
+use wolfden_view::wait::{Baseline, Machine, Machines, NodeStatus, Progress, Survey, Wait};
 
 use crate::event_loop::node_handle::NodeHandle;
 use crate::net::peers::LinkFaults;
@@ -37,8 +40,14 @@ pub const SITES_PATH: &str = "/api/v1/lab/configured-sites";
 pub const FORGET_FAILURES_PATH: &str = "/api/v1/lab/forget-failures";
 /// The path that makes a node's records of the history begin with the present state.
 pub const FORGET_HISTORY_PATH: &str = "/api/v1/lab/forget-history";
+/// The path that returns the node's [`NodeStatus`].
+pub const STATUS_PATH: &str = "/api/v1/lab/status";
+/// The path that answers a [`SurveyRequest`].
+pub const SURVEY_PATH: &str = "/api/v1/lab/survey";
 /// The longest body that is read, in bytes.
 const MAX_BODY_BYTES: usize = 4096;
+/// The longest [`SurveyRequest`], in bytes. It may list every link and every group.
+const MAX_SURVEY_BYTES: usize = 8 << 20;
 
 /// Cuts or restores the link to another node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -88,6 +97,46 @@ pub struct ConfiguredWitness {
     pub resource_type: String,
 }
 
+/// What only the lab knows, and the wait whose progress it asks for.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SurveyRequest {
+    pub wait: Wait,
+    /// The time on the lab's clock.
+    pub now: Time,
+    pub machines: Vec<Machine>,
+    pub faults: ActiveFaults,
+}
+
+/// The answer to a [`SurveyRequest`].
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SurveyResponse {
+    pub progress: Progress,
+    /// What is pending now, for a wait that is about to begin.
+    pub baseline: Baseline,
+}
+
+impl SurveyRequest {
+    /// Combines this with a node's state and status; `None` if no node responds.
+    #[must_use]
+    pub fn answer(self, node: Option<(&ClusterState, &LocalStatus)>) -> SurveyResponse {
+        let SurveyRequest { wait, now, machines, faults } = self;
+        let mut machines = Machines { now, machines, faults: ActiveFaults::default() };
+        let mut survey = Survey::default();
+        if let Some((state, local)) = node {
+            let networks = || state.config.networks.iter();
+            machines.faults = faults.translate(
+                |name| Some(state.find_node(name)?.id),
+                |name| Some(networks().find(|network| network.name == *name)?.id),
+                |name| Some(state.find_resource(name)?.id),
+            );
+            survey = Survey::of_node(state, local);
+        }
+
+        survey.machines = Some(machines);
+        SurveyResponse { progress: wait.progress(&survey), baseline: survey.baseline() }
+    }
+}
+
 /// The addresses of the node whose cables are pulled.
 pub type Unplugged = BTreeSet<IpAddr>;
 
@@ -110,7 +159,9 @@ pub fn routes(handle: NodeHandle, storage: StoragePath) -> Router {
         .route(FORGET_FAILURES_PATH, post(forget_failures))
         .route(FORGET_HISTORY_PATH, post(forget_history))
         .route(SITES_PATH, get(configured_sites))
-        .layer(axum::extract::DefaultBodyLimit::max(MAX_BODY_BYTES))
+        .route(STATUS_PATH, get(status))
+        .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
+        .route(SURVEY_PATH, post(survey).layer(DefaultBodyLimit::max(MAX_SURVEY_BYTES)))
         .with_state(LabEndpointState { handle, storage })
 }
 
@@ -193,6 +244,25 @@ async fn configured_sites(
         resource_type: resource.config.type_name.clone(),
     });
     Ok(Json(ConfiguredSites { version: StateVersion::of(&cluster), nodes, networks, witness }))
+}
+
+async fn status(State(state): State<LabEndpointState>) -> Result<Json<NodeStatus>, StatusCode> {
+    state.handle.read(NodeStatus::of).await.map(Json).map_err(|_| StatusCode::SERVICE_UNAVAILABLE)
+}
+
+async fn survey(State(state): State<LabEndpointState>, body: axum::body::Bytes) -> Response {
+    let request = match parse_body::<SurveyRequest>(&body) {
+        Ok(request) => request,
+        Err(response) => return *response,
+    };
+
+    let read = |engine: &Engine, now| {
+        (engine.snapshot(), LocalStatus::from_engine(engine, now, Vec::new()))
+    };
+    match state.handle.read(read).await {
+        Ok((cluster, local)) => Json(request.answer(Some((&cluster, &local)))).into_response(),
+        Err(_) => StatusCode::SERVICE_UNAVAILABLE.into_response(),
+    }
 }
 
 async fn forget_failures(State(state): State<LabEndpointState>) -> StatusCode {

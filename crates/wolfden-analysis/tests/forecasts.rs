@@ -122,6 +122,30 @@ fn healthy_cluster_survives_any_node_and_follows_preferred_owners() {
 }
 
 #[test]
+fn line_with_wait_finishes_before_the_next_and_can_fail() {
+    let copy = Cluster::new("nodes 5\ngroup Web on n1\nresource App in Web\n", "").copy();
+    let ask_all = |lines: &[&str]| {
+        let lines = lines.iter().map(|line| (*line).to_owned()).collect();
+        forecast::forecast(&copy, &Question { setup: Vec::new(), lines, runs: Some(1) })
+            .expect("the lines are valid")
+    };
+
+    // The votes adjust between two kills only if the first is awaited.
+    let together = ask_all(&["cluster lab kill n3", "cluster lab kill n4", "cluster lab kill n5"]);
+    assert_eq!(together.quorum, QuorumForecast::Lost);
+    let in_turn = ask_all(&[
+        "cluster lab kill n3 --wait",
+        "cluster lab kill n4 --wait",
+        "cluster lab kill n5 --wait",
+    ]);
+    assert_eq!(in_turn.quorum, QuorumForecast::Kept);
+
+    let failed = ask_all(&["kill n1 n2 n3 n4 n5", "cluster node start n1 --wait"]);
+    let sentences: Vec<String> = failed.outcomes.into_iter().map(|outcome| outcome.text).collect();
+    assert_mentions(&sentences, "`cluster node start n1 --wait` fails: 'n1' has not joined");
+}
+
+#[test]
 fn drain_that_fails_is_forecast() {
     let cluster = Cluster::new("nodes 3\ngroup Web on n2\nresource App in Web possible n2\n", "");
     assert_eq!(

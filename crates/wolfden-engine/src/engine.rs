@@ -341,6 +341,13 @@ impl Engine {
         self.membership.local().phase(&self.cx)
     }
 
+    /// Whether this node may start resources. After it has regained quorum, it must first catch up
+    /// and report the resources that it stopped.
+    #[must_use]
+    pub fn may_start_resources(&self) -> bool {
+        self.membership.local().may_run()
+    }
+
     /// Whether its service has been asked to stop.
     #[must_use]
     pub fn is_leaving(&self) -> bool {

@@ -4,13 +4,12 @@
 //! `Display` writes the scenario line that is parsed back into it, and
 //! [`World::inject`](crate::World::inject) applies it to a simulated cluster.
 
-use std::collections::BTreeSet;
 use std::fmt;
 
-use wolfden_api::call;
 use wolfden_api::link::LinkQuality;
-use wolfden_api::{EntryPointKind, Millis};
+use wolfden_api::{EntryPointKind, Millis, Time, call};
 use wolfden_view::admin_command::verbs::StartNode;
+use wolfden_view::wait::{Goal, QuietPeriod, Wait};
 
 use crate::scenario::quote_name;
 pub use crate::world::health_checks::HealthCheck;
@@ -59,7 +58,7 @@ pub enum Fault {
     /// Something happens to a node's copy of the cluster database.
     Store { node: String, fault: StoreFault },
     /// All links, cables, storage paths, devices and stores are restored, and every node is started
-    /// or thawed. What the cluster has given up on stays as it is; see [`Unhealed`].
+    /// or thawed. What the cluster has given up on stays as it is.
     Heal,
     /// From now on the local time of these nodes is UTC plus this much.
     TimeZone { utc_offset_minutes: i16, nodes: Vec<String> },
@@ -94,33 +93,6 @@ pub enum Fault {
         /// On these nodes; empty: on every node.
         nodes: Vec<String>,
     },
-}
-
-/// What is still failed after [`Fault::Heal`], by name.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Unhealed {
-    pub failed_resources: BTreeSet<String>,
-    pub quarantined_nodes: BTreeSet<String>,
-}
-
-impl Unhealed {
-    /// One line for each object, with the command that repairs it.
-    #[must_use]
-    pub fn sentences(&self) -> Vec<String> {
-        let resources = self.failed_resources.iter().map(|name| {
-            format!(
-                "{name} is still failed. To restart it now, run: cluster resource online {}",
-                quote_name(name)
-            )
-        });
-        let nodes = self.quarantined_nodes.iter().map(|name| {
-            format!(
-                "{name} is still quarantined. To let it join, run: cluster node start {name} \
-                 --clear-quarantine"
-            )
-        });
-        resources.chain(nodes).collect()
-    }
 }
 
 /// The part of a network that a fault affects.
@@ -322,6 +294,53 @@ impl Fault {
             _ => {}
         }
         (repair != *self).then_some(repair)
+    }
+
+    /// What `--wait` waits for if this fault is injected `at`. `all_nodes` are the members' names.
+    #[must_use]
+    pub fn wait(&self, all_nodes: Vec<String>, at: Time) -> Wait {
+        let nodes = match self {
+            Fault::Service { nodes, .. } | Fault::Storage { nodes, .. } => nodes.clone(),
+            Fault::Link { a, b, .. } | Fault::Network { part: NetworkPart::Link(a, b), .. } => {
+                vec![a.clone(), b.clone()]
+            }
+            Fault::Cables { node, .. } | Fault::Network { part: NetworkPart::Cable(node), .. } => {
+                vec![node.clone()]
+            }
+            _ => all_nodes,
+        };
+
+        let goal = match self {
+            Fault::Service { kind, .. } => match kind {
+                ServiceFault::Start | ServiceFault::ForceQuorum | ServiceFault::PreventQuorum => {
+                    Goal::Joined
+                }
+                ServiceFault::Thaw => Goal::Revived,
+                ServiceFault::Stop => Goal::Stopped,
+                ServiceFault::Kill
+                | ServiceFault::KillService
+                | ServiceFault::Freeze
+                | ServiceFault::FreezeService => Goal::Any,
+            },
+            Fault::Site { fault: SiteFault::Power { is_on: true }, .. } => Goal::Revived,
+            Fault::Heal => Goal::AllJoined,
+            _ => Goal::Any,
+        };
+
+        // A survey shows which processes run and which devices they reach, but not what the nodes
+        // will conclude from lost heartbeats.
+        let is_revealed_by_heartbeats = match self {
+            Fault::Link { cut, .. }
+            | Fault::Network { cut, .. }
+            | Fault::Cables { cut, .. }
+            | Fault::Site { fault: SiteFault::Cut { cut, .. }, .. } => *cut,
+            Fault::Site { fault: SiteFault::Distance { quality, .. }, .. } => !quality.is_ideal(),
+            Fault::Partition { sides } => sides.len() > 1,
+            _ => false,
+        };
+        let quiet_period =
+            if is_revealed_by_heartbeats { QuietPeriod::Fault } else { QuietPeriod::None };
+        Wait::for_nodes(nodes, goal, at, quiet_period)
     }
 }
 

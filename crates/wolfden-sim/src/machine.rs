@@ -192,6 +192,8 @@ pub struct Machine {
     pub stopped: bool,
     /// The cluster was healed while the service was stopping.
     pub restarts_after_stop: bool,
+    /// A start of its service is scheduled.
+    pub is_about_to_start: bool,
     /// The lineage of the store.
     pub lineage: Lineage,
     /// Maximum extra write latency, ms.
@@ -288,6 +290,7 @@ impl Machine {
             drift: 0,
             stopped: false,
             restarts_after_stop: false,
+            is_about_to_start: false,
             lineage: Lineage::default(),
             extra_disk_latency_ms: 0,
             next_watchdog_check: None,

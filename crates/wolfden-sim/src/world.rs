@@ -604,6 +604,12 @@ impl World {
         responsive().find(|m| is_quorate(m)).or_else(|| responsive().next()).map(|m| m.id)
     }
 
+    /// The names of all machines, by id.
+    #[must_use]
+    pub fn machine_names(&self) -> Vec<String> {
+        self.machines.values().map(|machine| machine.name.clone()).collect()
+    }
+
     /// The state as a node knows it.
     #[must_use]
     pub fn state_of(&self, id: NodeId) -> Option<&ClusterState> {

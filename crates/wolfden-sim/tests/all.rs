@@ -24,6 +24,7 @@ mod state_machine_panics;
 mod store_backups;
 mod storm_shrinking;
 mod storms;
+mod waiting;
 mod waiting_groups;
 
 /// Runs a scenario and returns its log. Shows the log if an expectation or an invariant fails.

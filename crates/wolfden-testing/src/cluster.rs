@@ -18,10 +18,8 @@ use wolfden_engine::NetworkLayout;
 use wolfden_engine::state::{ClusterState, properties};
 use wolfden_sim::World;
 use wolfden_sim::scenario::log_entry::{Entry, EntryKind, NoticeEntry};
-use wolfden_sim::scenario::script::{Action, Moment, Setup, StepKind};
-use wolfden_sim::scenario::{
-    Runner, SimRunner, parse_line, run_script, script::Script, script::Step,
-};
+use wolfden_sim::scenario::script::{Moment, Setup, StepKind};
+use wolfden_sim::scenario::{Runner, SimRunner, parse_steps, run_script, script::Script};
 
 use crate::error::{StepError, format_win32_code};
 use crate::library::Library;
@@ -460,16 +458,12 @@ impl Cluster {
     #[track_caller]
     pub fn run(&mut self, line: &str) {
         self.prepare_quorum_line(line);
-        let kind = match parse_line(line, self.runner.names()) {
-            Ok(kind) => kind,
+        let steps = match parse_steps(line, self.runner.names()) {
+            Ok(steps) => steps,
             Err(failure) => self.fail(failure),
         };
-        let is_read_only = !matches!(
-            kind,
-            StepKind::Action(Action::Operation(_) | Action::Fault(_) | Action::Write(_))
-        );
+        let is_read_only = !steps.iter().any(|step| matches!(step.kind, StepKind::Action(_)));
 
-        let steps = vec![Step { line: 1, text: line.to_owned(), kind }];
         let failures =
             run_script(&Script { steps, ..Script::default() }, &mut LibraryRunner::new(self));
         if let Some(failure) = failures.first() {

@@ -12,7 +12,7 @@ use wolfden_sim::quorum_device::Device;
 use wolfden_sim::scenario::script::{
     Action, AdminCommand, CustomWitness, Setup, StepKind, WitnessMode,
 };
-use wolfden_sim::scenario::{Runner, parse_line};
+use wolfden_sim::scenario::{Runner, parse_steps};
 
 use crate::Cluster;
 use crate::error::StepError;
@@ -115,7 +115,8 @@ impl Cluster {
         let mut names = self.runner.names();
         let hosted = names.resources.iter().filter(|name| self.hosted_id(name).is_some());
         names.devices = hosted.map(|name| (name.clone(), Witness::Disk)).collect();
-        if let Ok(StepKind::Action(Action::Operation(operation))) = parse_line(line, names)
+        if let Ok(steps) = parse_steps(line, names)
+            && let StepKind::Action(Action::Operation(operation)) = &steps[0].kind
             && let Some(AdminCommand::SetQuorum(options)) = operation.single_command()
             && let Some(name) = options.witness()
         {

@@ -1,13 +1,12 @@
-//! The response to an accepted change, and when an object has settled.
+//! The response to an accepted change.
 
 use serde::{Deserialize, Serialize};
 use wolfden_api::object::Object;
-use wolfden_api::{Guid, NodeId};
-use wolfden_engine::state::{
-    ClusterState, DrainStatus, ImportOutcome, ImportReport, ImportRow, NodeState, ResourceState,
-};
+use wolfden_api::{GroupRef, Guid, NodeId, NodeRef, Operation, ResourceRef};
+use wolfden_engine::state::{ClusterState, ImportOutcome, ImportReport, ImportRow};
 
-use super::{GroupView, NodeView, QuorumView, ResourceView, ViewContext};
+use super::{GroupView, NodeView, QuorumView, RefusalView, ResourceView, ViewContext};
+use crate::wait::{Progress, Wait};
 
 /// Response to an accepted change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -16,13 +15,26 @@ use super::{GroupView, NodeView, QuorumView, ResourceView, ViewContext};
 pub struct Accepted {
     /// True unless `dry_run` was set.
     pub accepted: bool,
-    /// Still in progress: the object has not settled.
+    /// The change is still in progress. For a command, and with `?wait=`, that includes its
+    /// consequences; otherwise it concerns only the object that was changed.
     pub pending: bool,
     /// The answering node has applied everything up to this index, this change included.
     pub applied: u64,
-    /// `?wait=` expired before the object settled.
+    /// The wait ran out before the change had finished.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub timed_out: bool,
+    /// What is still pending, as clauses.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub waiting_for: Vec<String>,
+    /// Send this to `POST /settled` at any node to wait for the rest of the change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait_token: Option<String>,
+    /// The change has finished, but its object has not reached the state that it asked for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<RefusalView>,
+    /// What the finished change leaves to a long timer or to the administrator, as sentences.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_awaited: Vec<String>,
     /// Additional information.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
@@ -98,15 +110,18 @@ impl Accepted {
 }
 
 impl Accepted {
-    /// The change is committed, but the node stopped before it could report the resulting state.
+    /// Adds the progress of `wait`: what is pending and how to go on waiting, or else the verdict.
     #[must_use]
-    pub fn without_state(target: ChangeTarget) -> Accepted {
-        let note = "The change was made. The Cluster service on the responding node is stopping; \
-            ask another node for the current state.";
+    pub fn with_progress(self, wait: &Wait, progress: Progress) -> Accepted {
+        let Progress { waiting_for, not_awaited, failure } = progress;
+        let pending = !waiting_for.is_empty();
         Accepted {
-            pending: target != ChangeTarget::Setting,
-            note: Some(note.to_owned()),
-            ..Accepted::done_at(0)
+            pending,
+            waiting_for,
+            wait_token: pending.then(|| wait.to_token()),
+            failure: failure.as_ref().map(RefusalView::from_refusal),
+            not_awaited,
+            ..self
         }
     }
 
@@ -118,6 +133,10 @@ impl Accepted {
             pending: false,
             applied,
             timed_out: false,
+            waiting_for: Vec::new(),
+            wait_token: None,
+            failure: None,
+            not_awaited: Vec::new(),
             note: None,
             id: None,
             node: None,
@@ -130,23 +149,16 @@ impl Accepted {
 }
 
 /// The object that a change affects: it is shown in the response and waited for.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ChangeTarget {
-    /// Configuration only.
+    /// No single object that has a state.
+    #[default]
     Setting,
     Node(NodeId),
     Group(Guid),
     Resource(Guid),
-    /// The quorum settings. Settled when the witness is hosted, or there is none.
+    /// The quorum settings.
     Quorum,
-}
-
-/// Whether an object has settled.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SettleStatus {
-    /// Nothing more will happen by itself.
-    Settled,
-    InProgress,
 }
 
 impl ChangeTarget {
@@ -161,37 +173,70 @@ impl ChangeTarget {
         }
     }
 
-    /// Whether the object has settled. A deleted object has.
+    /// The object that an operation changes. A name that `state` lacks gives no object, because
+    /// the operation will be refused.
     #[must_use]
-    pub fn settle_status(self, state: &ClusterState) -> SettleStatus {
-        let is_settled = match self {
-            ChangeTarget::Setting => true,
-            ChangeTarget::Node(id) => state.nodes.get(&id).is_none_or(|n| {
-                !n.evicting
-                    && n.drain != DrainStatus::InProgress
-                    && (!n.leaving || n.state == NodeState::Down)
-            }),
-            ChangeTarget::Group(id) => is_group_settled(state, id),
-            ChangeTarget::Resource(id) => state.resources.get(&id).is_none_or(|r| {
-                is_state_settled(r.state)
-                    && state.groups.get(&r.group).is_none_or(|g| g.moving.is_none())
-            }),
-            ChangeTarget::Quorum => {
-                state.quorum.witness.as_ref().is_none_or(|w| w.host.is_some() && !w.is_leaving)
-            }
+    pub fn of_operation(operation: &Operation, state: &ClusterState) -> ChangeTarget {
+        let of_node = |node: &NodeRef| state.resolve_node(node).map(ChangeTarget::Node);
+        let of_group = |group: &GroupRef| state.resolve_group(group).map(ChangeTarget::Group);
+        let of_resource =
+            |resource: &ResourceRef| state.resolve_resource(resource).map(ChangeTarget::Resource);
+
+        let target = match operation {
+            Operation::SetQuorum { .. } => Ok(ChangeTarget::Quorum),
+            Operation::PauseNode { node, .. }
+            | Operation::ResumeNode { node, .. }
+            | Operation::EvictNode { node }
+            | Operation::ClearQuarantine { node } => of_node(node),
+            Operation::CreateGroup { id, .. } => Ok(ChangeTarget::Group(*id)),
+            Operation::DeleteGroup { group, .. }
+            | Operation::SetPreferredOwners { group, .. }
+            | Operation::OnlineGroup { group, .. }
+            | Operation::OfflineGroup { group, .. }
+            | Operation::MoveGroup { group, .. }
+            | Operation::CancelMove { group }
+            | Operation::AddToSet { group, .. }
+            | Operation::RemoveFromSet { group, .. }
+            | Operation::MoveToSet { group, .. } => of_group(group),
+            Operation::CreateResource { id, .. } => Ok(ChangeTarget::Resource(*id)),
+            Operation::DeleteResource { resource }
+            | Operation::OnlineResource { resource, .. }
+            | Operation::OfflineResource { resource, .. }
+            | Operation::FailResource { resource }
+            | Operation::RestartResource { resource }
+            | Operation::ChangeResourceGroup { resource, .. }
+            | Operation::AddDependency { dependent: resource, .. }
+            | Operation::RemoveDependency { dependent: resource, .. }
+            | Operation::SetDependencies { dependent: resource, .. }
+            | Operation::AddPossibleOwner { resource, .. }
+            | Operation::RemovePossibleOwner { resource, .. }
+            | Operation::AddCheckpoint { resource, .. }
+            | Operation::DeleteCheckpoint { resource, .. }
+            | Operation::ShareDisk { resource, .. }
+            | Operation::UnshareDisk { resource } => of_resource(resource),
+            Operation::SetProviders { dependent: object, .. }
+            | Operation::Rename { object, .. }
+            | Operation::SetProperties { object, .. }
+            | Operation::SetPrivate { object, .. } => Ok(ChangeTarget::of(object)),
+            Operation::StopCluster
+            | Operation::UpdateLevel
+            | Operation::SetNetworkPriorities { .. }
+            | Operation::CreateSet { .. }
+            | Operation::DeleteSet { .. }
+            | Operation::CreateType { .. }
+            | Operation::DeleteType { .. }
+            | Operation::Registry { .. }
+            | Operation::DeleteRegistryValue { .. }
+            | Operation::Import { .. } => Ok(ChangeTarget::Setting),
         };
-        if is_settled { SettleStatus::Settled } else { SettleStatus::InProgress }
+        target.unwrap_or_default()
     }
 
     /// The response with the object's current state.
     #[must_use]
     pub fn to_response(self, context: ViewContext<'_>) -> Accepted {
         let state = context.state;
-        let mut accepted = Accepted {
-            pending: self.settle_status(state) == SettleStatus::InProgress,
-            ..Accepted::done_at(state.applied)
-        };
-
+        let mut accepted = Accepted::done_at(state.applied);
         match self {
             ChangeTarget::Setting => {}
             ChangeTarget::Node(id) => {
@@ -203,32 +248,8 @@ impl ChangeTarget {
             ChangeTarget::Resource(id) => {
                 accepted.resource = state.resources.get(&id).map(|r| ResourceView::new(context, r))
             }
-            ChangeTarget::Quorum => {
-                accepted.pending |= crate::quorum::are_votes_changing(context);
-                accepted.quorum = Some(QuorumView::new(context));
-            }
+            ChangeTarget::Quorum => accepted.quorum = Some(QuorumView::new(context)),
         }
         accepted
-    }
-}
-
-fn is_group_settled(state: &ClusterState, id: Guid) -> bool {
-    let Some(group) = state.groups.get(&id) else { return true };
-    group.moving.is_none()
-        && !group.deleting
-        && state.resources_of(id).all(|r| is_state_settled(r.state))
-}
-
-fn is_state_settled(state: ResourceState) -> bool {
-    match state {
-        ResourceState::Offline | ResourceState::Online | ResourceState::Failed => true,
-        ResourceState::WaitingToComeOnline
-        | ResourceState::OnlineCallIssued
-        | ResourceState::OnlinePending
-        | ResourceState::WaitingToGoOffline
-        | ResourceState::OfflineCallIssued
-        | ResourceState::OfflinePending
-        | ResourceState::Terminating
-        | ResourceState::DelayRestartingResource => false,
     }
 }

@@ -6,6 +6,8 @@
 use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
+use wolfden_api::{Guid, NodeId};
+use wolfden_engine::state::{ClusterState, Route};
 
 /// The links, cables and storage paths that are cut.
 ///
@@ -131,6 +133,77 @@ impl<Node: Ord + Clone, Network: Ord, Device: Ord> ActiveFaults<Node, Network, D
         self.cables.extend(other.cables);
         self.storage.extend(other.storage);
         self.devices.extend(other.devices);
+    }
+}
+
+/// Which node is on which network is taken from a cluster's state.
+impl ActiveFaults<NodeId, Guid, Guid> {
+    /// Whether a message gets through to the receiver's interface on this network; `None` means the
+    /// first route.
+    #[must_use]
+    pub fn can_deliver(
+        &self,
+        state: &ClusterState,
+        from: NodeId,
+        to: NodeId,
+        network: Option<Guid>,
+    ) -> bool {
+        if self.links.contains(&(from, to)) {
+            return false;
+        }
+        if from == to || (self.network_links.is_empty() && self.cables.is_empty()) {
+            return true;
+        }
+
+        let first_network = |node: NodeId| {
+            state.config.networks.iter().find(|network| network.has_node(node)).map(|n| n.id)
+        };
+        let route = state
+            .routes(from, to)
+            .find(|route| network.is_none_or(|network| network == route.remote.id));
+        let (sender_network, receiver_network) = match route {
+            Some(route) => (Some(route.local.id), Some(route.remote.id)),
+            None => (first_network(from), network.or_else(|| first_network(to))),
+        };
+
+        let is_broken = |node: NodeId, network: Option<Guid>| {
+            let Some(network) = network else { return false };
+            self.cables.contains(&(node, network))
+                || self.network_links.contains(&(from, to, network))
+        };
+        !is_broken(from, sender_network) && !is_broken(to, receiver_network)
+    }
+
+    /// Whether two nodes can exchange messages by some route.
+    #[must_use]
+    pub fn is_connected(&self, state: &ClusterState, a: NodeId, b: NodeId) -> bool {
+        (self.can_deliver(state, a, b, None) && self.can_deliver(state, b, a, None))
+            || state.routes(a, b).any(|route| self.is_route_intact(state, a, b, &route))
+    }
+
+    /// Whether two nodes can exchange messages by a route with one end on this network.
+    pub(crate) fn is_connected_on(
+        &self,
+        state: &ClusterState,
+        a: NodeId,
+        b: NodeId,
+        network: Guid,
+    ) -> bool {
+        state.routes(a, b).any(|route| {
+            [route.local.id, route.remote.id].contains(&network)
+                && self.is_route_intact(state, a, b, &route)
+        })
+    }
+
+    fn is_route_intact(
+        &self,
+        state: &ClusterState,
+        a: NodeId,
+        b: NodeId,
+        route: &Route<'_>,
+    ) -> bool {
+        self.can_deliver(state, a, b, Some(route.remote.id))
+            && self.can_deliver(state, b, a, Some(route.local.id))
     }
 }
 

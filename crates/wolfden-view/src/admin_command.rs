@@ -16,7 +16,6 @@ use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
 use wolfden_api::rpc::Kind;
 use wolfden_engine::quorum::Model;
-use wolfden_engine::state::ClusterState;
 
 pub use self::parse::{
     CommandError, WAIT_FOREVER, grammar, parse_wait_seconds, suggest_other_noun,
@@ -25,7 +24,6 @@ use self::verbs::{
     AffinityRuleChange, Assign, DependencyVerb, DiskChange, GroupChange, GroupSetChange, LabChange,
     NetworkChange, NodeChange, ObjectChange, ResourceChange, SetQuorum, TypeChange,
 };
-use crate::ChangeTarget;
 
 /// How long `--wait` waits without a value, in seconds.
 const DEFAULT_WAIT_S: u32 = 60;
@@ -34,7 +32,7 @@ const DEFAULT_WAIT_S: u32 = 60;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommandLine {
     pub command: AdminCommand,
-    /// How many seconds to wait for the changed object to settle.
+    /// How many seconds to wait for the command's consequences.
     pub wait: Option<u32>,
 }
 
@@ -102,29 +100,6 @@ impl AdminCommand {
     #[must_use]
     pub fn waiting(self) -> CommandLine {
         CommandLine { command: self, wait: Some(DEFAULT_WAIT_S) }
-    }
-
-    /// The object that `--wait` waits for. One that does not exist needs no waiting.
-    #[must_use]
-    pub fn wait_target(&self, state: &ClusterState) -> ChangeTarget {
-        let kind = match self {
-            Self::SetQuorum(_) => return ChangeTarget::Quorum,
-            Self::Node(_) | Self::Lab(_) => Kind::Node,
-            Self::Group(_) => Kind::Group,
-            Self::Resource(_) | Self::Disk(_) => Kind::Resource,
-            Self::Dependency(kind, _) | Self::Object(kind, _) => *kind,
-            Self::StartCluster
-            | Self::StopCluster
-            | Self::UpdateFunctionalLevel
-            | Self::Restype(_)
-            | Self::GroupSet(_)
-            | Self::AffinityRule(_)
-            | Self::Network(_) => return ChangeTarget::Setting,
-        };
-
-        // Every command names its object first.
-        let object = self.first_argument().and_then(|name| state.find_object(kind, &name).ok());
-        object.as_ref().map_or(ChangeTarget::Setting, ChangeTarget::of)
     }
 
     /// The name that the command gives to an object.

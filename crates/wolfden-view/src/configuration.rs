@@ -20,6 +20,9 @@ pub struct ConfigurationView {
     pub problems: Vec<String>,
     /// The quorum configuration to set with `PUT /quorum` once these changes take effect.
     pub quorum: Option<WantedQuorum>,
+    /// Send this to `POST /settled` to wait for the consequences of the changes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub wait_token: Option<String>,
 }
 
 impl ConfigurationView {

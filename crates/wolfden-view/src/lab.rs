@@ -43,6 +43,10 @@ pub struct LabView {
     /// In the response to a change: `?wait=` expired first.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub timed_out: bool,
+    /// In the response to a change with `?wait=`: what is still pending, or why a node has not
+    /// reached the state that was asked for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub failure: Option<String>,
 }
 
 impl LabView {

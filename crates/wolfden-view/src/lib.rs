@@ -52,9 +52,10 @@ pub mod states;
 pub mod trace;
 pub mod url;
 pub mod values;
+pub mod wait;
 pub mod witness_procedure;
 
-pub use self::accepted_change::{Accepted, ChangeTarget, ImportRowView, ImportView, SettleStatus};
+pub use self::accepted_change::{Accepted, ChangeTarget, ImportRowView, ImportView};
 pub use self::cluster::{ClusterView, InterfaceView, NameView, NetworkView, network_state};
 pub use self::configuration::{ConfigurationView, DifferenceView, Sign, WantedQuorum};
 pub use self::context::{LocalStatus, NodeInfo, NodeProcesses, ViewContext};

@@ -235,21 +235,6 @@ fn missing_reach(context: ViewContext<'_>) -> Vec<(NodeId, ReachReport)> {
     reports
 }
 
-/// Whether the nodes are still confirming the witness, or the votes have yet to follow the settings.
-pub(crate) fn are_votes_changing(context: ViewContext<'_>) -> bool {
-    let ViewContext { state, local, .. } = context;
-    if local.reach_reports.is_none() || state.quorum.forced_by.is_some() {
-        return false;
-    }
-
-    let missing = missing_reach(context);
-    if missing.is_empty() {
-        state.is_vote_change_due()
-    } else {
-        missing.iter().all(|(_, report)| report.problem.is_none())
-    }
-}
-
 /// Describes a node's vote, with the reason if the vote is inactive. `up` is the result of
 /// `nodes_up`, which may differ from the replicated node states when there is no quorum.
 fn voter_view(

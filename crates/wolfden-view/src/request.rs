@@ -95,6 +95,15 @@ pub struct RunCommand {
     pub words: Vec<String>,
 }
 
+/// A change whose wait is to be continued.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase", deny_unknown_fields)]
+pub struct ContinueWait {
+    /// The `WaitToken` of the response to the change.
+    pub wait_token: String,
+}
+
 /// A new group.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]

@@ -43,7 +43,7 @@ pub struct WitnessProcedure {
 #[derive(Debug)]
 pub enum WitnessStep {
     Run(CommandLine),
-    /// Commit the operation, and wait up to `wait` seconds for the quorum to settle.
+    /// Commit the operation, and wait up to `wait` seconds for the votes to follow it.
     Commit {
         operation: Operation,
         wait: Option<u32>,

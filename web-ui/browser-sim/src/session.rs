@@ -131,10 +131,12 @@ impl Session {
             }
 
             let number = session.lines.len();
-            let kind = scenario::parse_line(line, names.clone())
+            let steps = scenario::parse_steps(line, names.clone())
                 .map_err(|failure| Failure { line: number, ..failure })?;
-            names.learn(&kind);
-            session.script.steps.push(Step { line: number, text: line.to_owned(), kind });
+            for step in steps {
+                names.learn(&step.kind);
+                session.script.steps.push(Step { line: number, ..step });
+            }
         }
         Ok(session)
     }
@@ -239,7 +241,7 @@ impl Session {
                 let now = self.world_now();
                 let deadline = *self.step_deadline.get_or_insert(now + *within);
                 let waited = self.runner.wait(condition, remaining.min(deadline.since(now)));
-                if waited.is_err() && self.world_now() < deadline {
+                if matches!(waited, Err(SimError::Timeout { .. })) && self.world_now() < deadline {
                     return None;
                 }
                 self.step_deadline = None;

@@ -114,9 +114,6 @@ pub enum Restype {
         #[arg(long, value_name = "MS")]
         is_alive: Option<u32>,
     },
-    /// Reload a library after you rebuild it. The nodes load the new version one at a time. Groups
-    /// that use the library are moved or restarted
-    Reload(Named),
     #[command(flatten)]
     Change(TypeChange),
     /// Subcommands shared by all object types

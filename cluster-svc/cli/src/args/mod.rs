@@ -104,8 +104,8 @@ pub struct Common {
     /// Print JSON instead of tables
     #[arg(long, global = true)]
     pub json: bool,
-    /// Wait up to this many seconds for the operation to finish. Use `done` to wait indefinitely.
-    /// If you omit the value, the limit is 60 seconds
+    /// Wait up to this many seconds for the operation and its consequences to finish. Use `done` to
+    /// wait indefinitely. If you omit the value, the limit is 60 seconds
     #[arg(
         long,
         value_name = "SECONDS",

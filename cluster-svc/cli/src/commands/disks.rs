@@ -1,18 +1,14 @@
 //! `cluster disk`.
 
-use std::time::Duration;
-
 use anyhow::Result;
 use wolfden_view::DiskView;
 use wolfden_view::request::{NewDiskResource, NewSharedVolume};
-use wolfden_view::states::ResourceState;
 
 use crate::args::{Disk, DiskChange};
 use crate::output;
 use crate::session::Session;
 
-const ONLINE_TIMEOUT: Duration = Duration::from_secs(60);
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
+const ONLINE_WAIT_S: u32 = 60;
 
 pub(crate) async fn run(session: &Session, verb: Disk) -> Result<()> {
     match verb {
@@ -38,8 +34,7 @@ pub(crate) async fn run(session: &Session, verb: Disk) -> Result<()> {
         Disk::Change(DiskChange::Share { resource, volume }) => {
             // Right after `disk add`, the disk is still coming online. If that takes too long, the
             // cluster refuses the change.
-            let _ =
-                tokio::time::timeout(ONLINE_TIMEOUT, wait_while_starting(session, &resource)).await;
+            let _ = session.client.resource_settled(&resource).wait(ONLINE_WAIT_S).await;
             session
                 .change(session.client.share_disk(&resource, &NewSharedVolume { name: volume }))
                 .await
@@ -48,19 +43,8 @@ pub(crate) async fn run(session: &Session, verb: Disk) -> Result<()> {
             session.change(session.client.unshare_disk(&resource)).await
         }
         Disk::Add { disk, name } => {
-            session.bring_online(session.client.add_disk(&disk, &NewDiskResource { name })).await
+            session.change(session.client.add_disk(&disk, &NewDiskResource { name })).await
         }
-    }
-}
-
-async fn wait_while_starting(session: &Session, resource: &str) {
-    while session
-        .client
-        .resource(resource)
-        .await
-        .is_ok_and(|disk| disk.state == ResourceState::OnlinePending)
-    {
-        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 

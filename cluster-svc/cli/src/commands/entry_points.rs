@@ -29,7 +29,7 @@ pub(super) async fn call(
             session.print(&view, || format!("{} returned {result}.", view.entry_point))
         }
         CallableEntryPoint::Online => {
-            session.bring_online(client.online_resource(name, &Locks::default())).await
+            session.change(client.online_resource(name, &Locks::default())).await
         }
         CallableEntryPoint::Offline => {
             session.change(client.offline_resource(name, &offline)).await

@@ -1,68 +1,46 @@
 //! `cluster lab`, `cluster stop` and `cluster start`.
 
-use std::time::Duration;
-
 use anyhow::{Result, anyhow, ensure};
-use wolfden_api::codes::win32;
+use wolfden_api::codes::win32::ERROR_IO_PENDING;
 use wolfden_client::rest::Call;
 use wolfden_config::ClientCommand;
 use wolfden_lab::faults;
-use wolfden_sim::fault::{Fault, ServiceFault, SiteFault};
+use wolfden_sim::fault::{Fault, ServiceFault};
 use wolfden_view::Accepted;
-use wolfden_view::admin_command::{AdminCommand, CommandLine};
+use wolfden_view::admin_command::AdminCommand;
 use wolfden_view::lab::{LabNodeView, LabView, NewNode, ResetRequest, SiteAction, StartSwitches};
 use wolfden_view::lab_client::{ClientKind, ClientOutage, ClientView};
-use wolfden_view::request::RunCommand;
 
 use crate::args::{Lab, LabChange};
-use crate::error::invalid_usage;
-use crate::error::state_not_reached;
+use crate::error::{invalid_usage, state_not_reached};
 use crate::output;
 use crate::session::Session;
 
-/// Interval of polling whether the cluster has stopped.
-const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// How long `heal` waits for quorum before it reports what is still failed.
-const QUORUM_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long a start may spend looking for what is still failed.
-const ADVICE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How many seconds `heal` without `--wait` waits for quorum, so that it can report what is still
+/// failed.
+const QUORUM_WAIT_S: u32 = 30;
 /// The longest `?wait=`, in seconds.
 const MAX_WAIT_S: u32 = 600;
 
 /// Stop-Cluster: all nodes together.
 pub(crate) async fn stop_cluster(session: &Session) -> Result<()> {
-    let response = session.client.stop_cluster().await?;
-    session.print(&response, || {
-        "The cluster is stopping. Each group goes offline and will return to the same node at the \
-         next start.\n"
-            .into()
-    })?;
-
-    let Some(seconds) = session.wait else { return Ok(()) };
-    // The cluster has stopped when no node responds. In a lab, the processes must also have exited,
-    // so that the nodes can be started again.
-    let is_busy = |lab: LabView| {
-        lab.nodes.iter().any(|node| node.is_running() && !lab.is_evicted(&node.name))
-    };
-    let stopped = tokio::time::timeout(Duration::from_secs(u64::from(seconds)), async {
-        while session.client.cluster().await.is_ok()
-            || session.client.lab().await.is_ok_and(is_busy)
-        {
-            tokio::time::sleep(POLL_INTERVAL).await;
+    let accepted = session.send_and_wait(session.client.stop_cluster(), session.wait).await?;
+    session.print(&accepted, || {
+        if session.wait.is_some() && !accepted.pending {
+            "The cluster has stopped. Each group will return to the same node at the next start.\n"
+        } else {
+            "The cluster is stopping. Each group goes offline and will return to the same node at \
+             the next start.\n"
         }
-    });
-    stopped.await.map_err(|_| {
-        let message = format!(
-            "the request was accepted, but the cluster has not stopped after {seconds} seconds; \
-             the operation continues"
-        );
-        state_not_reached(win32::ERROR_TIMEOUT, message)
-    })
+        .to_owned()
+    })?;
+    session.report_verdict(&accepted)
 }
 
 /// Start-Cluster: starts the stopped nodes of a lab.
 pub(crate) async fn start_cluster(session: &Session) -> Result<()> {
-    send_action(session, session.client.lab_start_all(), "Started all nodes.").await
+    let accepted = run_command(session, AdminCommand::StartCluster).await?;
+    print_verdict(session, &accepted, |_| "Started all nodes.".to_owned()).await
 }
 
 pub(crate) async fn run(session: &Session, verb: Lab) -> Result<()> {
@@ -111,111 +89,91 @@ async fn change(session: &Session, verb: LabChange) -> Result<()> {
     match verb {
         LabChange::Add { name, subnets } => {
             let call = session.client.lab_add_node(&NewNode { name, subnets });
-            let names = |lab: &LabView| {
-                lab.nodes.iter().map(|node| node.name.as_str()).collect::<Vec<_>>().join(", ")
-            };
             send_and_print(session, call, |lab| {
-                format!("The node has joined. The lab's nodes are {}.", names(lab))
+                let names: Vec<&str> = lab.nodes.iter().map(|node| node.name.as_str()).collect();
+                format!("The node has joined. The lab's nodes are {}.", names.join(", "))
             })
             .await
         }
         LabChange::Start { target, rebuild: true } => {
             for name in &target.words {
-                let call = session.client.lab_start_node(
-                    name,
-                    StartSwitches { rebuild: true, ..StartSwitches::default() },
-                );
+                let switches = StartSwitches { rebuild: true, ..StartSwitches::default() };
+                let call = session.client.lab_start_node(name, switches);
                 send_action(session, call, &format!("Rebuilt {name}.")).await?;
             }
             Ok(())
         }
         LabChange::Heal => heal(session).await,
-        fault => inject(session, fault).await,
+        fault => inject(session, AdminCommand::Lab(fault)).await,
     }
 }
 
 /// Undoes all faults, and names what the cluster will not repair by itself for some time.
 async fn heal(session: &Session) -> Result<()> {
-    let client = &session.client;
-    let lab = client.lab_heal().wait_if(wait_seconds(session)).await?;
+    let mut accepted = run_command(session, AdminCommand::Lab(LabChange::Heal)).await?;
+    let mut problems = std::mem::take(&mut accepted.not_awaited);
+    if session.wait.is_none() {
+        // Without quorum, the nodes' states of resources are out of date.
+        let quorum = session.client.quorum_settled().wait(QUORUM_WAIT_S).await?;
+        problems = quorum.not_awaited;
+        problems.extend(quorum.waiting_for.iter().map(|item| format!("Still pending: {item}.")));
+    }
 
-    // Without quorum, the nodes' states of resources are out of date.
-    let quorum = tokio::time::timeout(QUORUM_TIMEOUT, async {
-        while !client.cluster().await.is_ok_and(|cluster| cluster.quorate) {
-            tokio::time::sleep(POLL_INTERVAL).await;
+    let mut message = "Healed.".to_owned();
+    if !problems.is_empty() || (session.wait.is_some() && accepted.pending) {
+        problems.insert(0, "All connections are restored and all nodes are running.".to_owned());
+        message = problems.join("\n");
+        if session.json {
+            eprintln!("{}", output::escape::escape_text(&message));
         }
-    });
-    let problems = match quorum.await {
-        Ok(()) => faults::find_unhealed(client).await?.sentences(),
-        Err(_) => vec![
-            "The cluster has not regained quorum yet. For details, run: cluster quorum explain"
-                .to_owned(),
-        ],
-    };
-
-    if problems.is_empty() {
-        return print_response(session, &lab, "Healed.");
     }
-    let message =
-        format!("All connections are restored and all nodes are running.\n{}", problems.join("\n"));
-    if session.json {
-        eprintln!("{}", output::escape::escape_text(&message));
-    }
-    print_response(session, &lab, &message)
+    print_verdict(session, &accepted, |_| message).await
 }
 
 /// Parses the command as a fault, as a scenario would, and injects the fault into the lab.
-async fn inject(session: &Session, change: LabChange) -> Result<()> {
+async fn inject(session: &Session, command: AdminCommand) -> Result<()> {
     let before = session.client.lab().await?;
-    let line = CommandLine { command: AdminCommand::Lab(change), wait: session.wait };
-    let fault = faults::parse(&before, line.command.clone()).map_err(invalid_usage)?;
+    let fault = faults::parse(&before, command.clone()).map_err(invalid_usage)?;
+    let accepted = run_command(session, command).await?;
 
-    // The command line says how long the lab waits. This only extends the client's timeout.
-    let call = session.client.lab_run_command(&RunCommand { words: line.words() });
-    let Accepted { timed_out, .. } = call.wait_if(wait_seconds(session)).await?;
-    let lab = LabView { timed_out, ..session.client.lab().await? };
-    let known_limitations = before.limitations;
-
-    let mut message = match &fault {
-        Fault::Service { kind: ServiceFault::Start, nodes } => nodes
-            .iter()
-            .map(|name| started_text(&lab, name, format!("Started {name}.")))
-            .collect::<Vec<_>>()
-            .join("\n"),
-        Fault::Service { kind: ServiceFault::Stop, nodes } => {
-            format!("Stopping {}.", nodes.join(", "))
-        }
-        _ => match fault.repair() {
-            Some(repair) => format!("Done: {fault}. To undo: cluster lab {repair}"),
-            None => format!("Done: {fault}."),
-        },
-    };
-    for limitation in
-        lab.limitations.iter().filter(|limitation| !known_limitations.contains(limitation))
-    {
-        message += &format!("\n{limitation}");
-    }
-
-    let is_start = matches!(
-        fault,
-        Fault::Service { kind: ServiceFault::Start, .. }
-            | Fault::Site { fault: SiteFault::Power { is_on: true }, .. }
-    );
-    if is_start && session.wait.is_some() {
-        for problem in remaining_problems(session).await {
-            message += &format!("\n{problem}");
-        }
-    }
-    print_response(session, &lab, &message)
+    print_verdict(session, &accepted, |lab| {
+        let mut lines = match &fault {
+            Fault::Service { kind: ServiceFault::Start, nodes } => nodes
+                .iter()
+                .map(|name| started_text(lab, name, format!("Started {name}.")))
+                .collect(),
+            Fault::Service { kind: ServiceFault::Stop, nodes } => {
+                let has_stopped = session.wait.is_some() && !accepted.pending;
+                let verb = if has_stopped { "Stopped" } else { "Stopping" };
+                vec![format!("{verb} {}.", nodes.join(", "))]
+            }
+            _ => match fault.repair() {
+                Some(repair) => vec![format!("Done: {fault}. To undo: cluster lab {repair}")],
+                None => vec![format!("Done: {fault}.")],
+            },
+        };
+        let limitations = lab.limitations.iter().filter(|text| !before.limitations.contains(text));
+        lines.extend(limitations.cloned());
+        lines.join("\n")
+    })
+    .await
 }
 
-/// What is still failed or quarantined. Empty if no node can give a current answer.
-async fn remaining_problems(session: &Session) -> Vec<String> {
-    let client = session.client.clone().with_consistent_reads(true);
-    match tokio::time::timeout(ADVICE_TIMEOUT, faults::find_unhealed(&client)).await {
-        Ok(Ok(unhealed)) => unhealed.sentences(),
-        Ok(Err(_)) | Err(_) => Vec::new(),
-    }
+/// Has the lab carry out a command, and with `--wait` waits for its consequences.
+async fn run_command(session: &Session, command: AdminCommand) -> Result<Accepted> {
+    let call = session.client.lab_run_command(&session.command_body(command));
+    session.send_and_wait(call, session.wait).await
+}
+
+/// Prints the lab, or a message about it, and then the verdict on a command.
+pub(super) async fn print_verdict(
+    session: &Session,
+    accepted: &Accepted,
+    message: impl FnOnce(&LabView) -> String,
+) -> Result<()> {
+    let lab = LabView { timed_out: accepted.timed_out, ..session.client.lab().await? };
+    session.print(&lab, || message(&lab))?;
+    session.report_verdict(accepted)
 }
 
 /// Assigns nodes to a site, and warns if failure detection becomes slower: the CrossSite settings
@@ -300,40 +258,20 @@ fn format_sites(lab: &LabView) -> String {
     text
 }
 
-/// Sends a change of the lab, and with `--wait` waits until it is complete.
 async fn send_action(session: &Session, call: Call<LabView>, message: &str) -> Result<()> {
     send_and_print(session, call, |_| message.to_owned()).await
 }
 
+/// Sends a change that `/lab/commands` cannot carry out, and with `--wait` waits for its
+/// consequences.
 async fn send_and_print(
     session: &Session,
     call: Call<LabView>,
     message: impl FnOnce(&LabView) -> String,
 ) -> Result<()> {
-    let response = match wait_seconds(session) {
-        Some(seconds) => call.wait(seconds).await?,
-        None => call.await?,
-    };
-    print_response(session, &response, &message(&response))
-}
-
-fn wait_seconds(session: &Session) -> Option<u32> {
-    session.wait.map(|seconds| seconds.min(MAX_WAIT_S))
-}
-
-fn print_response(session: &Session, response: &LabView, message: &str) -> Result<()> {
-    session.print(response, || format!("{message}\n"))?;
-
-    if response.timed_out
-        && let Some(seconds) = wait_seconds(session)
-    {
-        let message = format!(
-            "the request was accepted, but is not complete after {seconds} seconds; the operation \
-             continues"
-        );
-        return Err(state_not_reached(win32::ERROR_IO_PENDING, message));
-    }
-    Ok(())
+    let lab = call.wait_if(session.wait.map(|seconds| seconds.min(MAX_WAIT_S))).await?;
+    session.print(&lab, || message(&lab))?;
+    lab.failure.map_or(Ok(()), |failure| Err(state_not_reached(ERROR_IO_PENDING, failure)))
 }
 
 /// The message for a started node: `text`, followed by advice if the node was evicted.

@@ -25,13 +25,16 @@ use crate::session::Session;
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Runs a lab with sample groups.
-pub(crate) fn demo(Demo { dir, setup }: Demo, is_json: bool) -> Result<ExitCode> {
+pub(crate) fn demo(Demo { dir, setup }: Demo, common: &Common) -> Result<ExitCode> {
     let setup = LabSetup { foreign: setup.foreign.with_demo_defaults(), ..setup };
-    run(setup, LabOptions { dir, samples: true, ..LabOptions::default() }, is_json)
+    run(setup, LabOptions { dir, samples: true, ..LabOptions::default() }, common)
 }
 
 /// Runs the lab that a file or the options describe.
-pub(crate) fn up(Up { file, dir, setup, rebuild, as_copy }: Up, is_json: bool) -> Result<ExitCode> {
+pub(crate) fn up(
+    Up { file, dir, setup, rebuild, as_copy }: Up,
+    common: &Common,
+) -> Result<ExitCode> {
     let rebuild = match rebuild {
         None => Rebuild::Never,
         Some(None) => Rebuild::Damaged,
@@ -45,7 +48,7 @@ pub(crate) fn up(Up { file, dir, setup, rebuild, as_copy }: Up, is_json: bool) -
     };
     let options =
         LabOptions { document, dir: Some(dir), rebuild, as_copy, ..LabOptions::default() };
-    run(setup, options, is_json)
+    run(setup, options, common)
 }
 
 /// Reads and checks the file of a lab. The options take precedence over it.
@@ -73,16 +76,17 @@ fn prepare_folder_for_name(name: &str) -> Result<PathBuf> {
     Ok(folder)
 }
 
-fn run(setup: LabSetup, options: LabOptions, is_json: bool) -> Result<ExitCode> {
+fn run(setup: LabSetup, options: LabOptions, common: &Common) -> Result<ExitCode> {
     // The reset, which is for the sake of the nodes, would also undo `nohup` for the lab.
     let ignores_hang_up = wolfden_os::process_info::ignores_hangup();
     resapi::ffi::reset_signals();
     if setup.detach && !setup.is_background_process {
-        return detach(is_json);
+        return detach(common.json);
     }
 
     Ok(wolfden_lab::run(LabOptions {
         ignores_hang_up,
+        wait: common.wait,
         cluster_name: setup.name,
         nodes: setup.nodes,
         node_names: setup.node_names,
@@ -123,9 +127,13 @@ fn detach(is_json: bool) -> Result<ExitCode> {
         return Ok(ExitCode::FAILURE);
     };
     if is_json {
-        output::write_text(&mut std::io::stdout(), &format!("{:#}\n", serde_json::to_value(lab)?))?;
+        output::write_text(
+            &mut std::io::stdout(),
+            &format!("{:#}\n", serde_json::to_value(&lab)?),
+        )?;
     }
-    Ok(ExitCode::SUCCESS)
+    // The lab keeps running, so that the user can find the cause.
+    lab.failure.map_or(Ok(ExitCode::SUCCESS), |failure| Err(anyhow::anyhow!(failure)))
 }
 
 /// `cluster lab list`

@@ -1,24 +1,17 @@
 //! `cluster node`.
 
-use std::time::{Duration, Instant};
-
 use anyhow::Result;
-use wolfden_api::codes::win32::{
-    ERROR_CANT_EVICT_ACTIVE_NODE, ERROR_HOST_NODE_NOT_AVAILABLE, ERROR_IO_PENDING,
-};
 use wolfden_api::rpc::Kind;
-use wolfden_client::{rest, tls};
-use wolfden_engine::state::DrainStatus;
+use wolfden_client::tls;
 use wolfden_view::NodeView;
-use wolfden_view::lab::{LabNodeView, StartSwitches};
+use wolfden_view::admin_command::AdminCommand;
 use wolfden_view::request::{Pause, Resume};
 use wolfden_view::states::{NodeState, NodeStatusInformation};
 
 use super::objects;
 use crate::args::{CommonVerb, Node, NodeChange, StartNode};
-use crate::error::state_not_reached;
 use crate::output;
-use crate::session::{Outage, RETRY_INTERVAL, Session, result_unreadable};
+use crate::session::Session;
 
 pub(crate) async fn run(session: &Session, verb: Node) -> Result<()> {
     match verb {
@@ -46,53 +39,32 @@ pub(crate) async fn run(session: &Session, verb: Node) -> Result<()> {
 async fn change(session: &Session, verb: NodeChange) -> Result<()> {
     match verb {
         NodeChange::Pause { name, drain, force, target } => {
-            pause(session, &name, &Pause { drain, force_drain: force, target }).await
+            let request = Pause { drain, force_drain: force, target };
+            session.change(session.client.pause_node(&name, &request)).await
         }
         NodeChange::Drain { name, force, target } => {
-            pause(session, &name, &Pause { drain: true, force_drain: force, target }).await
+            let request = Pause { drain: true, force_drain: force, target };
+            session.change(session.client.pause_node(&name, &request)).await
         }
         NodeChange::Resume { name, failback } => {
             session.change(session.client.resume_node(&name, &Resume { failback })).await
         }
         NodeChange::Start(start) => start_node(session, start).await,
-        NodeChange::Stop(node) => {
-            let response = session.client.stop_node(&node.name).await?;
-            session.print(&response, || format!("{} is stopping.\n", node.name))?;
-            wait_for_state(session, &node.name, DOWN).await?;
-            if session.wait.is_some() && !session.json && !session.is_legacy {
-                session.print_text(&format!("{} has stopped.\n", node.name))?;
-            }
-            Ok(())
-        }
+        NodeChange::Stop(node) => stop(session, &node.name).await,
         NodeChange::Evict(node) => evict(session, &node.name).await,
     }
 }
 
-/// With `--wait`, a drain that leaves groups on the node is an error.
-async fn pause(session: &Session, name: &str, request: &Pause) -> Result<()> {
-    let settled = session.change_and_settle(session.client.pause_node(name, request)).await?;
-    let Some(node) = settled
-        .and_then(|settled| settled.node)
-        .filter(|node| node.drain_status == DrainStatus::Failed)
-    else {
-        return Ok(());
-    };
-
-    let groups = session.client.groups().await.map_err(|error| result_unreadable(&error))?;
-    let remaining: Vec<&str> =
-        groups.iter().filter(|g| g.owner_node == node.name).map(|g| g.name.as_str()).collect();
-    let remedy = if request.force_drain {
-        "Start or resume another node"
-    } else {
-        "Use --force to move the groups anyway"
-    };
-    let message = format!(
-        "'{}' is paused, but its drain failed. Remaining groups: {}. See `cluster events` for the \
-         cause. {remedy}",
-        node.name,
-        remaining.join(", ")
-    );
-    Err(state_not_reached(ERROR_HOST_NODE_NOT_AVAILABLE, message))
+async fn stop(session: &Session, name: &str) -> Result<()> {
+    let accepted = session.send_and_wait(session.client.stop_node(name), session.wait).await?;
+    session.print(&accepted, || {
+        if session.wait.is_some() && !accepted.pending && !session.is_legacy {
+            format!("{name} has stopped.\n")
+        } else {
+            format!("{name} is stopping.\n")
+        }
+    })?;
+    session.report_verdict(&accepted)
 }
 
 /// Evicts the node. On a multi-machine cluster, also reminds the user that the evicted machine
@@ -108,21 +80,17 @@ async fn evict(session: &Session, name: &str) -> Result<()> {
 
     let accepted =
         session.send_and_wait(session.client.delete(Kind::Node, name), session.wait).await?;
-    // If the request has finished and the node still exists, the node was not evicted.
-    if !accepted.pending && accepted.node.is_some() {
-        let message = format!(
-            "cannot evict '{name}' because it is the only node that is up. Start another node first"
-        );
-        return Err(state_not_reached(ERROR_CANT_EVICT_ACTIVE_NODE, message));
+    if accepted.failure.is_some() {
+        return session.report_verdict(&accepted);
     }
 
-    session.print(&accepted, || match accepted.pending {
+    session.print(&accepted, || match accepted.node.is_some() {
         true => format!(
             "{name} is being evicted. Its groups will move and its service will stop first.\n"
         ),
         false => format!("{name} was evicted.\n"),
     })?;
-    session.check_settled(&accepted)?;
+    session.report_verdict(&accepted)?;
 
     if session.json || session.is_legacy || !is_multi_machine {
         return Ok(());
@@ -135,80 +103,41 @@ async fn evict(session: &Session, name: &str) -> Result<()> {
 
 /// Start-ClusterNode for a lab. The `start_machines` module handles multi-machine clusters.
 async fn start_node(session: &Session, start: StartNode) -> Result<()> {
-    let StartNode { name, force_quorum, prevent_quorum, clear_quarantine, folder: _ } = start;
-    let mut messages = Vec::new();
-    if clear_quarantine {
-        let response = session.client.clear_quarantine(&name).await?;
-        messages.push(format!("Cleared the quarantine state of {name}."));
-        // A service that is still running retries the join by itself.
-        let may_be_running = lab_node(session, &name).await.is_none_or(|node| !node.is_stopped());
-        if may_be_running && !force_quorum && !prevent_quorum {
-            return session.print(&response, || format!("{}\n", messages.join("\n")));
-        }
+    let StartNode { name, force_quorum, prevent_quorum, clear_quarantine, .. } = start.clone();
+    let before = session.client.lab().await.ok();
+    // A service that is still running retries the join by itself.
+    let is_stopped =
+        before.as_ref().and_then(|lab| lab.node(&name)).is_some_and(|node| node.is_stopped());
+    let starts_service = !clear_quarantine || is_stopped || force_quorum || prevent_quorum;
+
+    let start = StartNode { folder: Default::default(), ..start };
+    let body = session.command_body(AdminCommand::Node(NodeChange::Start(start)));
+    let cleared = format!("Cleared the quarantine state of {name}.");
+    if before.is_none() && !starts_service {
+        let accepted =
+            session.send_and_wait(session.client.run_command(&body), session.wait).await?;
+        session.print(&accepted, || format!("{cleared}\n"))?;
+        return session.report_verdict(&accepted);
     }
+    let accepted =
+        session.send_and_wait(session.client.lab_run_command(&body), session.wait).await?;
 
-    let response = session
-        .client
-        .lab_start_node(&name, StartSwitches { force_quorum, prevent_quorum, rebuild: false })
-        .await?;
-    messages.push(if force_quorum {
-        format!(
-            "{name} was started with force quorum. Its configuration is now authoritative, and the \
-             other nodes must join it."
-        )
-    } else {
-        super::lab::started_text(&response, &name, format!("{name} was started."))
-    });
-    session.print(&response, || format!("{}\n", messages.join("\n")))?;
-    wait_for_state(session, &name, UP).await
-}
-
-/// The node as the lab sees it; `None` outside a lab.
-async fn lab_node(session: &Session, name: &str) -> Option<LabNodeView> {
-    session.client.lab().await.ok()?.node(name).cloned()
-}
-
-const DOWN: &str = "Down";
-const UP: &str = "Up";
-
-/// With `--wait`, polls until the node is Up or Down. In a lab, Down also requires its processes to
-/// have exited, because only then can the node be started again.
-async fn wait_for_state(session: &Session, name: &str, wanted: &str) -> Result<()> {
-    let Some(seconds) = session.wait else { return Ok(()) };
-    let deadline = Instant::now() + Duration::from_secs(u64::from(seconds));
-    let mut outage = Outage::default();
-    // Stale answers are expected while a node starts or stops, and are not printed.
-    let client = session.client.clone().on_stale_read(|| ());
-    loop {
-        let state = match client.node(name).await {
-            Ok(node) => {
-                outage = Outage::default();
-                if wanted == UP && node.status_information == NodeStatusInformation::Quarantined {
-                    "quarantined; use --clear-quarantine".to_owned()
-                } else {
-                    node.state.to_string()
-                }
-            }
-            // The node that was responding is the one that stopped.
-            Err(rest::Error::NoResponse(_)) if wanted == DOWN => DOWN.to_owned(),
-            Err(error) if outage.should_retry(&error, Instant::now()) => error.to_string(),
-            Err(error) => return Err(result_unreadable(&error)),
-        };
-
-        if state == wanted
-            && (wanted == UP || lab_node(session, name).await.is_none_or(|node| node.is_stopped()))
-        {
-            return Ok(());
+    super::lab::print_verdict(session, &accepted, |lab| {
+        let mut messages = Vec::new();
+        if clear_quarantine {
+            messages.push(cleared);
         }
-        if Instant::now() >= deadline {
-            let message = format!(
-                "the request was accepted, but '{name}' is not {wanted} after {seconds} seconds \
-                 ({state}); the operation continues"
-            );
-            return Err(state_not_reached(ERROR_IO_PENDING, message));
+        if force_quorum {
+            messages.push(format!(
+                "{name} was started with force quorum. Its configuration is now authoritative, and \
+                 the other nodes must join it."
+            ));
+        } else if starts_service {
+            messages.push(super::lab::started_text(lab, &name, format!("{name} was started.")));
         }
-        tokio::time::sleep(RETRY_INTERVAL).await;
-    }
+        messages.join("\n")
+    })
+    .await
 }
 
 /// The cause, remaining time and cure of the node's quarantine, if it is quarantined.

@@ -283,7 +283,7 @@ async fn set_and_show(
     };
     text.extend(accepted.note.iter().map(|note| format!("{note}\n")));
     session.print_text(&text)?;
-    session.check_settled(&accepted)
+    session.report_verdict(&accepted)
 }
 
 /// Shows private properties with the columns of Get-ClusterParameter and their defaults, or sets

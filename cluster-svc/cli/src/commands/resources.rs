@@ -11,10 +11,9 @@ use wolfden_api::codes::control::{
 use wolfden_api::codes::win32::{ERROR_INVALID_FUNCTION, ERROR_SUCCESS};
 use wolfden_api::rpc::Kind;
 use wolfden_client::rest;
-use wolfden_server::rest::handlers::commands::MAX_WAIT_S;
-use wolfden_view::admin_command::{AdminCommand, CommandLine, assignments};
+use wolfden_view::admin_command::{AdminCommand, assignments};
 use wolfden_view::request::{
-    Checkpoint, Control, Dependencies, Locks, NewResource, Offline, Regroup, RunCommand,
+    Checkpoint, Control, Dependencies, Locks, NewResource, Offline, Regroup,
 };
 use wolfden_view::{RefusalView, ResourceView};
 
@@ -92,14 +91,17 @@ async fn change(session: &Session, verb: ResourceChange) -> Result<()> {
             session.change(client.delete(Kind::Resource, &resource.name)).await
         }
         ResourceChange::Online { name, ignore_locked } => {
-            session.bring_online(client.online_resource(&name, &Locks { ignore_locked })).await
+            session.change(client.online_resource(&name, &Locks { ignore_locked })).await
         }
         ResourceChange::Offline { name, force, temporary, ignore_locked } => {
             let offline = Offline { force, temporary, ignore_locked };
             session.change(client.offline_resource(&name, &offline)).await
         }
         ResourceChange::Fail(resource) => fail(session, &resource.name).await,
-        change @ ResourceChange::Restart(_) => restart(session, change).await,
+        change @ ResourceChange::Restart(_) => {
+            let body = session.command_body(AdminCommand::Resource(change));
+            session.change(client.run_command(&body)).await
+        }
         ResourceChange::Call { name, entry_point } => {
             entry_points::call(session, &name, entry_point).await
         }
@@ -139,25 +141,18 @@ async fn list(session: &Session, group: Option<&str>) -> Result<()> {
 /// Simulates a failure. With `--wait`, also prints the group's owner, since the group may have
 /// failed over.
 async fn fail(session: &Session, name: &str) -> Result<()> {
-    let settled = session.change_and_settle(session.client.fail_resource(name)).await?;
-    if session.json || session.is_legacy {
-        return Ok(());
-    }
+    let accepted = session.send_and_wait(session.client.fail_resource(name), session.wait).await?;
+    session.print_accepted(&accepted)?;
 
-    match settled.and_then(|settled| settled.resource) {
-        Some(ResourceView { owner_group, owner_node, .. }) => {
-            session.print_text(&format!("Its group '{owner_group}' is on {owner_node}."))
-        }
-        None => Ok(()),
+    let has_finished = session.wait.is_some() && !accepted.pending;
+    if let Some(ResourceView { owner_group, owner_node, .. }) = &accepted.resource
+        && has_finished
+        && !session.json
+        && !session.is_legacy
+    {
+        session.print_text(&format!("Its group '{owner_group}' is on {owner_node}."))?;
     }
-}
-
-/// The service takes the resource offline, waits until it has settled, then brings it online.
-async fn restart(session: &Session, change: ResourceChange) -> Result<()> {
-    let line = CommandLine { command: AdminCommand::Resource(change), wait: session.wait };
-    let call = session.client.run_command(&RunCommand { words: line.words() });
-    // The command line says how long the node waits. This only extends the client's timeout.
-    session.bring_online(call.wait(MAX_WAIT_S)).await
+    session.report_verdict(&accepted)
 }
 
 /// Switches or shows the maintenance mode, by its control codes.

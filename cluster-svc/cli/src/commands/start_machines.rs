@@ -12,10 +12,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail};
 use futures_util::future::join_all;
 use serde_json::json;
-use wolfden_api::codes::win32::{ERROR_CLUSTER_NODE_DOWN, ERROR_CLUSTER_NODE_UP, ERROR_IO_PENDING};
+use wolfden_api::codes::win32::{ERROR_CLUSTER_NODE_DOWN, ERROR_CLUSTER_NODE_UP};
 use wolfden_node::net::start_request::{self, StartMode, StartOutcome, StartRequest};
 use wolfden_node::store::identity::Identity;
-use wolfden_view::states::NodeState;
+use wolfden_view::wait::{Goal, Wait, timeout_error};
 
 use super::node_run_and_join::{SYSTEM_FOLDER, load_identity, node_dir};
 use crate::args::{Common, Folder, StartNode};
@@ -239,31 +239,31 @@ impl LocalNode {
         systemctl("start")
     }
 
-    /// With `--wait`, waits until this node has quorum and shows those nodes as members.
+    /// With `--wait`, waits until those nodes have joined, and for what follows from that.
     async fn wait_until_up(&self, common: &Common, names: &[&str]) -> Result<()> {
         let Some(seconds) = common.wait else { return Ok(()) };
         let deadline = Instant::now() + Duration::from_secs(u64::from(seconds));
-        let are_up = async || -> Result<bool> {
-            // The token can be found only once the service runs.
-            let session = self.session(&Common { consistent: true, ..common.clone() })?;
-            let nodes = session.client.nodes().await?;
-            let is_member = |state: &NodeState| matches!(state, NodeState::Up | NodeState::Paused);
-            Ok(names
-                .iter()
-                .all(|name| nodes.iter().any(|node| node.name == *name && is_member(&node.state))))
+
+        // The API's token can be found only once the service runs.
+        let session = loop {
+            match self.session(common) {
+                Ok(session)
+                    if session.client.clone().on_stale_read(|| ()).cluster().await.is_ok() =>
+                {
+                    break session;
+                }
+                _ if Instant::now() < deadline => tokio::time::sleep(RETRY_INTERVAL).await,
+                _ => {
+                    let waiting_for = ["the Cluster service is not responding yet".to_owned()];
+                    let timeout = timeout_error(seconds.into(), &waiting_for);
+                    return Err(state_not_reached(timeout.code, timeout.message));
+                }
+            }
         };
 
-        while !are_up().await.unwrap_or(false) {
-            if Instant::now() >= deadline {
-                let message = format!(
-                    "the request was accepted, but startup is not complete after {seconds} \
-                     seconds; check progress with `cluster status`"
-                );
-                return Err(state_not_reached(ERROR_IO_PENDING, message));
-            }
-            tokio::time::sleep(RETRY_INTERVAL).await;
-        }
-        Ok(())
+        let nodes = names.iter().map(|name| (*name).to_owned()).collect();
+        let token = Wait { nodes, goal: Goal::Joined, ..Wait::default() }.to_token();
+        session.report_verdict(&session.continue_wait(&token, deadline).await?)
     }
 
     /// A session with this node's REST API, whether it runs or not.

@@ -8,11 +8,13 @@ use wolfden_client::rest::{self, ImportOptions};
 use wolfden_config::{CreationStep, Document, Format, Setting};
 use wolfden_view::request::{CloudWitness, SetQuorum, Target};
 use wolfden_view::states::{GroupState, ResourceState};
+use wolfden_view::wait::{Scope, Wait};
 
 use crate::documents::surroundings;
 use crate::error::LabError;
 use crate::folder::spare_disks::DEFAULT_DISKS;
 use crate::folder::starting_document;
+use crate::nodes::settling;
 use crate::state::LabState;
 
 /// How long the lab waits for groups to come online or to move, in seconds.
@@ -20,10 +22,9 @@ pub(crate) const SETTLE_SECONDS: u32 = 60;
 /// For how long, and how often, a request is repeated that the cluster cannot take at the moment.
 const RETRY_TIME: Duration = Duration::from_secs(30);
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
-const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Applies the starting document. Every step can be repeated, so this also continues a creation
-/// that was interrupted. A role that fails to come online is not an error.
+/// that was interrupted. The roles may still be starting when this returns.
 pub(crate) async fn configure(lab: &LabState) -> Result<(), LabError> {
     let mut contents = lab.document.lab.clone();
     contents.spare_disks.get_or_insert(DEFAULT_DISKS);
@@ -31,6 +32,7 @@ pub(crate) async fn configure(lab: &LabState) -> Result<(), LabError> {
         .map_err(|refusal| LabError::Configuration(refusal.message))?;
 
     for step in lab.document.creation_steps() {
+        wait_for_groups(lab).await;
         run_step(lab, step).await.map_err(|error| LabError::Configuration(error.to_string()))?;
     }
     surroundings::set_client(lab, &lab.document, false)
@@ -62,7 +64,6 @@ async fn run_step(lab: &LabState, step: CreationStep) -> Result<(), rest::Error>
                 };
                 send(|| lab.rest.set_quorum(&quorum).wait(SETTLE_SECONDS)).await?;
             }
-            wait_for_groups(lab).await?;
         }
     }
     Ok(())
@@ -91,25 +92,11 @@ async fn create_cloud_witnesses(lab: &LabState, document: &Document) -> Result<(
     Ok(())
 }
 
-/// Waits until no group is pending or moving, or for [`SETTLE_SECONDS`].
-pub(crate) async fn wait_for_groups(lab: &LabState) -> Result<(), rest::Error> {
-    let settled = async {
-        let mut interval = POLL_INTERVAL;
-        loop {
-            let groups = send(|| lab.rest.groups()).await?;
-            if groups
-                .iter()
-                .all(|group| group.state != GroupState::Pending && group.moving.is_none())
-            {
-                return Ok(());
-            }
-            tokio::time::sleep(interval).await;
-            interval = RETRY_INTERVAL.min(interval * 2);
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(SETTLE_SECONDS.into()), settled)
-        .await
-        .unwrap_or(Ok(()))
+/// Waits until no group is starting, stopping or moving, but for no longer than [`SETTLE_SECONDS`].
+/// A group that takes longer is reported by the step that needs it, or at the end.
+pub(crate) async fn wait_for_groups(lab: &LabState) {
+    let wait = Wait { scope: Scope::Groups, ..Wait::default() };
+    settling::finish(lab, &wait, Duration::from_secs(SETTLE_SECONDS.into())).await;
 }
 
 /// A sentence for each role that should be online and is not.

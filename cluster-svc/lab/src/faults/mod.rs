@@ -17,15 +17,12 @@ use futures_util::future::join_all;
 use wolfden_api::codes::win32;
 use wolfden_api::{Refusal, RequestError};
 use wolfden_client::rest;
-use wolfden_client::rest::Client;
-use wolfden_sim::fault::{DeviceFault, Fault, ServiceFault, SiteFault, Unhealed};
+use wolfden_sim::fault::{DeviceFault, Fault, ServiceFault, SiteFault};
 use wolfden_sim::scenario::script::{Action, StepKind};
 use wolfden_sim::scenario::{Names, parse_line};
 use wolfden_view::admin_command::verbs::LabChange;
 use wolfden_view::admin_command::{AdminCommand, CommandLine};
 use wolfden_view::lab::{LabView, LinkChange, SiteAction, StartSwitches};
-use wolfden_view::states::NodeStatusInformation;
-use wolfden_view::states::ResourceState;
 
 use crate::nodes::paths;
 use crate::processes::actions;
@@ -123,11 +120,7 @@ pub(crate) async fn inject(lab: &Arc<LabState>, fault: &Fault) -> Result<(), Ref
 }
 
 /// Injects a fault into one node, or into its service.
-pub(crate) async fn inject_at(
-    lab: &Arc<LabState>,
-    kind: ServiceFault,
-    node: &str,
-) -> Result<(), Refusal> {
+async fn inject_at(lab: &Arc<LabState>, kind: ServiceFault, node: &str) -> Result<(), Refusal> {
     let switches = StartSwitches {
         force_quorum: kind == ServiceFault::ForceQuorum,
         prevent_quorum: kind == ServiceFault::PreventQuorum,
@@ -176,28 +169,6 @@ pub(crate) async fn heal(lab: Arc<LabState>) -> Result<(), Refusal> {
         actions::thaw_node(&lab, &name).await?;
     }
     actions::start_members(&lab).await
-}
-
-/// What is still failed after [`Fault::Heal`].
-///
-/// # Errors
-/// No node answers.
-pub async fn find_unhealed(client: &Client) -> Result<Unhealed, rest::Error> {
-    let failed = client
-        .resources()
-        .await?
-        .into_iter()
-        .filter(|resource| resource.state == ResourceState::Failed);
-    let quarantined = client
-        .nodes()
-        .await?
-        .into_iter()
-        .filter(|node| node.status_information == NodeStatusInformation::Quarantined);
-
-    Ok(Unhealed {
-        failed_resources: failed.map(|resource| resource.name).collect(),
-        quarantined_nodes: quarantined.map(|node| node.name).collect(),
-    })
 }
 
 /// A failed request as a refusal, or as an unknown outcome whenever the response is missing.

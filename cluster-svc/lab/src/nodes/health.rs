@@ -1,12 +1,11 @@
 //! Asks the running nodes whether they respond and have quorum.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 
 use crate::state::LabState;
-use crate::state::node::{Health, LabNode, ServiceProcess};
+use crate::state::node::Health;
 
 /// The interval while a node starts, so that the others find it soon.
 pub(crate) const FAST_INTERVAL: Duration = Duration::from_millis(100);
@@ -85,65 +84,4 @@ pub(crate) fn quorate_apis(lab: &LabState) -> Vec<String> {
     let state = lab.state();
     let quorate = state.members.values().filter(|member| member.health.is_quorate);
     quorate.filter_map(|member| member.api().map(str::to_owned)).collect()
-}
-
-/// Waits until every node that runs is a member, as the cluster itself says.
-pub(crate) async fn wait_until_all_up(lab: &Arc<LabState>) {
-    // Subscribe like a client, so that polling does not slow down during a long election.
-    let _subscription = lab.changed();
-    loop {
-        if let Some(api) = quorate_apis(lab).first()
-            && let Some(nodes) = lab.get_json(api, "/api/v1/nodes").await
-        {
-            // A node that could not start is reported separately.
-            let names: Vec<String> = {
-                let state = lab.state();
-                let is_running = |member: &LabNode| {
-                    member.process != ServiceProcess::Stopped && !member.is_evicted
-                };
-                state
-                    .members
-                    .iter()
-                    .filter(|(_, member)| is_running(member))
-                    .map(|(name, _)| name.clone())
-                    .collect()
-            };
-
-            let is_up = |name: &String| {
-                let nodes = nodes.as_array().into_iter().flatten();
-                nodes
-                    .filter(|node| node["Name"] == *name)
-                    .any(|node| node["State"] == "Up" || node["State"] == "Paused")
-            };
-            if names.iter().all(is_up) {
-                return;
-            }
-        }
-        tokio::time::sleep(FAST_INTERVAL).await;
-    }
-}
-
-/// Waits until each of these nodes has quorum and is a member, or turns out to be evicted.
-pub(crate) async fn wait_until_up(lab: &LabState, names: &[String]) {
-    // Subscribe like a client, so that polling does not slow down.
-    let _subscription = lab.changed();
-    for name in names {
-        while lab.member_names().contains(name) && !is_up(lab, name).await {
-            tokio::time::sleep(FAST_INTERVAL).await;
-        }
-    }
-}
-
-/// Asks the node itself, because the others may still count its previous incarnation as a
-/// member.
-async fn is_up(lab: &LabState, name: &str) -> bool {
-    let api = lab
-        .state()
-        .members
-        .get(name)
-        .filter(|node| node.health.is_quorate)
-        .and_then(|node| node.api().map(str::to_owned));
-    let Some(api) = api else { return false };
-    let node = lab.get_json(&api, &format!("/api/v1/nodes/{name}?consistent=true")).await;
-    node.is_some_and(|node| node["State"] == "Up" || node["State"] == "Paused")
 }

@@ -205,14 +205,20 @@ pub(crate) fn write_storage_links(lab: &LabState) -> Result<(), Refusal> {
     })
 }
 
+/// The devices that a node cannot reach, even if its own storage path is intact.
+pub(crate) fn unreachable_devices<'a>(state: &'a MutableState, name: &str) -> Vec<&'a Device> {
+    let lost_share = state.members.get(name).and_then(|member| member.lost_share.as_ref());
+    let has_path = state.sites.path_to_device(&name.to_owned(), &()).is_some();
+    let unreachable_witness = state.witness.as_ref().filter(|_| !has_path);
+    state.faults.devices.iter().chain(lost_share).chain(unreachable_witness).collect()
+}
+
 /// Writes the state of a node's storage path, for the node's processes to read.
 pub(crate) fn write_storage_link(state: &mut MutableState, name: &str) -> std::io::Result<()> {
+    let devices: Vec<Device> = unreachable_devices(state, name).into_iter().cloned().collect();
     let Some(member) = state.members.get_mut(name) else { return Ok(()) };
     let link = state.sites.path_to_device(&name.to_owned(), &());
-    let unreachable_witness = state.witness.as_ref().filter(|_| link.is_none());
     let distant_witness = state.witness.as_ref().zip(link.filter(|link| !link.is_ideal()));
-    let devices: Vec<&Device> =
-        state.faults.devices.iter().chain(&member.lost_share).chain(unreachable_witness).collect();
     if !devices.is_empty() || distant_witness.is_some() {
         private_files::create_dir(&member.run_dir())?;
     }

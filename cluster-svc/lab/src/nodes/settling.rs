@@ -1,320 +1,115 @@
-//! Whether the cluster has settled: it has noticed every fault, and nothing is in progress.
+//! Waits for the consequences of a fault, a repair, a start or a stop.
+//!
+//! [`wolfden_view::wait`] decides when those have finished. The lab collects what only it knows,
+//! which is the nodes' processes and the active faults, and sends that to the node with the newest
+//! state.
 
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use wolfden_api::NodeId;
-use wolfden_api::built_in_types::Class;
-use wolfden_api::rpc::Kind;
-use wolfden_client::rest::Client;
-use wolfden_engine::quorum::{self, QuorumStatus, WitnessAccess};
-use wolfden_engine::state::{DrainStatus, NetworkState};
-use wolfden_view::lab::{LabNodeView, LabView};
-use wolfden_view::states::{NodeState, NodeStatusInformation, ResourceState};
-use wolfden_view::{ClusterView, GroupView, NetworkView, NodeView, ResourceView};
+use tokio::time::Instant;
+use wolfden_api::Time;
+use wolfden_node::lab_endpoints::{STATUS_PATH, SURVEY_PATH, SurveyRequest, SurveyResponse};
+use wolfden_sim::fault::Fault;
+use wolfden_view::wait::{
+    Baseline, Goal, Machine, NodeStatus, Progress, QuietPeriod, Service, Wait,
+};
 
-use super::health::FAST_INTERVAL;
+use super::paths;
 use crate::state::LabState;
+use crate::state::node::ServiceProcess;
 
-/// The values of `InternalState` in which a resource is settled.
-const SETTLED_STATES: [&str; 3] = ["Online", "Offline", "Failed"];
-/// The state of a resource that waits for its node, which may be paused or down.
-const WAITING: &str = "WaitingToComeOnline";
-/// The failure detection time that is assumed when no node reports one.
-const DEFAULT_DETECTION_TIME: Duration = Duration::from_secs(1);
-/// How long a node may take to answer. One that has lost its leader waits two seconds for a new one.
-const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
-/// How long a repaired cluster must stay as it is: longer than the interval of Windows' heartbeats.
-const RECOVERY_QUIET_TIME: Duration = Duration::from_millis(1500);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// How long a node may take to answer. It answers from its own state, without asking the others.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What is still in progress in a cluster that has not settled.
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct Unsettled(String);
+/// What is pending before a change. Pass it to [`Wait::after`].
+pub(crate) async fn baseline(lab: &LabState) -> Baseline {
+    survey(lab, &Wait::default()).await.map(|response| response.baseline).unwrap_or_default()
+}
 
-/// Waits until the cluster has noticed a fault that was just injected, and has settled with or
-/// without quorum. The caller limits the time.
-pub(crate) async fn wait_until_settled(lab: &LabState) {
-    // The nodes count their timeouts on the lab's clock, which pauses on a busy computer.
-    let lab_time = || Duration::from_millis(lab.clock_keeper.now_ms());
-    let injected_at = lab_time();
-    let mut settled_since = None;
+/// The wait for a fault that has just been injected.
+pub(crate) fn wait_for_fault(lab: &LabState, fault: &Fault) -> Wait {
+    fault.wait(lab.member_names(), now(lab))
+}
+
+/// The wait for nodes that have just been started, or asked to stop.
+pub(crate) fn wait_for_nodes(lab: &LabState, names: Vec<String>, goal: Goal) -> Wait {
+    Wait::for_nodes(names, goal, now(lab), QuietPeriod::None)
+}
+
+/// Waits until nothing is pending for `wait`, but for no longer than `limit`.
+pub(crate) async fn finish(lab: &LabState, wait: &Wait, limit: Duration) -> Progress {
+    // Subscribe like a client, so that the lab keeps sending the nodes their links and addresses.
+    let _subscription = lab.changed();
+    let deadline = Instant::now() + limit;
     loop {
-        let now = lab_time();
-        let elapsed = now.saturating_sub(injected_at);
-        let survey = Survey::take(lab).await;
-        let detection_time = survey.detection_time();
-
-        // How long the cluster must stay as it is. Without quorum, a side may still be arbitrating
-        // for the witness.
-        let quiet_time = match survey.check_settled().await {
-            Ok(Some(objects)) => {
-                // A cut on a network without heartbeats is never noticed.
-                let has_noticed = objects.shows_lost_nodes_and_storage(&survey.lab).await
-                    && (objects.shows_cut_links(&survey.lab) || elapsed >= detection_time * 3);
-                has_noticed.then_some(detection_time / 2)
+        let progress = match survey(lab, wait).await {
+            Some(response) => response.progress,
+            None => {
+                let waiting_for = vec!["the node with the newest state is not responding".into()];
+                Progress { waiting_for, ..Progress::default() }
             }
-            Ok(None) => Some(detection_time),
-            Err(_) => None,
         };
-
-        match quiet_time {
-            Some(quiet_time) => {
-                let is_quiet = now >= *settled_since.get_or_insert(now) + quiet_time;
-                // A silent fault shows only when the heartbeats are overdue.
-                if is_quiet && elapsed >= detection_time * 3 / 2 {
-                    return;
-                }
-            }
-            None => settled_since = None,
+        if progress.waiting_for.is_empty() || Instant::now() >= deadline {
+            return progress;
         }
-        tokio::time::sleep(FAST_INTERVAL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
-/// Waits until the cluster shows no trace of the faults that were undone. Unlike a fault, a repair
-/// needs no heartbeat timeout to show. The caller limits the time.
-pub(crate) async fn wait_until_recovered(lab: &LabState) {
-    let mut recovered_since = None;
-    loop {
-        let now = Duration::from_millis(lab.clock_keeper.now_ms());
-        let survey = Survey::take(lab).await;
-        let has_recovered = match survey.check_settled().await {
-            Ok(Some(objects)) => objects.has_working_networks() && objects.has_final_votes().await,
-            Ok(None) | Err(_) => false,
-        };
-
-        if !has_recovered {
-            recovered_since = None;
-        } else if now >= *recovered_since.get_or_insert(now) + RECOVERY_QUIET_TIME {
-            return;
-        }
-        tokio::time::sleep(FAST_INTERVAL).await;
-    }
+/// The nodes count their timeouts on the lab's clock, which pauses on a busy computer.
+fn now(lab: &LabState) -> Time {
+    Time(lab.clock_keeper.now_ms())
 }
 
-/// Checks that nothing is in progress now. The cluster may not have noticed a recent fault yet.
-pub(crate) async fn check_settled(lab: &LabState) -> Result<(), Unsettled> {
-    Survey::take(lab).await.check_settled().await.map(drop)
+/// `None` if the node with the newest state has stopped responding in the meantime.
+async fn survey(lab: &LabState, wait: &Wait) -> Option<SurveyResponse> {
+    let now = now(lab);
+    let names = lab.member_names();
+    let machines = join_all(names.into_iter().map(|name| describe_machine(lab, name))).await;
+    let machines: Vec<Machine> = machines.into_iter().flatten().collect();
+
+    let rank =
+        |machine: &&Machine| machine.status().map(|status| (status.is_quorate, status.version));
+    let newest = machines.iter().filter(|machine| machine.status().is_some()).max_by_key(rank);
+    let newest = newest.map(|machine| machine.name.clone());
+    let request = SurveyRequest { wait: wait.clone(), now, machines, faults: lab.view().faults };
+    let Some(name) = newest else { return Some(request.answer(None)) };
+
+    let url = lab.token.url(&api_of(lab, &name)?, SURVEY_PATH);
+    let response = lab.client.post(url).timeout(QUERY_TIMEOUT).json(&request).send().await;
+    response.ok()?.json().await.ok()
 }
 
-/// The lab's processes and faults, and what its running nodes say, at one moment.
-struct Survey {
-    lab: LabView,
-    responses: Vec<Response>,
+/// `None` if the node has been removed from the lab in the meantime.
+async fn describe_machine(lab: &LabState, name: String) -> Option<Machine> {
+    let status = fetch_status(lab, &name).await;
+    let state = lab.state();
+    let member = state.members.get(&name)?;
+
+    let runs_resources = status.as_ref().is_some_and(|status| status.runs_resources);
+    let service = match (member.process, status) {
+        (ServiceProcess::Stopped, _) => Service::Stopped,
+        (ServiceProcess::Frozen(_), _) => Service::Frozen,
+        (ServiceProcess::Running(_), Some(status)) => Service::Running(status),
+        (ServiceProcess::Running(_) | ServiceProcess::Starting(_), _) => Service::Starting,
+    };
+    let lost_devices = paths::unreachable_devices(&state, &name);
+    Some(Machine {
+        is_stopping: member.is_stopping() && service != Service::Frozen,
+        service,
+        runs_resources,
+        lost_devices: lost_devices.iter().filter_map(|device| device.id.parse().ok()).collect(),
+        name,
+    })
 }
 
-struct Response {
-    node: String,
-    client: Client,
-    cluster: ClusterView,
+async fn fetch_status(lab: &LabState, name: &str) -> Option<NodeStatus> {
+    let url = lab.token.url(&api_of(lab, name)?, STATUS_PATH);
+    lab.client.get(url).timeout(QUERY_TIMEOUT).send().await.ok()?.json().await.ok()
 }
 
-/// The cluster's objects, as a node with quorum reports them.
-struct Objects {
-    /// A client of that node.
-    client: Client,
-    networks: Vec<NetworkView>,
-    nodes: Vec<NodeView>,
-    groups: Vec<GroupView>,
-    resources: Vec<ResourceView>,
-}
-
-impl Survey {
-    async fn take(lab: &LabState) -> Survey {
-        let view = lab.view();
-        let ask = async |node: &LabNodeView| {
-            let client = lab.rest.with_address(node.api_address.as_ref()?).ok()?;
-            let client = client.with_timeout(QUERY_TIMEOUT);
-            let cluster = client.cluster().await.ok()?;
-            Some(Response { node: node.name.clone(), client, cluster })
-        };
-        let running = view.nodes.iter().filter(|node| node.is_running());
-        let responses = join_all(running.map(ask)).await;
-        Survey { responses: responses.into_iter().flatten().collect(), lab: view }
-    }
-
-    fn detection_time(&self) -> Duration {
-        let reported = self.responses.iter().map(|response| response.cluster.detection_ms).max();
-        reported.map_or(DEFAULT_DETECTION_TIME, Duration::from_millis)
-    }
-
-    fn is_quorate(&self, node: &str) -> bool {
-        self.responses.iter().any(|response| response.node == node && response.cluster.quorate)
-    }
-
-    /// The objects of a cluster that has settled, or `None` if it has settled without quorum.
-    async fn check_settled(&self) -> Result<Option<Objects>, Unsettled> {
-        let quorate = self.responses.iter().filter(|response| response.cluster.quorate);
-        let Some(newest) = quorate.max_by_key(|response| response.cluster.applied) else {
-            return self.check_quorum_is_out_of_reach().await.map(|()| None);
-        };
-
-        let client = newest.client.clone();
-        let (networks, nodes, groups, resources) = tokio::try_join!(
-            client.networks().into_future(),
-            client.nodes().into_future(),
-            client.groups().into_future(),
-            client.resources().into_future(),
-        )
-        .map_err(|_| Unsettled("the node that has quorum is not responding".to_owned()))?;
-
-        let objects = Objects { client, networks, nodes, groups, resources };
-        objects.nodes.iter().try_for_each(|node| self.check_node(node))?;
-        objects.check_groups()?;
-        objects.check_resources()?;
-        Ok(Some(objects))
-    }
-
-    /// Fails if the running nodes have enough votes to form a quorum.
-    async fn check_quorum_is_out_of_reach(&self) -> Result<(), Unsettled> {
-        // A node that has not answered may still have quorum.
-        let running: Vec<&LabNodeView> =
-            self.lab.nodes.iter().filter(|node| node.is_running()).collect();
-        let has_answered = |name: &str| self.responses.iter().any(|answer| answer.node == name);
-        if let Some(node) = running.iter().find(|node| !has_answered(&node.name)) {
-            return Err(Unsettled(format!("{} is not responding yet", node.name)));
-        }
-
-        let faults = &self.lab.faults;
-        if faults.has_network_fault() {
-            return Ok(());
-        }
-
-        for response in &self.responses {
-            let Ok(view) = response.client.quorum().await else { continue };
-            let (votes, _, _) = view.to_votes();
-            let is_running = |name: &String| running.iter().any(|node| node.name == *name);
-            let voters = view.voters.iter().filter(|voter| is_running(&voter.node));
-            let reachable = voters.map(|voter| NodeId(voter.id)).collect();
-
-            let is_witness_cut =
-                view.quorum_resource.as_ref().is_some_and(|name| faults.devices.contains(name))
-                    || self.lab.sites.iter().any(|site| site.witness && site.down);
-            let has_path = running.iter().any(|node| !faults.storage.contains(&node.name));
-            let access = if has_path && !is_witness_cut {
-                WitnessAccess::Owned
-            } else {
-                WitnessAccess::Unreachable
-            };
-            if quorum::quorum_status(&votes, &reachable, access) == QuorumStatus::Quorate {
-                let text = "there are enough votes, but quorum has not formed yet";
-                return Err(Unsettled(text.to_owned()));
-            }
-        }
-        Ok(())
-    }
-
-    fn check_node(&self, node: &NodeView) -> Result<(), Unsettled> {
-        let name = node.name.as_str();
-        let faults = &self.lab.faults;
-        let is_end = |from: &String, to: &String| from == name || to == name;
-        let is_cut = !faults.cables.is_empty()
-            || faults.links.iter().any(|(from, to)| is_end(from, to))
-            || faults.network_links.iter().any(|(from, to, _)| is_end(from, to));
-        let is_running = self.lab.node(name).is_some_and(LabNodeView::is_running);
-        let can_join =
-            is_running && !is_cut && node.status_information != NodeStatusInformation::Quarantined;
-
-        let is_quorate = self.is_quorate(name);
-        let problem = match node.state {
-            NodeState::Up | NodeState::Paused if !is_quorate => {
-                "is not responding but has not been declared down yet"
-            }
-            NodeState::Up | NodeState::Paused if node.drain_status == DrainStatus::InProgress => {
-                "is being drained"
-            }
-            NodeState::Joining | NodeState::Down if is_quorate || can_join => "has not joined yet",
-            _ => return Ok(()),
-        };
-        Err(Unsettled(format!("{name} {problem}")))
-    }
-}
-
-impl Objects {
-    fn node_state(&self, name: &str) -> Option<NodeState> {
-        self.nodes.iter().find(|node| node.name == name).map(|node| node.state)
-    }
-
-    fn has_working_networks(&self) -> bool {
-        !self
-            .networks
-            .iter()
-            .any(|network| matches!(network.state, NetworkState::Down | NetworkState::Partitioned))
-    }
-
-    /// Whether the votes are those of a cluster in which the witness, if there is one, works.
-    async fn has_final_votes(&self) -> bool {
-        let Ok(view) = self.client.quorum().await else { return false };
-        let (votes, up, _) = view.to_votes();
-        quorum::rebalance(&votes, &up, true).voters() == votes.voters()
-    }
-
-    fn check_groups(&self) -> Result<(), Unsettled> {
-        match self.groups.iter().find(|group| group.moving.is_some() || group.deleting) {
-            Some(group) => {
-                Err(Unsettled(format!("group {:?} is being moved or deleted", group.name)))
-            }
-            None => Ok(()),
-        }
-    }
-
-    fn check_resources(&self) -> Result<(), Unsettled> {
-        let is_settled = |resource: &&ResourceView| {
-            let state = resource.internal_state.name();
-            SETTLED_STATES.contains(&state)
-                || (state == WAITING
-                    && self.node_state(&resource.owner_node) != Some(NodeState::Up))
-        };
-        match self.resources.iter().find(|resource| !is_settled(resource)) {
-            Some(resource) => Err(Unsettled(format!(
-                "{:?} is {:?}",
-                resource.name,
-                resource.internal_state.name()
-            ))),
-            None => Ok(()),
-        }
-    }
-
-    /// Whether no resource is still shown as online on a node that is down, or on storage that is
-    /// cut off.
-    async fn shows_lost_nodes_and_storage(&self, lab: &LabView) -> bool {
-        let is_online = |resource: &&ResourceView| resource.state == ResourceState::Online;
-        for resource in self.resources.iter().filter(is_online) {
-            let has_lost_its_disk = Class::of(&resource.resource_type) == Class::Disk
-                && (lab.faults.devices.contains(&resource.name)
-                    || lab.faults.storage.contains(&resource.owner_node));
-            if self.node_state(&resource.owner_node) == Some(NodeState::Down)
-                || (has_lost_its_disk && !self.is_in_maintenance(resource).await)
-            {
-                return false;
-            }
-        }
-        true
-    }
-
-    /// A disk in maintenance mode stays online without its storage.
-    async fn is_in_maintenance(&self, disk: &ResourceView) -> bool {
-        let parameters = self.client.parameters(Kind::Resource, &disk.name).await;
-        let parameters = parameters.unwrap_or_default();
-        parameters.get("MaintenanceMode").is_some_and(|mode| mode.value == 1)
-    }
-
-    /// Whether every cut between two nodes has removed one of them, or shows in the state of its
-    /// network.
-    fn shows_cut_links(&self, lab: &LabView) -> bool {
-        let is_member =
-            |name: &str| matches!(self.node_state(name), Some(NodeState::Up | NodeState::Paused));
-        let looks_healthy = |name: &str| {
-            self.networks
-                .iter()
-                .any(|network| network.name == name && network.state == NetworkState::Up)
-        };
-
-        let mut links = lab.faults.links.iter();
-        let mut network_links = lab.faults.network_links.iter();
-        !links.any(|(from, to)| is_member(from) && is_member(to))
-            && !network_links
-                .any(|(from, to, name)| is_member(from) && is_member(to) && looks_healthy(name))
-    }
+fn api_of(lab: &LabState, name: &str) -> Option<String> {
+    lab.state().members.get(name)?.api().map(str::to_owned)
 }

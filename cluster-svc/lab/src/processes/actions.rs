@@ -121,7 +121,7 @@ pub(crate) async fn start_node_with(
 }
 
 /// Restarts a service that has stopped after losing quorum. Returns false for any other node.
-pub(crate) async fn end_recovery_delay(lab: &LabState, name: &str) -> bool {
+async fn end_recovery_delay(lab: &LabState, name: &str) -> bool {
     let running_dir = lab
         .state()
         .members
@@ -316,6 +316,14 @@ fn has_other_running(lab: &LabState, name: &str) -> bool {
     state.members.iter().any(|(other, member)| other != name && member.api().is_some())
 }
 
+/// Start-Cluster: like [`start_members`], but also restarts the services that have lost quorum.
+pub(crate) async fn start_cluster(lab: &Arc<LabState>) -> Result<(), Refusal> {
+    for name in lab.member_names() {
+        end_recovery_delay(lab, &name).await;
+    }
+    start_members(lab).await
+}
+
 /// Starts every member that is stopped. One that is still stopping is waited for, and then started.
 pub(crate) async fn start_members(lab: &Arc<LabState>) -> Result<(), Refusal> {
     // A node that is stopping may need the others to take its roles, so those start first.
@@ -484,20 +492,16 @@ async fn kill_without_process_files(lab: &LabState) {
 
 /// The members that were asked to stop, and whose service still runs.
 fn stopping_nodes(lab: &LabState) -> Vec<String> {
-    let is_stopping = |node: &LabNode| {
-        let Some(service) = node.process_id() else { return false };
-        !node.is_evicted && (node.is_down_on_purpose || node.stopping_service == Some(service))
-    };
     lab.state()
         .members
         .iter()
-        .filter(|(_, node)| is_stopping(node))
+        .filter(|(_, node)| node.is_stopping() && !node.is_evicted)
         .map(|(name, _)| name.clone())
         .collect()
 }
 
 /// Waits until these nodes have no service, so that they can be started.
-pub(crate) async fn wait_until_stopped(lab: &LabState, names: &[String]) {
+async fn wait_until_stopped(lab: &LabState, names: &[String]) {
     let has_service = |name: &String| {
         lab.state().members.get(name).is_some_and(|member| member.process_id().is_some())
     };

@@ -2,13 +2,16 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures_util::future::join_all;
 use wolfden_node::fencing;
+use wolfden_view::wait::{Goal, Scope, Wait};
 
 use crate::error::{LabError, NodeFailure};
 use crate::folder::lab_dir::has_node;
 use crate::folder::node_list::NodeRecord;
+use crate::nodes::{evictions, settling};
 use crate::options::Rebuild;
 use crate::processes::{membership, service, thread_limit};
 use crate::state::LabState;
@@ -120,4 +123,17 @@ pub(crate) fn named_members(lab: &LabState) -> Vec<String> {
 pub(crate) fn left_stopped(lab: &LabState) -> Vec<String> {
     let (started, _) = nodes_to_start(lab);
     lab.member_names().into_iter().filter(|name| !started.contains(name)).collect()
+}
+
+/// Waits until every node that runs is a member. Returns false if one cannot join, or has not after
+/// `timeout`. A node that could not start is reported separately.
+pub(crate) async fn wait_for_members(lab: &Arc<LabState>, timeout: Duration) -> bool {
+    let view = lab.view();
+    let running = view.nodes.iter().filter(|node| !node.is_stopped()).map(|node| node.name.clone());
+    let wait = settling::wait_for_nodes(lab, running.collect(), Goal::Joined);
+    let progress = settling::finish(lab, &Wait { scope: Scope::Target, ..wait }, timeout).await;
+
+    // The previous run may have stopped before it learned of an eviction.
+    evictions::refresh_evictions(lab).await;
+    progress.waiting_for.is_empty() && progress.failure.is_none()
 }

@@ -2,30 +2,33 @@
 //! node.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Json;
 use axum::body::Bytes;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
-use wolfden_client::rest;
+use wolfden_api::{Refusal, RequestError};
 use wolfden_server::http::error::ApiError;
-use wolfden_server::rest::handlers::commands;
 use wolfden_server::rest::{MAX_WAIT_S, parse_json_body};
 use wolfden_sim::fault::{Fault, ServiceFault};
 use wolfden_view::Accepted;
 use wolfden_view::admin_command::verbs::{LabChange, NodeChange, ResourceChange, StartNode};
 use wolfden_view::admin_command::{AdminCommand, CommandLine};
-use wolfden_view::lab::{LabView, NewNode};
+use wolfden_view::lab::NewNode;
 use wolfden_view::request::RunCommand;
+use wolfden_view::wait::{Goal, Wait};
 
 use crate::faults;
-use crate::nodes::{configuration, health, settling};
-use crate::processes::actions;
-use crate::routes::wait::{Wait, check_can_come_up, run_to_end};
+use crate::nodes::{configuration, settling};
+use crate::processes::{actions, membership};
+use crate::routes::wait::{WaitLimit, check_can_come_up, inject_to_end, run_to_end};
 use crate::state::LabState;
+
+/// How long a node may take to carry out a command. A procedure waits for each of its steps.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// Parses the command line in the request, and carries it out.
 pub(crate) async fn run(
@@ -39,90 +42,86 @@ pub(crate) async fn run(
         )
     })?;
     let line = CommandLine::parse(&body.words).map_err(Refusal::from)?;
+    let seconds = line.wait.unwrap_or(0).min(MAX_WAIT_S);
     let client = &lab.rest;
-    let wait = line.wait.map(|seconds| seconds.min(MAX_WAIT_S));
 
-    match line.command {
-        AdminCommand::StartCluster => {
-            respond(client.lab_start_all().wait_if(wait).await.map(accepted))
-        }
-        AdminCommand::StopCluster => respond(client.stop_cluster().wait_if(wait).await),
+    let accepted = match line.command {
+        AdminCommand::StopCluster => client.stop_cluster().wait(seconds).await,
         AdminCommand::Node(NodeChange::Stop(node)) => {
-            respond(client.stop_node(&node.name).wait_if(wait).await)
+            client.stop_node(&node.name).wait(seconds).await
         }
-        AdminCommand::Node(NodeChange::Start(start)) => start_node(&lab, start, wait).await,
-        AdminCommand::Lab(LabChange::Add { name, subnets }) => respond(
-            client.lab_add_node(&NewNode { name, subnets }).wait_if(wait).await.map(accepted),
-        ),
-        command @ AdminCommand::Lab(_) => inject(&lab, command, wait).await,
         AdminCommand::Resource(ResourceChange::Fault(options)) => {
-            match options.to_request().expect("the parser has checked it") {
-                Some(fault) => respond(
-                    client.inject_fault(&options.name, &fault).await.map(|_| Accepted::done_at(0)),
-                ),
-                None => {
-                    respond(client.clear_faults(&options.name).await.map(|_| Accepted::done_at(0)))
-                }
-            }
+            let changed = match options.to_request().expect("the parser has checked it") {
+                Some(fault) => client.inject_fault(&options.name, &fault).await,
+                None => client.clear_faults(&options.name).await,
+            };
+            changed.map(|_| Accepted::done_at(0))
         }
-        // The command line says how long the node waits. This only extends the client's timeout.
-        _ => respond(client.run_command(&body).wait(commands::MAX_WAIT_S).await),
+        command @ (AdminCommand::StartCluster
+        | AdminCommand::Node(NodeChange::Start(_))
+        | AdminCommand::Lab(_)) => {
+            let baseline = settling::baseline(&lab).await;
+            let wait = change_machines(&lab, command, WaitLimit(line.wait)).await?.after(baseline);
+            // The index is 0, because the change has no log entry.
+            Ok(WaitLimit(Some(seconds)).finish(&lab, &wait, Accepted::done_at(0)).await)
+        }
+        _ => client.clone().with_timeout(COMMAND_TIMEOUT).run_command(&body).await,
+    };
+    Ok((StatusCode::ACCEPTED, Json(accepted.map_err(faults::to_request_error)?)).into_response())
+}
+
+/// Carries out a command that acts on the lab's machines, and returns what to wait for.
+async fn change_machines(
+    lab: &Arc<LabState>,
+    command: AdminCommand,
+    limit: WaitLimit,
+) -> Result<Wait, RequestError> {
+    match command {
+        AdminCommand::StartCluster => Ok(start_cluster(lab).await?),
+        AdminCommand::Node(NodeChange::Start(start)) => start_node(lab, start, limit).await,
+        AdminCommand::Lab(LabChange::Add { name, subnets }) => {
+            Ok(add_node(lab, NewNode { name, subnets }).await?)
+        }
+        command => {
+            configuration::refresh_sites(lab).await;
+            Ok(inject(lab, &faults::parse(&lab.view(), command)?, limit).await?)
+        }
     }
+}
+
+pub(super) async fn start_cluster(lab: &Arc<LabState>) -> Result<Wait, Refusal> {
+    actions::start_cluster(lab).await?;
+    Ok(settling::wait_for_nodes(lab, lab.member_names(), Goal::Joined))
+}
+
+pub(super) async fn add_node(lab: &Arc<LabState>, request: NewNode) -> Result<Wait, Refusal> {
+    let name = run_to_end(membership::add_node(Arc::clone(lab), request)).await?;
+    Ok(settling::wait_for_nodes(lab, vec![name], Goal::Joined))
 }
 
 async fn start_node(
     lab: &Arc<LabState>,
-    mut start: StartNode,
-    wait: Option<u32>,
-) -> Result<Response, ApiError> {
-    if std::mem::take(&mut start.clear_quarantine) {
-        let cleared = lab.rest.clear_quarantine(&start.name).await;
+    start: StartNode,
+    limit: WaitLimit,
+) -> Result<Wait, RequestError> {
+    let name = lab.resolve_name(&start.name);
+    if start.clear_quarantine {
+        lab.rest.clear_quarantine(&name).await.map_err(faults::to_request_error)?;
         // A service that is still running retries the join by itself.
-        let is_running = lab.view().node(&start.name).is_some_and(|node| !node.is_stopped());
-        let has_quorum_switch = start.force_quorum || start.prevent_quorum;
-        if cleared.is_err() || (is_running && !has_quorum_switch) {
-            return respond(cleared);
+        let is_running = lab.view().node(&name).is_none_or(|node| !node.is_stopped());
+        if is_running && !start.force_quorum && !start.prevent_quorum {
+            return Ok(settling::wait_for_nodes(lab, vec![name], Goal::Joined));
         }
     }
-    inject(lab, AdminCommand::Node(NodeChange::Start(start)), wait).await
+
+    let fault = Fault::from(&StartNode { name, ..start });
+    Ok(inject(lab, &fault, limit).await?)
 }
 
-async fn inject(
-    lab: &Arc<LabState>,
-    command: AdminCommand,
-    wait: Option<u32>,
-) -> Result<Response, ApiError> {
-    configuration::refresh_sites(lab).await;
-    let fault = faults::parse(&lab.view(), command)?;
-    let wait = Wait::seconds(wait);
-    if let Fault::Service { kind: ServiceFault::Start, nodes } = &fault {
-        nodes.iter().try_for_each(|node| check_can_come_up(lab, wait, node))?;
+async fn inject(lab: &Arc<LabState>, fault: &Fault, limit: WaitLimit) -> Result<Wait, Refusal> {
+    if let Fault::Service { kind: ServiceFault::Start, nodes } = fault {
+        nodes.iter().try_for_each(|node| check_can_come_up(lab, limit, node))?;
     }
-
-    let (owned_lab, owned_fault) = (Arc::clone(lab), fault.clone());
-    run_to_end(async move { faults::inject(&owned_lab, &owned_fault).await }).await?;
-    let timed_out = wait.until(wait_for_effect(lab, &fault)).await == Some(false);
-    respond(Ok(Accepted { timed_out, ..Accepted::done_at(0) }))
-}
-
-async fn wait_for_effect(lab: &LabState, fault: &Fault) {
-    use ServiceFault::{ForceQuorum, PreventQuorum, Start, Stop, Thaw};
-    if let Fault::Service { kind: Start | ForceQuorum | PreventQuorum | Thaw, nodes } = fault {
-        health::wait_until_up(lab, nodes).await;
-    } else if let Fault::Service { kind: Stop, nodes } = fault {
-        actions::wait_until_stopped(lab, nodes).await;
-    } else if *fault == Fault::Heal {
-        health::wait_until_up(lab, &lab.member_names()).await;
-    } else {
-        settling::wait_until_settled(lab).await;
-    }
-}
-
-fn respond(result: Result<Accepted, rest::Error>) -> Result<Response, ApiError> {
-    Ok((StatusCode::ACCEPTED, Json(result.map_err(faults::to_request_error)?)).into_response())
-}
-
-/// The response to a change of the lab. Its index is 0, because the change has no log entry.
-fn accepted(lab: LabView) -> Accepted {
-    Accepted { timed_out: lab.timed_out, ..Accepted::done_at(0) }
+    inject_to_end(lab, fault).await?;
+    Ok(settling::wait_for_fault(lab, fault))
 }

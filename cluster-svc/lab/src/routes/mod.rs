@@ -9,7 +9,7 @@
 //! | `library_check` | checks a resource library for the dashboard |
 //! | `event_stream`, `history` | a node's events and records, together with the lab's |
 //! | `proxy` | forwards everything else to a node |
-//! | `wait` | `?wait=` |
+//! | `wait` | `?wait=` and `/settled` |
 
 pub(crate) mod cloud_witness;
 mod commands;
@@ -21,6 +21,7 @@ mod proxy;
 mod wait;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, Path, Request, State};
@@ -42,21 +43,21 @@ use wolfden_server::rest::{
     Authenticator, MAX_IMPORT_BYTES, MAX_WAIT_S, QueryParams, create_link, page_router,
     parse_json_body,
 };
-use wolfden_sim::fault::{Fault, ServiceFault};
+use wolfden_sim::fault::{DeviceFault, Fault, ServiceFault, SiteFault};
 use wolfden_view::lab::{
-    CableChange, EndRequest, FaultScope, KillRequest, LabView, LinkChange, NewNode,
-    PartitionRequest, StartSwitches, StorageChange,
+    CableChange, EndRequest, FaultScope, KillRequest, LabView, LinkChange, PartitionRequest,
+    SiteAction, StartSwitches, StorageChange,
 };
 use wolfden_view::lab_client::ClientView;
 use wolfden_view::request::PREFIX;
+use wolfden_view::wait::Goal;
 
 use crate::client::{ClientSlot, command};
-use crate::faults;
-use crate::faults::{links, sites, storage};
+use crate::faults::{links, sites};
 use crate::nodes::configuration::refresh_sites;
-use crate::nodes::{health, paths, settling};
+use crate::nodes::settling;
 use crate::processes::{actions, membership};
-use crate::routes::wait::{Wait, check_can_come_up, run_to_end, to_response};
+use crate::routes::wait::{WaitLimit, check_can_come_up, run_to_end, to_response};
 use crate::state::LabState;
 
 /// The longest body that is accepted, in bytes: more than any node accepts.
@@ -122,6 +123,7 @@ pub(crate) fn routes(
         .route("/api/v1/cluster", any(proxy::cluster))
         .route("/api/v1/cluster/stop", post(proxy::stop))
         .route("/api/v1/nodes/{node}/stop", post(proxy::stop))
+        .route("/api/v1/settled", get(wait::show_settled).post(wait::continue_wait))
         .route("/api/v1/simulations/state", get(proxy::simulation_state))
         .route("/api/v1/{*rest}", any(proxy::forward))
         .route("/metrics", get(proxy::forward))
@@ -158,7 +160,7 @@ fn handler(route: LabRoute) -> MethodRouter<Arc<LabState>> {
         LabRoute::Site => on(method, change_site),
     };
     // Every change accepts `?wait=` and no other parameter, although some have nothing to wait for.
-    handler.route_layer(from_extractor::<Wait>())
+    handler.route_layer(from_extractor::<WaitLimit>())
 }
 
 async fn get_lab(State(lab): State<Arc<LabState>>) -> Json<LabView> {
@@ -177,13 +179,13 @@ async fn end(State(lab): State<Arc<LabState>>, body: Bytes) -> Response {
     to_response(&lab, result)
 }
 
-async fn add_node(State(lab): State<Arc<LabState>>, wait: Wait, body: Bytes) -> Response {
-    let added = match parse_body::<NewNode>(&body, "{ Name?, Subnets? }") {
-        Ok(request) => run_to_end(membership::add_node(Arc::clone(&lab), request)).await,
-        Err(refusal) => Err(refusal),
-    };
-    let names: Vec<String> = added.iter().cloned().collect();
-    wait.respond(&lab, added.map(drop), health::wait_until_up(&lab, &names)).await
+async fn add_node(
+    State(lab): State<Arc<LabState>>,
+    limit: WaitLimit,
+    body: Bytes,
+) -> ApiResult<Response> {
+    let request = parse_body(&body, "{ Name?, Subnets? }")?;
+    Ok(limit.respond(&lab, commands::add_node(&lab, request)).await)
 }
 
 async fn remove_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>) -> Response {
@@ -195,64 +197,54 @@ async fn remove_node(State(lab): State<Arc<LabState>>, Path(name): Path<String>)
 async fn start_node(
     State(lab): State<Arc<LabState>>,
     Path(name): Path<String>,
-    wait: Wait,
+    limit: WaitLimit,
     body: Bytes,
-) -> Response {
-    let names = [lab.resolve_name(&name)];
-    let [name] = &names;
-    let start = async {
-        let switches = StartSwitches::parse(&body)?;
-        if switches == StartSwitches::default() {
-            check_can_come_up(&lab, wait, name)?;
-        }
-        actions::start_node_with(&lab, name, switches).await
-    };
-    let result = start.await;
-    wait.respond(&lab, result, health::wait_until_up(&lab, &names)).await
+) -> ApiResult<Response> {
+    let name = lab.resolve_name(&name);
+    let switches = StartSwitches::parse(&body)?;
+    if switches == StartSwitches::default() {
+        check_can_come_up(&lab, limit, &name)?;
+    }
+    let fault = Fault::of_node(ServiceFault::Start, &name);
+    Ok(limit.respond_like(&lab, &fault, actions::start_node_with(&lab, &name, switches)).await)
 }
 
 async fn stop_node(
     State(lab): State<Arc<LabState>>,
     Path(name): Path<String>,
-    wait: Wait,
+    limit: WaitLimit,
 ) -> Response {
-    let names = [lab.resolve_name(&name)];
-    let result = actions::stop_node(&lab, &names[0]);
-    wait.respond(&lab, result, actions::wait_until_stopped(&lab, &names)).await
+    limit.inject(&lab, Fault::of_node(ServiceFault::Stop, &lab.resolve_name(&name))).await
 }
 
 async fn kill_node(
     State(lab): State<Arc<LabState>>,
     Path(name): Path<String>,
-    wait: Wait,
+    limit: WaitLimit,
     body: Bytes,
 ) -> ApiResult<Response> {
     let FaultScope { service_only } = parse_body(&body, "{ ServiceOnly? }")?;
     let kind = if service_only { ServiceFault::KillService } else { ServiceFault::Kill };
-    let result = faults::inject_at(&lab, kind, &lab.resolve_name(&name)).await;
-    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
+    Ok(limit.inject(&lab, Fault::of_node(kind, &lab.resolve_name(&name))).await)
 }
 
 async fn freeze_node(
     State(lab): State<Arc<LabState>>,
     Path(name): Path<String>,
-    wait: Wait,
+    limit: WaitLimit,
     body: Bytes,
 ) -> ApiResult<Response> {
     let FaultScope { service_only } = parse_body(&body, "{ ServiceOnly? }")?;
     let kind = if service_only { ServiceFault::FreezeService } else { ServiceFault::Freeze };
-    let result = faults::inject_at(&lab, kind, &lab.resolve_name(&name)).await;
-    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
+    Ok(limit.inject(&lab, Fault::of_node(kind, &lab.resolve_name(&name))).await)
 }
 
 async fn thaw_node(
     State(lab): State<Arc<LabState>>,
     Path(name): Path<String>,
-    wait: Wait,
+    limit: WaitLimit,
 ) -> Response {
-    let names = [lab.resolve_name(&name)];
-    let result = actions::thaw_node(&lab, &names[0]).await;
-    wait.respond(&lab, result, health::wait_until_up(&lab, &names)).await
+    limit.inject(&lab, Fault::of_node(ServiceFault::Thaw, &lab.resolve_name(&name))).await
 }
 
 async fn add_disk(State(lab): State<Arc<LabState>>) -> Response {
@@ -282,74 +274,89 @@ fn parse_body<T: DeserializeOwned + 'static>(body: &[u8], shape: &str) -> Result
     })
 }
 
-async fn kill(State(lab): State<Arc<LabState>>, wait: Wait, body: Bytes) -> ApiResult<Response> {
+async fn kill(
+    State(lab): State<Arc<LabState>>,
+    limit: WaitLimit,
+    body: Bytes,
+) -> ApiResult<Response> {
     let KillRequest { nodes } = parse_body(&body, "{ Nodes: [NAME] }")?;
     let nodes = nodes.iter().map(|name| lab.resolve_name(name)).collect();
-    let result = faults::inject(&lab, &Fault::Service { kind: ServiceFault::Kill, nodes }).await;
-    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
+    Ok(limit.inject(&lab, Fault::Service { kind: ServiceFault::Kill, nodes }).await)
 }
 
 async fn set_link(
     State(lab): State<Arc<LabState>>,
-    wait: Wait,
+    limit: WaitLimit,
     body: Bytes,
 ) -> ApiResult<Response> {
     let change: LinkChange = parse_body(&body, "{ From, To, Cut, BothWays?, Network? }")?;
-    let result = links::set_link(&lab, &change).await;
-    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
+    let LinkChange { from, to, cut, both_ways, network: _ } = change.clone();
+    let fault = Fault::Link { a: from, b: to, one_way: !both_ways, cut };
+    Ok(limit.respond_like(&lab, &fault, links::set_link(&lab, &change)).await)
 }
 
 async fn set_cables(
     State(lab): State<Arc<LabState>>,
-    wait: Wait,
+    limit: WaitLimit,
     body: Bytes,
 ) -> ApiResult<Response> {
     let CableChange { node, cut, network } = parse_body(&body, "{ Node, Cut, Network? }")?;
-    let result = links::set_cables(&lab, &lab.resolve_name(&node), network, cut).await;
-    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
+    let node = lab.resolve_name(&node);
+    let fault = Fault::Cables { node: node.clone(), cut };
+    Ok(limit.respond_like(&lab, &fault, links::set_cables(&lab, &node, network, cut)).await)
 }
 
 async fn set_partition(
     State(lab): State<Arc<LabState>>,
-    wait: Wait,
+    limit: WaitLimit,
     body: Bytes,
 ) -> ApiResult<Response> {
     let PartitionRequest { sides } = parse_body(&body, "{ Sides: [[node, ...], ...] }")?;
-    let result = links::partition(&lab, &sides).await;
-    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
+    Ok(limit.inject(&lab, Fault::Partition { sides }).await)
 }
 
 async fn set_storage_path(
     State(lab): State<Arc<LabState>>,
-    wait: Wait,
+    limit: WaitLimit,
     body: Bytes,
 ) -> ApiResult<Response> {
     let StorageChange { node, device, cut } = parse_body(&body, "{ Node or Device, Cut }")?;
-    let result = match (node, device) {
-        (Some(node), None) => paths::set_storage(&lab, &lab.resolve_name(&node), cut),
-        (None, Some(resource)) => storage::set_device(&lab, &resource, cut).await,
-        (Some(_), Some(_)) | (None, None) => Err(Refusal::new(
-            win32::ERROR_INVALID_DATA,
-            "invalid request: send either Node or Device",
-        )),
+    let fault = match (node, device) {
+        (Some(node), None) => Fault::Storage { nodes: vec![lab.resolve_name(&node)], cut },
+        (None, Some(device)) => Fault::Device { device, fault: DeviceFault::Broken(cut) },
+        (Some(_), Some(_)) | (None, None) => {
+            let text = "invalid request: send either Node or Device";
+            return Err(Refusal::new(win32::ERROR_INVALID_DATA, text).into());
+        }
     };
-    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
+    Ok(limit.inject(&lab, fault).await)
 }
 
 async fn change_site(
     State(lab): State<Arc<LabState>>,
     Path(site): Path<String>,
-    wait: Wait,
+    limit: WaitLimit,
     body: Bytes,
 ) -> ApiResult<Response> {
     let action = parse_body(&body, "{ Action: Place|Link|Cut|Kill|Start, ... }")?;
-    let result = sites::change_site(&lab, &site, action).await;
-    Ok(wait.respond(&lab, result, settling::wait_until_settled(&lab)).await)
+    let fault = match action {
+        SiteAction::Kill => SiteFault::Power { is_on: false },
+        SiteAction::Start => SiteFault::Power { is_on: true },
+        SiteAction::Cut { to, cut } => SiteFault::Cut { other: to, cut },
+        SiteAction::Link { to, quality } => SiteFault::Distance { other: to, quality },
+        SiteAction::Place { .. } => {
+            let place = async {
+                sites::change_site(&lab, &site, action).await?;
+                Ok(settling::wait_for_nodes(&lab, lab.member_names(), Goal::Any))
+            };
+            return Ok(limit.respond(&lab, place).await);
+        }
+    };
+    Ok(limit.inject(&lab, Fault::Site { site, fault }).await)
 }
 
-async fn heal(State(lab): State<Arc<LabState>>, wait: Wait) -> Response {
-    let result = run_to_end(faults::heal(Arc::clone(&lab))).await;
-    wait.respond(&lab, result, health::wait_until_up(&lab, &lab.member_names())).await
+async fn heal(State(lab): State<Arc<LabState>>, limit: WaitLimit) -> Response {
+    limit.inject(&lab, Fault::Heal).await
 }
 
 async fn reset(
@@ -362,12 +369,8 @@ async fn reset(
     Ok(to_response(&lab, result))
 }
 
-async fn start_all(State(lab): State<Arc<LabState>>, wait: Wait) -> Response {
-    for name in lab.member_names() {
-        actions::end_recovery_delay(&lab, &name).await;
-    }
-    let result = actions::start_members(&lab).await;
-    wait.respond(&lab, result, health::wait_until_up(&lab, &lab.member_names())).await
+async fn start_all(State(lab): State<Arc<LabState>>, limit: WaitLimit) -> Response {
+    limit.respond(&lab, commands::start_cluster(&lab)).await
 }
 
 async fn no_such_route() -> Response {
@@ -392,8 +395,11 @@ async fn get_client(
     Extension(client_slot): Extension<ClientSlot>,
     QueryParams(query): QueryParams<ClientQuery>,
 ) -> Json<Option<ClientView>> {
-    let wait = Wait::seconds(query.wait.map(|seconds| seconds.min(MAX_WAIT_S)));
-    wait.until(run_to_end(command::check(Arc::clone(&lab), client_slot.clone()))).await;
+    if let Some(seconds) = query.wait {
+        let limit = Duration::from_secs(seconds.min(MAX_WAIT_S).into());
+        let check = run_to_end(command::check(Arc::clone(&lab), client_slot.clone()));
+        let _ = tokio::time::timeout(limit, check).await;
+    }
     let Some(client) = client_slot.get() else { return Json(None) };
     client.look_up_group(&lab).await;
     Json(Some(client.view(query.after)))

@@ -20,12 +20,12 @@ use wolfden_server::http::error::ApiError;
 use wolfden_server::http::large_responses;
 use wolfden_server::rest::{MAX_IMPORT_BYTES, consistency, reject_dot_segments};
 use wolfden_view::simulation::SimulationState;
+use wolfden_view::wait::Goal;
 use wolfden_view::{Accepted, parse_level};
 
 use crate::discovery;
-use crate::nodes::{configuration, health};
-use crate::processes::actions;
-use crate::routes::wait::Wait;
+use crate::nodes::{configuration, health, settling};
+use crate::routes::wait::WaitLimit;
 use crate::state::LabState;
 
 /// The longest body that is passed on, in bytes; nodes refuse what is over their own limit.
@@ -240,11 +240,12 @@ pub(crate) async fn cluster(State(lab): State<Arc<LabState>>, request: Request) 
 /// node cannot report that its own service has exited.
 pub(crate) async fn stop(
     State(lab): State<Arc<LabState>>,
-    wait: Wait,
+    limit: WaitLimit,
     mut request: Request,
 ) -> Response {
     // Afterwards, there may be no node left to ask.
     configuration::refresh_sites(&lab).await;
+    let baseline = limit.baseline(&lab).await;
 
     request.headers_mut().remove(header::ACCEPT_ENCODING);
     if let Ok(without_query) = request.uri().path().parse() {
@@ -263,22 +264,19 @@ pub(crate) async fn stop(
 
     let names =
         accepted.node.as_ref().map_or_else(|| lab.member_names(), |node| vec![node.name.clone()]);
-    // The lab cannot watch the process of a node that was joined to the cluster by hand.
-    if names.iter().all(|name| lab.names().contains(name)) {
-        for (_, member) in lab.state().members.iter_mut().filter(|(name, _)| names.contains(name)) {
-            let is_running = member.api().is_some();
-            member.stopping_service = if is_running { member.process_id() } else { None };
-        }
-        match wait.until(actions::wait_until_stopped(&lab, &names)).await {
-            // The response describes the node before it stopped, which would be misleading.
-            Some(true) => {
-                accepted = Accepted { pending: false, note: None, node: None, ..accepted }
-            }
-            Some(false) => accepted.timed_out = true,
-            None => {}
-        }
+    for (_, member) in lab.state().members.iter_mut().filter(|(name, _)| names.contains(name)) {
+        let is_running = member.api().is_some();
+        member.stopping_service = if is_running { member.process_id() } else { None };
     }
 
+    if limit.0.is_some() {
+        let wait = settling::wait_for_nodes(&lab, names, Goal::Stopped).after(baseline);
+        accepted = limit.finish(&lab, &wait, accepted).await;
+        // The response describes the node before it stopped, which would be misleading.
+        if !accepted.pending {
+            accepted = Accepted { note: None, node: None, ..accepted };
+        }
+    }
     (parts.status, axum::Json(accepted)).into_response()
 }
 

@@ -488,6 +488,7 @@ impl LabState {
             site_links,
             limitations: state.limitations(),
             timed_out: false,
+            failure: None,
         }
     }
 

@@ -131,6 +131,12 @@ impl LabNode {
         self.is_evicted && !has_node(&self.dir)
     }
 
+    /// Whether its service has been asked to stop, and still runs.
+    pub(crate) fn is_stopping(&self) -> bool {
+        let Some(service) = self.process_id() else { return false };
+        self.is_down_on_purpose || self.stopping_service == Some(service)
+    }
+
     /// The folder of its process files.
     pub(crate) fn run_dir(&self) -> PathBuf {
         self.dir.join("run")

@@ -292,18 +292,8 @@ public abstract class ClusterCmdlet : PSCmdlet
     {
         var response = it.Send("POST", "/" + operation, body);
         var kind = it.Kind;
-
-        var clock = Stopwatch.StartNew();
-        int Remaining() =>
-            Math.Min(
-                Connection.MaxWaitSeconds,
-                (seconds ?? int.MaxValue) - (int)clock.Elapsed.TotalSeconds
-            );
-        while ((bool)response["Pending"] && Remaining() > 0)
-            response = it.Connection.Send(
-                "GET",
-                $"/settled?{kind.ToLowerInvariant()}={it.Id}&wait={Remaining()}"
-            );
+        if ((bool)response["Pending"])
+            response = Settle(it, seconds) ?? response;
 
         if (
             (bool)response["Pending"]
@@ -333,8 +323,42 @@ public abstract class ClusterCmdlet : PSCmdlet
         return it;
     }
 
-    protected static string WaitQuery(int? seconds) =>
-        seconds == 0 ? "" : $"?wait={Math.Min(seconds ?? int.MaxValue, Connection.MaxWaitSeconds)}";
+    /// Waits up to `seconds` until the service has nothing pending for the object. A cmdlet does not
+    /// wait for other consequences, as on Windows. Returns the last response; null if `seconds` is 0.
+    protected static JsonNode Settle(ClusterObject it, int? seconds) =>
+        Settle(it.Connection, $"{it.Kind.ToLowerInvariant()}={it.Id}", seconds);
+
+    /// Like the other overload, for any query of `/settled`.
+    protected static JsonNode Settle(Connection api, string query, int? seconds)
+    {
+        var clock = Stopwatch.StartNew();
+        int Remaining() =>
+            Math.Min(
+                Connection.MaxWaitSeconds,
+                (seconds ?? int.MaxValue) - (int)clock.Elapsed.TotalSeconds
+            );
+
+        JsonNode response = null;
+        while (Remaining() > 0)
+        {
+            response = api.Send("GET", $"/settled?{query}&wait={Remaining()}");
+            if (!(bool)response["Pending"])
+                break;
+
+            // A node without quorum responds at once.
+            Thread.Sleep(100);
+        }
+        return response;
+    }
+
+    /// Waits up to `seconds` until a node that was started has joined, or cannot join. `connect`
+    /// may fail until a service responds.
+    protected void WaitUntilUp(Func<Connection> connect, string node, int? seconds) =>
+        WaitUntil(
+            $"'{node}' is up",
+            seconds,
+            () => !(bool)Settle(connect(), $"node={Connection.Escape(node)}&state=Up", 1)["Pending"]
+        );
 
     /// Polls `condition` for up to `seconds`. If `seconds` is null, polls for the API's maximum
     /// wait and then fails.
@@ -546,8 +570,9 @@ public abstract class ClusterCmdlet : PSCmdlet
     protected void SetQuorum(Cluster cluster, string path, object body)
     {
         var response = ClusterCmdletException.WhenFenced(() =>
-            cluster.Connection.Send("PUT", path + WaitQuery(null), body)
+            cluster.Connection.Send("PUT", path, body)
         );
+        Settle(cluster.Connection, "quorum=true", Connection.MaxWaitSeconds);
         if (response["Note"] is { } note)
             WriteWarning((string)note);
     }
@@ -577,14 +602,14 @@ public abstract class ClusterCmdlet : PSCmdlet
                 )),
         ];
 
-    protected static ClusterResource AddDisk(ClusterDiskInfo disk) =>
-        disk.Cluster.Open<ClusterResource>(
-            disk.Cluster.Connection.Send(
-                "POST",
-                $"/disks/{disk.Number}/resource{WaitQuery(null)}",
-                new { disk.Name }
-            )["Resource"]["Id"]
-        );
+    protected static ClusterResource AddDisk(ClusterDiskInfo disk)
+    {
+        var path = $"/disks/{disk.Number}/resource";
+        var response = disk.Cluster.Connection.Send("POST", path, new { disk.Name });
+        var resource = disk.Cluster.Open<ClusterResource>(response["Id"]);
+        Settle(resource, null);
+        return resource;
+    }
 
     /// The checkpoints with these resources and this key. Null matches every name.
     protected List<ClusterRegistryCheckpoint> Checkpoints(string[] resourceNames, string keyName) =>
@@ -673,7 +698,4 @@ public abstract class ClusterCmdlet : PSCmdlet
     /// they ask the node of this machine.
     protected static string[] LabOption(Connection connection) =>
         connection?.Lab == null ? [] : ["--cluster=" + connection.Url];
-
-    protected static bool IsUp(ClusterNode node) =>
-        node.State is ClusterNodeState.Up or ClusterNodeState.Paused;
 }

@@ -273,19 +273,28 @@ partial class StartClusterCommand
         }
 
         ClusterProgram.Run(["start", .. LabOption(running)]);
-        WaitUntil(
-            "all nodes are up",
-            Wait,
-            () => Connect(Name).All<ClusterNode>().TrueForAll(IsUp)
-        );
+        if (Wait != 0)
+        {
+            List<ClusterNode> nodes = [];
+            WaitUntil(
+                "the cluster has quorum",
+                Wait,
+                () => (nodes = Connect(Name).All<ClusterNode>()) != null
+            );
+            foreach (var node in nodes)
+                WaitUntilUp(() => node.Connection, node.Name, Wait);
+        }
         return Connect(Name);
     }
 }
 
 partial class StopClusterCommand
 {
-    protected override object Run() =>
-        Confirmed(Target, Force) ? Target.Send("POST", "/stop" + WaitQuery(Wait)) : null;
+    protected override object Run()
+    {
+        var seconds = Math.Min(Wait ?? int.MaxValue, Connection.MaxWaitSeconds);
+        return Confirmed(Target, Force) ? Target.Send("POST", $"/stop?wait={seconds}") : null;
+    }
 }
 
 partial class UpdateClusterFunctionalLevelCommand
@@ -582,9 +591,15 @@ partial class RemoveClusterNodeCommand
         Each<ClusterNode>(
             OrThisNode(Name),
             it =>
-                Confirmed(it, Force)
-                    ? ClusterCmdletException.WhenFenced(() => it.Send("DELETE", WaitQuery(Wait)))
-                    : null
+            {
+                if (!Confirmed(it, Force))
+                    return null;
+
+                ClusterCmdletException.WhenFenced(() => it.Send("DELETE", ""));
+                // Outside a lab, the node that responds may be the one that leaves.
+                ClusterCmdletException.OrDefault(() => Settle(it, Wait));
+                return null;
+            }
         );
 }
 
@@ -652,11 +667,8 @@ partial class AddClusterNodeCommand
                     == true;
                 int[] subnets =
                     !isFormerNode && lab["Subnets"]?.AsArray() is [.., var last] ? [(int)last] : [];
-                Api.Send(
-                    "POST",
-                    "/lab/nodes" + WaitQuery(null),
-                    new { Name = name, Subnets = subnets }
-                );
+                Api.Send("POST", "/lab/nodes", new { Name = name, Subnets = subnets });
+                WaitUntilUp(() => Api, name, null);
                 UpdateSystemDrive(Api, name);
                 return Target.Open<ClusterNode>(name);
             });
@@ -689,10 +701,6 @@ partial class SuspendClusterNodeCommand
                 if (!Confirmed(it))
                     return null;
 
-                var hosted =
-                    Wait && drains
-                        ? it.All<ClusterGroup>().FindAll(group => RefersTo(group, it) == true)
-                        : [];
                 Apply(
                     it,
                     "pause",
@@ -705,13 +713,6 @@ partial class SuspendClusterNodeCommand
                     }
                 );
 
-                // A drain completes when the groups have left the node, but scripts assume that
-                // they have also arrived.
-                WaitUntil(
-                    $"the roles have moved off '{it}'",
-                    null,
-                    () => !hosted.Exists(group => group.State == ClusterGroupState.Pending)
-                );
                 if (Wait && drains && it.DrainStatus == ClusterNodeDrainStatus.Failed)
                     throw new ClusterCmdletException(
                         ERROR_HOST_NODE_NOT_AVAILABLE,
@@ -755,11 +756,11 @@ partial class StopClusterNodeCommand
                 if (!Confirmed(it))
                     return null;
 
-                it.Send("POST", "/stop" + WaitQuery(Wait), new { KeepQuorum = !Unconditional });
-                WaitUntil(
-                    $"'{it}' is down",
-                    Wait,
-                    () => it.State is ClusterNodeState.Down or ClusterNodeState.Unknown
+                it.Send("POST", "/stop", new { KeepQuorum = !Unconditional });
+                // Outside a lab, the node that responds may be the one that stops.
+                var query = $"node={Connection.Escape(it.Name)}&state=Down";
+                ClusterCmdletException.OrDefault(() =>
+                    Settle(it.Connection, query, Wait ?? Connection.MaxWaitSeconds)
                 );
                 return it;
             }
@@ -820,7 +821,7 @@ partial class StartClusterNodeCommand
             {
                 ClusterNode Open() => Connect(node.Url).Open<ClusterNode>(node.Name);
                 Interlocked.Increment(ref Connection.Changes);
-                WaitUntil($"'{node.Name}' is up", Wait, () => IsUp(Open()));
+                WaitUntilUp(() => Connect(node.Url).Connection, node.Name, Wait);
                 return ClusterCmdletException.OrDefault(Open);
             });
     }
@@ -891,9 +892,14 @@ partial class RemoveClusterGroupCommand
         Each<ClusterGroup>(
             Name,
             it =>
-                Confirmed(it, Force)
-                    ? it.Send("DELETE", WaitQuery(null) + (RemoveResources ? "&force=true" : ""))
-                    : null
+            {
+                if (!Confirmed(it, Force))
+                    return null;
+
+                it.Send("DELETE", RemoveResources ? "?force=true" : "");
+                Settle(it, null);
+                return null;
+            }
         );
 }
 

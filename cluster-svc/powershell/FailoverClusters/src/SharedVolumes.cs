@@ -182,11 +182,7 @@ partial class AddClusterSharedVolumeCommand
                 var volume = Apply(it, "share", null).Open<ClusterSharedVolume>(it.Id);
 
                 // Scripts use the folder next.
-                WaitUntil(
-                    $"'{it}' has a coordinator",
-                    null,
-                    () => volume.OwnerGroup.State != ClusterGroupState.Pending
-                );
+                Settle(volume.OwnerGroup, null);
                 if (ClusterSharedVolume.LinkRoot(Api) is { } root)
                     WaitUntil(
                         $"'{it}' is mounted",
@@ -208,13 +204,7 @@ partial class RemoveClusterSharedVolumeCommand
                 if (!Confirmed(it))
                     return null;
 
-                var disk = Apply(it.Open<ClusterResource>(it.Id), "unshare", null);
-                WaitUntil(
-                    $"'{it}' is in Available Storage",
-                    null,
-                    () => !disk.IsSharedVolume && disk.State < ClusterResourceState.Pending
-                );
-                return disk;
+                return Apply(it.Open<ClusterResource>(it.Id), "unshare", null);
             }
         );
 }

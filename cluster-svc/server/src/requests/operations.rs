@@ -8,13 +8,11 @@ use wolfden_api::rpc::Response;
 use wolfden_api::{Guid, NodeId, Operation, Refusal, RequestError, ResourceRef};
 use wolfden_engine::state::{Command, CommandOutput};
 use wolfden_resmon_client::cluster_api::objects;
+use wolfden_view::wait::{Survey, VOTES_TIMEOUT, Wait, can_move_votes};
 
 use super::backend::Backend;
 use super::control_codes::{ControlOutcome, control, node_directory};
 use super::{wait_for_address, witness_probe};
-
-/// How long a change of properties waits for the votes to follow it.
-const VOTES_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Commits operations, all or none, and waits until this node has applied them. Returns the output
 /// of the last one.
@@ -31,15 +29,7 @@ pub(crate) async fn execute(
         }
     }
 
-    // Votes move one at a time, which takes seconds with the timing of Windows. A script that sets
-    // a tie-breaker and then splits the cluster expects the new votes to decide.
-    let can_move_votes = operations.iter().any(|operation| {
-        matches!(
-            operation,
-            Operation::SetProperties { object: Object::Cluster | Object::Node(_), .. }
-        )
-    });
-    let must_wait_for_votes = can_move_votes && !is_vote_change_due(backend).await;
+    let must_wait_for_votes = can_move_votes(&operations) && !are_votes_pending(backend).await;
 
     let command = match <[Operation; 1]>::try_from(operations) {
         Ok([operation]) => Command::Client(operation),
@@ -48,19 +38,24 @@ pub(crate) async fn execute(
     let output = backend.submit(command).await?;
     if must_wait_for_votes {
         // The change is committed, even if a fault keeps the votes from moving.
-        let _ = tokio::time::timeout(VOTES_TIMEOUT, wait_for_votes(backend)).await;
+        wait_for_votes(backend, Duration::from_millis(VOTES_TIMEOUT.0)).await;
     }
     Ok(output)
 }
 
-async fn is_vote_change_due(backend: &dyn Backend) -> bool {
-    backend.snapshot().await.is_ok_and(|snapshot| snapshot.state.is_vote_change_due())
+async fn are_votes_pending(backend: &dyn Backend) -> bool {
+    backend.snapshot().await.is_ok_and(|snapshot| {
+        Wait::for_votes().is_pending(&Survey::of_node(&snapshot.state, &snapshot.status))
+    })
 }
 
-async fn wait_for_votes(backend: &dyn Backend) {
+/// Waits until the votes follow the quorum settings, but for no longer than `limit`.
+pub(crate) async fn wait_for_votes(backend: &dyn Backend, limit: Duration) {
     let mut changes = backend.changed();
     changes.borrow_and_update();
-    while is_vote_change_due(backend).await && changes.changed().await.is_ok() {}
+    let settled =
+        async { while are_votes_pending(backend).await && changes.changed().await.is_ok() {} };
+    let _ = tokio::time::timeout(limit, settled).await;
 }
 
 /// Refuses to register a file that is not a library. The engine cannot check this, because it reads

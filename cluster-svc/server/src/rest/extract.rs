@@ -49,8 +49,8 @@ pub(super) struct Empty {}
 #[derive(Debug, Default, Clone, Copy, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct WaitQuery {
-    /// How long to wait for the change to settle, in seconds.
-    wait: Option<u32>,
+    /// How long to wait for the change to finish, in seconds.
+    pub wait: Option<u32>,
 }
 
 impl WaitQuery {

@@ -34,19 +34,19 @@ lab_routes! {
     Client: Get "/lab/client" "The results of the lab's client, or null; after=N returns only \
         requests after number N; wait= first makes a client command write and read once more";
     End: Post "/lab/end" "Stops the cluster and the lab; the shutdown is complete when the lab process exits";
-    StartAll: Post "/lab/start" "Starts all nodes that are stopped and not evicted; wait= waits until they are up";
+    StartAll: Post "/lab/start" "Starts all nodes that are stopped and not evicted";
     Heal: Post "/lab/heal" "Restores all links, cables and storage paths, thaws and starts all \
-        nodes; wait= waits until they are up";
+        nodes";
     Reset: Post "/lab/reset" "Undoes all faults, returns the roles to their starting nodes, and \
         clears failure counts and the history; responds when the lab is ready";
     KillSeveral: Post "/lab/kill" "Kills several nodes simultaneously, or none if any of them cannot be killed";
-    AddNode: Post "/lab/nodes" "Joins a new or evicted node to the cluster; wait= waits until it is up";
+    AddNode: Post "/lab/nodes" "Joins a new or evicted node to the cluster";
     RemoveNode: Delete "/lab/nodes/{node}" "Deletes the folder of an evicted node";
-    Start: Post "/lab/nodes/{node}/start" "Starts a node; wait= waits until it is up";
-    Stop: Post "/lab/nodes/{node}/stop" "Stops a node cleanly; wait= waits until it can be started again";
+    Start: Post "/lab/nodes/{node}/start" "Starts a node";
+    Stop: Post "/lab/nodes/{node}/stop" "Stops a node cleanly";
     Kill: Post "/lab/nodes/{node}/kill" "Kills all processes of a node, or only its Cluster service";
     Freeze: Post "/lab/nodes/{node}/freeze" "Suspends all processes of a node, or only its Cluster service";
-    Thaw: Post "/lab/nodes/{node}/thaw" "Resumes a frozen node's processes; wait= waits until it is up";
+    Thaw: Post "/lab/nodes/{node}/thaw" "Resumes a frozen node's processes";
     Command: Post "/lab/commands" "Like /commands, but also injects faults and starts or adds nodes";
     AddDisk: Post "/lab/disks" "Attaches one more spare disk to all nodes";
     Links: Put "/lab/links" "Cuts or restores the link between two nodes";

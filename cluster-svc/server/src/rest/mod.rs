@@ -57,6 +57,7 @@ pub use self::dashboard::{dashboard_notice, page_router, page_text};
 pub use self::dashboard_files::embed_dashboard;
 
 use self::backend::{Backend, NodeSnapshot};
+pub use self::change_plan::SettledQuery;
 use self::consistency::QuorumContact;
 pub use self::extract::{MAX_WAIT_S, QueryParams, WaitQuery, parse_json_body, reject_dot_segments};
 use self::forward::Forwarder;

@@ -167,12 +167,21 @@ fn diagnostic_routes() -> Vec<Route> {
         route(
             Get,
             "/settled",
-            "Waits until an object has settled and returns its state",
+            "What is pending in the cluster, or for one object; wait= waits until nothing is",
             Consistency::Preferred,
             change_plan::show_settled,
         )
         .with_response::<wolfden_view::Accepted>()
-        .with_query(&["node", "group", "resource", "quorum", "wait"]),
+        .with_query(&["node", "group", "resource", "quorum", "state", "wait"]),
+        route(
+            Post,
+            "/settled",
+            "Waits for the rest of a change that was accepted, and returns the verdict",
+            Consistency::Preferred,
+            change_plan::continue_wait,
+        )
+        .with_body::<wolfden_view::request::ContinueWait>()
+        .with_response::<wolfden_view::Accepted>(),
         route(
             Get,
             "/events",

@@ -208,14 +208,23 @@ fn stopped_role(
 
 fn execute(runner: &mut SimRunner, line: &str) -> Result<(), ForecastError> {
     let error = |problem: String| ForecastError::Line { line: line.to_owned(), problem };
-    let kind = scenario::parse_line(line, runner.names()).map_err(|failure| error(failure.text))?;
-    let StepKind::Action(Action::Operation(operation)) = kind else {
-        return Err(error("a draft can contain only commands".to_owned()));
-    };
-
-    let response =
-        runner.execute(&operation, line).map_err(|problem| error(problem.to_string()))?;
-    response.map_err(|refusal| error(refusal.to_string()))
+    let steps =
+        scenario::parse_steps(line, runner.names()).map_err(|failure| error(failure.text))?;
+    for step in steps {
+        match step.kind {
+            StepKind::Action(Action::Operation(operation)) => {
+                let response = runner.execute(&operation, line);
+                let response = response.map_err(|problem| error(problem.to_string()))?;
+                response.map_err(|refusal| error(refusal.to_string()))?;
+            }
+            // As in the service, the next command of a draft runs whatever the verdict.
+            StepKind::Until { condition: Condition::Finished, timeout } => {
+                let _ = runner.wait(&Condition::Finished, timeout);
+            }
+            _ => return Err(error("a draft can contain only commands".to_owned())),
+        }
+    }
+    Ok(())
 }
 
 fn settle(runner: &mut SimRunner) {

@@ -6,16 +6,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use wolfden_api::{Guid, Millis, RequestError, Time};
+use wolfden_api::{Guid, Millis, Refusal, RequestError, Time};
 use wolfden_engine::Engine;
 use wolfden_engine::state::{ClusterState, DrainStatus, GroupState, ResourceState};
 use wolfden_sim::scenario::script::{Action, Condition, Moment, Script, Step, StepKind};
 use wolfden_sim::scenario::{self, Runner, SimRunner};
 use wolfden_sim::world::World;
 use wolfden_sim::world::outages::GroupOutage;
-use wolfden_sim::world::settle::Pending;
+use wolfden_sim::world::settle::POLL_INTERVAL;
 use wolfden_view::history::Incident;
 use wolfden_view::simulation::Conditions;
+use wolfden_view::wait::{Pending, timeout_error};
 
 use super::verdict::is_consequence;
 use super::{Cause, ForecastError, OutageSample, Question};
@@ -46,6 +47,8 @@ pub(crate) struct RunResult {
     pub(super) witness_defender: Option<String>,
     pub(super) cause: Option<Cause>,
     pub(super) refusal: Option<String>,
+    /// A sentence for each line with `--wait` that has failed.
+    pub(super) failures: Vec<String>,
     /// The nodes whose drain has failed meanwhile.
     pub(super) undrained: Vec<String>,
     /// The nodes that had quorum, and in the end run without it.
@@ -125,6 +128,7 @@ struct ForecastRunner<'a> {
     waits: Waits,
     /// The groups that have waited until the end of ClusterGroupWaitDelay.
     waited: BTreeSet<Guid>,
+    failures: Vec<String>,
 }
 
 /// Runs the question until the cluster settles. `conditions` supplies the call times of resources
@@ -143,6 +147,7 @@ pub(crate) fn run_question(
         last_change: Time(0),
         waits: Waits::default(),
         waited: BTreeSet::new(),
+        failures: Vec::new(),
     };
 
     for line in &question.setup {
@@ -155,6 +160,7 @@ pub(crate) fn run_question(
     }
     runner.was_interrupted = false;
     runner.waits = Waits::default();
+    runner.failures.clear();
 
     let world = runner.world();
     if finds_cause {
@@ -180,6 +186,7 @@ pub(crate) fn run_question(
     let pending = runner.settle();
 
     let waited = std::mem::take(&mut runner.waited);
+    let failures = std::mem::take(&mut runner.failures);
     let waits = runner.waits;
     let was_interrupted = had_quorum && runner.was_interrupted;
     let duration_ms = runner.last_change.since(asked_at).0;
@@ -265,6 +272,7 @@ pub(crate) fn run_question(
         witness_defender: state_before.as_ref().and_then(|state| witness_defender(world, state)),
         cause,
         refusal,
+        failures,
         undrained,
         dropped_out,
         kept_out,
@@ -317,6 +325,10 @@ impl ForecastRunner<'_> {
             }
         } else if matches!(kind, StepKind::Until { condition: Condition::Settled, .. }) {
             self.settle();
+        } else if let StepKind::Until { condition: Condition::Finished, timeout } = kind {
+            if let Some(failure) = self.finish_command(timeout) {
+                self.failures.push(format!("`{line}` fails: {failure}."));
+            }
         } else {
             let script = Script {
                 steps: vec![Step { line: 1, text: line.to_owned(), kind }],
@@ -349,6 +361,21 @@ impl ForecastRunner<'_> {
             self.waits.observe(world);
         });
         world.take_observations();
+    }
+
+    /// Runs until the last command or fault has finished, as `--wait` does. Returns its failure.
+    fn finish_command(&mut self, timeout: Millis) -> Option<Refusal> {
+        let wait = self.runner.last_wait()?.clone();
+        let deadline = self.world().now() + timeout;
+        while self.world().is_pending(&wait) && self.world().now() < deadline {
+            self.wait(POLL_INTERVAL);
+        }
+
+        let progress = self.world().progress(&wait);
+        if progress.waiting_for.is_empty() {
+            return progress.failure;
+        }
+        Some(timeout_error(timeout.0 / 1000, &progress.waiting_for))
     }
 
     /// Runs until the cluster settles. If the time limit comes first, returns what is pending.

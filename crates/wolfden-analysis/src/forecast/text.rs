@@ -128,7 +128,7 @@ fn node_clause(
     Some(format!("{} {verb} {rest}", list(&nodes, "and")))
 }
 
-/// One sentence for each set of groups that have the same outcome.
+/// One sentence for each set of groups that have the same outcome, and for each command that fails.
 pub(super) fn outcomes(groups: &[GroupForecast], results: &[RunResult]) -> Vec<OutcomeSentence> {
     let mut alike: BTreeMap<String, Vec<&GroupForecast>> = BTreeMap::new();
     for group in groups {
@@ -155,6 +155,11 @@ pub(super) fn outcomes(groups: &[GroupForecast], results: &[RunResult]) -> Vec<O
             downtime: first.outage.as_ref().map(|outage| outage.text.clone()),
         });
     }
+
+    let failures: BTreeSet<&String> = results.iter().flat_map(|result| &result.failures).collect();
+    sentences.extend(
+        failures.into_iter().map(|text| OutcomeSentence { text: text.clone(), downtime: None }),
+    );
     sentences
 }
 

@@ -324,7 +324,7 @@ impl Run {
         self.skips_quiet_time
             && !has_failed_resource
             && !self.components.iter().any(is_retried)
-            && self.world.pending().is_none()
+            && self.world.is_settled()
     }
 
     /// Fails a component that is up, or repairs one that is down.

@@ -20,7 +20,7 @@ pub(super) fn finish_outages(world: &mut World, mut groups: Vec<GroupOutage>) ->
     let mut last_attempt = None;
     while world.now() < deadline && groups.iter().any(|group| group.is_down) {
         // A resource that keeps failing is retried forever, so only the first retry is awaited.
-        if world.pending().is_none()
+        if world.is_settled()
             && world.now() >= *last_attempt.get_or_insert_with(|| last_timer(world))
         {
             break;

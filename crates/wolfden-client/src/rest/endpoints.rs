@@ -161,17 +161,21 @@ impl Client {
         self.get_text(&["log"]).query("node", node).optional_query("tail", tail)
     }
 
-    /// The current state of the object that `change` concerns; `None` if it concerns none. With
-    /// [`Call::wait`] this waits for the change to settle, and unlike the change it can be repeated
-    /// at any node.
-    #[must_use]
-    pub fn settled(&self, change: &Accepted) -> Option<Call<Accepted>> {
-        let node = change.node.as_ref().map(|node| ("node", node.id.as_str()));
-        let group = change.group.as_ref().map(|group| ("group", group.id.as_str()));
-        let resource = change.resource.as_ref().map(|resource| ("resource", resource.id.as_str()));
-        let quorum = change.quorum.as_ref().map(|_| ("quorum", "true"));
-        let (kind, id) = node.or(group).or(resource).or(quorum)?;
-        Some(self.get(&["settled"]).query(kind, id))
+    /// The progress of the change whose response had this `WaitToken`. With [`Call::wait`] this
+    /// waits for the change to finish, and unlike the change it can be repeated at any node.
+    pub fn continue_wait(&self, wait_token: &str) -> Call<Accepted> {
+        let body = wolfden_view::request::ContinueWait { wait_token: wait_token.to_owned() };
+        self.call(Method::POST, &["settled"]).json(&body)
+    }
+
+    /// What is pending for quorum and the votes. [`Call::wait`] waits until nothing is.
+    pub fn quorum_settled(&self) -> Call<Accepted> {
+        self.get(&["settled"]).flag("quorum", true)
+    }
+
+    /// What is pending for one resource. [`Call::wait`] waits until nothing is.
+    pub fn resource_settled(&self, name: &str) -> Call<Accepted> {
+        self.get(&["settled"]).query("resource", name)
     }
 }
 
@@ -445,11 +449,6 @@ impl Client {
         self.call(Method::POST, &["resource-types", name]).json(body)
     }
 
-    /// Loads a type's library again on every node, for the resources that do not run there.
-    pub fn reload_library(&self, resource_type: &str) -> Call<VersionsView> {
-        self.call(Method::POST, &["resource-types", resource_type, "reload"])
-    }
-
     pub fn library_versions(&self) -> Call<VersionsView> {
         self.get(&["dll", "versions"])
     }
@@ -532,10 +531,6 @@ impl Client {
         self.call(Method::POST, &["lab", "reset"]).json(&body)
     }
 
-    pub fn lab_start_all(&self) -> Call<LabView> {
-        self.call(Method::POST, &["lab", "start"])
-    }
-
     pub fn lab_start_node(&self, node: &str, switches: StartSwitches) -> Call<LabView> {
         self.call(Method::POST, &["lab", "nodes", node, "start"]).json(&switches)
     }
@@ -551,11 +546,6 @@ impl Client {
         action: &wolfden_view::lab::SiteAction,
     ) -> Call<LabView> {
         self.call(Method::POST, &["lab", "sites", site]).json(action)
-    }
-
-    /// Restores all links and storage paths, and resumes or starts all nodes.
-    pub fn lab_heal(&self) -> Call<LabView> {
-        self.call(Method::POST, &["lab", "heal"])
     }
 }
 

@@ -228,7 +228,7 @@ impl<T> Call<T> {
         }
     }
 
-    /// Asks the server to respond when the object has settled, or after `seconds`.
+    /// Asks the server to respond when the change has finished, or after `seconds`.
     pub fn wait(self, seconds: u32) -> Call<T> {
         Call { wait: Duration::from_secs(seconds.into()), ..self.query("wait", seconds) }
     }

@@ -13,9 +13,13 @@ use wolfden_api::NodeId;
 
 use crate::membership::Membership;
 use crate::membership::lease::{Contact, WitnessHealth};
-use crate::quorum::{Change, Model, NodeVote, Voter, Votes, WitnessVote, next_change, rebalance};
+use crate::quorum::{
+    Change, Model, NodeVote, QuorumStatus, Voter, Votes, WitnessAccess, WitnessVote, next_change,
+    quorum_status, rebalance,
+};
 use crate::replica::{VoterChange, VoterId, Voters};
 use crate::state::{ClusterState, Node, NodeState, ResourceState};
+use crate::witness::reach::{Reach, ReachReport, ReachReports, limit_health};
 
 /// Everything that the desired voter set depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,20 +106,70 @@ impl VoterChanges {
 }
 
 impl ClusterState {
-    /// Whether the votes in force differ from those that the settings and the membership call for.
-    /// A witness that is online is expected to work.
+    /// Whether the votes in force, or the witness's host, have yet to follow the settings and the
+    /// membership. A witness that is online is expected to work, unless `reports` say otherwise.
     #[must_use]
-    pub fn is_vote_change_due(&self) -> bool {
-        let resource = self.quorum_resource();
-        let is_online = resource.is_some_and(|resource| resource.state == ResourceState::Online);
-        let witness = self.quorum.witness.as_ref();
-        if is_online && witness.is_some_and(|w| w.host.is_none() || w.is_leaving) {
-            return true;
+    pub fn is_vote_change_due(&self, reports: Option<&ReachReports>) -> bool {
+        if is_cluster_stopping(self) {
+            return false;
         }
 
         let current = votes_of(self, &self.quorum.voters);
-        let wanted = target_votes(self, &current, &self.present_nodes(), is_online);
-        wanted.voters() != current.voters()
+        let up = self.present_nodes();
+        let witness = self.quorum.witness.as_ref();
+        if witness.is_some_and(|witness| witness.is_leaving) {
+            return node_only_votes(self, &current, &up).is_some();
+        }
+
+        let resource = self.quorum_resource();
+        let is_online = resource.is_some_and(|resource| {
+            resource.state == ResourceState::Online
+                && self.groups.get(&resource.group).is_some_and(|g| !self.is_unplugged(g.owner))
+        });
+        let mut health = if is_online { WitnessHealth::Healthy } else { WitnessHealth::Lost };
+        if is_online && witness.is_some_and(|witness| witness.host.is_none()) {
+            return true;
+        }
+        if is_online && let Some(reports) = reports {
+            let is_confirming = |(_, report): &(NodeId, ReachReport)| {
+                report.reach == Reach::Unconfirmed && report.problem.is_none()
+            };
+            if self.witness_reach(reports).iter().any(is_confirming) {
+                return true;
+            }
+            health = limit_health(health, self, reports);
+        }
+
+        // Forcing quorum has replaced the voters at once, which the state may not show yet.
+        if self.quorum.forced_by.is_some() {
+            return false;
+        }
+
+        let may_vote = match health {
+            WitnessHealth::Healthy => true,
+            WitnessHealth::Unknown => current.witness_has_vote(),
+            WitnessHealth::Lost => false,
+        };
+        let wanted = target_votes(self, &current, &up, may_vote);
+        let Some(change) = next_change(&current, &wanted, &up, may_vote) else { return false };
+
+        // Without dynamic quorum, an absent node is owed its vote, but must catch up to get it.
+        if matches!(change, Change::Give(Voter::Node(id)) if !up.contains(&id)) {
+            return false;
+        }
+
+        // The leader holds back a change that would cost the cluster its quorum.
+        let access = if may_vote { WitnessAccess::Owned } else { WitnessAccess::Unreachable };
+        quorum_status(&current.after(change), &up, access) == QuorumStatus::Quorate
+    }
+
+    /// Whether a node has reported that all of its cables are disconnected. It then does not host
+    /// the witness, unless it is the only node.
+    fn is_unplugged(&self, node: NodeId) -> bool {
+        let mut networks = self.config.networks.iter().filter(|network| network.has_node(node));
+        self.nodes.len() > 1
+            && self.disconnected.iter().any(|(owner, _)| *owner == node)
+            && networks.all(|network| self.disconnected.contains(&(node, network.id)))
     }
 }
 

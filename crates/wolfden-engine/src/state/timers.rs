@@ -82,14 +82,16 @@ impl ClusterState {
         timers.next
     }
 
-    /// Whether a timer delays the start of a group: GroupStartDelay, or the wait for its providers
-    /// or for a node.
+    /// Whether a timer delays the start of a group: GroupStartDelay, or the wait for its preferred
+    /// node or its previous owner. See also [`ClusterState::groups_awaiting_providers`].
     #[must_use]
-    pub fn has_delayed_start(&self) -> bool {
-        self.shutdown.wait_until.is_some()
-            || (self.cold_start.wait_until.is_some() && !self.cold_start.waiting.is_empty())
-            || self.groups.values().any(|group| group.start_at.is_some())
-            || self.group_order_deadlines().next().is_some()
+    pub fn is_start_delayed(&self, group: &Group) -> bool {
+        let awaits_owner = self.shutdown.wait_until.is_some()
+            && self.waits_for_owner(group)
+            && self.resources_of(group.id).any(|resource| self.is_wanted(resource));
+        let awaits_preferred_node =
+            self.cold_start.wait_until.is_some() && self.cold_start.waiting.contains(&group.id);
+        group.start_at.is_some() || awaits_owner || awaits_preferred_node
     }
 
     fn next_node_or_cluster_deadline(&self) -> Option<Time> {
@@ -100,6 +102,7 @@ impl ClusterState {
         let cluster =
             [self.shutdown.wait_until, self.cold_start.wait_until, self.capacity.balance_at];
         let deadlines = nodes.chain(cluster).flatten();
-        deadlines.chain(self.group_order_deadlines()).chain(self.isolation_deadlines()).min()
+        let providers = self.groups_awaiting_providers().map(|wait| wait.until);
+        deadlines.chain(providers).chain(self.isolation_deadlines()).min()
     }
 }

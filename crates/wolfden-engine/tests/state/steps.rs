@@ -112,7 +112,9 @@ fn facts(cluster: &TestCluster) -> Vec<String> {
     facts.extend(state.nodes.values().map(|node| format!("n{} drain {:?}", node.id, node.drain)));
     facts.extend(cluster.notices.iter().filter_map(|n| n.event).map(|id| format!("event {id}")));
     facts.extend(state.next_deadline().map(|_| "timer running".to_owned()));
-    facts.extend(state.has_delayed_start().then(|| "start delayed".to_owned()));
+    let is_delayed = state.groups.values().any(|group| state.is_start_delayed(group))
+        || state.groups_awaiting_providers().next().is_some();
+    facts.extend(is_delayed.then(|| "start delayed".to_owned()));
     facts
 }
 

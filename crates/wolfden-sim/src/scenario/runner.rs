@@ -12,8 +12,8 @@ use crate::fault::Fault;
 /// An environment that can run a script: the simulated world, or a lab of real processes.
 ///
 /// Methods are called in script order: setup and actions, `begin` once, then the rest. An error of
-/// `check` or `check_not` is reported and the scenario continues; any other ends it, because later
-/// steps would be meaningless.
+/// `check`, `check_not` or a command's `--wait` is reported and the scenario continues; any other
+/// ends it, because later steps would be meaningless.
 pub trait Runner {
     /// Why a step failed. The report shows it, formatted with `{:#}`, after the step's line.
     type Error: Display;
@@ -101,7 +101,13 @@ pub fn run_script(script: &Script, runner: &mut impl Runner) -> Vec<Failure> {
         let Err(error) = run_step(step, runner) else { continue };
         failures.push(Failure::at(step.line, format!("{}: {error}", step.text)));
 
-        let is_expectation = matches!(step.kind, StepKind::Expect(_) | StepKind::ExpectNot(_));
+        // As in a shell, the next line runs even if a command with `--wait` has failed.
+        let is_expectation = matches!(
+            step.kind,
+            StepKind::Expect(_)
+                | StepKind::ExpectNot(_)
+                | StepKind::Until { condition: Condition::Finished, .. }
+        );
         let is_fatal = match error {
             StepError::Runner(_) => !is_expectation,
             StepError::Request(_) => !matches!(step.kind, StepKind::Refused { .. }),

@@ -407,6 +407,9 @@ impl WriteOutcome {
 pub enum Condition {
     /// Nothing is in progress, and nothing has happened for a while.
     Settled,
+    /// The last command or fault has finished. A line with `--wait` implies a wait for this, which
+    /// fails if the command has.
+    Finished,
     /// A group or a resource has a state.
     State {
         name: String,

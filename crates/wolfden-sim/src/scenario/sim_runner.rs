@@ -20,6 +20,7 @@ use wolfden_engine::state::{ClusterState, Command, CommandOutput};
 use wolfden_engine::{EngineSabotage, NetworkLayout, Notice};
 use wolfden_view::admin_command::assignments;
 use wolfden_view::history::{History, ResourceLane};
+use wolfden_view::wait::{VOTES_TIMEOUT, Wait};
 
 use super::RunHistory;
 use super::log_entry::{Entry, NoticeEntry};
@@ -68,6 +69,10 @@ pub struct SimRunner {
     /// disturb the setup.
     initial_links: Vec<(String, String, LinkQuality)>,
     replies: Vec<(u64, Result<CommandOutput, RequestError>)>,
+    /// What [`Condition::Finished`] waits for.
+    last_wait: Option<Wait>,
+    /// `last_wait` is also kept for a command without `--wait`.
+    keeps_every_wait: bool,
     /// A request has changed the quorum settings, and the script has not let time pass since.
     has_new_quorum_settings: bool,
     writes: u32,
@@ -182,10 +187,12 @@ impl Runner for SimRunner {
     fn inject_fault(&mut self, fault: &Fault, text: &str) -> Result<(), SimError> {
         // The setup need not wait, because `begin` does.
         if std::mem::take(&mut self.has_new_quorum_settings) && self.started_at().is_some() {
-            self.wait_for_votes()?;
+            self.wait_for_votes(VOTES_TIMEOUT)?;
         }
 
-        let now = self.world()?.now();
+        let world = self.world()?;
+        let now = world.now();
+        self.last_wait = Some(world.begin_wait(fault.wait(world.machine_names(), now)));
         self.record_action(now, text);
 
         let mut fault = fault.clone();
@@ -201,8 +208,8 @@ impl Runner for SimRunner {
 
         self.world()?.inject(&fault)?;
         if fault == Fault::Heal {
-            for sentence in self.world()?.unhealed().sentences() {
-                self.transcript.record_response(now, &sentence);
+            for item in self.world()?.survey().deferred() {
+                self.transcript.record_response(now, &item.to_string());
             }
         }
 
@@ -214,10 +221,16 @@ impl Runner for SimRunner {
         self.has_new_quorum_settings = false;
         let limit = self.world()?.now() + timeout;
         loop {
-            let Err(actual) = self.evaluate(condition) else {
-                return self.check_settled_invariants(condition);
-            };
-            if self.world()?.now() >= limit {
+            if self.holds(condition) {
+                return match condition {
+                    Condition::Settled => self.check_settled_invariants(),
+                    Condition::Finished => self.report_verdict(),
+                    _ => Ok(()),
+                };
+            }
+            if self.world()?.now() >= limit
+                && let Err(actual) = self.evaluate(condition)
+            {
                 return Err(SimError::Timeout { timeout, actual });
             }
 
@@ -339,6 +352,17 @@ impl SimRunner {
         self.world.as_ref().map(|world| world.resource_lanes(role)).unwrap_or_default()
     }
 
+    /// Makes [`SimRunner::last_wait`] available for commands without `--wait` too.
+    pub fn keep_every_wait(&mut self) {
+        self.keeps_every_wait = true;
+    }
+
+    /// The wait for the last fault or command. Pass it to [`World::progress`].
+    #[must_use]
+    pub fn last_wait(&self) -> Option<&Wait> {
+        self.last_wait.as_ref()
+    }
+
     /// Starts collecting nodes' notices.
     pub fn capture_notices(&mut self) {
         self.captured_notices = Some(Vec::new());
@@ -365,7 +389,7 @@ impl SimRunner {
     #[must_use]
     pub fn names(&self) -> Names {
         let Some(world) = &self.world else { return Names::default() };
-        let nodes = world.machines().values().map(|machine| machine.name.clone()).collect();
+        let nodes = world.machine_names();
         let sites = sites::named_sites(world);
         let Some(state) = world.newest_state() else {
             return Names { nodes, sites, ..Names::default() };
@@ -813,11 +837,11 @@ impl SimRunner {
 
     /// Once settled with every node connected and quorate, checks the invariants of a settled
     /// cluster.
-    fn check_settled_invariants(&mut self, condition: &Condition) -> Result<(), SimError> {
+    fn check_settled_invariants(&mut self) -> Result<(), SimError> {
         let Some(world) = &self.world else { return Ok(()) };
         let is_healthy = world.is_fully_connected()
             && world.machines().values().all(|m| m.is_quorate(world.now()));
-        if *condition == Condition::Settled && is_healthy {
+        if is_healthy {
             self.invariants.check_settled(world).map_err(SimError::Violated)?;
         }
         Ok(())

@@ -215,7 +215,7 @@ impl World {
             Effect::Fatal(_) => {}
             Effect::Stopped => {
                 if self.machines.get(&id).is_some_and(|machine| machine.restarts_after_stop) {
-                    self.schedule(self.now + Millis(1), SimEvent::Start { node: id });
+                    self.start_soon(id);
                 }
 
                 self.notify_observer(ObservationPoint::Step);

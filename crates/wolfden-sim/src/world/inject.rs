@@ -8,9 +8,7 @@ use wolfden_engine::state::ClusterState;
 use wolfden_view::history::Process;
 
 use super::{Faults, World};
-use crate::fault::{
-    Behaviour, Call, DeviceFault, Fault, ServiceFault, SiteFault, StoreFault, Unhealed,
-};
+use crate::fault::{Behaviour, Call, DeviceFault, Fault, ServiceFault, SiteFault, StoreFault};
 use crate::machine;
 use crate::scenario::SimError;
 
@@ -225,18 +223,6 @@ impl World {
                 machine.restarts_after_stop =
                     machine.engine.as_ref().is_some_and(Engine::is_leaving);
             }
-        }
-    }
-
-    /// What [`Fault::Heal`] leaves to the administrator. Without quorum, that is not known yet.
-    pub(crate) fn unhealed(&self) -> Unhealed {
-        let Some(state) = self.quorate_state() else { return Unhealed::default() };
-        let failed =
-            state.resources.values().filter(|resource| resource.state.client_name() == "Failed");
-        let quarantined = state.nodes.values().filter(|node| node.quarantined_until.is_some());
-        Unhealed {
-            failed_resources: failed.map(|resource| resource.config.name.clone()).collect(),
-            quarantined_nodes: quarantined.map(|node| node.config.name.clone()).collect(),
         }
     }
 

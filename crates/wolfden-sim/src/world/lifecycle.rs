@@ -95,6 +95,14 @@ impl World {
         }
     }
 
+    /// Starts a node's service in a millisecond.
+    pub(super) fn start_soon(&mut self, id: NodeId) {
+        if let Some(machine) = self.machines.get_mut(&id) {
+            machine.is_about_to_start = true;
+        }
+        self.schedule(self.now + Millis(1), SimEvent::Start { node: id });
+    }
+
     /// Stops any resources that the previous service left running, and starts a new incarnation
     /// from the machine's store. Does nothing if the service is already running or the machine is
     /// waiting to rejoin.
@@ -131,6 +139,7 @@ impl World {
         machine.end_resources();
         machine.end_service();
         machine.incarnation = incarnation;
+        machine.is_about_to_start = false;
         machine.crash_report = None;
         machine.replay_end = machine.stored.last_index();
         machine.stopped = false;
@@ -514,6 +523,6 @@ impl World {
         machine.stored = StoredState::empty();
         machine.reset_recorded_progress();
         self.machines.insert(*node, machine);
-        self.schedule(self.now + Millis(1), SimEvent::Start { node: *node });
+        self.start_soon(*node);
     }
 }

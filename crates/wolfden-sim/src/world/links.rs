@@ -7,7 +7,6 @@
 use clusreg::VecSet;
 use wolfden_api::{Guid, NodeId};
 use wolfden_engine::Event;
-use wolfden_engine::state::Route;
 
 use super::World;
 use crate::machine::Machine;
@@ -80,31 +79,13 @@ impl World {
     /// Whether a message gets through to the receiver's interface on this network; `None` means the
     /// first route.
     pub(super) fn can_deliver(&self, from: NodeId, to: NodeId, network: Option<Guid>) -> bool {
-        if self.faults.links.contains(&(from, to)) {
-            return false;
-        }
-        let has_network_faults =
+        // This runs for every message, and finding the newest state is slow.
+        let depends_on_route =
             !self.faults.network_links.is_empty() || !self.faults.cables.is_empty();
-        if from == to || !has_network_faults {
-            return true;
+        if depends_on_route && let Some(state) = self.newest_state() {
+            return self.faults.can_deliver(state, from, to, network);
         }
-
-        let route = self
-            .routes(from, to)
-            .find(|route| network.is_none_or(|network| network == route.remote.id));
-        let (sender_network, receiver_network) = match route {
-            Some(route) => (Some(route.local.id), Some(route.remote.id)),
-            None => {
-                (self.networks_of(from).next(), network.or_else(|| self.networks_of(to).next()))
-            }
-        };
-
-        let is_broken = |node: NodeId, network: Option<Guid>| {
-            let Some(network) = network else { return false };
-            self.faults.cables.contains(&(node, network))
-                || self.faults.network_links.contains(&(from, to, network))
-        };
-        !is_broken(from, sender_network) && !is_broken(to, receiver_network)
+        !self.faults.links.contains(&(from, to))
     }
 
     /// The id of the cluster's network at this index.
@@ -116,11 +97,10 @@ impl World {
     /// Whether two machines can exchange messages by some route.
     #[must_use]
     pub fn is_connected(&self, a: NodeId, b: NodeId) -> bool {
-        let works = |network_a, network_b| {
-            self.can_deliver(a, b, network_b) && self.can_deliver(b, a, network_a)
-        };
-        works(None, None)
-            || self.routes(a, b).any(|route| works(Some(route.local.id), Some(route.remote.id)))
+        match self.newest_state() {
+            Some(state) => self.faults.is_connected(state, a, b),
+            None => self.can_deliver(a, b, None) && self.can_deliver(b, a, None),
+        }
     }
 
     /// Whether all machines can exchange messages.
@@ -133,10 +113,6 @@ impl World {
         let mut pairs =
             self.faults.network_links.iter().map(|(a, b, _)| (*a, *b)).chain(unplugged_pairs);
         self.faults.links.is_empty() && pairs.all(|(a, b)| self.is_connected(a, b))
-    }
-
-    fn routes(&self, from: NodeId, to: NodeId) -> impl Iterator<Item = Route<'_>> {
-        self.newest_state().into_iter().flat_map(move |state| state.routes(from, to))
     }
 
     pub(super) fn networks_of(&self, node: NodeId) -> impl Iterator<Item = Guid> {

@@ -1,5 +1,6 @@
 //! Translates commands into the engine's operations.
 
+use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;
 use wolfden_api::{
@@ -25,7 +26,8 @@ impl AdminCommand {
     /// machines.
     ///
     /// # Errors
-    /// There is no such object, or a value does not fit its property.
+    /// There is no such object, or a value does not fit its property. `restype reload` is always
+    /// refused, because it is a procedure of the service.
     pub fn operations(
         &self,
         state: &ClusterState,
@@ -40,6 +42,10 @@ impl AdminCommand {
             Self::Node(change) => return Ok(node_operation(change).into_iter().collect()),
             Self::Group(change) => group_operation(change, new_id),
             Self::Resource(change) => return resource_operations(change, state, new_id, table),
+            Self::Restype(TypeChange::Reload(_)) => {
+                let text = "Only a running cluster can reload a library; a simulation cannot.";
+                return Err(Refusal::new(win32::ERROR_NOT_SUPPORTED, text));
+            }
             Self::Restype(TypeChange::Unregister(Named { name })) => {
                 Operation::DeleteType { name: TypeRef::Name(name) }
             }

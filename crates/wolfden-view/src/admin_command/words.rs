@@ -50,10 +50,6 @@ impl CommandLine {
 }
 
 impl AdminCommand {
-    pub(super) fn first_argument(&self) -> Option<String> {
-        self.words().arguments.into_iter().next()
-    }
-
     /// Splits the command into its verb, positional arguments and options, all unquoted.
     /// `CommandLine::words` adds `--wait` and puts the parts in order.
     fn words(&self) -> Words {
@@ -65,6 +61,7 @@ impl AdminCommand {
             Self::Node(change) => node_words(change),
             Self::Group(change) => group_words(change),
             Self::Resource(change) => resource_words(change),
+            Self::Restype(TypeChange::Reload(Named { name })) => on("restype reload", name),
             Self::Restype(TypeChange::Unregister(Named { name })) => on("restype unregister", name),
             Self::GroupSet(change) => match change {
                 GroupSetChange::Create { name } => on("group-set create", name),

@@ -67,7 +67,7 @@ pub(crate) async fn apply(session: &Session, options: &Apply) -> Result<()> {
 }
 
 /// Applies the document and prints the initial differences, then repeats the request until no
-/// deferred step is left.
+/// deferred step is left. With `--wait`, also waits for the consequences of all these requests.
 async fn apply_document(
     session: &Session,
     document: &Document,
@@ -78,14 +78,18 @@ async fn apply_document(
     let apply =
         || session.client.apply_configuration(&text, ImportOptions { dry_run: is_dry_run, exact });
     let mut view = apply().await?;
-    session.print(&view, || format_differences(&view))?;
+    // The first token knows what was pending before any of the changes.
+    let wait_token = view.wait_token.take().filter(|_| session.wait.is_some());
+    let is_unfinished =
+        has_deferred_steps(&view) || (wait_token.is_some() && !view.differences.is_empty());
+    session.print(&view, || format_differences(&view, is_unfinished))?;
 
     if is_dry_run && !view.problems.is_empty() {
         return Err(usage_error(
             "part of the configuration cannot be applied; nothing would be changed",
         ));
     }
-    if is_dry_run || !has_deferred_steps(&view) {
+    if is_dry_run || !is_unfinished {
         return Ok(());
     }
 
@@ -109,6 +113,10 @@ async fn apply_document(
         }
         tokio::time::sleep(POLL_INTERVAL).await;
         view = apply().await.map_err(mark_partially_applied)?;
+    }
+
+    if let Some(token) = wait_token {
+        session.report_verdict(&session.continue_wait(&token, deadline).await?)?;
     }
     if session.json { Ok(()) } else { session.print_text(done_message(&view)) }
 }
@@ -144,7 +152,7 @@ async fn set_quorum(session: &Session, quorum: &WantedQuorum) -> Result<()> {
 }
 
 /// Formats the differences and the overall result.
-fn format_differences(view: &ConfigurationView) -> String {
+fn format_differences(view: &ConfigurationView, is_unfinished: bool) -> String {
     let text = view.to_lines();
     let is_up_to_date =
         view.differences.is_empty() && view.problems.is_empty() && !has_deferred_steps(view);
@@ -156,7 +164,7 @@ fn format_differences(view: &ConfigurationView) -> String {
         "The cluster already matches the configuration, except for the items left out.\n"
     } else if !view.accepted {
         "Nothing was changed.\n"
-    } else if has_deferred_steps(view) {
+    } else if is_unfinished {
         "The configuration was accepted and is still being applied.\n"
     } else {
         done_message(view)

@@ -7,17 +7,16 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use serde_json::json;
 use wolfden_api::NodeId;
+use wolfden_client::rest::Call;
 use wolfden_engine::quorum::explain_present;
-use wolfden_view::QuorumView;
+use wolfden_view::wait::VOTES_TIMEOUT;
+use wolfden_view::{Accepted, QuorumView};
 
 use crate::args::SetQuorum;
 use crate::error::usage_error;
 use crate::output;
 use crate::session::Session;
 
-/// Default time to wait for the witness to vote, in seconds; that takes one arbitration and two of
-/// its host's heartbeats.
-const WITNESS_WAIT_S: u32 = 15;
 /// Long enough for a witness to fail to come online, and for the change to be undone.
 const WITNESS_TIMEOUT: Duration = Duration::from_secs(180);
 
@@ -107,27 +106,40 @@ pub(crate) async fn set(session: &Session, mut options: SetQuorum) -> Result<()>
     } else {
         client.patch_quorum(&body)
     };
-    let wait = session.wait.unwrap_or(WITNESS_WAIT_S);
-    let mut accepted = call.wait(wait).await?;
+    let mut accepted = send(session, call).await?;
     if options.cloud_witness && (body.path.is_some() || body.max_quorum_log_size.is_some()) {
-        let note = accepted.note;
-        accepted = client.patch_quorum(&body).wait(wait).await?;
-        accepted.note = note;
+        accepted =
+            Accepted { note: accepted.note, ..send(session, client.patch_quorum(&body)).await? };
     }
 
     if session.json {
-        return session.print(&accepted, String::new);
+        session.print(&accepted, String::new)?;
+        return session.report_verdict(&accepted);
     }
     show(session).await?;
     if let Some(note) = &accepted.note {
         session.print_text(note)?;
     }
-    if accepted.pending {
-        session.print_text(
-            "No node has acquired the witness yet. Run `cluster quorum show` to check its vote.",
-        )?;
+    if accepted.pending && session.wait.is_none() {
+        session
+            .print_text("The votes are still changing. Run `cluster quorum show` to check them.")?;
     }
-    Ok(())
+    session.report_verdict(&accepted)
+}
+
+/// Requests a change of the quorum settings. Even without `--wait`, gives the votes time to follow.
+async fn send(session: &Session, call: Call<Accepted>) -> Result<Accepted> {
+    let accepted = session.send_and_wait(call, session.wait).await?;
+    if session.wait.is_some() || !accepted.pending {
+        return Ok(accepted);
+    }
+
+    let votes = session.client.quorum_settled().wait(VOTES_TIMEOUT.to_u32() / 1000).await?;
+    Ok(Accepted {
+        pending: votes.pending,
+        quorum: Some(session.client.quorum().await?),
+        ..accepted
+    })
 }
 
 pub(crate) async fn explain(session: &Session) -> Result<()> {

@@ -24,7 +24,7 @@ pub(crate) async fn run(session: &Session, verb: Restype) -> Result<()> {
             };
             session.print(&types, || format_types(&types) + &warnings)
         }
-        Restype::Reload(named) => reload::reload(session, &named.name).await,
+        Restype::Change(change @ TypeChange::Reload(_)) => reload::reload(session, change).await,
         Restype::Register { name, dll, display, looks_alive, is_alive } => {
             let dll = crate::dll::registration::resolve(dll);
             if let Some(warning) = crate::dll::registration::check(&dll)? {

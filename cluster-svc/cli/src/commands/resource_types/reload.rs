@@ -1,189 +1,35 @@
-//! `cluster restype reload`: rolls out a rebuilt resource library, one node at a time.
-//!
-//! 1. Every node loads the new version for resources that do not run there. A load failure is
-//!    detected before anything is interrupted.
-//! 2. Node by node, groups that run in an old version move elsewhere. Their resources come online
-//!    there in the new version, so each group is interrupted once. Where no other node can host a
-//!    group, its resources are restarted.
-//! 3. Anything still on the old version moves over in the same way.
+//! `cluster restype reload`, and the warnings that recommend it.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use anyhow::Result;
-use wolfden_api::codes::win32::{ERROR_IO_PENDING, ERROR_RESOURCE_FAILED};
-use wolfden_client::rest;
-use wolfden_view::request::{Locks, Offline, Target};
-use wolfden_view::states::{NodeState, ResourceState};
-use wolfden_view::{LibraryView, ResourceView};
+use wolfden_view::LibraryView;
+use wolfden_view::admin_command::AdminCommand;
 
+use crate::args::TypeChange;
 use crate::error::state_not_reached;
 use crate::session::Session;
 
-/// Default time for which each step waits for a group or resource to settle, in seconds.
-const WAIT_S: u32 = 300;
+/// How long the service may take. It moves one group at a time, and waits for each.
+const TIMEOUT: Duration = Duration::from_secs(3600);
 
-/// Performs the module's three steps for the resource type `name`. Stops before interrupting any
-/// group if a node cannot load the new version, or if a running node does not report its version.
-pub(super) async fn reload(session: &Session, name: &str) -> Result<()> {
-    let resource_type = session.client.resource_type(name).await?;
-    let before = session.client.reload_library(&resource_type.name).await?;
-    let failed_nodes = join_node_names(
-        before.libraries.iter().filter(|library| !library.in_use && library.newest == Some(false)),
-    );
-    if !failed_nodes.is_empty() {
-        let message = format!(
-            "{} failed to load on {failed_nodes}; nothing was interrupted. See the [RHS] lines in \
-             `cluster log` for the cause",
-            resource_type.dll_name
-        );
-        return Err(state_not_reached(ERROR_RESOURCE_FAILED, message));
+/// Has the service roll out the new version of a library, and prints its report.
+pub(super) async fn reload(session: &Session, change: TypeChange) -> Result<()> {
+    let body = session.command_body(AdminCommand::Restype(change));
+    let accepted = session.client.clone().with_timeout(TIMEOUT).run_command(&body).await?;
+
+    if session.json {
+        session.print(&session.client.library_versions().await?, String::new)?;
+    } else {
+        session.print_text(&accepted.note.unwrap_or_default())?;
     }
-
-    let nodes = session.client.nodes().await?;
-    let running_nodes: Vec<String> = nodes
-        .into_iter()
-        .filter(|node| node.state != NodeState::Down)
-        .map(|node| node.name)
-        .collect();
-    require_answers(&before.silent, &running_nodes, "nothing was interrupted")?;
-
-    for node in &running_nodes {
-        let summary = upgrade_node(session, &resource_type.name, node).await?;
-        if !session.json {
-            session.print_text(&format!("{node}: {summary}"))?;
-        }
-    }
-
-    let after = session.client.reload_library(&resource_type.name).await?;
-    require_answers(&after.silent, &running_nodes, "the result is unknown")?;
-    let outdated_nodes =
-        join_node_names(after.libraries.iter().filter(|library| library.newest == Some(false)));
-    if !outdated_nodes.is_empty() {
-        let message = format!(
-            "{outdated_nodes} still has an old version of {}; see `cluster log` for the cause",
-            resource_type.dll_name
-        );
-        return Err(state_not_reached(ERROR_RESOURCE_FAILED, message));
-    }
-
-    session.print(&after, || match after.libraries.iter().map(|library| &library.written).max() {
-        Some(modified) => format!("Every node has the version dated {modified}.\n"),
-        None => {
-            format!(
-                "No resource of type '{}' has loaded the library yet. It will be loaded when a \
-                 resource is opened.\n",
-                resource_type.name
-            )
-        }
-    })
-}
-
-/// Fails if one of the `nodes` is among the `silent` ones. `consequence` completes the message.
-fn require_answers(silent: &[String], nodes: &[String], consequence: &str) -> Result<()> {
-    let Some(node) = silent.iter().find(|node| nodes.contains(node)) else { return Ok(()) };
-    let message = format!(
-        "{node} did not report which version it has loaded, and {consequence}; run the command \
-         again"
-    );
-    Err(state_not_reached(ERROR_IO_PENDING, message))
+    accepted.failure.map_or(Ok(()), |failure| Err(state_not_reached(failure.code, failure.message)))
 }
 
 fn join_node_names<'a>(libraries: impl Iterator<Item = &'a LibraryView>) -> String {
     let nodes: BTreeSet<&str> = libraries.map(|library| library.node.as_str()).collect();
     nodes.into_iter().collect::<Vec<_>>().join(", ")
-}
-
-/// Moves or restarts the groups that run an old version of the library on `node`. Returns a summary
-/// of what was done.
-async fn upgrade_node(session: &Session, type_name: &str, node: &str) -> Result<String> {
-    let versions = session.client.library_versions().await?;
-    require_answers(&versions.silent, &[node.to_owned()], "the rollout has stopped there")?;
-    let is_old = |entry: &&LibraryView| {
-        entry.node == node
-            && entry.resource_type == type_name
-            && entry.in_use
-            && entry.newest != Some(true)
-    };
-    let outdated: BTreeSet<&String> =
-        versions.libraries.iter().filter(is_old).map(|entry| &entry.resource).collect();
-
-    let resources = session.client.resources().await?;
-    let groups: BTreeSet<&String> = resources
-        .iter()
-        .filter(|entry| outdated.contains(&entry.name))
-        .map(|entry| &entry.owner_group)
-        .collect();
-
-    let mut summaries = Vec::new();
-    for group in groups {
-        let request = session.client.move_group(group, &Target::default());
-        let summary = match session.send_and_wait(request, Some(WAIT_S)).await {
-            Ok(_) => {
-                let moved = session.client.group(group).await?;
-                format!("'{group}' moved to {}", moved.owner_node)
-            }
-            Err(error) => {
-                let Some(rest::Error::Refused(refusal)) = error.downcast_ref() else {
-                    return Err(error);
-                };
-                // The move was refused, so nothing has changed: no other node can host the group.
-                let members = resources.iter().filter(|entry| entry.owner_group == *group);
-                restart_in_place(session, &members.collect::<Vec<_>>(), &outdated).await?;
-                format!("'{group}' restarted in place ({})", refusal.message.trim_end_matches('.'))
-            }
-        };
-        check_still_online(session, group, &resources).await?;
-        summaries.push(summary);
-    }
-
-    Ok(if summaries.is_empty() {
-        "nothing was running an old version".to_owned()
-    } else {
-        summaries.join("; ")
-    })
-}
-
-/// Takes the outdated resources (and so their dependents) offline, then brings all that were online
-/// back.
-async fn restart_in_place(
-    session: &Session,
-    group: &[&ResourceView],
-    outdated: &BTreeSet<&String>,
-) -> Result<()> {
-    for resource in group.iter().filter(|resource| outdated.contains(&resource.name)) {
-        let request = session
-            .client
-            .offline_resource(&resource.name, &Offline { temporary: true, ..Offline::default() });
-        session.send_and_wait(request, Some(WAIT_S)).await?;
-    }
-    for resource in group.iter().filter(|resource| resource.state == ResourceState::Online) {
-        let request = session.client.online_resource(&resource.name, &Locks::default());
-        session.send_and_wait(request, Some(WAIT_S)).await?;
-    }
-    Ok(())
-}
-
-/// Fails if a resource of the group that was online is no longer, so that a bad version is not
-/// rolled out further.
-async fn check_still_online(session: &Session, group: &str, before: &[ResourceView]) -> Result<()> {
-    let after = session.client.resources().await?;
-    let was_online = |resource: &&ResourceView| {
-        before.iter().any(|b| b.id == resource.id && b.state == ResourceState::Online)
-    };
-    let lost = after
-        .iter()
-        .filter(|resource| resource.owner_group == group)
-        .filter(was_online)
-        .find(|resource| resource.state != ResourceState::Online);
-    let Some(lost) = lost else { return Ok(()) };
-
-    let reason = lost.last_error.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
-    let message = format!(
-        "'{}' is {} on {} with the new version of its library{reason}. The other groups were not \
-         changed",
-        lost.name, lost.state, lost.owner_node
-    );
-    Err(state_not_reached(ERROR_RESOURCE_FAILED, message))
 }
 
 /// Warnings about types whose running library differs between nodes or from the file on disk.

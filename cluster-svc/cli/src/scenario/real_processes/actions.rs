@@ -3,19 +3,19 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use rustix::process::{Pid, Signal, kill_process};
 use stand_in::behaviour;
 use wolfden_api::RequestError;
 use wolfden_api::codes::win32;
 use wolfden_client::rest::{self, Client};
-use wolfden_lab::faults;
 use wolfden_sim::fault::{Behaviour, Call, Fault, HealthCheck, ServiceFault};
 use wolfden_sim::scenario::SimError;
 use wolfden_sim::scenario::script::{AdminCommand, AdminRequest, WriteOutcome};
 use wolfden_view::admin_command::CommandLine;
 use wolfden_view::lab::{LabNodeView, NewNode};
 use wolfden_view::trace::EntryPointFault;
+use wolfden_view::wait::{Scope, Wait};
 use wolfden_view::{Accepted, RegistryValue};
 
 use super::lab_client::to_request_error;
@@ -63,12 +63,16 @@ impl ScenarioCluster {
         &mut self,
         request: &AdminRequest,
     ) -> Result<Result<(), RequestError>> {
+        self.fault_wait = None;
         for command in &request.commands {
             let response = match &command.command {
                 AdminCommand::Lab(LabChange::Add { name: Some(name), .. }) => {
                     self.add_node(name).await?
                 }
-                _ => self.run_command(command, request.from.as_deref()).await?,
+                _ => {
+                    let response = self.run_command(command, request.from.as_deref()).await?;
+                    response.map(|failure| self.command_failure = failure)
+                }
             };
             if response.is_err() {
                 return Ok(response);
@@ -77,12 +81,13 @@ impl ScenarioCluster {
         Ok(Ok(()))
     }
 
-    /// Runs a command through the command line's own code, as if the user had typed it.
+    /// Runs a command through the command line's own code, as if the user had typed it. Returns why
+    /// it has failed if it has `--wait` and was accepted.
     pub(super) async fn run_command(
         &self,
         line: &CommandLine,
         via_node: Option<&str>,
-    ) -> Result<Result<(), RequestError>> {
+    ) -> Result<Result<Option<String>, RequestError>> {
         let client = match self.node_client(via_node).await? {
             Ok(client) => client,
             Err(error) => return Ok(Err(error)),
@@ -90,29 +95,28 @@ impl ScenarioCluster {
 
         // The output is discarded. JSON avoids the further requests that printing a table could
         // need.
-        let mut common = args::Common { json: true, wait: line.wait, ..args::Common::default() };
-        if let AdminCommand::SetQuorum(_) = line.command {
-            // As in the simulator, the next line waits for the witness only with --wait.
-            common.wait.get_or_insert(0);
-        }
-        // Only the lab can start a service.
-        let is_start = matches!(line.command, AdminCommand::Node(NodeChange::Start(_)));
-        let client = if is_start { self.client.lab()?.clone() } else { client };
+        let common = args::Common { json: true, wait: line.wait, ..args::Common::default() };
+        // Only the lab can start a service, and it can go on waiting if a node stops.
+        let needs_lab =
+            line.wait.is_some() || matches!(line.command, AdminCommand::Node(NodeChange::Start(_)));
+        let client = if needs_lab { self.client.lab()?.clone() } else { client };
 
         let session = Session::with_client(client, &common, Box::new(std::io::sink()));
         match Box::pin(crate::execute(&session, line.command.clone().into())).await {
-            Ok(()) => Ok(Ok(())),
-            // The command was accepted. Checking the resulting state is left to the scenario.
+            Ok(()) => Ok(Ok(None)),
+            // The command was accepted. The step that its `--wait` implies reports the failure.
             Err(error)
                 if matches!(error.downcast_ref(), Some(CliError::StateNotReached { .. })) =>
             {
-                Ok(Ok(()))
+                ensure!(line.wait.is_some(), error);
+                Ok(Ok(Some(error.to_string())))
             }
             Err(error) => Ok(Err(to_request_error(error.downcast()?))),
         }
     }
 
     async fn add_node(&mut self, name: &str) -> Result<Result<(), RequestError>> {
+        let baseline = self.running_lab()?.baseline().await;
         let response = self
             .client
             .lab()?
@@ -123,6 +127,9 @@ impl ScenarioCluster {
             self.listener.listen(self.client.clone(), name.to_owned());
             self.update_host_check(|hosts, cluster| hosts.nodes.clone_from(&cluster.nodes));
         }
+
+        let start = Fault::of_node(ServiceFault::Start, name);
+        self.fault_wait = Some(start.wait(Vec::new(), self.lab_now()).after(baseline));
         Ok(response.map(drop).map_err(to_request_error))
     }
 
@@ -144,10 +151,7 @@ impl ScenarioCluster {
             self.acknowledged.push(name);
         }
         self.last_write = Some(outcome);
-
-        let now = self.clock.now();
-        self.listener
-            .with_transcript(|transcript| transcript.record_response(now, &outcome.to_string()));
+        self.record_response(&outcome.to_string());
         Ok(())
     }
 
@@ -229,17 +233,12 @@ impl ScenarioCluster {
         if fault == Fault::Heal
             && let Some(node) = self.fetch_status().await?.quorate_node()
         {
-            remarks.extend(
-                faults::find_unhealed(&node.clone().with_timeout(REQUEST_TIMEOUT))
-                    .await?
-                    .sentences(),
-            );
+            // A wait without a target ends at once, and reports what is still failed.
+            let wait = Wait { scope: Scope::Target, ..Wait::default() };
+            let node = node.clone().with_timeout(REQUEST_TIMEOUT);
+            remarks.extend(node.continue_wait(&wait.to_token()).await?.not_awaited);
         }
-        for remark in remarks {
-            self.listener.with_transcript(|transcript| {
-                transcript.record_response(self.clock.now(), &remark)
-            });
-        }
+        remarks.iter().for_each(|remark| self.record_response(remark));
 
         let is_frozen = |node: &LabNodeView| !node.is_running() && !node.is_stopped();
         self.update_host_check(|hosts, _| {

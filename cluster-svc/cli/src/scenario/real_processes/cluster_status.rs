@@ -3,22 +3,17 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, ensure};
 use futures_util::future::join_all;
+use wolfden_api::Time;
 use wolfden_client::rest::Client;
-use wolfden_view::lab::LabNodeView;
+use wolfden_view::wait::{Goal, QuietPeriod, Wait};
 use wolfden_view::{ClusterView, GroupView, NodeView, QuorumView, ResourceView};
 
 use super::ScenarioCluster;
 
-/// A settled cluster has also logged nothing for this many failure detection times.
-const QUIET_DETECTIONS: u64 = 2;
-/// The failure detection time assumed when no node reports one.
-const DEFAULT_DETECTION_MS: u64 = 1_000;
-
 /// The status of all nodes at one moment.
 pub(super) struct LabStatus {
-    processes: Vec<LabNodeView>,
     /// The nodes that responded.
     responses: Vec<NodeResponse>,
 }
@@ -67,7 +62,7 @@ impl ScenarioCluster {
             Some(NodeResponse { name: process.name.clone(), client, cluster })
         });
         let responses = join_all(queries).await.into_iter().flatten().collect();
-        Ok(LabStatus { processes, responses })
+        Ok(LabStatus { responses })
     }
 
     /// Fetches the cluster's objects from a node that has quorum.
@@ -79,24 +74,29 @@ impl ScenarioCluster {
 
     /// Checks that the cluster has settled. `Err` says what is still in progress.
     pub(super) async fn check_settled(&self) -> Result<()> {
-        let status = self.fetch_status().await?;
-        for process in status.processes.iter().filter(|p| !status.is_quorate(&p.name)) {
-            if let Some(resource) = self.running_on(&process.name)?.first() {
-                bail!("{resource} is still running on {}, which has no quorum", process.name);
-            }
-        }
-
-        self.running_lab()?.check_settled().await?;
-
-        let detection = status.responses.first().map(|response| response.cluster.detection_ms);
-        let now = self.clock.now();
         let last_activity =
             self.listener.with_transcript(|transcript| transcript.last_activity_at());
-        let quiet = now.since(last_activity);
-        if quiet.0 < detection.unwrap_or(DEFAULT_DETECTION_MS) * QUIET_DETECTIONS {
-            bail!("the last activity was {} ms ago", quiet.0);
-        }
+        let quiet = self.clock.now().since(last_activity);
+        let since = Time(self.lab_now().0.saturating_sub(quiet.0));
+        self.check_finished(&Wait::for_nodes(Vec::new(), Goal::Any, since, QuietPeriod::Full)).await
+    }
+
+    /// Checks that nothing is pending for `wait`. `Err` says what is.
+    pub(super) async fn check_finished(&self, wait: &Wait) -> Result<()> {
+        let waiting_for = self.running_lab()?.progress(wait).await.waiting_for;
+        ensure!(waiting_for.is_empty(), waiting_for.join("; "));
         Ok(())
+    }
+
+    /// Logs what the last fault leaves undone, and fails if the last command or fault has.
+    pub(super) async fn report_verdict(&mut self) -> Result<()> {
+        let mut failure = self.command_failure.take();
+        if let Some(wait) = &self.fault_wait {
+            let progress = self.running_lab()?.progress(wait).await;
+            progress.not_awaited.iter().for_each(|sentence| self.record_response(sentence));
+            failure = progress.failure.map(|failure| failure.message);
+        }
+        failure.map_or(Ok(()), |failure| Err(anyhow!(failure)))
     }
 }
 

@@ -106,6 +106,11 @@ impl ScenarioCluster {
             |holds: bool, actual: String| if holds { Ok(()) } else { Err(anyhow!(actual)) };
         match condition {
             Condition::Settled => self.check_settled().await,
+            // A command has waited by itself, as it does in a shell.
+            Condition::Finished => match &self.fault_wait {
+                Some(wait) => self.check_finished(wait).await,
+                None => Ok(()),
+            },
             Condition::Event { id, at, times } => {
                 let count = self.count_events(*id, at.as_deref()).await?;
                 ensure(

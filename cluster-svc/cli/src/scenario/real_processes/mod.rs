@@ -36,7 +36,7 @@ use anyhow::{Context, Result, anyhow, bail};
 use tokio::runtime::Runtime;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
-use wolfden_api::{Millis, RequestError, Witness};
+use wolfden_api::{Millis, RequestError, Time, Witness};
 use wolfden_engine::NetworkLayout;
 use wolfden_engine::state::properties::{Profile, Timing};
 use wolfden_lab::{LabOptions, RunningLab};
@@ -53,6 +53,7 @@ use wolfden_sim::scenario::script::{
 };
 use wolfden_sim::scenario::{Report, RunHistory, Runner, run_script};
 use wolfden_view::states::ResourceState;
+use wolfden_view::wait::Wait;
 
 use self::lab_client::LabClient;
 use self::notice_listener::NoticeListener;
@@ -152,6 +153,10 @@ struct ScenarioCluster {
     last_write: Option<WriteOutcome>,
     /// Quorum was forced, so acknowledged writes may legitimately be lost.
     is_forced: bool,
+    /// What `--wait` waits for, if the last action was a fault.
+    fault_wait: Option<Wait>,
+    /// Why the last action has failed, if it was a command with `--wait`.
+    command_failure: Option<String>,
 }
 
 impl RealRunner {
@@ -201,6 +206,8 @@ impl RealRunner {
             acknowledged: Vec::new(),
             last_write: None,
             is_forced: false,
+            fault_wait: None,
+            command_failure: None,
         };
 
         Ok(RealRunner {
@@ -455,7 +462,13 @@ impl Runner for RealRunner {
 
     fn inject_fault(&mut self, fault: &Fault, text: &str) -> Result<()> {
         self.cluster.record_action(text);
-        self.run_step(async |cluster| cluster.inject_fault(fault).await)
+        self.run_step(async |cluster| {
+            let baseline = cluster.running_lab()?.baseline().await;
+            cluster.inject_fault(fault).await?;
+            let members = cluster.running_lab()?.node_names();
+            cluster.fault_wait = Some(fault.wait(members, cluster.lab_now()).after(baseline));
+            Ok(())
+        })
     }
 
     fn write(&mut self, node: &str, text: &str) -> Result<()> {
@@ -466,6 +479,9 @@ impl Runner for RealRunner {
     fn wait(&mut self, condition: &Condition, within: Millis) -> Result<()> {
         let timeout = Duration::from_millis(within.0) + self.options.slack;
         self.run_step(async |cluster| cluster.wait(condition, timeout).await)?;
+        if *condition == Condition::Finished {
+            self.run_step(async |cluster| cluster.report_verdict().await)?;
+        }
         self.check_client()
     }
 
@@ -524,7 +540,17 @@ impl ScenarioCluster {
     /// The time on the lab's clock. A script's waits use it, so that a stall of the computer does
     /// not shorten them.
     fn lab_time(&self) -> Duration {
-        Duration::from_millis(self.lab_clock.as_ref().map_or(0, LabClock::now_ms))
+        Duration::from_millis(self.lab_now().0)
+    }
+
+    fn lab_now(&self) -> Time {
+        Time(self.lab_clock.as_ref().map_or(0, LabClock::now_ms))
+    }
+
+    /// Records a response to the script's last action in the transcript.
+    fn record_response(&self, text: &str) {
+        let now = self.clock.now();
+        self.listener.with_transcript(|transcript| transcript.record_response(now, text));
     }
 
     /// Records an action of the script in the transcript.

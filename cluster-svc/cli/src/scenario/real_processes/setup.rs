@@ -244,6 +244,7 @@ impl ScenarioCluster {
         let command = AdminCommand::set_properties(kind, name.to_owned(), values).into();
         self.run_command(&command, None)
             .await?
+            .map(drop)
             .map_err(|error| anyhow!("failed ({}): {error}", error.code()))
     }
 

@@ -14,8 +14,8 @@ use wolfden_api::{
 };
 use wolfden_engine::state::{ClusterState, ResourceState};
 use wolfden_node::cloud_settings::CloudSettings;
+use wolfden_view::request;
 use wolfden_view::witness_procedure::WitnessProcedure;
-use wolfden_view::{ChangeTarget, request};
 
 use crate::http::error::ApiResult;
 use crate::requests::operations::new_id;
@@ -84,7 +84,7 @@ pub(in crate::rest) async fn put(
                 operations.push(create(state, id, name)?);
             }
             operations.extend(configure(state, &settings, arbitration_delay_ms));
-            Ok(ChangePlan::batch(operations, ChangeTarget::Resource(id)).with_created_id(id))
+            Ok(ChangePlan::batch(operations).with_created_id(id))
         })
         .await?;
     if only_creates {

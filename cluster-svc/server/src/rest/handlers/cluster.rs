@@ -5,7 +5,8 @@ use axum::{Extension, Json};
 use wolfden_api::codes::win32;
 use wolfden_api::rpc::Kind;
 use wolfden_api::{NetworkRef, Operation, Refusal};
-use wolfden_view::{ChangeTarget, ClusterView, InterfaceView, NameView, NetworkView};
+use wolfden_view::wait::{Goal, Wait};
+use wolfden_view::{Accepted, ClusterView, InterfaceView, NameView, NetworkView};
 
 use crate::http::error::ApiResult;
 use crate::rest::Api;
@@ -37,7 +38,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             "/cluster/functional-level",
             "Checks that all nodes are up. The functional level always matches the emulated \
              version of Windows",
-            |_, [], Empty {}| Ok(ChangePlan::config_change(Operation::UpdateLevel)),
+            |_, [], Empty {}| Ok(ChangePlan::new(Operation::UpdateLevel)),
         ),
         list_route(
             "/networks",
@@ -54,7 +55,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             "Sets the order in which the networks are used",
             |_, [], networks: Vec<String>| {
                 let networks = networks.into_iter().map(NetworkRef::Name).collect();
-                Ok(ChangePlan::config_change(Operation::SetNetworkPriorities { networks }))
+                Ok(ChangePlan::new(Operation::SetNetworkPriorities { networks }))
             },
         ),
         list_route("/network-interfaces", "The interfaces of all nodes", |context| {
@@ -87,26 +88,26 @@ async fn stop(
     QueryParams(query): QueryParams<WaitQuery>,
     JsonBody(Empty {}): JsonBody<Empty>,
 ) -> ApiResult<AcceptedResponse> {
-    // `wait` is only validated: a node cannot wait for its own shutdown, so it reports the change
-    // as pending. Only a lab can wait.
-    query.seconds()?;
-    stop_cluster(&api).await
+    stop_cluster(&api, query.seconds()?).await
 }
 
-pub(super) async fn stop_cluster(api: &Api) -> ApiResult<AcceptedResponse> {
+/// A node cannot wait for its own shutdown, so it reports the change as pending. Only a lab can
+/// wait.
+pub(super) async fn stop_cluster(api: &Api, seconds: Option<u32>) -> ApiResult<AcceptedResponse> {
     if !api.read_state(|context| context.local.quorate).await? {
         let text = "This node has no contact with a majority of the cluster, so it cannot stop the \
             cluster. Stop each node separately (cluster node stop NAME).";
         return Err(Refusal::new(win32::ERROR_CLUSTER_NO_QUORUM, text).into());
     }
 
-    let mut accepted = api.wait_settled(ChangeTarget::Setting, None).await;
+    let waiter = api.begin_wait(seconds, |state| {
+        let nodes = state.nodes.values().map(|node| node.config.name.clone()).collect();
+        Wait { nodes, goal: Goal::Stopped, ..Wait::default() }
+    });
+    let accepted = api.finish(&waiter.await?.without_waiting()).await;
     api.backend.stop_cluster();
-    accepted.pending = true;
-    accepted.note = Some(
-        "Every group goes offline on its current node, and then the Cluster service stops on all \
-         nodes."
-            .to_owned(),
-    );
-    Ok(AcceptedResponse(accepted))
+
+    let note = "Every group goes offline on its current node, and then the Cluster service stops on \
+        all nodes.";
+    Ok(AcceptedResponse(Accepted { note: Some(note.to_owned()), ..accepted }))
 }

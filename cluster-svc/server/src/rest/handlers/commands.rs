@@ -10,17 +10,20 @@ use axum::response::{IntoResponse, Response};
 use tokio::time::{Instant, sleep};
 use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
-use wolfden_api::{Guid, Operation, Refusal, RequestError};
-use wolfden_view::Accepted;
-use wolfden_view::admin_command::verbs::{Assign, NodeChange, ObjectChange, ResourceChange};
+use wolfden_api::{Guid, Operation, Refusal};
+use wolfden_view::admin_command::verbs::{
+    Assign, NodeChange, ObjectChange, ResourceChange, TypeChange,
+};
 use wolfden_view::admin_command::{AdminCommand, CommandLine, assignments, is_busy};
 use wolfden_view::request::RunCommand;
+use wolfden_view::wait::Wait;
+use wolfden_view::{Accepted, ChangeTarget};
 
 use super::resources::roll_back_create;
-use super::{cluster, nodes, quorum};
+use super::{cluster, library_reload, nodes, quorum};
 use crate::http::error::ApiResult;
 use crate::requests::operations::new_id;
-use crate::rest::change_plan::AcceptedResponse;
+use crate::rest::change_plan::{AcceptedResponse, Waiter};
 use crate::rest::extract::{JsonBody, QueryParams, WaitQuery};
 use crate::rest::forward::Hop;
 use crate::rest::route::{Consistency, Method, Route, route};
@@ -59,14 +62,19 @@ async fn run(
     query.seconds()?;
     let line = parse(&body)?;
 
+    // Even without `--wait`, the client gets the verdict or a token to wait for it.
+    let seconds = Some(line.wait.unwrap_or(0));
     let accepted = match &line.command {
         AdminCommand::Node(NodeChange::Stop(node)) => {
-            return nodes::stop_service(&api, &node.name, line.wait, hop).await;
+            return nodes::stop_service(&api, &node.name, seconds, hop).await;
         }
-        AdminCommand::StopCluster => cluster::stop_cluster(&api).await?,
+        AdminCommand::StopCluster => cluster::stop_cluster(&api, seconds).await?,
         AdminCommand::SetQuorum(options) => {
             let settings = api.read_state(|context| options.settings(context.state)).await?;
-            quorum::set_quorum(&api, line.wait, hop, settings).await?
+            quorum::set_quorum(&api, seconds, hop, settings).await?
+        }
+        AdminCommand::Restype(TypeChange::Reload(named)) => {
+            AcceptedResponse(library_reload::run(&api, &named.name).await?)
         }
         _ => AcceptedResponse(execute(&api, &line, new_id()).await?),
     };
@@ -76,41 +84,36 @@ async fn run(
 /// Carries out a command's operations. `id` is for the object that it creates. Private properties
 /// go through the resource's library, which checks and stores them.
 pub(super) async fn execute(api: &Api, line: &CommandLine, id: Guid) -> ApiResult<Accepted> {
-    let note = match &line.command {
+    let seconds = Some(line.wait.unwrap_or(0));
+    let (waiter, note) = match &line.command {
         AdminCommand::Object(kind, ObjectChange::Params(Assign { name, values })) => {
             let object = api.read_state(|context| context.state.find_object(*kind, name)).await??;
-            private_properties::set(
-                api,
-                &object,
-                &assignments::parse_private(values)?,
-                Hop::first(),
-            )
-            .await?
+            let values = assignments::parse_private(values)?;
+            let target = ChangeTarget::of(&object);
+            let waiter = api.begin_wait(seconds, |state| Wait::for_target(target, state)).await?;
+            (waiter, private_properties::set(api, &object, &values, Hop::first()).await?)
         }
         AdminCommand::Resource(ResourceChange::Create { parameters, .. })
             if !parameters.is_empty() =>
         {
             let parameters = assignments::parse_private(parameters)?;
-            submit(api, line, id).await?;
+            let waiter = submit(api, line, id).await?;
             if let Err(error) =
                 private_properties::set(api, &Object::Resource(id), &parameters, Hop::first()).await
             {
                 return Err(roll_back_create(api, id, error).await);
             }
-            None
+            (waiter, None)
         }
-        _ => {
-            submit(api, line, id).await?;
-            None
-        }
+        _ => (submit(api, line, id).await?, None),
     };
 
-    let target = api.read_state(|context| line.command.wait_target(context.state)).await?;
-    Ok(Accepted { note, ..api.wait_settled(target, line.wait).await })
+    let accepted = api.finish(&waiter).await;
+    Ok(Accepted { note: note.or(accepted.note), ..accepted })
 }
 
 /// Commits a command's operations, except for private properties.
-async fn submit(api: &Api, line: &CommandLine, id: Guid) -> ApiResult<()> {
+async fn submit(api: &Api, line: &CommandLine, id: Guid) -> ApiResult<Waiter> {
     let mut operations =
         api.read_state(|context| line.command.operations(context.state, id, &[])).await??;
     operations.retain(|operation| !matches!(operation, Operation::SetPrivate { .. }));
@@ -120,15 +123,14 @@ async fn submit(api: &Api, line: &CommandLine, id: Guid) -> ApiResult<()> {
         return Err(Refusal::new(win32::ERROR_NOT_SUPPORTED, text).into());
     }
 
-    let deadline = Instant::now() + Duration::from_secs(line.wait.unwrap_or(0).into());
+    let seconds = line.wait.unwrap_or(0);
+    let deadline = Instant::now() + Duration::from_secs(seconds.into());
     loop {
-        match api.submit(operations.clone()).await {
-            Err(RequestError::Refused(refusal))
-                if is_busy(&refusal) && Instant::now() < deadline =>
-            {
+        match api.submit_awaited(operations.clone(), Some(seconds)).await {
+            Err(error) if is_busy(&error.refusal) && Instant::now() < deadline => {
                 sleep(RETRY_INTERVAL).await
             }
-            result => return Ok(result.map(drop)?),
+            result => return result,
         }
     }
 }

@@ -12,6 +12,7 @@ use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
 use wolfden_config::{Difference, Document, Format, Plan, Problem, plan};
 use wolfden_view::values::to_sentence;
+use wolfden_view::wait::{Goal, Wait};
 use wolfden_view::{ConfigurationView, DifferenceView, WantedQuorum};
 
 use super::registry::MAX_IMPORT_BYTES;
@@ -32,6 +33,7 @@ fn plan_view(plan: &Plan, accepted: bool) -> ConfigurationView {
     let to_strings = |problems: &[Problem]| problems.iter().map(ToString::to_string).collect();
     ConfigurationView {
         accepted,
+        wait_token: None,
         differences: plan.differences.iter().map(to_view).collect(),
         left_out: to_strings(&plan.skipped),
         later: plan.deferred.clone(),
@@ -106,10 +108,13 @@ pub(in crate::rest) async fn apply(
     if !plan.problems.is_empty() {
         return Err(problems_refusal(&plan.problems).into());
     }
+    let waiter =
+        api.begin_wait(Some(0), |_| Wait { goal: Goal::NoFailure, ..Wait::default() }).await?;
     if !plan.operations.is_empty() {
         api.submit(plan.operations.clone()).await?;
     }
-    Ok(Json(plan_view(&plan, true)).into_response())
+    let view = ConfigurationView { wait_token: Some(waiter.to_token()), ..plan_view(&plan, true) };
+    Ok(Json(view).into_response())
 }
 
 fn invalid_document(reason: &str) -> Refusal {

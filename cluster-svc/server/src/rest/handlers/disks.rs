@@ -9,8 +9,8 @@ use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
 use wolfden_api::{ChangeOptions, Guid, Operation, Refusal, TypeRef, names};
 use wolfden_engine::state::ClusterState;
+use wolfden_view::DiskView;
 use wolfden_view::request::NewDiskResource;
-use wolfden_view::{ChangeTarget, DiskView};
 
 use crate::http::error::ApiResult;
 use crate::requests::available_disks;
@@ -114,7 +114,7 @@ fn plan_resource(
         Operation::SetPrivate { object: Object::Resource(id), values },
         Operation::OnlineResource { resource: id.into(), options: ChangeOptions::default() },
     ];
-    Ok(ChangePlan::batch(operations, ChangeTarget::Resource(id)).with_created_id(id))
+    Ok(ChangePlan::batch(operations).with_created_id(id))
 }
 
 async fn all_disks(api: &Api) -> ApiResult<Vec<DiskView>> {

@@ -5,7 +5,7 @@ use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;
 use wolfden_api::{ChangeOptions, NodeRef, Operation, ProviderChange};
 use wolfden_view::request::{Dependencies, Locks, NewGroup, NewRule, NewSet, Target};
-use wolfden_view::{ChangeTarget, GroupView, PlacementView, RuleView, SetView, lookup};
+use wolfden_view::{GroupView, PlacementView, RuleView, SetView, lookup};
 
 use crate::http::error::ApiResult;
 use crate::requests::operations::new_id;
@@ -41,7 +41,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             let id = new_id();
             let operation =
                 Operation::CreateGroup { id, name: body.name, group_type: body.group_type };
-            Ok(ChangePlan::new(operation, ChangeTarget::Group(id)).with_created_id(id))
+            Ok(ChangePlan::new(operation).with_created_id(id))
         }),
         route(
             Method::Delete,
@@ -63,7 +63,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
                     node,
                     options: ChangeOptions::ignoring_locks(body.ignore_locked),
                 };
-                Ok(ChangePlan::new(operation, ChangeTarget::Group(group)))
+                Ok(ChangePlan::new(operation))
             },
         ),
         change_route(
@@ -76,7 +76,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
                     group: group.into(),
                     options: ChangeOptions::ignoring_locks(body.ignore_locked),
                 };
-                Ok(ChangePlan::new(operation, ChangeTarget::Group(group)))
+                Ok(ChangePlan::new(operation))
             },
         ),
         change_route(
@@ -91,7 +91,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
                     to,
                     options: ChangeOptions::ignoring_locks(body.ignore_locked),
                 };
-                Ok(ChangePlan::new(operation, ChangeTarget::Group(group)))
+                Ok(ChangePlan::new(operation))
             },
         ),
         change_route(
@@ -100,10 +100,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             "Cancels a move whose resources are still going offline",
             |state, [name], Empty {}| {
                 let group = lookup::group(state, name)?.id;
-                Ok(ChangePlan::new(
-                    Operation::CancelMove { group: group.into() },
-                    ChangeTarget::Group(group),
-                ))
+                Ok(ChangePlan::new(Operation::CancelMove { group: group.into() }))
             },
         ),
         change_route(
@@ -113,10 +110,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             |state, [name], owners: Vec<String>| {
                 let group = lookup::group(state, name)?.id;
                 let nodes = owners.into_iter().map(NodeRef::Name).collect();
-                Ok(ChangePlan::new(
-                    Operation::SetPreferredOwners { group: group.into(), nodes },
-                    ChangeTarget::Group(group),
-                ))
+                Ok(ChangePlan::new(Operation::SetPreferredOwners { group: group.into(), nodes }))
             },
         ),
         list_route("/group-sets", "All group sets", |context| SetView::all(context.state)),
@@ -133,7 +127,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
                 name: body.name,
                 settings: Vec::new(),
             };
-            Ok(ChangePlan::config_change(operation).with_created_id(id))
+            Ok(ChangePlan::new(operation).with_created_id(id))
         }),
         list_route("/affinity-rules", "All affinity rules", |context| RuleView::all(context.state)),
         get_route("/affinity-rules/{rule}", "One affinity rule", |context, [name]| {
@@ -147,7 +141,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             "/affinity-rules",
             "Creates an affinity rule",
             |_, [], body: NewRule| {
-                Ok(ChangePlan::config_change(Operation::create_affinity_rule(
+                Ok(ChangePlan::new(Operation::create_affinity_rule(
                     body.name,
                     body.rule_type as u32,
                 )))
@@ -171,9 +165,7 @@ fn set_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
             path,
             &format!("Deletes {noun}; its groups stay"),
             move |state, [name], Empty {}| {
-                Ok(ChangePlan::config_change(Operation::DeleteSet {
-                    set: state.find_object(kind, name)?,
-                }))
+                Ok(ChangePlan::new(Operation::DeleteSet { set: state.find_object(kind, name)? }))
             },
         ),
         change_route(
@@ -183,10 +175,7 @@ fn set_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
             move |state, [name, group], Empty {}| {
                 let set = state.find_object(kind, name)?;
                 let group = lookup::group(state, group)?.id;
-                Ok(ChangePlan::new(
-                    Operation::AddToSet { set, group: group.into(), domains: None },
-                    ChangeTarget::Group(group),
-                ))
+                Ok(ChangePlan::new(Operation::AddToSet { set, group: group.into(), domains: None }))
             },
         ),
         change_route(
@@ -196,10 +185,7 @@ fn set_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
             move |state, [name, group], Empty {}| {
                 let set = Some(state.find_object(kind, name)?);
                 let group = lookup::group(state, group)?.id;
-                Ok(ChangePlan::new(
-                    Operation::RemoveFromSet { set, group: group.into() },
-                    ChangeTarget::Group(group),
-                ))
+                Ok(ChangePlan::new(Operation::RemoveFromSet { set, group: group.into() }))
             },
         ),
     ]
@@ -208,8 +194,7 @@ fn set_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
 /// Routes for the dependencies of a group or group set on other groups and group sets.
 fn dependency_routes(kind: Kind, path: &str, noun: &str) -> [Route; 3] {
     let plan = |dependent: Object, change: ProviderChange| {
-        let changed = ChangeTarget::of(&dependent);
-        ChangePlan::new(Operation::SetProviders { dependent, change }, changed)
+        ChangePlan::new(Operation::SetProviders { dependent, change })
     };
     let list_path = format!("{path}/dependencies");
     let provider_path = format!("{path}/dependencies/{{provider}}");
@@ -257,10 +242,7 @@ async fn delete(
     let wait = check_wait(query.wait)?;
     api.apply_change(wait, move |state| {
         let group = lookup::group(state, &name)?.id;
-        Ok(ChangePlan::new(
-            Operation::DeleteGroup { group: group.into(), force: query.force },
-            ChangeTarget::Group(group),
-        ))
+        Ok(ChangePlan::new(Operation::DeleteGroup { group: group.into(), force: query.force }))
     })
     .await
 }

@@ -1,8 +1,8 @@
 //! Resource library versions: `/dll/versions` reports which one each resource uses on every node
 //! that responds, and `/resource-types/{type}/reload` loads a rebuilt library wherever it is idle.
 //!
-//! Running resources switch versions at their next Online. The client drives that node by node,
-//! deciding what to interrupt and when (`cluster restype reload`).
+//! Running resources switch versions at their next Online. The `library_reload` procedure
+//! decides what to interrupt, and when.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,7 +14,8 @@ use resmon::protocol::LibraryVersion;
 use tokio::time::Instant;
 use wolfden_api::{Guid, Time};
 use wolfden_node::library_file;
-use wolfden_view::{LibraryView, VersionsView, ViewContext, lookup, rfc3339};
+use wolfden_view::request::PREFIX;
+use wolfden_view::{LibraryView, VersionsView, ViewContext, lookup, rfc3339, url};
 
 use crate::http::error::ApiResult;
 use crate::requests::control_codes::node_directory;
@@ -52,34 +53,47 @@ async fn list(
     State(api): State<Api>,
     QueryParams(Empty {}): QueryParams<Empty>,
     hop: Hop,
-    uri: Uri,
 ) -> ApiResult<Json<VersionsView>> {
-    let remote = api.query_peers(hop, Verb::GET, &uri, PEER_TIMEOUT).await?;
-    Ok(Json(merge_versions(local_libraries(&api, None).await?, remote)))
+    all_versions(&api, hop).await.map(Json)
 }
 
-/// Reloads a type's library on all reachable nodes at once, and returns the versions that are
-/// loaded afterwards. Each node waits up to `RELOAD_TIMEOUT` for its idle resources to switch; a
-/// timeout is not an error.
+/// The library versions on all reachable nodes.
+pub(super) async fn all_versions(api: &Api, hop: Hop) -> ApiResult<VersionsView> {
+    let uri: Uri = format!("{PREFIX}/dll/versions").parse().expect("it is a path");
+    let remote = api.query_peers(hop, Verb::GET, &uri, PEER_TIMEOUT).await?;
+    Ok(merge_versions(local_libraries(api, None).await?, remote))
+}
+
 async fn reload(
     State(api): State<Api>,
     PathParams(name): PathParams<String>,
     QueryParams(Empty {}): QueryParams<Empty>,
     hop: Hop,
-    uri: Uri,
     JsonBody(Empty {}): JsonBody<Empty>,
 ) -> ApiResult<Json<VersionsView>> {
+    reload_idle_resources(&api, &name, hop).await.map(Json)
+}
+
+/// Reloads a type's library on all reachable nodes at once, and returns the versions that are
+/// loaded afterwards. Each node waits up to `RELOAD_TIMEOUT` for its idle resources to switch; a
+/// timeout is not an error.
+pub(super) async fn reload_idle_resources(
+    api: &Api,
+    name: &str,
+    hop: Hop,
+) -> ApiResult<VersionsView> {
     let find_config = move |context: ViewContext<'_>| {
-        lookup::resource_type(context.state, &name)
-            .map(|resource_type| resource_type.config.clone())
+        lookup::resource_type(context.state, name).map(|resource_type| resource_type.config.clone())
     };
     let config = api.read_state(find_config).await??;
+    let path = format!("{PREFIX}/resource-types/{}/reload", url::encode_segment(&config.name));
+    let uri: Uri = path.parse().expect("the name is encoded");
 
     let local = async {
         api.backend.reload_library(config.dll_name.clone());
         let deadline = Instant::now() + RELOAD_TIMEOUT;
         loop {
-            let libraries = local_libraries(&api, Some(&config.name)).await?;
+            let libraries = local_libraries(api, Some(&config.name)).await?;
             let awaits_reload =
                 libraries.iter().any(|library| !library.in_use && library.newest == Some(false));
             if !awaits_reload || Instant::now() >= deadline {
@@ -91,7 +105,7 @@ async fn reload(
 
     let (local, remote) =
         tokio::join!(local, api.query_peers(hop, Verb::POST, &uri, RELOAD_TIMEOUT + PEER_TIMEOUT));
-    Ok(Json(merge_versions(local?, remote?)))
+    Ok(merge_versions(local?, remote?))
 }
 
 /// Combines the versions from all nodes. Nodes that did not respond are listed as `silent`.

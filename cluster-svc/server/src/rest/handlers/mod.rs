@@ -13,6 +13,7 @@ pub(crate) mod groups;
 pub mod history;
 pub mod library_check;
 pub mod library_findings;
+mod library_reload;
 pub mod library_versions;
 pub(crate) mod metrics;
 pub(crate) mod nodes;

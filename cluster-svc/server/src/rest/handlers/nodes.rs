@@ -7,10 +7,11 @@ use axum::http::Uri;
 use axum::response::{IntoResponse, Response};
 use serde::Deserialize;
 use wolfden_api::codes::win32;
-use wolfden_api::{DrainMode, NodeId, NodeRef, Operation, Refusal};
+use wolfden_api::{DrainMode, NodeRef, Operation, Refusal};
 use wolfden_engine::quorum::{QuorumStatus, WitnessAccess, quorum_status, rebalance};
-use wolfden_engine::state::NodeState;
+use wolfden_engine::state::ClusterState;
 use wolfden_view::request::{PREFIX, Pause, Resume};
+use wolfden_view::wait::{Goal, Wait};
 use wolfden_view::{Accepted, ChangeTarget, NodeView, QuorumView, ViewContext, lookup};
 
 use crate::http::error::ApiResult;
@@ -36,9 +37,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             |state, [name], Empty {}| {
                 let node = lookup::node(state, name)?.id;
                 Ok(ChangePlan::new(
-                    Operation::EvictNode { node: node.into() },
-                    ChangeTarget::Node(node),
-                ))
+                    Operation::EvictNode { node: node.into() }))
             },
         ),
         change_route(
@@ -57,7 +56,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
                     drain: DrainMode::from_switches(body.drain, body.force_drain),
                     target: body.target.map(NodeRef::Name),
                 };
-                Ok(ChangePlan::new(operation, ChangeTarget::Node(node)))
+                Ok(ChangePlan::new(operation))
             },
         ),
         change_route(
@@ -68,9 +67,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
                 let node = lookup::node(state, name)?.id;
                 let failback = body.failback.into();
                 Ok(ChangePlan::new(
-                    Operation::ResumeNode { node: node.into(), failback },
-                    ChangeTarget::Node(node),
-                ))
+                    Operation::ResumeNode { node: node.into(), failback }))
             },
         ),
         change_route(
@@ -80,16 +77,14 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             |state, [name], Empty {}| {
                 let node = lookup::node(state, name)?.id;
                 Ok(ChangePlan::new(
-                    Operation::ClearQuarantine { node: node.into() },
-                    ChangeTarget::Node(node),
-                ))
+                    Operation::ClearQuarantine { node: node.into() }))
             },
         ),
         // A node can be stopped even without quorum.
         route(
             Method::Post,
             "/nodes/{node}/stop",
-            "Stops a node's Cluster service cleanly; wait= waits until the node is down, unless it \
+            "Stops a node's Cluster service cleanly; outside a lab, wait= does not wait if that node \
              is handling the request",
             Consistency::Local,
             stop,
@@ -156,63 +151,42 @@ fn check_quorum_is_kept(context: ViewContext<'_>, name: &str) -> Result<(), Refu
 pub(super) async fn stop_service(
     api: &Api,
     name: &str,
-    wait: Option<u32>,
+    seconds: Option<u32>,
     hop: Hop,
 ) -> ApiResult<Response> {
     let node =
         api.read_state(move |context| lookup::node(context.state, name).map(|n| n.id)).await??;
+    let describe = |state: &ClusterState| Wait {
+        goal: Goal::Stopped,
+        ..Wait::for_target(ChangeTarget::Node(node), state)
+    };
+    let waiter = api.begin_wait(seconds, describe).await?;
+
     if node != api.backend.node_info().node {
         let uri: Uri =
             format!("{PREFIX}/nodes/{node}/stop").parse().expect("a node id is a number");
         let request =
             PeerRequest { to: node, hop, method: axum::http::Method::POST, uri: &uri, body: None };
         let response = api.forward(request).await?;
-        return Ok(match wait {
-            Some(seconds) if response.status().is_success() => {
-                AcceptedResponse(wait_until_down(api, node, seconds).await).into_response()
-            }
-            _ => response,
-        });
+        if seconds.is_none() || !response.status().is_success() {
+            return Ok(response);
+        }
+        return Ok(AcceptedResponse(api.finish(&waiter).await).into_response());
     }
+
+    let accepted = api.finish(&waiter.without_waiting()).await;
+    api.backend.stop();
 
     // A forwarded request names the node by its id.
     let name = api.backend.node_info().name;
-    let mut accepted = api.wait_settled(ChangeTarget::Node(node), None).await;
-    api.backend.stop();
-    accepted.pending = true;
-    accepted.note = Some(format!("The Cluster service on {name} releases its roles, then stops."));
-    Ok(AcceptedResponse(accepted).into_response())
-}
-
-/// The state of another node once it is down, or after `seconds`.
-async fn wait_until_down(api: &Api, node: NodeId, seconds: u32) -> Accepted {
-    let is_up = || {
-        api.read_state(move |context| {
-            context.state.nodes.get(&node).is_some_and(|node| node.state != NodeState::Down)
-        })
-    };
-    let mut changes = api.backend.changed();
-    let until_down = async {
-        while is_up().await == Ok(true) {
-            if changes.changed().await.is_err() {
-                break;
-            }
-        }
-    };
-    let timed_out =
-        tokio::time::timeout(Duration::from_secs(seconds.into()), until_down).await.is_err();
-
-    let pending = is_up().await != Ok(false);
-    Accepted {
-        pending,
-        timed_out: timed_out && pending,
-        ..api.wait_settled(ChangeTarget::Node(node), None).await
-    }
+    let note = format!("The Cluster service on {name} releases its roles, then stops.");
+    Ok(AcceptedResponse(Accepted { pending: true, note: Some(note), ..accepted }).into_response())
 }
 
 #[cfg(test)]
 mod tests {
     use serde_json::json;
+    use wolfden_api::NodeId;
     use wolfden_api::object::Object;
     use wolfden_api::registry::Value;
     use wolfden_engine::state::NodeCommand;

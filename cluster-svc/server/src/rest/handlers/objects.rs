@@ -15,6 +15,7 @@ use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, Operation, Refusal};
 use wolfden_engine::state::NodeState;
 use wolfden_view::request::{Control, JsonProperties, ObjectPatch};
+use wolfden_view::wait::Wait;
 use wolfden_view::{ChangeTarget, ControlResult, PropertyView, code_name};
 
 use crate::http::error::{ApiError, ApiResult};
@@ -83,10 +84,7 @@ fn routes_for_kind<const N: usize>(kind: Kind, path: &str, noun: &str) -> Vec<Ro
                     .transpose()?;
                 let rename =
                     body.name.map(|name| Operation::Rename { object: object.clone(), name });
-                Ok(ChangePlan::batch(
-                    batch_with_properties(rename, object.clone(), values),
-                    ChangeTarget::of(&object),
-                ))
+                Ok(ChangePlan::batch(batch_with_properties(rename, object.clone(), values)))
             },
         ),
         map_route(
@@ -163,9 +161,9 @@ pub(super) fn batch_with_properties(
     values: Option<Vec<(String, Option<wolfden_api::registry::Value>)>>,
 ) -> Vec<Operation> {
     let mut operations = Vec::from_iter(first);
-    if let Some(values) = values
-        && !values.is_empty()
-    {
+    let values = values.unwrap_or_default();
+    // Even a request that changes nothing names its object, which the response describes.
+    if !values.is_empty() || operations.is_empty() {
         operations.push(Operation::SetProperties { object, values });
     }
     operations
@@ -181,13 +179,15 @@ async fn set_parameters(
 ) -> ApiResult<AcceptedResponse> {
     let wait = query.seconds()?;
     let object = api.read_state(|context| context.state.find_object(kind, name)).await??;
+    let target = ChangeTarget::of(&object);
+    let waiter = api.begin_wait(wait, |state| Wait::for_target(target, state)).await?;
     let note = if properties.is_empty() {
         None
     } else {
         private_properties::set(api, &object, properties, hop).await?
     };
 
-    let mut accepted = api.wait_settled(ChangeTarget::of(&object), wait).await;
+    let mut accepted = api.finish(&waiter).await;
     accepted.note = note;
     Ok(AcceptedResponse(accepted))
 }

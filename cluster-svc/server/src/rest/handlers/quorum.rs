@@ -5,6 +5,8 @@
 //! queries the library on the node that owns the resource. The state machine checks everything
 //! else.
 
+use std::time::Duration;
+
 use axum::Json;
 use axum::extract::State;
 use wolfden_api::built_in_types::FILE_SHARE_WITNESS;
@@ -13,12 +15,13 @@ use wolfden_api::object::Object;
 use wolfden_api::{Guid, Refusal, RequestError, Witness};
 use wolfden_engine::state::{ClusterState, ResourceState};
 use wolfden_view::request::SetQuorum;
+use wolfden_view::wait::Wait;
 use wolfden_view::witness_procedure::{WitnessProcedure, WitnessStep};
 use wolfden_view::{Accepted, ChangeTarget, QuorumView};
 
 use super::commands;
 use crate::http::error::{ApiError, ApiResult};
-use crate::requests::operations::new_id;
+use crate::requests::operations::{new_id, wait_for_votes};
 use crate::requests::witness_probe;
 use crate::rest::Api;
 use crate::rest::change_plan::AcceptedResponse;
@@ -75,16 +78,18 @@ pub(super) async fn set_quorum(
     run_procedure(api, WitnessProcedure::plan(&state, body, kind, FILE_SHARE_WITNESS)?, wait).await
 }
 
-/// Changes the witness, and then waits up to `wait` seconds for it to vote.
+/// Changes the witness, and then waits up to `wait` seconds for the votes to follow.
 pub(super) async fn run_procedure(
     api: &Api,
     procedure: WitnessProcedure,
     wait: Option<u32>,
 ) -> ApiResult<AcceptedResponse> {
+    let waiter =
+        api.begin_wait(wait, |state| Wait::for_target(ChangeTarget::Quorum, state)).await?;
     // A task of its own finishes or undoes the change even if the client disconnects.
     let steps = tokio::spawn(run_steps(api.clone(), procedure));
     let note = steps.await.map_err(|panic| RequestError::unknown(panic.to_string()))??;
-    let accepted = api.wait_settled(ChangeTarget::Quorum, wait).await;
+    let accepted = api.finish(&waiter).await;
     Ok(AcceptedResponse(Accepted { note: note.or(accepted.note), ..accepted }))
 }
 
@@ -105,7 +110,10 @@ async fn run_steps(
                 }
             }
             Some(WitnessStep::Commit { operation, wait }) => match api.submit([operation]).await {
-                Ok(_) => drop(api.wait_settled(ChangeTarget::Quorum, wait).await),
+                Ok(_) => {
+                    let limit = Duration::from_secs(wait.unwrap_or(0).into());
+                    wait_for_votes(&*api.backend, limit).await;
+                }
                 Err(error) => procedure.fail(error),
             },
             None => return procedure.finish(),

@@ -14,6 +14,7 @@ use wolfden_api::{Operation, Refusal};
 use wolfden_engine::state::CommandOutput;
 use wolfden_view::request::{BatchBody, SetValues};
 use wolfden_view::values::{from_json, parse_type_name, to_sentence};
+use wolfden_view::wait::Wait;
 use wolfden_view::{Accepted, ChangeTarget, KeyView};
 
 use crate::http::error::{ApiError, ApiResult};
@@ -174,8 +175,9 @@ async fn import(
         return Ok(AcceptedResponse(preview?));
     }
 
+    let waiter = api.begin_wait(wait, |_| Wait::default()).await?;
     let result = api.submit([Operation::Import { text, exact }]).await?;
-    let accepted = api.wait_settled(ChangeTarget::Setting, wait).await;
+    let accepted = api.finish(&waiter).await;
     Ok(AcceptedResponse(match result {
         CommandOutput::Imported(imported) => accepted.with_import(&imported),
         CommandOutput::Done | CommandOutput::Pending | CommandOutput::Node { .. } => accepted,
@@ -215,8 +217,13 @@ pub(in crate::rest) async fn delete(
 }
 
 async fn commit(api: &Api, wait: Option<u32>, operation: Operation) -> ApiResult<AcceptedResponse> {
-    api.submit([operation]).await?;
-    Ok(AcceptedResponse(api.wait_settled(ChangeTarget::Setting, wait).await))
+    // A client may write thousands of values, so a write that nobody waits for reads no state.
+    if wait.is_none() {
+        api.submit([operation]).await?;
+        return Ok(AcceptedResponse(Accepted::done_at(api.backend.applied())));
+    }
+    let waiter = api.submit_awaited(vec![operation], wait).await?;
+    Ok(AcceptedResponse(api.finish(&waiter).await))
 }
 
 fn check_count(count: usize) -> Result<(), Refusal> {

@@ -26,7 +26,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             "/resource-types/{type}",
             "Registers a resource type",
             |_, [name], body: NewType| {
-                Ok(ChangePlan::config_change(Operation::CreateType {
+                Ok(ChangePlan::new(Operation::CreateType {
                     name: name.to_owned(),
                     display_name: body.display_name.unwrap_or_else(|| name.to_owned()),
                     dll_name: body.dll_name,
@@ -42,9 +42,7 @@ pub(in crate::rest) fn routes() -> Vec<Route> {
             "/resource-types/{type}",
             "Unregisters a resource type",
             |_, [name], Empty {}| {
-                Ok(ChangePlan::config_change(Operation::DeleteType {
-                    name: TypeRef::Name(name.to_owned()),
-                }))
+                Ok(ChangePlan::new(Operation::DeleteType { name: TypeRef::Name(name.to_owned()) }))
             },
         ),
     ]

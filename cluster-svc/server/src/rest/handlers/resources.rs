@@ -20,6 +20,7 @@ use wolfden_view::request::{
     Checkpoint, Dependencies, Locks, NewResource, NewSharedVolume, Offline, Regroup,
     ResourceDetails,
 };
+use wolfden_view::wait::Wait;
 use wolfden_view::{ChangeTarget, Outcome, ResourceView, ViewContext, code_name, lookup};
 
 use super::objects::batch_with_properties;
@@ -292,7 +293,7 @@ fn resource_route<B: serde::de::DeserializeOwned + ToSchema + Send + 'static>(
         summary,
         move |state, [name], body: B| {
             let id = lookup::resource(state, name)?.id;
-            Ok(ChangePlan::new(operation(state, id.into(), body)?, ChangeTarget::Resource(id)))
+            Ok(ChangePlan::new(operation(state, id.into(), body)?))
         },
     )
 }
@@ -310,7 +311,7 @@ fn resource_pair_route(
         summary,
         move |state, [name, other], Empty {}| {
             let id = lookup::resource(state, name)?.id;
-            Ok(ChangePlan::new(operation(id.into(), other.to_owned()), ChangeTarget::Resource(id)))
+            Ok(ChangePlan::new(operation(id.into(), other.to_owned())))
         },
     )
 }
@@ -348,7 +349,8 @@ async fn create(
     let create =
         Operation::CreateResource { id, group, name: body.name, type_name, separate_monitor };
     let object = Object::Resource(id);
-    api.submit(batch_with_properties(Some(create), object.clone(), values)).await?;
+    let operations = batch_with_properties(Some(create), object.clone(), values);
+    let waiter = api.submit_awaited(operations, wait).await?;
 
     let note = match body.parameters.filter(|properties| !properties.is_empty()) {
         None => None,
@@ -360,7 +362,7 @@ async fn create(
         }
     };
 
-    let mut accepted = api.wait_settled(ChangeTarget::Resource(id), wait).await;
+    let mut accepted = api.finish(&waiter).await;
     accepted.id = Some(id.to_string());
     accepted.note = note;
     Ok(AcceptedResponse(accepted))
@@ -401,11 +403,11 @@ async fn change_checkpoint(
     let id = api
         .read_state(|context| lookup::resource(context.state, &name).map(|resource| resource.id))
         .await??;
+    let waiter =
+        api.begin_wait(wait, |state| Wait::for_target(ChangeTarget::Resource(id), state)).await?;
 
     match api.control(&Object::Resource(id), control, wide::to_bytes(&key), hop).await?.code {
-        win32::ERROR_SUCCESS => {
-            Ok(AcceptedResponse(api.wait_settled(ChangeTarget::Resource(id), wait).await))
-        }
+        win32::ERROR_SUCCESS => Ok(AcceptedResponse(api.finish(&waiter).await)),
         error_code => {
             let text = match error_code {
                 win32::ERROR_FILE_NOT_FOUND => {

@@ -61,7 +61,7 @@ fn wait_ends_when_the_object_settles_or_times_out() {
         );
         assert_eq!(immediate.get("TimedOut"), None);
         let timed_out =
-            expect_accepted(&server, "PATCH", "/resources/Web%20IP?wait=0", Json::Null).await;
+            expect_accepted(&server, "PATCH", "/resources/Web%20IP?wait=1", Json::Null).await;
         assert_eq!((&timed_out["Pending"], &timed_out["TimedOut"]), (&json!(true), &json!(true)));
         // The library completes the call while a client waits.
         let waiting = expect_accepted(&server, "PATCH", "/resources/Web%20IP?wait=30", Json::Null);

@@ -122,7 +122,8 @@ fn settled_endpoint_waits_for_an_object_to_settle() {
         let server = TestServer::start(&fake).await;
         let (_, accepted) = server.send_json("POST", "/groups/Web/online", Json::Null).await;
         assert_eq!(accepted["Pending"], json!(true));
-        let timed_out = server.get("/settled?group=Web&wait=0").await;
+        assert_eq!(server.get("/settled").await["Pending"], json!(true), "the whole cluster");
+        let timed_out = server.get("/settled?group=Web&wait=1").await;
         assert_eq!((&timed_out["Pending"], &timed_out["TimedOut"]), (&json!(true), &json!(true)));
         let path =
             format!("/settled?group={}&wait=30", accepted["Group"]["Id"].as_str().expect("an id"));
@@ -134,7 +135,7 @@ fn settled_endpoint_waits_for_an_object_to_settle() {
         );
         let deleted = server.get("/settled?resource=00000000-0000-0000-0000-00000000dead").await;
         assert_eq!(deleted["Pending"], json!(false), "a deleted object counts as settled");
-        for bad in ["/settled", "/settled?group=Web&resource=Web%20IP"] {
+        for bad in ["/settled?state=Up", "/settled?group=Web&resource=Web%20IP"] {
             assert_eq!(server.send_json("GET", bad, Json::Null).await.0, 400, "{bad}");
         }
     });

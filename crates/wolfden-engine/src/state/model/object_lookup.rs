@@ -120,7 +120,11 @@ impl ClusterState {
 
     // A reference by id is not checked here: the rule that uses it refuses a missing object.
 
-    pub(in crate::state) fn resolve_node(&self, node: &NodeRef) -> Result<NodeId, Refusal> {
+    /// The id of a node.
+    ///
+    /// # Errors
+    /// `ERROR_CLUSTER_NODE_NOT_FOUND` for an unknown name.
+    pub fn resolve_node(&self, node: &NodeRef) -> Result<NodeId, Refusal> {
         match node {
             NodeRef::Id(id) => Ok(*id),
             NodeRef::Name(name) => self
@@ -130,7 +134,11 @@ impl ClusterState {
         }
     }
 
-    pub(in crate::state) fn resolve_group(&self, group: &GroupRef) -> Result<Guid, Refusal> {
+    /// The id of a group.
+    ///
+    /// # Errors
+    /// `ERROR_GROUP_NOT_FOUND` for an unknown name.
+    pub fn resolve_group(&self, group: &GroupRef) -> Result<Guid, Refusal> {
         match group {
             GroupRef::Id(id) => Ok(*id),
             GroupRef::Name(name) => self

@@ -62,6 +62,15 @@ enum Availability {
     Unavailable,
 }
 
+/// A group that waits for the groups or sets that it depends on.
+pub struct ProviderWait<'a> {
+    pub group: &'a Group,
+    /// When its providers become available, or GroupDependencyTimeout expires.
+    pub until: Time,
+    /// Its providers are not known to become available before that timeout.
+    pub is_blocked: bool,
+}
+
 impl ClusterState {
     /// True while a group may not be started because of what it depends on.
     pub(in crate::state) fn waits_for_groups(&self, group: &Group, now: Time) -> bool {
@@ -97,9 +106,8 @@ impl ClusterState {
         }
     }
 
-    /// For each waiting group, when its providers become available or GroupDependencyTimeout
-    /// expires.
-    pub(in crate::state) fn group_order_deadlines(&self) -> impl Iterator<Item = Time> + '_ {
+    /// The groups that wait for their providers.
+    pub fn groups_awaiting_providers(&self) -> impl Iterator<Item = ProviderWait<'_>> {
         let waiting = self
             .groups_with_possible_providers()
             .filter(|group| self.has_waiting_resource(group.id));
@@ -111,7 +119,11 @@ impl ClusterState {
             } else {
                 timeout_at
             };
-            Some(at).filter(|at| *at > self.at)
+            (at > self.at).then_some(ProviderWait {
+                group,
+                until: at,
+                is_blocked: at == timeout_at,
+            })
         })
     }
 

@@ -8,7 +8,7 @@ use wolfden_view::trace::FaultKind;
 use super::{ParsedLine, SymbolTable, SyntaxError, Tokens, parse_step};
 use crate::fault::{Fault, ServiceFault};
 use crate::scenario::quote_name;
-use crate::scenario::script::{Action, AdminRequest, StepKind};
+use crate::scenario::script::{Action, AdminRequest, Condition, StepKind};
 
 /// A longer `--wait` is shortened to this, so that a change that never settles does not run
 /// forever.
@@ -32,18 +32,21 @@ pub(super) fn parse(
             .find(|name| symbols.nodes.find(name).is_none());
     }
 
-    let Some(fault) = fault_line(&line.command, symbols) else {
-        let kind =
-            StepKind::Action(Action::Operation(AdminRequest { commands: vec![line], from: None }));
-        symbols.learn(&kind);
-        return Ok(ParsedLine { kind, implied_steps: Vec::new() });
+    let wait = line.wait.map(|seconds| (line.line(), seconds));
+    let mut parsed = match fault_line(&line.command, symbols) {
+        Some(fault) => parse_short_form(&fault, symbols)?,
+        None => {
+            let request = AdminRequest { commands: vec![line], from: None };
+            let kind = StepKind::Action(Action::Operation(request));
+            symbols.learn(&kind);
+            ParsedLine { kind, implied_steps: Vec::new() }
+        }
     };
 
-    let mut parsed = parse_short_form(&fault, symbols)?;
-    if let Some(seconds) = line.wait.filter(|seconds| *seconds > 0 && takes_time(&parsed.kind)) {
-        let until = format!("until settled within {}ms", MAX_WAIT.0.min(u64::from(seconds) * 1000));
-        let kind = parse_short_form(&until, symbols)?.kind;
-        parsed.implied_steps.push((until, kind));
+    if let Some((text, seconds)) = wait {
+        let timeout = MAX_WAIT.min(Millis::seconds(seconds.into()));
+        let until = StepKind::Until { condition: Condition::Finished, timeout };
+        parsed.implied_steps.push((text, until));
     }
     Ok(parsed)
 }
@@ -53,17 +56,6 @@ fn parse_short_form(line: &str, symbols: &mut SymbolTable) -> Result<ParsedLine,
     let mut has_begun = true;
     let parsed = parse_step(line, symbols, &mut has_begun).map_err(|error| error.kind)?;
     Ok(parsed.expect("it is not a declaration"))
-}
-
-/// Whether a lab's `--wait` has anything to wait for. The other faults are complete at once.
-fn takes_time(step: &StepKind) -> bool {
-    use ServiceFault::{ForceQuorum, PreventQuorum, Start, Stop, Thaw};
-    let StepKind::Action(Action::Fault(fault)) = step else { return false };
-    matches!(
-        fault,
-        Fault::Heal
-            | Fault::Service { kind: Start | ForceQuorum | PreventQuorum | Thaw | Stop, .. }
-    )
 }
 
 /// The scenario line of a command that is a fault.

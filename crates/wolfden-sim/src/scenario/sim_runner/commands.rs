@@ -2,15 +2,16 @@
 
 use wolfden_api::built_in_types::PropertyTable;
 use wolfden_api::rpc::Kind;
-use wolfden_api::{Guid, Millis, Operation, RequestError, Time};
+use wolfden_api::{Guid, Millis, Operation, RequestError};
 use wolfden_engine::state::{ClusterState, Command};
+use wolfden_view::ChangeTarget;
 use wolfden_view::admin_command::verbs::{
-    Assign, LabChange, NodeChange, ObjectChange, ResourceChange, SetQuorum,
+    Assign, LabChange, NodeChange, ObjectChange, ResourceChange, SetQuorum, StartNode,
 };
 use wolfden_view::admin_command::{AdminCommand, CommandLine, is_busy};
 use wolfden_view::role::FieldView;
+use wolfden_view::wait::{Goal, QuietPeriod, Wait, can_move_votes};
 use wolfden_view::witness_procedure::{WitnessProcedure, WitnessStep};
-use wolfden_view::{ChangeTarget, SettleStatus};
 
 use super::SimRunner;
 use super::error::SimError;
@@ -21,25 +22,18 @@ use crate::world::World;
 
 /// How long a command waits until its new name can be looked up.
 const NAME_TIMEOUT: Millis = Millis(60_000);
-/// How long a fault waits for the votes to follow new quorum settings.
-const VOTES_TIMEOUT: Millis = Millis(30_000);
 /// How often a command with `--wait` is tried while its object is busy.
 const RETRY_INTERVAL: Millis = Millis(250);
 
 impl SimRunner {
     /// Submits a command to the node `from`, or to any node. The inner error is a refusal or an
-    /// unknown outcome.
+    /// unknown outcome. The wait for its consequences is a step of its own.
     pub(super) fn run_command(
         &mut self,
         line: &CommandLine,
         from: Option<&str>,
     ) -> Result<Result<(), RequestError>, SimError> {
         let command = &line.command;
-        if let AdminCommand::Lab(LabChange::Add { name: Some(name), .. }) = command {
-            let response = self.world()?.join(name);
-            self.observe()?;
-            return Ok(response.map(drop));
-        }
         if let AdminCommand::Resource(ResourceChange::Create { resource_type, .. }) = command {
             self.simulate_built_in_type(resource_type)?;
         }
@@ -47,53 +41,49 @@ impl SimRunner {
             self.world()?.remember_resources();
         }
 
-        let wait = Millis(u64::from(line.wait.unwrap_or(0)) * 1000);
-        let deadline = self.world()?.now() + wait.min(MAX_WAIT);
-        let were_votes_changing = are_votes_changing(self.world()?);
+        let world = self.world()?;
+        let wait_for_machines =
+            wait_for_machines(world, command).map(|wait| world.begin_wait(wait));
         let response = match command {
+            AdminCommand::Lab(LabChange::Add { name: Some(name), .. }) => {
+                let response = world.join(name);
+                self.last_wait = wait_for_machines;
+                self.observe()?;
+                return Ok(response.map(drop));
+            }
             AdminCommand::SetQuorum(options) => self.change_witness(options, from)?,
-            _ => self.submit_command(command, from, deadline)?,
+            _ => self.submit_command(line, from)?,
         };
         if let Err(error) = response {
             return Ok(Err(error));
         }
 
-        let can_change_votes = matches!(
-            command,
-            AdminCommand::SetQuorum(_) | AdminCommand::Object(Kind::Cluster | Kind::Node, _)
-        );
-        if can_change_votes && !were_votes_changing {
-            self.has_new_quorum_settings = true;
-        }
-
         if let Some((kind, name)) = command.new_name() {
             // The newest state may be that of another node than the one that answered.
-            let limit = self.world()?.now() + NAME_TIMEOUT;
-            self.run_while(limit, |state| state.find_object(kind, name).is_err())?;
-        }
-        self.apply_to_machines(command)?;
-
-        if let Ok(state) = self.newest_state() {
-            let target = command.wait_target(state);
-            let is_stopping = *command == AdminCommand::StopCluster;
-            self.run_while(deadline, |state| {
-                is_stopping || target.settle_status(state) != SettleStatus::Settled
+            self.run_while(NAME_TIMEOUT, |world| {
+                world.current_state().is_ok_and(|state| state.find_object(kind, name).is_err())
             })?;
         }
+        self.apply_to_machines(command)?;
+        self.last_wait = wait_for_machines.or(self.last_wait.take());
         Ok(Ok(()))
+    }
+
+    /// Logs what the command that has just finished leaves undone, and fails if the command has.
+    pub(super) fn report_verdict(&mut self) -> Result<(), SimError> {
+        let (Some(world), Some(wait)) = (&self.world, &self.last_wait) else { return Ok(()) };
+        let progress = world.progress(wait);
+        for sentence in &progress.not_awaited {
+            self.transcript.record_response(world.now(), sentence);
+        }
+        progress.failure.map(SimError::CommandFailed).map_or(Ok(()), Err)
     }
 
     /// Lets the votes follow new quorum settings. They move one at a time, so a fault in the same
     /// instant as the request would meet neither the old votes nor the new ones.
-    pub(super) fn wait_for_votes(&mut self) -> Result<(), SimError> {
-        let limit = self.world()?.now() + VOTES_TIMEOUT;
-        while self.world()?.now() < limit
-            && are_votes_changing(self.world()?)
-            && self.world()?.advance()
-        {
-            self.observe()?;
-        }
-        Ok(())
+    pub(super) fn wait_for_votes(&mut self, timeout: Millis) -> Result<(), SimError> {
+        let wait = Wait::for_votes();
+        self.run_while(timeout, |world| world.is_pending(&wait))
     }
 
     /// Runs the [`WitnessProcedure`] of a `quorum set` command.
@@ -106,6 +96,8 @@ impl SimRunner {
             Ok(procedure) => procedure,
             Err(error) => return Ok(Err(error)),
         };
+        let wait =
+            self.world()?.begin_wait(Wait { target: ChangeTarget::Quorum, ..Wait::default() });
 
         while let Ok(state) = self.newest_state()
             && let Some(step) = procedure.next_step(state)
@@ -118,15 +110,16 @@ impl SimRunner {
                     {
                         self.register_missing_type(resource_type)?;
                     }
-                    self.run_command(&line, from)?
+                    let response = self.run_command(&line, from)?;
+                    if let (Ok(()), Some(wait)) = (&response, self.last_wait.take()) {
+                        self.run_while(wait_limit(&line), |world| world.is_pending(&wait))?;
+                    }
+                    response
                 }
                 WitnessStep::Commit { operation, wait } => {
                     let response = self.submit(operation.into(), from)?;
                     if let (Ok(_), Some(seconds)) = (&response, wait) {
-                        let limit = self.world()?.now() + Millis::seconds(seconds.into());
-                        self.run_while(limit, |state| {
-                            ChangeTarget::Quorum.settle_status(state) != SettleStatus::Settled
-                        })?;
+                        self.wait_for_votes(Millis::seconds(seconds.into()))?;
                     }
                     response.map(drop)
                 }
@@ -135,19 +128,23 @@ impl SimRunner {
                 procedure.fail(error);
             }
         }
-        Ok(procedure.finish().map(drop))
+
+        let response = procedure.finish().map(drop);
+        self.has_new_quorum_settings |= response.is_ok();
+        self.last_wait = Some(wait);
+        Ok(response)
     }
 
-    /// Submits a command, and repeats it until `deadline` while its object is busy.
+    /// Submits a command. With `--wait`, repeats it while its object is busy.
     fn submit_command(
         &mut self,
-        command: &AdminCommand,
+        line: &CommandLine,
         from: Option<&str>,
-        deadline: Time,
     ) -> Result<Result<(), RequestError>, SimError> {
+        let deadline = self.world()?.now() + wait_limit(line);
         loop {
-            let response = match translate(self.world()?, command) {
-                Ok(translated) => self.submit(translated, from)?,
+            let response = match translate(self.world()?, &line.command) {
+                Ok(operations) => self.submit_operations(operations, line, from)?,
                 Err(error) => Err(error),
             };
             let now = self.world()?.now();
@@ -155,9 +152,32 @@ impl SimRunner {
                 Err(RequestError::Refused(refusal)) if is_busy(&refusal) && now < deadline => {
                     self.run_until(now + RETRY_INTERVAL)?
                 }
-                response => return Ok(response.map(drop)),
+                response => return Ok(response),
             }
         }
+    }
+
+    fn submit_operations(
+        &mut self,
+        operations: Vec<Operation>,
+        line: &CommandLine,
+        from: Option<&str>,
+    ) -> Result<Result<(), RequestError>, SimError> {
+        // Noting what is already pending takes time in a large cluster.
+        let needs_wait = line.wait.is_some() || self.keeps_every_wait;
+        let world = self.world()?;
+        let must_wait_for_votes =
+            can_move_votes(&operations) && !world.is_pending(&Wait::for_votes());
+        let wait = Wait::for_operations(&operations, world.current_state()?);
+        self.last_wait = needs_wait.then(|| world.begin_wait(wait));
+
+        let command = match <[Operation; 1]>::try_from(operations) {
+            Ok([operation]) => operation.into(),
+            Err(operations) => Command::batch(operations),
+        };
+        let response = self.submit(command, from)?.map(drop);
+        self.has_new_quorum_settings |= response.is_ok() && must_wait_for_votes;
+        Ok(response)
     }
 
     /// Carries out the part of an accepted command that is outside the replicated state.
@@ -177,15 +197,14 @@ impl SimRunner {
         Ok(())
     }
 
-    /// Runs the world while a node runs and the condition holds, but not beyond `limit`.
+    /// Runs the world while the condition holds, but for no longer than `limit`.
     fn run_while(
         &mut self,
-        limit: Time,
-        condition: impl Fn(&ClusterState) -> bool,
+        limit: Millis,
+        condition: impl Fn(&World) -> bool,
     ) -> Result<(), SimError> {
-        while self.world()?.now() < limit
-            && self.newest_state().is_ok_and(&condition)
-            && self.world()?.advance()
+        let deadline = self.world()?.now() + limit;
+        while self.world()?.now() < deadline && condition(self.world()?) && self.world()?.advance()
         {
             self.observe()?;
         }
@@ -193,10 +212,22 @@ impl SimRunner {
     }
 }
 
-/// Whether a node with quorum knows of votes that have yet to follow the settings.
-fn are_votes_changing(world: &World) -> bool {
-    let quorate = world.machines().iter().filter(|(_, machine)| machine.is_quorate(world.now()));
-    quorate.filter_map(|(id, _)| world.state_of(*id)).any(ClusterState::is_vote_change_due)
+/// How long a command may wait; 0 without `--wait`.
+fn wait_limit(line: &CommandLine) -> Millis {
+    MAX_WAIT.min(Millis::seconds(line.wait.unwrap_or(0).into()))
+}
+
+/// The wait for a command that also starts or stops services.
+fn wait_for_machines(world: &World, command: &AdminCommand) -> Option<Wait> {
+    let (nodes, goal) = match command {
+        AdminCommand::StopCluster => (world.machine_names(), Goal::Stopped),
+        AdminCommand::Lab(LabChange::Add { name: Some(name), .. })
+        | AdminCommand::Node(NodeChange::Start(StartNode { name, .. })) => {
+            (vec![name.clone()], Goal::Joined)
+        }
+        _ => return None,
+    };
+    Some(Wait::for_nodes(nodes, goal, world.now(), QuietPeriod::None))
 }
 
 fn current_state(world: &World) -> Result<&ClusterState, RequestError> {
@@ -224,21 +255,21 @@ fn plan_witness_change(
     Ok(WitnessProcedure::plan(state, settings, kind, world.share_type())?)
 }
 
-/// Converts an administrator's command to a command of the replicated state machine.
-fn translate(world: &mut World, command: &AdminCommand) -> Result<Command, RequestError> {
+/// The operations that carry out an administrator's command.
+fn translate(world: &mut World, command: &AdminCommand) -> Result<Vec<Operation>, RequestError> {
     let new_id = if command.new_name().is_some() { world.next_guid() } else { Guid(0) };
     let state = current_state(world)?;
 
     let table = property_table(state, command);
     let fields: Vec<FieldView> =
         table.iter().flat_map(|table| table.properties).map(FieldView::from).collect();
-    let mut operations = command.operations(state, new_id, &fields)?;
+    let operations = command.operations(state, new_id, &fields)?;
     for operation in &operations {
         if let (Some(table), Operation::SetPrivate { values, .. }) = (table, operation) {
             values.iter().try_for_each(|(name, value)| table.check_change(name, value.as_ref()))?;
         }
     }
-    Ok(if operations.len() == 1 { operations.remove(0).into() } else { Command::batch(operations) })
+    Ok(operations)
 }
 
 /// The table by which the library of the built-in types would check a command's private properties.

@@ -10,6 +10,15 @@ use crate::scenario::script::Condition;
 use crate::world::World;
 
 impl SimRunner {
+    /// Whether a condition holds. A wait asks this after every step, so it describes nothing.
+    pub(super) fn holds(&self, condition: &Condition) -> bool {
+        match (condition, &self.world, &self.last_wait) {
+            (Condition::Settled, Some(world), _) => world.is_settled(),
+            (Condition::Finished, Some(world), Some(wait)) => !world.is_pending(wait),
+            _ => self.evaluate(condition).is_ok(),
+        }
+    }
+
     /// Evaluates a condition. `Err` describes the actual state.
     pub(super) fn evaluate(&self, condition: &Condition) -> Result<(), Mismatch> {
         let world = self.world.as_ref().ok_or(Mismatch::NotFormed)?;
@@ -19,6 +28,12 @@ impl SimRunner {
             Condition::Settled => {
                 world.pending().map_or(Ok(()), |pending| Err(Mismatch::NotSettled(pending)))
             }
+            Condition::Finished => match self.last_wait.as_ref().map(|wait| world.progress(wait)) {
+                Some(progress) if !progress.waiting_for.is_empty() => {
+                    Err(Mismatch::NotFinished(progress.waiting_for))
+                }
+                Some(_) | None => Ok(()),
+            },
             Condition::Event { id, at, times } => {
                 let count = if operational_log::is_derived(*id) {
                     let resources =

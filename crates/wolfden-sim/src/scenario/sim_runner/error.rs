@@ -1,13 +1,13 @@
 //! Why a step of a scenario fails in the simulator.
 
-use wolfden_api::{Millis, RequestError};
+use wolfden_api::{Millis, Refusal, RequestError};
 use wolfden_engine::ArbitrationStep;
+use wolfden_view::wait::Pending;
 
 use super::MAX_STEPS;
 use crate::invariants::Violation;
 use crate::scenario::runner::describe_error;
 use crate::scenario::script::WriteOutcome;
-use crate::world::settle::Pending;
 
 /// The error of a [`SimRunner`](super::SimRunner). Its text continues the line of the step that
 /// failed.
@@ -26,6 +26,9 @@ pub enum SimError {
     MomentHasPassed { elapsed: Millis },
     #[error("timed out after {} ms; {actual}", .timeout.0)]
     Timeout { timeout: Millis, actual: Mismatch },
+    /// A command with `--wait` has not reached the state that it asked for.
+    #[error("{0}")]
+    CommandFailed(Refusal),
     /// A condition that should hold does not.
     #[error(transparent)]
     Unmet(#[from] Mismatch),
@@ -100,6 +103,9 @@ pub enum Mismatch {
     NetworkDeleted { name: String },
     #[error("{0}")]
     NotSettled(Pending),
+    /// What a command with `--wait` is still waiting for.
+    #[error("{}", .0.join("; "))]
+    NotFinished(Vec<String>),
     #[error("event {id} was logged {count} time(s)")]
     EventCount { id: u32, count: usize },
     #[error("there was no step {}", .0.as_str())]

@@ -160,6 +160,9 @@ pub enum DiskChange {
 /// The changes of `cluster restype`.
 #[derive(Subcommand, Debug, Clone, PartialEq, Eq)]
 pub enum TypeChange {
+    /// Reload a library after you rebuild it. The nodes load the new version one at a time. Groups
+    /// that use the library are moved or restarted
+    Reload(Named),
     /// Unregister an unused resource type
     Unregister(Named),
 }

@@ -1,0 +1,173 @@
+//! What `--wait` waits for, and when it fails (docs/reference/command-line.md).
+//!
+//! `at 5s` fails once five seconds have passed, so it shows that a wait was shorter than that.
+
+use wolfden_sim::scenario;
+
+/// Web is on n1, and takes three seconds to start. Failure detection takes one second.
+const WEB: &str = "nodes 3
+    group Web on n1 preferred n1 n2
+    resource App in Web
+    online Web
+    App takes 3s online";
+/// Slow is on n3, and takes 50 seconds to start.
+const SLOW: &str = "group Slow on n3\nresource Job in Slow\nJob takes 50s online";
+
+/// Runs the lines after `begin`. Only the line `failure.0` may fail, with the text `failure.1`.
+#[track_caller]
+fn check(setup: &str, lines: &str, failure: Option<(&str, &str)>) -> String {
+    let report = scenario::run(&format!("{setup}\nbegin\n{}", lines.replace("; ", "\n")));
+    let log = report.log.join("\n");
+    let failures: Vec<&str> = report.failures.iter().map(|failure| failure.text.as_str()).collect();
+    match (failure, &failures[..]) {
+        (None, []) => {}
+        (Some((line, part)), [text]) if text.starts_with(line) && text.contains(part) => {}
+        _ => panic!("{lines}\nexpected {failure:?}, but got {failures:#?}\n{log}"),
+    }
+    log
+}
+
+#[test]
+fn command_waits_for_its_consequences() {
+    let failback = format!("{WEB}\nset AutoFailbackType 1 of Web");
+    let delayed = format!("{WEB}\nset GroupStartDelay 15000 of Web");
+    let resilient = format!("{WEB}\nset ResiliencyPeriod 20 of Web");
+    for (setup, lines) in [
+        (WEB, "cluster lab kill n1 --wait; expect n1 Down; expect Web Online on n2"),
+        (WEB, "cluster lab freeze n1 --wait; expect Web Online on n2"),
+        (WEB, "cluster lab unplug n1 --wait; expect Web Online on n2"),
+        (WEB, "cluster node drain n1 --wait; expect Web Online on n2"),
+        (WEB, "cluster node stop n1 --wait; expect Web Online on n2"),
+        (WEB, "cluster resource fail App --wait; expect Web Online on n1"),
+        // Of the two nodes that remain, the one with the lower id gives up its vote.
+        (WEB, "cluster node properties n3 NodeWeight=0 --wait; expect votes n2"),
+        (
+            WEB,
+            "cluster node drain n1 --wait; cluster node stop n1 --wait; cluster node start n1 --wait",
+        ),
+        (&failback, "kill n1; until settled; cluster lab start n1 --wait; expect Web Online on n1"),
+        (
+            &failback,
+            "unplug n1; until settled; cluster lab plug n1 --wait; expect Web Online on n1",
+        ),
+        (&delayed, "cluster lab kill n1 --wait; expect Web Online on n2"),
+        (&resilient, "cluster lab kill n1 --wait; expect Web Online on n2"),
+    ] {
+        check(setup, lines, None);
+    }
+}
+
+#[test]
+fn unrelated_role_that_was_already_starting_delays_nothing() {
+    for command in
+        ["group move Web n2", "node drain n1", "lab kill n1", "lab heal", "lab cut n1 n2"]
+    {
+        let lines = format!("online Slow; cluster {command} --wait; at 10s; expect Slow Pending");
+        check(&format!("{WEB}\n{SLOW}"), &lines, None);
+    }
+}
+
+#[test]
+fn role_that_was_already_starting_is_awaited_if_the_command_affects_it() {
+    let setup = format!("{WEB}\n{SLOW}");
+    for command in ["group online Slow", "lab kill n3", "node stop n3"] {
+        check(
+            &setup,
+            &format!("online Slow; cluster {command} --wait 200; expect Slow Online"),
+            None,
+        );
+    }
+
+    let lines = "offline Web; cluster group depend Slow [Web]; online Slow; wait 5s; \
+        cluster group online Web --wait; expect Slow Online";
+    check(&setup, lines, None);
+}
+
+#[test]
+fn only_a_fault_that_heartbeats_reveal_has_a_quiet_period() {
+    // Failure detection takes 20 seconds.
+    let setup = "timing real\nnodes 3 networks 2\ngroup Web on n1\nresource App in Web\nonline Web";
+    for lines in [
+        "cluster group move Web n2 --wait; at 1s",
+        "cluster lab cut storage of n3 --wait; at 1s",
+        "cluster node stop n3 --wait; cluster node start n3 --wait; at 10s",
+        "cluster lab cut network 2 n2 n3 --wait; expect network 2 Partitioned; at 31s; \
+         cluster lab restore n2 n3 --wait; expect network 2 Up; at 40s",
+    ] {
+        check(setup, lines, None);
+    }
+}
+
+#[test]
+fn kill_with_windows_timing_finishes_in_time_and_reports_a_loss_of_quorum() {
+    let role = "group Web on n1\nresource App in Web\nonline Web";
+    check(
+        &format!("timing real\nnodes 3\n{role}"),
+        "cluster lab kill n1 --wait; expect Web Online",
+        None,
+    );
+
+    for witness in ["", "disk Q\nquorum node and disk Q", "share Q\nquorum node and share Q"] {
+        let setup = format!("timing real\nnodes 3\n{role}\n{witness}");
+        let log = check(&setup, "cluster lab kill n2 n3 --wait; expect n1 runs nothing", None);
+        assert!(log.contains("The cluster has no quorum"), "{log}");
+        assert!(
+            log.contains("The Cluster service on n1 has lost quorum, and restarts after"),
+            "{log}"
+        );
+    }
+}
+
+#[test]
+fn long_timers_are_reported_instead_of_awaited() {
+    let quarantine = "kill n3; until settled; start n3; until settled; cluster lab kill n3 --wait";
+    for (setup, lines, sentence) in [
+        ("set RestartAction 0 of App", "cluster resource fail App --wait", "App is still failed"),
+        (
+            "set QuarantineThreshold 2",
+            &format!("{quarantine}; cluster lab heal --wait"),
+            "n3 is still quarantined",
+        ),
+        (
+            "set AutoFailbackType 1 FailbackWindowStart 3 FailbackWindowEnd 4 of Web",
+            "kill n1; until settled; cluster lab start n1 --wait; expect Web Online on n2",
+            "Web will fail back later",
+        ),
+    ] {
+        let log = check(&format!("{WEB}\n{setup}"), &format!("{lines}; at 30s"), None);
+        assert!(log.contains(sentence), "{log}");
+    }
+}
+
+#[test]
+fn wait_that_runs_out_fails_and_says_what_is_pending() {
+    let line = "cluster group move Web n2 --wait 1";
+    check(WEB, line, Some((line, "'App' is still OnlinePending")));
+}
+
+#[test]
+fn command_fails_unless_its_object_reaches_the_state_that_it_asked_for() {
+    let stay_failed = "set RestartAction 0 of App; App fails online";
+    let quarantined = "set QuarantineThreshold 1; kill n3; until settled";
+    for (before, command, message) in [
+        ("App fails online on n2", "group move Web n2", "not on 'n2'"),
+        (stay_failed, "group move Web n2", "'Web' ended in state Failed: 'App' failed"),
+        (stay_failed, "resource restart App", "'App' ended in state Failed"),
+        (stay_failed, "node drain n1", "'Web' ended in state Failed"),
+        ("App fails offline", "group offline Web", "'App' ended in state Failed"),
+        (quarantined, "node start n3", "'n3' has not joined, because it is quarantined"),
+        (
+            "kill n1 n2 n3",
+            "node start n1",
+            "'n1' has not joined, because the cluster has no quorum",
+        ),
+    ] {
+        let line = format!("cluster {command} --wait");
+        check(WEB, &format!("{before}; {line}; at 50s"), Some((&line, message)));
+    }
+
+    // A group that was offline, or partly so, need not be online after a move.
+    check(WEB, "offline Web; until settled; cluster group move Web n2 --wait", None);
+    let partly_online = format!("{WEB}\nresource Extra in Web\noffline Extra");
+    check(&partly_online, "cluster group move Web --wait; expect Web PartialOnline on n2", None);
+}
