@@ -11,7 +11,18 @@ use crate::state::node::Device;
 
 /// Cuts or restores the paths from all nodes to the witness.
 pub(crate) async fn set_witness(lab: &LabState, cut: bool) -> Result<(), Refusal> {
-    let quorum = lab.rest.quorum().await.map_err(|error| {
+    let quorum = lab.rest.quorum().await;
+
+    // The witness can be restored even if no node answers.
+    let last_witness = lab.state().witness.as_ref().map(|device| device.name.clone());
+    if !cut
+        && quorum.is_err()
+        && let Some(witness) = &last_witness
+    {
+        return set_device(lab, witness, cut).await;
+    }
+
+    let quorum = quorum.map_err(|error| {
         let text = format!("the witness cannot be found: {error}");
         Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, text)
     })?;
