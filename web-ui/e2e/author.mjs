@@ -26,11 +26,12 @@ const SOURCE = join(ROOT, 'tests/fixtures/lock_checking.c');
 
 const folder = mkdtempSync(join(tmpdir(), 'wolfden-author-'));
 const [library, lockFile] = [join(folder, 'libbox.so'), join(folder, 'box.lock')];
-function compile(build) {
+/** A build whose lock file cannot be created fails to come online. */
+function compile(build, lockPath = lockFile) {
   const flags = ['-g', '-shared', '-fPIC', '-I', join(ROOT, 'resapi-sys-mock/include')];
   execFileSync('cc', [
     ...flags,
-    `-DLOCK_FILE="${lockFile}"`,
+    `-DLOCK_FILE="${lockPath}"`,
     `-DBUILD="${build}"`,
     SOURCE,
     '-o',
@@ -50,6 +51,12 @@ const openTab = (name) =>
 async function typeCommand(line) {
   await byTestId('find').fill(line);
   await page.keyboard.press('Enter');
+}
+const fetchBox = () => page.evaluate(async () => (await fetch('/api/v1/resources/Box')).json());
+async function reloadLibrary(report) {
+  await sees('library-build', 'A different build is on disk');
+  await byTestId('reload-library').click();
+  await sees('reload-outcome', report);
 }
 async function choose(item) {
   await byTestId('resource-menu-Box').click();
@@ -170,21 +177,33 @@ await steps.step(
     await byTestId('trace-show-log').click();
     const firstNode = await traceRow('Log', 'the first build is ready').getAttribute('data-node');
     compile('the second build');
-    await sees('library-build', 'A different build is on disk');
-    await byTestId('reload-library').click();
-    await sees('reload-outcome', 'Reloaded after moving Mail');
+    await reloadLibrary("'Mail' moved to");
     const secondNode = await traceRow('Log', 'the second build is ready').getAttribute('data-node');
     check(secondNode !== firstNode, `both builds ran on ${firstNode}`);
     await byTestId('library-build').filter({ hasNotText: 'A different build' }).waitFor();
   },
 );
 
+await steps.step('a role with one possible owner is restarted in place', async () => {
+  const { OwnerNode, PossibleOwners } = await fetchBox();
+  const other = PossibleOwners.find((node) => node !== OwnerNode);
+  const hasOwners = async (count) => (await fetchBox()).PossibleOwners.length === count;
+  await typeCommand(`resource remove-owner Box ${other}`);
+  await eventually('Box has one possible owner', () => hasOwners(1));
+
+  compile('the third build');
+  await reloadLibrary(`${OwnerNode}: 'Mail' restarted in place`);
+  const node = await traceRow('Log', 'the third build is ready').getAttribute('data-node');
+  check(node === OwnerNode, `the new build runs on ${node}`);
+
+  await typeCommand(`resource add-owner Box ${other}`);
+  await eventually('Box has two possible owners again', () => hasOwners(2));
+});
+
 await steps.step('a button terminates the resource, and has its what-if', async () => {
-  await byTestId('whatif-offline Box force').waitFor();
+  await byTestId('whatif-cluster resource call Box Terminate').waitFor();
   await byTestId('trace-show-all').click();
-  const node = await page.evaluate(
-    async () => (await (await fetch('/api/v1/resources/Box')).json()).OwnerNode,
-  );
+  const node = (await fetchBox()).OwnerNode;
   const calls = page.locator(
     `[data-testid="trace-row"][data-name="Terminate"][data-node="${node}"]`,
   );
@@ -192,6 +211,18 @@ await steps.step('a button terminates the resource, and has its what-if', async 
   await byTestId('call-Terminate').click();
   await eventually('the trace has the call', async () => (await calls.count()) > before);
   await byTestId('call-Terminate').waitFor({ state: 'detached' });
+});
+
+await steps.step('a build that fails to come online after the move is reported', async () => {
+  await choose('online');
+  await eventually('Box is online', async () => (await fetchBox()).State === 'Online');
+  compile('a broken build', join(folder, 'missing', 'box.lock'));
+  await reloadLibrary(/'Box' is Failed on n\d with the new version/);
+});
+
+await steps.step('a command that fails after it was accepted shows its verdict', async () => {
+  await choose('online');
+  await sees('toast', /Failed.*'Box' ended in state Failed/s);
 });
 
 await steps.step('a simulated resource says that it is simulated', async () => {

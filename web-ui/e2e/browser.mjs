@@ -165,10 +165,11 @@ export const expectText = (locator, pattern) =>
     },
   );
 
-/** Chooses an item of the board's What if menu: `other`, or a question's scenario line. */
+/** Chooses an item of the board's What if menu: `other`, or a fault such as `kill n1`. */
 export async function askWhatIf(page, question) {
   await page.getByTestId('what-if').click();
-  await page.getByTestId(`what-if-${question}`).click();
+  const key = question === 'other' ? question : `cluster lab ${question}`;
+  await page.getByTestId(`what-if-${key}`).click();
 }
 
 /** Saves a screenshot as NAME.png, if WOLFDEN_PICTURES names a folder. */

@@ -314,7 +314,7 @@ await steps.step('a what-if runs in the page and sends no API requests', async (
   await click(`kill-${other}`);
   await eventually(
     'a click adds a line to the scenario',
-    async () => (await shownCommand()) === `kill ${other}`,
+    async () => (await shownCommand()) === `cluster lab kill ${other}`,
   );
   check(
     !requestedUrls.some((url) => url.includes('/api/')),

@@ -176,7 +176,7 @@ await steps.step(
     await byTestId('force-open').click();
     await expect('force-dialog', /n1 is killed and restarted/);
     await savePicture(page, 'force-dialog');
-    await byTestId('whatif-kill n1, force n1').click();
+    await byTestId('whatif-cluster lab kill n1, cluster node start n1 --force-quorum').click();
     await expect('forecast-answer', /^If quorum is forced on n1, .*quorum is regained/);
     await expect('incident-step', /n1 was killed.*Quorum was forced on n1/);
   },

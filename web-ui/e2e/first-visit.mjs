@@ -24,7 +24,7 @@ export async function runFirstVisit({ page, steps, byTestId, startedAt }) {
       await control.click();
     };
     const menu = byTestId('what-if');
-    const question = page.locator('[data-testid^="what-if-kill"]').first();
+    const question = page.locator('[data-testid^="what-if-cluster lab kill"]').first();
     await menu.waitFor();
     // From the top to the first question.
     await read(byTestId('headline'), byTestId('subline'), byTestId('main-action'), menu);

@@ -76,16 +76,20 @@ await steps.step(
 
 await steps.step('every dangerous action in a menu has its what-if', async () => {
   for (const [address, row, expected] of [
-    ['roles', 'Ledger', [`move Ledger to ${second}`, 'offline Ledger', 'delete Ledger']],
+    [
+      'roles',
+      'Ledger',
+      [`group move Ledger --node ${second}`, 'group offline Ledger', 'group delete Ledger'],
+    ],
     [
       'nodes',
       owner,
       [
-        `kill ${owner}`,
-        `freeze ${owner}`,
-        `pause ${owner} drain`,
-        `evict ${owner}`,
-        `cut storage of ${owner}`,
+        `lab kill ${owner}`,
+        `lab freeze ${owner}`,
+        `node pause ${owner} --drain`,
+        `node evict ${owner}`,
+        `lab cut storage of ${owner}`,
       ],
     ],
   ]) {
@@ -96,10 +100,12 @@ await steps.step('every dangerous action in a menu has its what-if', async () =>
       .locator('[aria-haspopup]')
       .click();
     for (const line of expected)
-      await page.locator(`:popover-open [data-testid^="whatif-${line}"]`).first().waitFor();
+      await page.locator(`:popover-open [data-testid^="whatif-cluster ${line}"]`).first().waitFor();
     if (address === 'roles') await page.keyboard.press('Escape');
   }
-  await page.locator(`:popover-open [data-testid="whatif-pause ${owner} drain"]`).press('Enter');
+  await page
+    .locator(`:popover-open [data-testid="whatif-cluster node pause ${owner} --drain"]`)
+    .press('Enter');
   await waitForText('forecast-answer', new RegExp(`^If ${owner} is drained, .* quorum is kept`));
   await leave();
   check(await isOnline('Ledger', owner), 'the live cluster has changed');
@@ -111,12 +117,14 @@ await steps.step(
     await byTestId('part-node-n1').click();
     await savePicture(page, 'what-if-links');
     check(
-      /^If n1 and n2 cannot reach each other, /.test(await ask('whatif-cut n1 n2')),
+      /^If n1 and n2 cannot reach each other, /.test(await ask('whatif-cluster lab cut n1 n2')),
       await textOf(byTestId('forecast')),
     );
     await leave();
     await byTestId(`open-${owner}`).click();
-    await page.locator(`.command-list [data-testid="whatif-freeze ${owner}"]`).waitFor();
+    await page
+      .locator(`.command-list [data-testid="whatif-cluster lab freeze ${owner}"]`)
+      .waitFor();
     await savePicture(page, 'what-if-panel');
     await page.keyboard.press('Escape');
   },
@@ -128,11 +136,14 @@ await steps.step(
     await page.setViewportSize({ width: 390, height: 844 });
     await page.evaluate(() => (location.hash = '#/nodes/n3'));
     await page.getByRole('button', { name: 'Links for n3' }).click();
-    await byTestId('whatif-cut n2 n3').waitFor();
-    check((await byTestId('whatif-cut n1 n2').count()) === 0, 'a link of other nodes is offered');
+    await byTestId('whatif-cluster lab cut n2 n3').waitFor();
+    check(
+      (await byTestId('whatif-cluster lab cut n1 n2').count()) === 0,
+      'a link of other nodes is offered',
+    );
     await savePicture(page, 'what-if-links-narrow');
     check(
-      /^If n1 and n3 cannot reach each other, /.test(await ask('whatif-cut n1 n3')),
+      /^If n1 and n3 cannot reach each other, /.test(await ask('whatif-cluster lab cut n1 n3')),
       await textOf(byTestId('forecast')),
     );
     await page.setViewportSize({ width: 1440, height: 900 });
@@ -165,7 +176,7 @@ await steps.step(
 
 await steps.step('two nodes that die together lose quorum and every role', async () => {
   check(
-    /die together, quorum is lost/.test(await ask('what-if-kill n1 n2')),
+    /die together, quorum is lost/.test(await ask('what-if-cluster lab kill n1 n2')),
     await textOf(byTestId('forecast')),
   );
   await waitForText('forecast-said', /Backup, .*Ledger.* and Web stop and do not come back\./);
@@ -201,7 +212,7 @@ await steps.step(
   'the answer says where each role goes, what it assumed and what it left out',
   async () => {
     check(
-      /quorum is kept$/.test(await ask(`what-if-kill ${owner}`)),
+      /quorum is kept$/.test(await ask(`what-if-cluster lab kill ${owner}`)),
       await textOf(byTestId('forecast')),
     );
     const [, nodes] = await waitForText(
@@ -265,7 +276,7 @@ await steps.step(
     await waitForText('tolerance', new RegExp(`If ${holder} fails, quorum is lost`));
     await savePicture(page, 'tolerance');
     check(
-      /quorum is lost/.test(await ask(`what-if-kill ${holder}`)),
+      /quorum is lost/.test(await ask(`what-if-cluster lab kill ${holder}`)),
       await textOf(byTestId('forecast')),
     );
     await waitForText(

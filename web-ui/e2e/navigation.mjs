@@ -97,7 +97,7 @@ await steps.step(
     await sees('node-row-n3', /Up/);
     await byTestId('node-row-n3').click({ button: 'right' });
     await sees('node-menu-n3-thaw', 'not frozen');
-    await byTestId('whatif-kill n3').waitFor();
+    await byTestId('whatif-cluster lab kill n3').waitFor();
     await checkAccessibility();
     await byTestId('node-menu-n3-kill').click();
     await sees('command', 'cluster lab kill n3');
@@ -303,7 +303,7 @@ await steps.step("a page does not take the next page's address for its own", asy
 
 await steps.step('a command that may have taken effect is not reported as refused', async () => {
   const json = { Error: { Code: 1460, Name: 'ERROR_TIMEOUT', Message: 'No confirmation.' } };
-  await page.route('**/groups/Web/offline*', (route) => route.fulfill({ status: 504, json }), {
+  await page.route('**/commands', (route) => route.fulfill({ status: 504, json }), {
     times: 1,
   });
   await go('roles');

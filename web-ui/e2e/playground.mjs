@@ -310,7 +310,7 @@ await steps.step(
       "Tab does not reach the row's actions",
     );
     await byTestId('kill-n2').press('Enter');
-    await waitForText('sim-text', /at 500ms\s*kill n2/);
+    await waitForText('sim-text', /at 500ms\s*cluster lab kill n2/);
     await waitForText('branches', /n2 dies.*n1 dies/s);
     await waitForText('sim-play', /Play/);
     await screenshot('branches');

@@ -15,9 +15,8 @@ describe('a typed command', () => {
   test('is described in docs/internals/interfaces.md', () =>
     expect(rows.length).toBeGreaterThan(20));
   test.each(rows.map((cells) => cells[3] ?? ''))('%s is sent as it was typed', (line) => {
-    const request = { method: 'POST', path: '/commands', body: { Words: splitArgs(line) } };
-    expect(parseCommand(`cluster ${line}`, false)).toMatchObject({
-      action: { requests: [request] },
+    expect(parseCommand(`cluster ${line}`)).toMatchObject({
+      action: { steps: [{ words: splitArgs(line) }] },
       isCertain: true,
     });
   });
@@ -30,9 +29,8 @@ describe('a typed command', () => {
     ['cut witness', ['lab', 'cut', 'witness'], false],
     ['drain n1', ['node', 'drain', 'n1'], false],
     ['cluster dll build x.c', ['dll', 'build', 'x.c'], false],
-  ])('%s goes to a lab', (line, Words, isCertain) => {
-    const request = { path: '/lab/commands', body: { Words } };
-    expect(parseCommand(line, true)).toMatchObject({ action: { requests: [request] }, isCertain });
+  ])('%s is a command', (line, words, isCertain) => {
+    expect(parseCommand(line)).toMatchObject({ action: { steps: [{ words }] }, isCertain });
   });
   test.each([
     '',
@@ -43,7 +41,7 @@ describe('a typed command', () => {
     'cluster properties',
     'add disk',
     'group vanish SQL',
-  ])('“%s” is incomplete or a search', (line) => expect(parseCommand(line, true)).toBeNull());
+  ])('“%s” is incomplete or a search', (line) => expect(parseCommand(line)).toBeNull());
   test('names the object that it creates', () => {
     expect(createdObject('cluster group create "My SQL"')).toEqual({
       Kind: 'Group',

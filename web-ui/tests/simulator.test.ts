@@ -1,18 +1,13 @@
 /**
  * The WebAssembly simulator: every scenario gives the native simulator's log for any time slice,
- * rewinding changes nothing, and every button has a scenario line. Needs `public/engine.wasm`
+ * rewinding changes nothing, and commands get their verdict. Needs `public/engine.wasm`
  * (`cargo xtask web`).
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from 'vitest';
 import * as actions from '../src/api/actions';
-import {
-  deleteGroup,
-  deleteResource,
-  evictNode,
-  terminateResource,
-} from '../src/api/admin-actions';
+import { stopAndDeleteResource } from '../src/api/admin-actions';
 import { summarizeTimeline, divergence, describeActions } from '../src/sim/timeline-branches';
 import { describeFault, suggestFaults } from '../src/sim/suggested-faults';
 import { SimRun, type Meaning, type Progress } from '../src/sim/wasm-run';
@@ -119,57 +114,47 @@ describe('SimRun', () => {
 describe('what-if questions', () => {
   test('cut a node off from those that are down too', () => {
     const split = suggestFaults(['n1', 'n2', 'n4'], ['n1', 'n2', 'n3', 'n4']).at(-1) ?? [];
-    expect(split).toEqual(['cut n1 n2', 'cut n1 n3', 'cut n1 n4']);
+    expect(split).toEqual(['n2', 'n3', 'n4'].map((node) => `cluster lab cut n1 ${node}`));
     expect(describeFault(split, 4, describeAction)).toBe('n1 is cut off');
     expect(describeFault(split, 5, describeAction)).toMatch(
       /^n1 and n2 cannot reach each other and /,
     );
   });
+  test('describe a forced start without the kill before it', () => {
+    const { lines = [] } = actions.forceQuorum('n1', false);
+    expect(describeFault(lines, 4, describeAction)).toBe('quorum is forced on n1');
+  });
 });
 
 describe('scenario lines', () => {
-  const buttonActions = [
-    actions.killNode('n1'),
-    actions.startNode('n1'),
-    actions.freezeNode('n1'),
-    actions.thawNode('n1'),
-    actions.pauseNode('n1', true),
-    actions.resumeNode('n1', 'Immediate'),
-    actions.moveGroup('Web', 'n2'),
-    actions.moveGroup('Web'),
-    actions.onlineGroup('Web'),
-    actions.offlineGroup('Web'),
-    actions.failResource('App'),
-    actions.offlineResource('App'),
-    actions.restartResource('App'),
-    terminateResource('App'),
-    actions.setLink('n1', 'n2', true),
-    actions.setLink('n1', 'n2', false),
-    actions.setStorage('n1', true),
-    actions.onlineResource('App'),
-    actions.forceQuorum('n1', false),
-    actions.setQuorum('NodeMajority'),
-    actions.setNodeProperty('n1', 'NodeWeight', 0),
-    actions.setResourceProperty('App', 'Description', "Bob's #1 app"),
-    actions.setResourceParameter('App', 'Path', 'C:\\app'),
-    deleteGroup('Web'),
-    deleteResource('App'),
-    evictNode('n3'),
-    actions.setGroupProperty('Web', 'Priority', 1000),
-    actions.setClusterProperty('SameSubnetThreshold', 8),
-  ];
-  test.each(buttonActions.map((action) => [action.command, action] as const))(
-    '%s does the same in a scenario as its line',
-    (command, action) => {
-      const outcome = (lines: string[]) => {
-        const text = `${THREE_NODES}${lines.join('\n')}\nafter 3s\n`;
-        const { log } = new SimRun(module).open({ Open: { text } });
-        expect(log[0]).toContain(lines[0]);
-        return log.filter((entry) => !lines.some((line) => entry.endsWith(`> ${line}`)));
-      };
-      expect(outcome(command.split(' && '))).toEqual(outcome(action.lines ?? ['no line']));
-    },
-  );
+  function perform(setup: string, lines: string[] = []) {
+    const run = new SimRun(module);
+    const { end } = run.open({ Open: { text: `${THREE_NODES}${setup}` } });
+    run.seek(end);
+    return run.perform(lines);
+  }
+  const BROKEN_APP = 'offline Web\nuntil settled\nApp fails online\n';
+
+  test('a sequence with --wait runs, and its script reproduces the log', () => {
+    const clicked = perform('', stopAndDeleteResource('App').lines);
+    expect(clicked.commandFailure).toBeNull();
+    expect(clicked.log.join('\n')).toContain('> cluster resource delete App');
+    const rerun = new SimRun(module).open({ Open: { text: clicked.text } });
+    expect(rerun.failures).toEqual([]);
+    expect(rerun.log).toEqual(clicked.log);
+  });
+  test('a command that fails after it was accepted has a verdict', () => {
+    const { commandFailure } = perform(BROKEN_APP, actions.onlineGroup('Web').lines);
+    expect(commandFailure?.failure.Message).toMatch(/^'Web' ended in state Failed/);
+  });
+  test('a sequence stops at a command that fails', () => {
+    const lines = ['cluster group online Web --wait', 'cluster lab kill n3'];
+    const { commandFailure, text } = perform(BROKEN_APP, lines);
+    expect(commandFailure).not.toBeNull();
+    expect(text).not.toContain('kill n3');
+  });
+  test('a fault succeeds whatever it breaks', () =>
+    expect(perform('', actions.killNodes(['n1', 'n2']).lines).commandFailure).toBeNull());
   test('a timeline has the meaning of a line whose object no longer exists', () => {
     const { steps } = new SimRun(module).open({ Open: { text: `${THREE_NODES}evict n3\n` } });
     expect(steps).toMatchObject([{ Text: 'evict n3', Meaning: { Description: 'n3 is evicted' } }]);

@@ -6,13 +6,15 @@ use std::collections::BTreeSet;
 
 use serde::Serialize;
 use wolfden_analysis::forecast::ClusterCopy;
-use wolfden_api::{Level, Millis, RequestError, Time};
+use wolfden_api::codes::win32;
+use wolfden_api::{Level, Millis, Refusal, RequestError, Time};
 use wolfden_engine::{Change, Component, Notice, NoticePosition, ProcessState, Subject};
 use wolfden_sim::Replicas;
 use wolfden_sim::fault::{Fault, ServiceFault, SiteFault};
 use wolfden_sim::scenario::script::{Action, Condition, Moment, Script, Step, StepKind};
 use wolfden_sim::scenario::{self, Failure, Report, Runner, SimError, SimRunner};
-use wolfden_view::NoticeView;
+use wolfden_view::wait::Wait;
+use wolfden_view::{NoticeView, RefusalView};
 
 use crate::meaning::Meaning;
 use crate::request::invalid_parameter;
@@ -37,6 +39,10 @@ pub struct Session {
     steps: Vec<CompletedStep>,
     /// When the last step completed, in ms after `begin`.
     last_step_ms: u64,
+    /// The wait of the user's last command, until that command has finished.
+    command_wait: Option<Wait>,
+    /// Why that command has failed, until this is reported.
+    command_failure: Option<Refusal>,
 }
 
 /// A completed step of the script.
@@ -74,6 +80,8 @@ pub struct Progress {
     pub steps: Vec<CompletedStep>,
     /// All failures of the script so far.
     pub failures: Vec<String>,
+    /// The verdict on the user's last command, if it has failed since the last report.
+    pub command_failure: Option<RefusalView>,
 }
 
 impl Session {
@@ -163,6 +171,8 @@ impl Session {
             notices: Vec::new(),
             steps: Vec::new(),
             last_step_ms: 0,
+            command_wait: None,
+            command_failure: None,
         }
     }
 
@@ -271,15 +281,24 @@ impl Session {
         }
     }
 
-    /// Executes a scenario line now, and discards the script's remaining steps.
+    /// Executes a scenario line now, and discards the script's remaining steps. With `--wait`,
+    /// time advances until the command has finished. [`Session::progress`] reports the verdict.
     ///
     /// # Errors
     /// The action was refused, or the line is invalid.
     pub fn execute_line(&mut self, line: &str) -> Result<(), RequestError> {
         let invalid = |text: String| RequestError::Refused(invalid_parameter(text));
         let failed = |error: SimError| invalid(error.to_string());
-        let kind = scenario::parse_line(line, self.runner.names())
+        let steps = scenario::parse_steps(line, self.runner.names())
             .map_err(|failure| invalid(failure.text))?;
+        if !steps[1..].iter().all(|step| wait_timeout(step).is_some()) {
+            return Err(invalid(
+                "A fault with a duration can be used only in a script.".to_owned(),
+            ));
+        }
+
+        // A replay cannot interrupt the `--wait` of an earlier line either.
+        let _ = self.finish_command();
 
         // Other events of this instant run first, as they do when the text is replayed.
         self.runner.advance(Moment::After(Millis(0))).map_err(failed)?;
@@ -291,16 +310,20 @@ impl Session {
 
         // Append the line with its time, so that the exported scenario replays this run.
         let now = self.now();
-        for (text, kind) in [
-            (format!("at {now}ms"), StepKind::Advance(Moment::At(Millis(now)))),
-            (line.to_owned(), kind),
-        ] {
-            self.lines.push(text.clone());
-            self.script.steps.push(Step { line: self.lines.len(), text, kind });
-        }
-        self.next_step = self.script.steps.len();
+        let text = format!("at {now}ms");
+        self.lines.push(text.clone());
+        let kind = StepKind::Advance(Moment::At(Millis(now)));
+        self.script.steps.push(Step { line: self.lines.len(), text, kind });
 
-        let step = self.script.steps[self.next_step - 1].clone();
+        self.lines.push(line.to_owned());
+        let number = self.lines.len();
+        let action_index = self.script.steps.len();
+        self.script.steps.extend(steps.into_iter().map(|step| Step { line: number, ..step }));
+        self.next_step = action_index + 1;
+
+        let step = self.script.steps[action_index].clone();
+        self.command_wait = None;
+        self.runner.keep_every_wait();
         self.emit_action_notice(&step);
         let result = match &step.kind {
             StepKind::Action(Action::Operation(operation)) => {
@@ -325,7 +348,37 @@ impl Session {
 
         self.record_step(&step, None);
         self.collect_notices();
-        result
+        if let Err(error) = result {
+            // A command that was not accepted has nothing to wait for.
+            self.script.steps.truncate(self.next_step);
+            return Err(error);
+        }
+
+        self.command_failure = self.finish_command().err();
+        let is_write = matches!(step.kind, StepKind::Action(Action::Write(_)));
+        if self.command_failure.is_none() && !is_write {
+            self.command_wait = self.runner.last_wait().cloned();
+        }
+        Ok(())
+    }
+
+    /// Runs the next step to its end if it is the `--wait` of a command, and returns the verdict.
+    fn finish_command(&mut self) -> Result<(), Refusal> {
+        let Some(step) = self.script.steps.get(self.next_step).cloned() else { return Ok(()) };
+        let Some(timeout) = wait_timeout(&step) else { return Ok(()) };
+
+        let now = self.world_now();
+        let deadline = self.step_deadline.take().unwrap_or(now + timeout);
+        let waited = self.runner.wait(&Condition::Finished, deadline.since(now));
+        self.next_step += 1;
+        self.record_step(&step, waited.as_ref().err().map(ToString::to_string));
+        self.collect_notices();
+
+        match waited {
+            Ok(()) => Ok(()),
+            Err(SimError::CommandFailed(failure)) => Err(failure),
+            Err(error) => Err(Refusal::new(win32::ERROR_IO_PENDING, error.to_string())),
+        }
     }
 
     /// Emits a notice for a script action, as a lab does for its own actions.
@@ -384,6 +437,12 @@ impl Session {
 
     /// Returns the position of the run, and takes what has happened since the last call.
     pub fn progress(&mut self) -> Progress {
+        if let Some(world) = self.runner.world_ref()
+            && let Some(wait) = self.command_wait.take_if(|wait| !world.is_pending(wait))
+        {
+            self.command_failure = world.progress(&wait).failure;
+        }
+
         Progress {
             now: self.now(),
             began: self.runner.started_at().map_or(0, |time| time.0),
@@ -392,6 +451,7 @@ impl Session {
             notices: std::mem::take(&mut self.notices),
             steps: std::mem::take(&mut self.steps),
             failures: self.failures.iter().map(ToString::to_string).collect(),
+            command_failure: self.command_failure.take().as_ref().map(RefusalView::from_refusal),
         }
     }
 
@@ -406,4 +466,12 @@ impl Session {
     pub fn scenario_text(&self) -> String {
         self.lines.join("\n") + "\n"
     }
+}
+
+/// The time limit of a step that is the `--wait` of a command.
+fn wait_timeout(step: &Step) -> Option<Millis> {
+    let StepKind::Until { condition: Condition::Finished, timeout } = step.kind else {
+        return None;
+    };
+    Some(timeout)
 }

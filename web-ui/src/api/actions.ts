@@ -1,12 +1,13 @@
 /**
- * Each button's action as data: the requests it sends and the equivalent command line.
+ * Each button's action as data.
  *
- * One function builds both, so the command shown always matches the click. Validation is left to
- * the cluster.
+ * Most actions are only the words of a `cluster` command, which the cluster or a simulation
+ * validates and carries out. An action has a REST request only if `POST /commands` cannot do the
+ * same.
  */
-import { quote as shellQuote } from 'shlex';
-import { quoteName } from '../sim/scenario-lines';
-import { encodeSegment, REQUEST_TIMEOUT_MS, type ApiRequest } from './client';
+import { join as shellJoin } from 'shlex';
+import { encodeSegment, type ApiRequest, type Method } from './client';
+import type { Command } from './commands';
 import type { Schemas } from './types';
 
 export interface Action {
@@ -14,11 +15,11 @@ export interface Action {
   label: string;
   /** The equivalent command line. */
   command: string;
-  /** Sent sequentially. */
-  requests: ApiRequest[];
-  /** Runs after the requests, for steps that cannot be planned in advance. */
+  /** Sent in order. The first that fails ends the action. */
+  steps: (Command | ApiRequest)[];
+  /** Runs after the steps. */
   finish?: () => Promise<void>;
-  /** The equivalent scenario lines. An action without them cannot be simulated. */
+  /** The lines that a simulation runs. An action without them cannot be simulated. */
   lines?: string[];
   /** Tooltip that says what will happen. */
   hint: string;
@@ -29,6 +30,8 @@ export interface Action {
   warning?: string;
   /** The action that applies the change, if the cluster replies that it has only stored it. */
   followUp?: FollowUp;
+  /** The button shows the cluster's note itself, so no toast is needed. */
+  showsNote?: boolean;
 }
 
 /** A restart of a resource. Any other restart of that resource makes it unnecessary. */
@@ -36,23 +39,66 @@ export interface FollowUp extends Action {
   resource: string;
 }
 
-const post = (path: string, body?: unknown): ApiRequest => ({ method: 'POST', path, body });
-const createAction = (
+/** A command's verb, such as `group move`, followed by its positional arguments. */
+type VerbAndArguments = [verb: string, ...args: string[]];
+/** `true` is a flag, a list repeats its option, and `false` or `undefined` leaves it out. */
+type Options = Record<string, string | readonly string[] | boolean | undefined>;
+
+/** The arguments of the program `cluster`. Names may begin with a hyphen. */
+function toWords([verb, ...args]: VerbAndArguments, options: Options = {}): string[] {
+  const optionWords = Object.entries(options).flatMap(([name, values = false]) => {
+    if (typeof values === 'boolean') return values ? [`--${name}`] : [];
+    return [values]
+      .flat()
+      .flatMap((value) => (value.startsWith('-') ? [`--${name}=${value}`] : [`--${name}`, value]));
+  });
+
+  if (args.some((argument) => argument.startsWith('-')))
+    return [...verb.split(' '), ...optionWords, '--', ...args];
+  return [...verb.split(' '), ...args, ...optionWords];
+}
+
+/** The action that sends these words to the cluster or to a simulation. */
+export function fromWords(label: string, hint: string, words: string[]): Action {
+  const line = shellJoin(['cluster', ...words]);
+  return { label, hint, command: line, steps: [{ words }], lines: [line] };
+}
+
+export const command = (
   label: string,
   hint: string,
-  args: string[],
-  ...requests: ApiRequest[]
+  args: VerbAndArguments,
+  options?: Options,
+): Action => fromWords(label, hint, toWords(args, options));
+
+/** An action that needs a route of its own. The command in `args` is only shown. */
+export const routed = (
+  label: string,
+  hint: string,
+  args: VerbAndArguments,
+  request: ApiRequest,
 ): Action => ({
   label,
   hint,
-  command: ['cluster', ...args].join(' '),
-  requests,
+  command: `cluster ${args[0]} ${shellJoin(args.slice(1))}`.trimEnd(),
+  steps: [request],
 });
 
-/** Adds the scenario line that simulates an action. The default is the action's own command. */
-export const simulated = (action: Action, line = action.command): Action => ({
+export const request = (
+  method: Method,
+  segments: string[],
+  body?: unknown,
+  query = '',
+): ApiRequest => ({
+  method,
+  path: `/${segments.map(encodeSegment).join('/')}${query}`,
+  body,
+});
+
+/** The same action, for a response that may take longer than usual. */
+export const withTimeout = (timeoutMs: number, action: Action): Action => ({
   ...action,
-  lines: [line],
+  steps: action.steps.map((step) => ({ ...step, timeoutMs })),
 });
 
 /** Several actions in order, as one. It stops at the first that fails. */
@@ -60,289 +106,179 @@ export const combine = (label: string, hint: string, parts: readonly Action[]): 
   label,
   hint,
   command: parts.map((part) => part.command).join(' && '),
-  requests: parts.flatMap((part) => part.requests),
+  steps: parts.flatMap((part) => part.steps),
   lines: parts.every((part) => part.lines !== undefined)
     ? parts.flatMap((part) => part.lines ?? [])
     : undefined,
 });
 
-/** The default of `--wait`, in seconds. */
-const DEFAULT_WAIT_S = 60;
+/** Longer than the 60 seconds that `--wait` waits by default. */
+export const WAIT_TIMEOUT_MS = 75_000;
 
-/** The same action with `--wait`, so that it finishes before the next one starts. */
-export const waiting = (action: Action): Action => ({
-  ...action,
-  command: `${action.command} --wait`,
-  requests: action.requests.map((request) => ({
-    ...request,
-    path: `${request.path}?wait=${DEFAULT_WAIT_S}`,
-    timeoutMs: DEFAULT_WAIT_S * 1000 + (request.timeoutMs ?? REQUEST_TIMEOUT_MS),
-  })),
+// ---- properties
+
+/**
+ * Sets a property with `NAME=VALUE`. A value that this syntax would change is sent to `path` as
+ * JSON instead.
+ */
+export function setProperty(
+  args: VerbAndArguments,
+  path: string[],
+  name: string,
+  value: unknown,
+): Action {
+  const hint = `Set ${name} of ${args[1] ?? 'the cluster'}`;
+  const text = Array.isArray(value) ? value.join(',') : String(value ?? '');
+  const action = command('Set', hint, [...args, `${name}=${text}`]);
+
+  // `NAME=` resets the property, and a list is split at commas and semicolons and then trimmed.
+  const isEmpty = text === '' && value !== null;
+  const hasSeparator = Array.isArray(value) && value.some((item) => /[,;]|^\s|\s$/.test(item));
+  // The cluster's binary properties are Base64 on the page, but hexadecimal in a command.
+  const isBinary = args[0] === 'properties' && /Security ?Descriptor$/.test(name);
+  if (!isEmpty && !hasSeparator && !isBinary && !/[:=]/.test(name)) return action;
+
+  const values = { [name]: value };
+  const body = args[0].endsWith('params') ? values : { Properties: values };
+  return { ...action, steps: [request('PATCH', path, body)] };
+}
+
+export const setClusterProperty = (name: string, value: unknown): Action =>
+  setProperty(['properties'], ['cluster'], name, value);
+
+export const setNodeProperty = (node: string, name: string, value: unknown): Action =>
+  setProperty(['node properties', node], ['nodes', node], name, value);
+
+export const setGroupProperty = (group: string, name: string, value: unknown): Action =>
+  setProperty(['group set', group], ['groups', group], name, value);
+
+export const setResourceProperty = (resource: string, name: string, value: unknown): Action =>
+  setProperty(['resource set', resource], ['resources', resource], name, value);
+
+export const setResourceParameter = (resource: string, name: string, value: unknown): Action => ({
+  ...setProperty(['resource params', resource], ['resources', resource, 'parameters'], name, value),
+  followUp: restartForNewProperties(resource),
 });
+
+export const setTypeProperty = (type: string, name: string, value: unknown): Action =>
+  setProperty(['restype properties', type], ['resource-types', type], name, value);
 
 // ---- nodes
 
 export const stopNode = (node: string): Action => ({
-  ...simulated(
-    createAction(
-      'Stop Cluster Service',
-      `Stop the Cluster service on ${node}`,
-      ['node stop', shellQuote(node)],
-      post(`/nodes/${encodeSegment(node)}/stop`),
-    ),
-    `stop ${quoteName(node)}`,
-  ),
+  ...command('Stop Cluster Service', `Stop the Cluster service on ${node}`, ['node stop', node]),
   warning: `The roles on ${node} move to other nodes before the service stops. If the remaining nodes do not have quorum, the whole cluster stops.`,
 });
 
 export const pauseNode = (node: string, drain: boolean): Action =>
-  simulated(
-    createAction(
-      drain ? 'Pause: Drain Roles' : 'Pause: Do Not Drain Roles',
-      drain
-        ? `Pause ${node} and move its roles to other nodes`
-        : `Pause ${node} and leave its roles running`,
-      ['node pause', shellQuote(node), ...(drain ? ['--drain'] : [])],
-      post(`/nodes/${encodeSegment(node)}/pause`, { Drain: drain }),
-    ),
-    `pause ${quoteName(node)}${drain ? ' drain' : ''}`,
+  command(
+    drain ? 'Pause: Drain Roles' : 'Pause: Do Not Drain Roles',
+    drain
+      ? `Pause ${node} and move its roles to other nodes`
+      : `Pause ${node} and leave its roles running`,
+    ['node pause', node],
+    { drain },
   );
 
 export const resumeNode = (
   node: string,
   failback: Schemas['FailbackMode'] = 'NoFailback',
 ): Action =>
-  simulated(
-    createAction(
-      failback === 'Immediate' ? 'Resume: Fail Roles Back' : 'Resume: Do Not Fail Roles Back',
-      failback === 'Immediate'
-        ? `Resume ${node} and move the drained roles back`
-        : `Allow ${node} to host roles again`,
-      [
-        'node resume',
-        shellQuote(node),
-        ...(failback === 'NoFailback' ? [] : ['--failback', failback]),
-      ],
-      post(`/nodes/${encodeSegment(node)}/resume`, { Failback: failback }),
-    ),
-    `resume ${quoteName(node)}${{ NoFailback: '', Immediate: ' failback', Policy: ' policy' }[failback]}`,
+  command(
+    failback === 'Immediate' ? 'Resume: Fail Roles Back' : 'Resume: Do Not Fail Roles Back',
+    failback === 'Immediate'
+      ? `Resume ${node} and move the drained roles back`
+      : `Allow ${node} to host roles again`,
+    ['node resume', node],
+    { failback: failback !== 'NoFailback' && failback },
   );
+
+/** How long the start of a node may take, in milliseconds: joining waits for a quorum. */
+const START_TIMEOUT_MS = 80_000;
 
 export const clearQuarantine = (node: string): Action =>
-  createAction(
-    'Clear Quarantine',
-    `Allow ${node} to rejoin immediately`,
-    ['node start', shellQuote(node), '--clear-quarantine'],
-    post(`/nodes/${encodeSegment(node)}/clear-quarantine`, {}),
-  );
-
-export const setNodeProperty = (node: string, name: string, value: unknown): Action =>
-  simulated(
-    createAction(
-      'Set',
-      `Set ${name} of ${node}`,
-      ['node properties', shellQuote(node), formatAssignment(name, value)],
-      {
-        method: 'PATCH',
-        path: `/nodes/${encodeSegment(node)}`,
-        body: { Properties: { [name]: value } },
-      },
-    ),
+  withTimeout(
+    START_TIMEOUT_MS,
+    command('Clear Quarantine', `Allow ${node} to rejoin immediately`, ['node start', node], {
+      'clear-quarantine': true,
+    }),
   );
 
 // ---- quorum
 
-/** How long the page waits for the witness to vote, in seconds: it takes one arbitration. */
-export const WITNESS_WAIT_S = 10;
-
 /** Long enough for a witness to fail to come online, and for the change to be undone. */
 export const WITNESS_TIMEOUT_MS = 180_000;
 
-/** The label, `cluster quorum set` option and scenario words of each quorum model. */
+/** The label and the `cluster quorum set` option of each quorum model. */
 export const QUORUM_MODELS = {
-  NodeMajority: ['Node Majority', '--node-majority', 'node majority'],
-  NodeAndDiskMajority: ['Node and Disk Majority', '--node-and-disk-majority', 'node and disk'],
-  NodeAndFileShareMajority: [
-    'Node and File Share Majority',
-    '--node-and-file-share-majority',
-    'node and share',
-  ],
-  DiskOnly: ['No Majority: Disk Only', '--disk-only', 'disk only'],
+  NodeMajority: ['Node Majority', 'node-majority'],
+  NodeAndDiskMajority: ['Node and Disk Majority', 'node-and-disk-majority'],
+  NodeAndFileShareMajority: ['Node and File Share Majority', 'node-and-file-share-majority'],
+  DiskOnly: ['No Majority: Disk Only', 'disk-only'],
 } as const;
 export type QuorumModel = keyof typeof QUORUM_MODELS;
 
 /** Sets the quorum model; `witness` names the quorum resource. */
 export const setQuorum = (model: QuorumModel, witness?: string): Action => {
-  const [label, option, words] = QUORUM_MODELS[model];
-  const args = ['quorum set', option, ...(witness === undefined ? [] : [shellQuote(witness)])];
-  const body =
-    witness === undefined ? { QuorumType: model } : { QuorumType: model, QuorumResource: witness };
+  const [label, option] = QUORUM_MODELS[model];
 
   let hint = 'Only the nodes vote';
   if (witness !== undefined)
     hint = model === 'DiskOnly' ? `Only ${witness} votes` : `The nodes and ${witness} vote`;
 
-  return simulated(
-    createAction(label, hint, args, {
-      method: 'PUT',
-      path: `/quorum?wait=${WITNESS_WAIT_S}`,
-      body,
-      timeoutMs: WITNESS_TIMEOUT_MS,
-    }),
-    `quorum ${words}${witness === undefined ? '' : ` ${quoteName(witness)}`}`,
-  );
+  const action = command(label, hint, ['quorum set'], { [option]: witness ?? true });
+  return withTimeout(WITNESS_TIMEOUT_MS, action);
 };
-
-// ---- the cluster
-
-export const setClusterProperty = (name: string, value: unknown): Action =>
-  simulated(
-    createAction(
-      'Set',
-      `Set ${name} of the cluster`,
-      ['properties', formatAssignment(name, value)],
-      {
-        method: 'PATCH',
-        path: '/cluster',
-        body: { Properties: { [name]: value } },
-      },
-    ),
-  );
 
 // ---- groups
 
 /** Brings a group online on `node`, or on its owner if none is given. */
 export const onlineGroup = (group: string, node?: string): Action =>
-  simulated(
-    createAction(
-      'Start Role',
-      `Bring ${group} online`,
-      [
-        'group online',
-        shellQuote(group),
-        ...(node === undefined ? [] : ['--node', shellQuote(node)]),
-      ],
-      post(`/groups/${encodeSegment(group)}/online`, { Node: node }),
-    ),
-    node === undefined ? `online ${quoteName(group)}` : undefined,
-  );
+  command('Start Role', `Bring ${group} online`, ['group online', group], { node });
 
 export const offlineGroup = (group: string): Action =>
-  simulated(
-    createAction(
-      'Stop Role',
-      `Take ${group} offline`,
-      ['group offline', shellQuote(group)],
-      post(`/groups/${encodeSegment(group)}/offline`, {}),
-    ),
-    `offline ${quoteName(group)}`,
-  );
+  command('Stop Role', `Take ${group} offline`, ['group offline', group]);
 
 /** Moves a group to `node`, or to the best possible node if none is given. */
 export const moveGroup = (group: string, node?: string): Action =>
-  simulated(
-    createAction(
-      node === undefined ? 'Best Possible Node' : node,
-      node === undefined ? `Move ${group} to the best possible node` : `Move ${group} to ${node}`,
-      [
-        'group move',
-        shellQuote(group),
-        ...(node === undefined ? [] : ['--node', shellQuote(node)]),
-      ],
-      post(`/groups/${encodeSegment(group)}/move`, node === undefined ? {} : { Node: node }),
-    ),
-    `move ${quoteName(group)}${node === undefined ? '' : ` to ${quoteName(node)}`}`,
-  );
-
-export const setGroupProperty = (group: string, name: string, value: unknown): Action =>
-  simulated(
-    createAction(
-      'Set',
-      `Set ${name} of ${group}`,
-      ['group set', shellQuote(group), formatAssignment(name, value)],
-      {
-        method: 'PATCH',
-        path: `/groups/${encodeSegment(group)}`,
-        body: { Properties: { [name]: value } },
-      },
-    ),
+  command(
+    node ?? 'Best Possible Node',
+    `Move ${group} to ${node ?? 'the best possible node'}`,
+    ['group move', group],
+    { node },
   );
 
 // ---- resources
 
 export const onlineResource = (resource: string): Action =>
-  simulated(
-    createAction(
-      'Bring Online',
-      `Bring ${resource} and its dependencies online`,
-      ['resource online', shellQuote(resource)],
-      post(`/resources/${encodeSegment(resource)}/online`, {}),
-    ),
-    `online ${quoteName(resource)}`,
+  command('Bring Online', `Bring ${resource} and its dependencies online`, [
+    'resource online',
+    resource,
+  ]);
+
+export const offlineResource = (resource: string, options?: { wait: boolean }): Action =>
+  command(
+    'Take Offline',
+    `Take ${resource} and its dependent resources offline`,
+    ['resource offline', resource],
+    options,
   );
 
-export const offlineResource = (resource: string): Action =>
-  simulated(
-    createAction(
-      'Take Offline',
-      `Take ${resource} and its dependent resources offline`,
-      ['resource offline', shellQuote(resource)],
-      post(`/resources/${encodeSegment(resource)}/offline`, {}),
-    ),
-    `offline ${quoteName(resource)}`,
-  );
+/** For a step that must not begin until the resource has stopped. */
+export const offlineAndWait = (resource: string): Action =>
+  withTimeout(WAIT_TIMEOUT_MS, offlineResource(resource, { wait: true }));
 
 export const failResource = (resource: string): Action =>
-  simulated(
-    createAction(
-      'Simulate Failure',
-      `Simulate a failure of ${resource} to test its restart policy`,
-      ['resource fail', shellQuote(resource)],
-      post(`/resources/${encodeSegment(resource)}/fail`, {}),
-    ),
-    `fail ${quoteName(resource)} on request`,
-  );
+  command('Simulate Failure', `Simulate a failure of ${resource} to test its restart policy`, [
+    'resource fail',
+    resource,
+  ]);
 
 export const restartResource = (resource: string): Action =>
-  simulated(
-    createAction(
-      'Restart',
-      `Take ${resource} offline, then bring it online`,
-      ['resource restart', shellQuote(resource)],
-      post('/commands', { Words: ['resource', 'restart', '--', resource] }),
-    ),
-    `restart ${quoteName(resource)}`,
-  );
-
-export const setResourceProperty = (resource: string, name: string, value: unknown): Action =>
-  simulated(
-    createAction(
-      'Set',
-      `Set ${name} of ${resource}`,
-      ['resource set', shellQuote(resource), formatAssignment(name, value)],
-      {
-        method: 'PATCH',
-        path: `/resources/${encodeSegment(resource)}`,
-        body: { Properties: { [name]: value } },
-      },
-    ),
-  );
-
-export const setResourceParameter = (resource: string, name: string, value: unknown): Action => ({
-  ...simulated(
-    createAction(
-      'Set',
-      `Set ${name} of ${resource}`,
-      ['resource params', shellQuote(resource), formatAssignment(name, value)],
-      {
-        method: 'PATCH',
-        path: `/resources/${encodeSegment(resource)}/parameters`,
-        body: { [name]: value },
-      },
-    ),
-  ),
-  followUp: restartForNewProperties(resource),
-});
+  command('Restart', `Take ${resource} offline, then bring it online`, [
+    'resource restart',
+    resource,
+  ]);
 
 export const restartForNewProperties = (resource: string): FollowUp => ({
   resource,
@@ -350,229 +286,122 @@ export const restartForNewProperties = (resource: string): FollowUp => ({
   label: `Restart ${resource}`,
 });
 
-export const setTypeProperty = (type: string, name: string, value: unknown): Action =>
-  createAction(
-    'Set',
-    `Set ${name} of ${type}`,
-    ['restype properties', shellQuote(type), formatAssignment(name, value)],
-    {
-      method: 'PATCH',
-      path: `/resource-types/${encodeSegment(type)}`,
-      body: { Properties: { [name]: value } },
-    },
-  );
-
 // ---- the lab
 
 export const killNode = (node: string): Action =>
-  simulated(
-    createAction(
-      'Kill',
-      `Simulate a power failure on ${node}`,
-      ['lab kill', shellQuote(node)],
-      post(`/lab/nodes/${encodeSegment(node)}/kill`),
-    ),
-    `kill ${quoteName(node)}`,
-  );
+  command('Kill', `Simulate a power failure on ${node}`, ['lab kill', node]);
 
 /** Kills the nodes simultaneously: one by one, dynamic quorum would let the rest survive. */
 export const killNodes = (nodes: readonly string[]): Action =>
-  simulated(
-    createAction(
-      'Kill',
-      `Simulate a power failure that affects ${nodes.join(' and ')} at the same time`,
-      ['lab kill', ...nodes.map(shellQuote)],
-      post('/lab/kill', { Nodes: nodes }),
-    ),
-    `kill ${nodes.map(quoteName).join(' ')}`,
-  );
+  command('Kill', `Simulate a power failure that affects ${nodes.join(' and ')} at the same time`, [
+    'lab kill',
+    ...nodes,
+  ]);
 
 export const freezeNode = (node: string): Action =>
-  simulated(
-    createAction(
-      'Freeze',
-      `Suspend every process on ${node}, as if the machine had hung`,
-      ['lab freeze', shellQuote(node)],
-      post(`/lab/nodes/${encodeSegment(node)}/freeze`),
-    ),
-    `freeze ${quoteName(node)}`,
-  );
+  command('Freeze', `Suspend every process on ${node}, as if the machine had hung`, [
+    'lab freeze',
+    node,
+  ]);
 
 export const thawNode = (node: string): Action =>
-  simulated(
-    createAction(
-      'Thaw',
-      `Resume the suspended processes on ${node}`,
-      ['lab thaw', shellQuote(node)],
-      post(`/lab/nodes/${encodeSegment(node)}/thaw`),
-    ),
-    `thaw ${quoteName(node)}`,
-  );
-
-/** How long the start of a node may take, in milliseconds: joining waits for a quorum. */
-const START_TIMEOUT_MS = 80_000;
+  command('Thaw', `Resume the suspended processes on ${node}`, ['lab thaw', node]);
 
 /** Starts a node whose store is damaged or lost, rebuilding it from the other nodes. */
 export const rebuildNode = (node: string): Action =>
-  createAction(
+  routed(
     'Rebuild',
     `Rebuild ${node} from the data on the other nodes, and keep its old store as a backup`,
-    ['lab start', shellQuote(node), '--rebuild'],
+    ['lab start', node, '--rebuild'],
     {
-      ...post(`/lab/nodes/${encodeSegment(node)}/start`, { Rebuild: true }),
+      ...request('POST', ['lab', 'nodes', node, 'start'], { Rebuild: true }),
       timeoutMs: START_TIMEOUT_MS,
     },
   );
 
 export const startNode = (node: string): Action =>
-  simulated(
-    createAction('Start', `Start ${node} again`, ['lab start', shellQuote(node)], {
-      ...post(`/lab/nodes/${encodeSegment(node)}/start`),
-      timeoutMs: START_TIMEOUT_MS,
-    }),
-    `start ${quoteName(node)}`,
-  );
+  withTimeout(START_TIMEOUT_MS, command('Start', `Start ${node} again`, ['lab start', node]));
 
 /** Makes a node form a cluster alone. A running node is stopped first, as Windows also requires. */
-export const forceQuorum = (node: string, isStopped: boolean): Action => ({
-  label: 'Force Quorum',
-  hint: `${node} forms a cluster alone, and its configuration becomes authoritative`,
-  command: `${isStopped ? '' : `cluster lab kill ${shellQuote(node)} && `}cluster node start ${shellQuote(node)} --force-quorum`,
-  lines: [...(isStopped ? [] : [`kill ${quoteName(node)}`]), `force ${quoteName(node)}`],
-  requests: [
-    ...(isStopped ? [] : [post(`/lab/nodes/${encodeSegment(node)}/kill`)]),
-    {
-      ...post(`/lab/nodes/${encodeSegment(node)}/start`, { ForceQuorum: true }),
-      timeoutMs: START_TIMEOUT_MS,
-    },
-  ],
-});
+export function forceQuorum(node: string, isStopped: boolean): Action {
+  const label = 'Force Quorum';
+  const hint = `${node} forms a cluster alone, and its configuration becomes authoritative`;
+  const start = command(label, hint, ['node start', node], { 'force-quorum': true });
+  const action = isStopped ? start : combine(label, hint, [killNode(node), start]);
+  return withTimeout(START_TIMEOUT_MS, action);
+}
 
 export const setStorage = (node: string, cut: boolean): Action =>
-  simulated(
-    createAction(
-      cut ? 'Cut storage' : 'Restore storage',
-      cut
-        ? `Disconnect ${node} from the disks and the witness`
-        : `Reconnect ${node} to the disks and the witness`,
-      [cut ? 'lab cut storage of' : 'lab restore storage of', shellQuote(node)],
-      { method: 'PUT', path: '/lab/storage', body: { Node: node, Cut: cut } },
-    ),
-    `${cut ? 'cut' : 'restore'} storage of ${quoteName(node)}`,
+  command(
+    cut ? 'Cut storage' : 'Restore storage',
+    cut
+      ? `Disconnect ${node} from the disks and the witness`
+      : `Reconnect ${node} to the disks and the witness`,
+    [cut ? 'lab cut storage of' : 'lab restore storage of', node],
   );
 
 export const killSite = (site: string): Action =>
-  simulated(
-    createAction(
-      `Kill site ${site}`,
-      `Simulate a power failure at ${site}`,
-      ['lab kill site', shellQuote(site)],
-      post(`/lab/sites/${encodeSegment(site)}`, { Action: 'Kill' }),
-    ),
-    `kill site ${quoteName(site)}`,
-  );
+  command(`Kill site ${site}`, `Simulate a power failure at ${site}`, ['lab kill site', site]);
 
 export const startSite = (site: string): Action =>
-  simulated(
-    createAction(
-      `Start site ${site}`,
-      `Restore the power at ${site}, and start its nodes`,
-      ['lab start site', shellQuote(site)],
-      {
-        ...post(`/lab/sites/${encodeSegment(site)}`, { Action: 'Start' }),
-        timeoutMs: START_TIMEOUT_MS,
-      },
-    ),
-    `start site ${quoteName(site)}`,
+  withTimeout(
+    START_TIMEOUT_MS,
+    command(`Start site ${site}`, `Restore the power at ${site}, and start its nodes`, [
+      'lab start site',
+      site,
+    ]),
   );
 
 /** Cuts or restores the link between two sites or, if `other` is null, all links of `site`. */
 export function setSiteLink(site: string, other: string | null, cut: boolean): Action {
-  const verb = cut ? 'cut' : 'restore';
   const ends = other === null ? [site] : [site, other];
   const links = other === null ? `all links to ${site}` : `the link between ${site} and ${other}`;
   const label = `${cut ? 'Cut' : 'Restore'} ${links}`;
-  return simulated(
-    createAction(
-      label,
-      label,
-      [`lab ${verb} site`, ...ends.map(shellQuote)],
-      post(`/lab/sites/${encodeSegment(site)}`, { Action: 'Cut', To: other, Cut: cut }),
-    ),
-    `${verb} site ${ends.map(quoteName).join(' ')}`,
-  );
+  return command(label, label, [cut ? 'lab cut site' : 'lab restore site', ...ends]);
 }
 
-export const cutWitness = (resource: string): Action =>
-  simulated(
-    createAction('Cut witness', 'Disconnect all nodes from the witness', ['lab cut witness'], {
-      method: 'PUT',
-      path: '/lab/storage',
-      body: { Device: resource, Cut: true },
-    }),
-    'cut witness',
-  );
+export const cutWitness = (): Action =>
+  command('Cut witness', 'Disconnect all nodes from the witness', ['lab cut witness']);
 
-export const restoreWitness = (resource: string): Action =>
-  simulated(
-    createAction('Restore witness', 'Reconnect all nodes to the witness', ['lab restore witness'], {
-      method: 'PUT',
-      path: '/lab/storage',
-      body: { Device: resource, Cut: false },
-    }),
-    'restore witness',
-  );
+export const restoreWitness = (): Action =>
+  command('Restore witness', 'Reconnect all nodes to the witness', ['lab restore witness']);
 
 export const setLink = (from: string, to: string, cut: boolean): Action =>
-  simulated(
-    createAction(
-      cut ? 'Cut' : 'Restore',
-      cut
-        ? `Block all traffic between ${from} and ${to}`
-        : `Restore the link between ${from} and ${to}`,
-      [cut ? 'lab cut' : 'lab restore', shellQuote(from), shellQuote(to)],
-      { method: 'PUT', path: '/lab/links', body: { From: from, To: to, Cut: cut, BothWays: true } },
-    ),
-    `${cut ? 'cut' : 'restore'} ${quoteName(from)} ${quoteName(to)}`,
+  command(
+    cut ? 'Cut' : 'Restore',
+    cut
+      ? `Block all traffic between ${from} and ${to}`
+      : `Restore the link between ${from} and ${to}`,
+    [cut ? 'lab cut' : 'lab restore', from, to],
   );
 
 /** Cuts the links between the sides at the same instant, and restores all other links. */
 export const partition = (sides: readonly string[][]): Action =>
-  simulated(
-    createAction(
-      'Partition',
-      'Split the network',
-      ['lab partition', sides.map((side) => side.map(shellQuote).join(' ')).join(" '|' ")],
-      { method: 'PUT', path: '/lab/partition', body: { Sides: sides } },
-    ),
-    `partition ${sides.map((side) => side.map(quoteName).join(' ')).join(' | ')}`,
-  );
+  command('Partition', 'Split the network', [
+    'lab partition',
+    ...sides.flatMap((side, i) => (i === 0 ? side : ['|', ...side])),
+  ]);
 
 /** The lab responds when it is ready. Its nodes may first have to wait a minute to rejoin. */
 const RESET_TIMEOUT_MS = 600_000;
 
 export const resetRunningLab = (): Action =>
-  createAction(
+  routed(
     'Reset',
     'Undo all faults, return each role to its starting node, and clear the incidents',
     ['lab reset'],
-    { ...post('/lab/reset'), timeoutMs: RESET_TIMEOUT_MS },
+    { ...request('POST', ['lab', 'reset']), timeoutMs: RESET_TIMEOUT_MS },
   );
 
 export const restoreStartingConfiguration = (): Action => ({
-  ...createAction(
+  ...routed(
     'Restore Starting Configuration',
     'Create the cluster again as it was when the lab was created',
     ['lab reset --configuration'],
-    { ...post('/lab/reset', { Configuration: true }), timeoutMs: RESET_TIMEOUT_MS },
+    { ...request('POST', ['lab', 'reset'], { Configuration: true }), timeoutMs: RESET_TIMEOUT_MS },
   ),
   warning:
     'All changes to the nodes, roles and settings are lost, as are the logs. The data on the disks is kept.',
   // Everything that this page has loaded belongs to the old cluster.
   finish: async () => location.reload(),
 });
-
-function formatAssignment(name: string, value: unknown): string {
-  const text = Array.isArray(value) ? value.join(',') : String(value === null ? '' : value);
-  return shellQuote(`${name}=${text}`);
-}

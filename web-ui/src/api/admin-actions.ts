@@ -2,36 +2,18 @@
  * Button actions (see `actions.ts`) for the object lists, the resource type and network pages, and
  * a resource's trace.
  */
-import { quote as shellQuote } from 'shlex';
-import { quoteName } from '../sim/scenario-lines';
-import { combine, offlineResource, simulated, waiting, type Action } from './actions';
-import { encodeSegment, type ApiRequest, type Method } from './client';
+import {
+  combine,
+  command,
+  offlineAndWait,
+  request,
+  routed,
+  setProperty,
+  withTimeout,
+  type Action,
+} from './actions';
+import type { ApiRequest } from './client';
 import type { EntryPointFault } from './types';
-
-/** How long a reload waits for each role to move away, in seconds. */
-const MOVE_WAIT_S = 60;
-
-/** `words` is the command line after `cluster`; all but the first element are quoted. */
-export function action(
-  label: string,
-  hint: string,
-  words: [string, ...string[]],
-  ...requests: ApiRequest[]
-): Action {
-  const [verb, ...args] = words;
-  return { label, hint, command: ['cluster', verb, ...args.map(shellQuote)].join(' '), requests };
-}
-
-export const request = (
-  method: Method,
-  segments: string[],
-  body?: unknown,
-  query = '',
-): ApiRequest => ({
-  method,
-  path: `/${segments.map(encodeSegment).join('/')}${query}`,
-  body,
-});
 
 // ---- renaming
 
@@ -43,88 +25,45 @@ export interface Renamable {
 
 export function renameObject({ kind, name }: Renamable, newName: string): Action {
   const hint = `Rename ${name} to ${newName}`;
-  const patch = (path: string[]) => request('PATCH', path, { Name: newName });
-  if (kind === 'cluster')
-    return simulated(action('Rename', hint, ['rename', newName], patch(['cluster'])));
-
-  const collection = kind === 'interface' ? 'network-interfaces' : `${kind}s`;
-  return simulated(
-    action('Rename', hint, [`${kind} rename`, name, newName], patch([collection, name])),
-  );
+  if (kind === 'cluster') return command('Rename', hint, ['rename', newName]);
+  return command('Rename', hint, [`${kind} rename`, name, newName]);
 }
 
 // ---- deleting
 
 export const deleteGroup = (group: string): Action =>
-  simulated(
-    action(
-      'Remove',
-      `Remove ${group} and all its resources`,
-      ['group delete', group, '--force'],
-      request('DELETE', ['groups', group], undefined, '?force=true'),
-    ),
-    `delete ${quoteName(group)} force`,
-  );
+  command('Remove', `Remove ${group} and all its resources`, ['group delete', group], {
+    force: true,
+  });
 
 export const deleteResource = (resource: string): Action =>
-  simulated(
-    action(
-      'Remove',
-      `Remove ${resource} and its properties`,
-      ['resource delete', resource],
-      request('DELETE', ['resources', resource]),
-    ),
-    `delete ${quoteName(resource)}`,
-  );
+  command('Remove', `Remove ${resource} and its properties`, ['resource delete', resource]);
 
 /** The cluster deletes only a resource that has stopped. */
 export const stopAndDeleteResource = (resource: string): Action =>
   combine('Remove', `Take ${resource} offline and remove it`, [
-    simulated(waiting(offlineResource(resource))),
-    simulated(deleteResource(resource)),
+    offlineAndWait(resource),
+    deleteResource(resource),
   ]);
 
 export const evictNode = (node: string): Action => ({
-  ...simulated(
-    action(
-      'Evict',
-      `Evict ${node} from the cluster`,
-      ['node evict', node],
-      request('DELETE', ['nodes', node]),
-    ),
-    `evict ${quoteName(node)}`,
-  ),
+  ...command('Evict', `Evict ${node} from the cluster`, ['node evict', node]),
   warning: `${node} will no longer vote or host roles. To use the node again, add it back to the cluster.`,
 });
 
 // ---- group sets and affinity rules
 
-/** The noun in the `cluster` command. The REST path uses its plural. */
+/** The noun in the `cluster` command. */
 export type CollectionKind = 'group-set' | 'affinity-rule';
 
 export const createGroupSet = (name: string): Action =>
-  action(
-    'Create',
-    `Create the set ${name}`,
-    ['group-set create', name],
-    request('POST', ['group-sets'], { Name: name }),
-  );
+  command('Create', `Create the set ${name}`, ['group-set create', name]);
 
 export const createAffinityRule = (name: string, type: string): Action =>
-  action(
-    'Create',
-    `Create the rule ${name}`,
-    ['affinity-rule create', name, '--type', type],
-    request('POST', ['affinity-rules'], { Name: name, RuleType: type }),
-  );
+  command('Create', `Create the rule ${name}`, ['affinity-rule create', name], { type });
 
 export const deleteCollection = (kind: CollectionKind, name: string): Action =>
-  action(
-    'Delete',
-    `Delete ${name} but keep its roles`,
-    [`${kind} delete`, name],
-    request('DELETE', [`${kind}s`, name]),
-  );
+  command('Delete', `Delete ${name} but keep its roles`, [`${kind} delete`, name]);
 
 export const setMembership = (
   kind: CollectionKind,
@@ -132,37 +71,27 @@ export const setMembership = (
   group: string,
   isMember: boolean,
 ): Action =>
-  action(
+  command(
     `${isMember ? 'Add' : 'Remove'} ${group}`,
     isMember ? `Add ${group} to ${name}` : `Remove ${group} from ${name}`,
     [`${kind} ${isMember ? 'add' : 'remove'}`, name, group],
-    request(isMember ? 'PUT' : 'DELETE', [`${kind}s`, name, 'groups', group]),
   );
 
 // ---- networks
 
 export const setNetworkOrder = (networks: string[]): Action =>
-  action(
-    'Give top priority',
-    `Use the networks in this order: ${networks.join(', ')}`,
-    ['network priority', ...networks],
-    request('PUT', ['networks'], networks),
-  );
+  command('Give top priority', `Use the networks in this order: ${networks.join(', ')}`, [
+    'network priority',
+    ...networks,
+  ]);
 
 export const setNetworkProperty = (network: string, name: string, value: unknown): Action =>
-  simulated(
-    action(
-      'Set',
-      `Set ${name} of ${network}`,
-      ['network properties', network, `${name}=${String(value ?? '')}`],
-      request('PATCH', ['networks', network], { Properties: { [name]: value } }),
-    ),
-  );
+  setProperty(['network properties', network], ['networks', network], name, value);
 
 // ---- resource types
 
 export const registerType = (type: string, library: string): Action =>
-  action(
+  routed(
     'Register',
     `Register ${type} with the cluster`,
     ['restype register', type, '--dll', library],
@@ -170,28 +99,26 @@ export const registerType = (type: string, library: string): Action =>
   );
 
 export const unregisterType = (type: string): Action =>
-  action(
-    'Unregister',
-    `Unregister ${type} but keep its library on disk`,
-    ['restype unregister', type],
-    request('DELETE', ['resource-types', type]),
-  );
+  command('Unregister', `Unregister ${type} but keep its library on disk`, [
+    'restype unregister',
+    type,
+  ]);
 
-/**
- * Reloads the library on every node where it is idle. `groups` are moved first, so that the library
- * is idle on the nodes that hosted them.
- */
-export const reloadType = (type: string, groups: readonly string[] = []): Action =>
-  action(
-    'Reload the library',
-    'Load the latest build from disk. Running roles move to another node, where they restart with the new build',
-    ['restype reload', type],
-    ...groups.map((group) => ({
-      ...request('POST', ['groups', group, 'move'], {}, `?wait=${MOVE_WAIT_S}`),
-      timeoutMs: (MOVE_WAIT_S + 5) * 1000,
-    })),
-    request('POST', ['resource-types', type, 'reload']),
-  );
+/** The service responds when it has moved or restarted every role that uses the library. */
+const RELOAD_TIMEOUT_MS = 3_600_000;
+
+export const reloadType = (type: string): Action => ({
+  ...withTimeout(
+    RELOAD_TIMEOUT_MS,
+    command(
+      'Reload the library',
+      'Load the latest build from disk. Each running role moves to another node, or restarts if it cannot move',
+      ['restype reload', type],
+    ),
+  ),
+  lines: undefined,
+  showsNote: true,
+});
 
 export const typeKeyPath = (type: string): string =>
   `/registry?key=${encodeURIComponent(`ResourceTypes\\${type}`)}`;
@@ -206,7 +133,7 @@ const setTypeValue = (
 });
 
 export const setCallGuard = (type: string, mode: string): Action =>
-  action(
+  routed(
     'Set',
     `Choose what happens when ${type} makes a forbidden API call`,
     ['dll guard', type, mode],
@@ -214,7 +141,7 @@ export const setCallGuard = (type: string, mode: string): Action =>
   );
 
 export const setVerifier = (type: string, isOn: boolean): Action =>
-  action(
+  routed(
     isOn ? 'Turn on' : 'Turn off',
     'The change takes effect the next time each resource comes online',
     ['dll verifier', type, isOn ? 'on' : 'off'],
@@ -224,7 +151,7 @@ export const setVerifier = (type: string, isOn: boolean): Action =>
 // ---- entry points
 
 export const callHealthCheck = (resource: string, entryPoint: 'LooksAlive' | 'IsAlive'): Action =>
-  action(
+  routed(
     entryPoint,
     `Call ${entryPoint} now. The cluster treats the call as a regular health check`,
     ['resource call', resource, entryPoint],
@@ -232,18 +159,14 @@ export const callHealthCheck = (resource: string, entryPoint: 'LooksAlive' | 'Is
   );
 
 export const terminateResource = (resource: string): Action =>
-  simulated(
-    action(
-      'Terminate',
-      `Take ${resource} offline without a clean stop`,
-      ['resource call', resource, 'Terminate'],
-      request('POST', ['resources', resource, 'offline'], { Force: true }),
-    ),
-    `offline ${quoteName(resource)} force`,
-  );
+  command('Terminate', `Take ${resource} offline without a clean stop`, [
+    'resource call',
+    resource,
+    'Terminate',
+  ]);
 
 export const sendControlCode = (resource: string, code: number): Action =>
-  action(
+  routed(
     'Send',
     `Send the control code to ${resource}`,
     ['resource control', resource, `0x${code.toString(16).padStart(8, '0')}`],
@@ -255,23 +178,18 @@ export function injectFault(resource: string, fault: EntryPointFault): Action {
   if (fault.Fault === 'Fail') value = [String(fault.Code)];
   else if (fault.Fault === 'Delay') value = [`${fault.DelayMs}ms`];
 
-  const options = [
-    ...(fault.Once ? ['--once'] : []),
-    ...(fault.Nodes ?? []).flatMap((node) => ['--node', node]),
-  ];
-
-  return action(
+  return command(
     'Inject',
     `Inject a fault into the ${fault.EntryPoint} entry point of ${resource}`,
-    ['resource fault', resource, fault.EntryPoint, fault.Fault.toLowerCase(), ...value, ...options],
-    request('POST', ['resources', resource, 'faults'], fault),
+    ['resource fault', resource, fault.EntryPoint, fault.Fault.toLowerCase(), ...value],
+    { once: fault.Once, node: fault.Nodes },
   );
 }
 
 export const clearFaults = (resource: string): Action =>
-  action(
+  command(
     'Remove',
     'Remove all injected faults and release any blocked calls',
-    ['resource fault', resource, '--clear'],
-    request('DELETE', ['resources', resource, 'faults']),
+    ['resource fault', resource],
+    { clear: true },
   );

@@ -4,6 +4,7 @@
  * A refusal by the service and an unreachable service mean different things to the user, so they
  * are separate errors.
  */
+import type { Schemas } from './types';
 
 /** Base path of the API on the page's origin. */
 export const API = '/api/v1';
@@ -54,8 +55,8 @@ export class UnreachableError extends Error {
 /** Takes the place of the service while a simulation is shown. */
 export interface Simulation {
   send(request: ApiRequest): Promise<unknown>;
-  /** Runs the scenario lines of an action. */
-  run(lines: string[]): Promise<void>;
+  /** Runs the lines of an action. Calls `onFailure` when playback reaches a failed verdict. */
+  run(lines: string[], onFailure: (failure: Schemas['RefusalView']) => void): Promise<void>;
 }
 
 export const interceptor: { handler: Simulation | null } = { handler: null };

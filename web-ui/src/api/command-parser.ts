@@ -2,14 +2,13 @@
  * Commands that are typed into the search field. The field recognises only a command's name, and
  * the cluster parses the rest. A test of the command line generates `commands.json`.
  */
-import { quote as shellQuote, split } from 'shlex';
+import { join as shellJoin, split } from 'shlex';
 import COMMANDS from '../../commands.json';
-import type { Action } from './actions';
-import { REQUEST_TIMEOUT_MS } from './client';
+import { fromWords, withTimeout, type Action } from './actions';
 
 export const COMMAND_LINES = COMMANDS.flatMap(({ Forms }) => Forms);
-/** The cluster shortens a longer `--wait` to this. */
-const MAX_WAIT_MS = 300_000;
+/** A procedure such as `restype reload` waits for each of its steps. */
+const TIMEOUT_MS = 3_600_000;
 
 /** Splits a line like a shell; an unclosed quote ends at the end of the line. */
 export function splitArgs(line: string): string[] {
@@ -46,7 +45,7 @@ export interface TypedCommand {
  * The action that sends a line to the cluster, or null if the line is not a command or is still
  * incomplete.
  */
-export function parseCommand(line: string, isLab: boolean): TypedCommand | null {
+export function parseCommand(line: string): TypedCommand | null {
   const typed = splitArgs(line);
   const hasProgram = typed[0] === 'cluster';
   const args = hasProgram ? typed.slice(1) : typed;
@@ -68,18 +67,11 @@ export function parseCommand(line: string, isLab: boolean): TypedCommand | null 
     definition?.Forms.every((form) => form.split(' ').length > definition.Words.length) ?? false;
   if (needsArguments && words.length === definition?.Words.length) return null;
 
-  const label = words.map(shellQuote).join(' ');
-  const command = `cluster ${label}`;
-  const path = isLab ? '/lab/commands' : '/commands';
-  const timeoutMs = MAX_WAIT_MS + REQUEST_TIMEOUT_MS;
+  const label = shellJoin(words);
+  const action = withTimeout(TIMEOUT_MS, fromWords(label, label, words));
   return {
-    action: {
-      label,
-      hint: label,
-      command,
-      requests: [{ method: 'POST', path, body: { Words: words }, timeoutMs }],
-      lines: [isShort ? line.trim() : command],
-    },
+    // A simulation also has faults that are not commands, such as `kill monitor of "Disk 1"`.
+    action: isShort ? { ...action, lines: [line.trim()] } : action,
     isCertain: definition !== undefined && !isShort && (hasProgram || definition.Words.length > 1),
   };
 }

@@ -1,11 +1,12 @@
 /** Actions, as in `actions.ts`, that manage a lab's nodes and disks. */
-import { action, request } from './admin-actions';
 import {
   combine,
-  offlineResource,
+  command,
+  offlineAndWait,
   onlineResource,
-  simulated,
-  waiting,
+  request,
+  routed,
+  withTimeout,
   type Action,
 } from './actions';
 import type { Group, Resource } from './types';
@@ -14,23 +15,19 @@ import type { Group, Resource } from './types';
 const JOIN_TIMEOUT_MS = 90_000;
 
 /** If `name` is empty, the lab chooses one. The name of an evicted node makes that node rejoin. */
-export const addNode = (name: string, subnets: readonly number[] = []): Action =>
-  action(
-    'Add',
-    `Start ${name || 'a new node'} and add it to the cluster`,
-    [
-      'lab add',
-      ...(name === '' ? [] : [name]),
-      ...subnets.flatMap((subnet) => ['--subnet', String(subnet)]),
-    ],
-    {
-      ...request('POST', ['lab', 'nodes'], { Name: name || null, Subnets: subnets }),
-      timeoutMs: JOIN_TIMEOUT_MS,
-    },
-  );
+export function addNode(name: string, subnets: readonly number[] = []): Action {
+  const hint = `Start ${name || 'a new node'} and add it to the cluster`;
+  const names = name === '' ? [] : [name];
+  const action = command('Add', hint, ['lab add', ...names], { subnet: subnets.map(String) });
+  if (subnets.length === 0) return withTimeout(JOIN_TIMEOUT_MS, action);
+
+  // `/lab/commands` refuses `--subnet`.
+  const add = request('POST', ['lab', 'nodes'], { Name: name || null, Subnets: subnets });
+  return withTimeout(JOIN_TIMEOUT_MS, { ...action, steps: [add], lines: undefined });
+}
 
 export const removeNode = (name: string): Action =>
-  action(
+  routed(
     'Remove',
     `Delete ${name}'s node folder and log`,
     ['lab remove', name],
@@ -38,7 +35,7 @@ export const removeNode = (name: string): Action =>
   );
 
 export const placeWitness = (site: string): Action =>
-  action(
+  routed(
     'Move',
     `Move the witness to ${site}`,
     ['lab site', site, '--witness'],
@@ -47,15 +44,14 @@ export const placeWitness = (site: string): Action =>
 
 /** Unplugs or plugs in a node's cable to the lab's network with this number. */
 export const setCable = (node: string, network: number, cut: boolean): Action =>
-  action(
+  command(
     cut ? 'Unplug cable' : 'Plug in cable',
     cut ? `Disconnect ${node} from this network` : `Reconnect ${node} to this network`,
     [`lab ${cut ? 'cut' : 'restore'} network ${network} of`, node],
-    request('PUT', ['lab', 'cables'], { Node: node, Network: network, Cut: cut }),
   );
 
 export const attachDisk = (): Action =>
-  action(
+  routed(
     'Attach a spare disk',
     'Attach an empty disk to all nodes',
     ['lab add-disk'],
@@ -63,7 +59,7 @@ export const attachDisk = (): Action =>
   );
 
 export const addDisk = (disk: string): Action =>
-  action(
+  routed(
     'Add Disk',
     `Add ${disk} to Available Storage and bring the disk online`,
     ['disk add', disk],
@@ -75,42 +71,37 @@ export function assignDisk(
   disk: Pick<Resource, 'Name' | 'State' | 'OwnerNode'>,
   group: Pick<Group, 'Name' | 'OwnerNode'>,
 ): Action {
-  const move = simulated(
-    action(
-      `Assign to ${group.Name}`,
-      `Move ${disk.Name} to ${group.Name}`,
-      ['resource move-group', disk.Name, group.Name],
-      request('POST', ['resources', disk.Name, 'group'], { Group: group.Name }),
-    ),
-  );
+  const move = command(`Assign to ${group.Name}`, `Move ${disk.Name} to ${group.Name}`, [
+    'resource move-group',
+    disk.Name,
+    group.Name,
+  ]);
   if (disk.OwnerNode === group.OwnerNode || disk.State === 'Offline') return move;
 
   // A running resource cannot join a group that is on another node.
-  const stop = simulated(waiting(offlineResource(disk.Name)));
-  const start = simulated(onlineResource(disk.Name));
-  return combine(move.label, move.hint, [stop, move, start]);
+  return combine(move.label, move.hint, [
+    offlineAndWait(disk.Name),
+    move,
+    onlineResource(disk.Name),
+  ]);
 }
 
 export const shareDisk = (resource: string): Action =>
-  action(
-    'Add to Cluster Shared Volumes',
-    `Mount ${resource} on every node`,
-    ['disk share', resource],
-    request('POST', ['resources', resource, 'share'], {}),
-  );
+  command('Add to Cluster Shared Volumes', `Mount ${resource} on every node`, [
+    'disk share',
+    resource,
+  ]);
 
 export const unshareDisk = (resource: string): Action =>
-  action(
+  command(
     'Remove from Cluster Shared Volumes',
     `Return ${resource} to Available Storage. Its files are kept`,
     ['disk unshare', resource],
-    request('POST', ['resources', resource, 'unshare'], {}),
   );
 
 export const setRedirectedAccess = (volume: string, isOn: boolean): Action =>
-  action(
+  command(
     `Turn ${isOn ? 'on' : 'off'} redirected access`,
     isOn ? `Access ${volume} through its coordinator` : `Access ${volume} directly`,
-    ['group params', volume, `RedirectedAccess=${Number(isOn)}`],
-    request('PATCH', ['groups', volume, 'parameters'], { RedirectedAccess: Number(isOn) }),
+    ['group params', volume, `RedirectedAccess:DWORD=${Number(isOn)}`],
   );

@@ -236,7 +236,7 @@ export function search(query: string, extras: SearchExtras): SearchResult[] {
     )
     .sort((a, b) => tier(a) - tier(b) || rank(a) - rank(b));
 
-  const command = parseCommand(query, cluster.lab !== null);
+  const command = parseCommand(query);
   const created = createdObject(query);
   const typed = command && {
     text: command.action.label,

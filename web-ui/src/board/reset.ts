@@ -25,7 +25,7 @@ export function resetLab(): Action {
       label: 'Reset',
       hint: 'Start the simulation again without any faults',
       command: '# start the simulation again',
-      requests: [],
+      steps: [],
       finish: () => sim.reset(),
     };
 

@@ -53,7 +53,7 @@
     label: 'Set',
     hint: `Set ${name} of ${keyPath}`,
     command: `cluster registry set ${shellQuote(keyPath)} ${shellQuote(name)} ${shellQuote(formatValue(value))} --type ${type}`,
-    requests: [
+    steps: [
       {
         method: 'PUT',
         path: apiPath,
@@ -65,7 +65,7 @@
     label: 'Delete',
     hint: `Delete the value ${name}`,
     command: `cluster registry delete ${shellQuote(keyPath)} ${shellQuote(name)}`,
-    requests: [{ method: 'DELETE', path: `${apiPath}&value=${encodeURIComponent(name)}` }],
+    steps: [{ method: 'DELETE', path: `${apiPath}&value=${encodeURIComponent(name)}` }],
   });
 
   function edit(value: Value | null): void {

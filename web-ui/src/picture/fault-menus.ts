@@ -51,14 +51,13 @@ export const isWitnessCut = (): boolean =>
 
 /** Includes the faults of the witness's site if that site has no nodes, and thus no side. */
 export function witnessMenu(): MenuItem[] {
-  const resource = cluster.quorum?.Witness?.Resource;
-  if (resource === undefined) return [];
+  if (cluster.quorum?.Witness?.Resource === undefined) return [];
 
   const ownSite = cluster.sites.find((site) => site.Witness && site.Nodes.length === 0);
   return [
     isWitnessCut()
-      ? { key: 'witness', icon: 'heal', action: actions.restoreWitness(resource) }
-      : { key: 'witness', icon: 'bolt', action: actions.cutWitness(resource) },
+      ? { key: 'witness', icon: 'heal', action: actions.restoreWitness() }
+      : { key: 'witness', icon: 'bolt', action: actions.cutWitness() },
     ...(ownSite === undefined ? [] : siteMenu(ownSite.Name)),
     ...witnessMoves().map((item, i) => ({ ...item, startsSection: i === 0 })),
   ];

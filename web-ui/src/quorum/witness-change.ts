@@ -1,41 +1,31 @@
-/** The requests that select each kind of witness. The service carries out the steps. */
+/** The actions that select each kind of witness. The service carries out the steps. */
 import {
   combine,
+  command,
+  request,
+  routed,
   setQuorum,
-  waiting,
+  WAIT_TIMEOUT_MS,
+  withTimeout,
   WITNESS_TIMEOUT_MS,
-  WITNESS_WAIT_S,
   type Action,
   type QuorumModel,
 } from '../api/actions';
-import { action, request } from '../api/admin-actions';
-import { quoteName } from '../sim/scenario-lines';
-
-const put = (segments: string[], body: unknown) => ({
-  ...request('PUT', segments, body, `?wait=${WITNESS_WAIT_S}`),
-  timeoutMs: WITNESS_TIMEOUT_MS,
-});
 
 /** Adds a spare disk to the cluster as `resource`, and makes it the witness. */
 export function useSpareDisk(model: QuorumModel, resource: string, disk: string): Action {
-  const add = action(
-    '',
-    '',
-    ['disk add', disk, '--name', resource],
-    request('POST', ['disks', disk, 'resource'], { Name: resource }),
-  );
-  return combine('Apply', 'Configure the witness', [waiting(add), setQuorum(model, resource)]);
+  const add = routed('', '', ['disk add', disk, '--name', resource, '--wait'], {
+    ...request('POST', ['disks', disk, 'resource'], { Name: resource }, '?wait=60'),
+    timeoutMs: WAIT_TIMEOUT_MS,
+  });
+  return combine('Apply', 'Configure the witness', [add, setQuorum(model, resource)]);
 }
 
-export const useShare = (path: string): Action => ({
-  ...action(
-    'Apply',
-    'Configure the witness',
-    ['quorum set', '--file-share-witness', path],
-    put(['quorum'], { SharePath: path }),
-  ),
-  lines: [`cluster quorum set --file-share-witness ${quoteName(path)}`],
-});
+export const useShare = (path: string): Action =>
+  withTimeout(
+    WITNESS_TIMEOUT_MS,
+    command('Apply', 'Configure the witness', ['quorum set'], { 'file-share-witness': path }),
+  );
 
 export interface StorageAccount {
   AccountName: string;
@@ -57,10 +47,8 @@ export function useCloudWitness(account?: StorageAccount): Action {
           '--endpoint',
           account.Endpoint,
         ];
-  return action(
-    'Apply',
-    '',
-    ['quorum set', '--cloud-witness', ...options],
-    put(['quorum', 'cloud-witness'], { ...account }),
-  );
+  return routed('Apply', '', ['quorum set', '--cloud-witness', ...options], {
+    ...request('PUT', ['quorum', 'cloud-witness'], { ...account }, '?wait=10'),
+    timeoutMs: WITNESS_TIMEOUT_MS,
+  });
 }

@@ -6,7 +6,7 @@ import { SvelteSet } from 'svelte/reactivity';
 import { errorText } from '../api/error-text';
 import { interceptor, Refusal, type ApiRequest } from '../api/client';
 import { parseLab, parseNotices, parseSnapshot } from '../api/parse-responses';
-import type { Snapshot } from '../api/types';
+import type { Schemas, Snapshot } from '../api/types';
 import { cluster } from '../stores/cluster.svelte';
 import { LAB_SOURCE, mergeNotices, type HistoryEntry } from '../timeline/event-history';
 import type { ReportData } from '../report/report-source.svelte';
@@ -142,6 +142,8 @@ class SimStore {
   #workers: EngineWorker[] = [];
   #nextId = 1;
   #openRequest: OpenRequest | null = null;
+  /** Reports the failure of the user's last command. It is called at most once. */
+  #onFailure: FailureListener | null = null;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   /** Shows a scenario from its beginning. `endsWithScript`: no time passes after its last line. */
@@ -254,7 +256,7 @@ class SimStore {
   }
 
   /** Performs an action at the moment shown, and plays its consequences. */
-  async run(lines: string[]): Promise<void> {
+  async run(lines: string[], onFailure: FailureListener | null = null): Promise<void> {
     const wasPlaying = this.isPlaying;
     try {
       await this.#perform(lines, () => lines.some(isConfiguration));
@@ -262,7 +264,19 @@ class SimStore {
       if (wasPlaying && this.now < this.end) this.play();
       throw error;
     }
+
+    this.#onFailure = onFailure;
+    this.#reportFailure();
     if (this.now < this.end) this.play();
+  }
+
+  /** Reports a failed command once the moment of its verdict is shown. */
+  #reportFailure(): void {
+    const verdict = this.timeline?.commandFailure;
+    if (verdict == null || this.now < verdict.at) return;
+
+    this.#onFailure?.(verdict.failure);
+    this.#onFailure = null;
   }
 
   /** Starts the simulation again without its faults. Configuration changes are kept. */
@@ -310,6 +324,7 @@ class SimStore {
     this.#snapshot = snapshot === null ? null : { ...snapshot, Lab: lab };
 
     this.#publish();
+    this.#reportFailure();
     if (this.currentFault !== null) void this.#forecast(this.currentFault);
     this.#keepShownForecast();
   }
@@ -431,7 +446,7 @@ class SimStore {
 
     interceptor.handler = {
       send: (request) => this.#handleRequest(request),
-      run: (lines) => this.run(lines),
+      run: (lines, onFailure) => this.run(lines, onFailure),
     };
 
     await this.seek(0);
@@ -443,6 +458,7 @@ class SimStore {
   #setTimeline(timeline: SimTimeline): void {
     meanings.learn(timeline.steps);
     this.timeline = timeline;
+    this.#onFailure = null;
     this.#notices = mergeNotices([], parseNotices(timeline.notices), Infinity);
   }
 
@@ -519,6 +535,8 @@ class SimStore {
   }
 }
 
+type FailureListener = (failure: Schemas['RefusalView']) => void;
+
 /** Scenario lines to forecast, after those of `setup`. */
 interface Question {
   setup: string[];
@@ -527,7 +545,7 @@ interface Question {
 const questionKey = ({ setup, lines }: Question) => JSON.stringify([setup, lines]);
 
 const isConfiguration = (line: string) => meanings.of(line)?.Class === 'Configuration';
-const isJoin = (line: string) => line.startsWith('join ');
+const isJoin = (line: string) => /^(join|cluster lab add)\b/.test(line);
 /** Configuration changes as scenario lines, without the time that passed between them. */
 const setupLines = (actions: readonly SimAction[]) =>
   actions.flatMap(({ text }) => (isJoin(text) ? [text, 'until settled'] : [text]));

@@ -1,6 +1,6 @@
-/** The faults suggested as "what if" questions, as scenario lines. */
+/** The faults suggested as "what if" questions, as the lines that their buttons send. */
+import { killNodes, setLink } from '../api/actions';
 import type { Snapshot } from '../api/types';
-import { quoteName } from './scenario-lines';
 
 /** Further nodes have the button only in their rows. */
 const MAX_KILL_SUGGESTIONS = 5;
@@ -17,14 +17,17 @@ export function runningNodes(snapshot: Snapshot | null): string[] {
  * nodes that are down.
  */
 export function suggestFaults(running: readonly string[], all: readonly string[]): string[][] {
-  const kills = running.slice(0, MAX_KILL_SUGGESTIONS).map((node) => [`kill ${quoteName(node)}`]);
-  const [first, second, third] = running.map(quoteName);
-  if (first === undefined || second === undefined) return kills;
-  if (third === undefined) return [...kills, [`cut ${first} ${second}`]];
+  const kill = (...nodes: string[]) => killNodes(nodes).command;
+  const cut = (from: string, to: string) => setLink(from, to, true).command;
 
-  const others = all.map(quoteName).filter((node) => node !== first);
+  const kills = running.slice(0, MAX_KILL_SUGGESTIONS).map((node) => [kill(node)]);
+  const [first, second, third] = running;
+  if (first === undefined || second === undefined) return kills;
+  if (third === undefined) return [...kills, [cut(first, second)]];
+
+  const others = all.filter((node) => node !== first);
   // Cut each link, because a `partition` line would also restore the cut links within each side.
-  return [...kills, [`kill ${first} ${second}`], others.map((node) => `cut ${first} ${node}`)];
+  return [...kills, [kill(first, second)], others.map((node) => cut(first, node))];
 }
 
 /** `n1 dies`; the cuts of all links of one node are named as one fault. */
@@ -34,13 +37,16 @@ export function describeFault(
   describeAction: (line: string) => string,
 ): string {
   const cutNodes = lines.map(
-    (line) => /^cut (?!storage |site |network )(\S+) \S+$/.exec(line)?.[1],
+    (line) => /^(?:cluster lab )?cut (?!storage |site |network )(\S+) \S+$/.exec(line)?.[1],
   );
   const coversAllLinks = lines.length > 1 && lines.length >= nodeCount - 1;
   if (coversAllLinks && cutNodes.every((node) => node !== undefined && node === cutNodes[0]))
-    return `${cutNodes[0]?.replaceAll('"', '')} is cut off`;
+    return `${cutNodes[0]?.replace(/["']/g, '')} is cut off`;
   // A running node is killed first, so that it can start with forced quorum.
-  if (lines.length === 2 && lines[0]?.replace(/^kill /, 'force ') === lines[1])
-    return describeAction(lines[1] ?? '');
+  const forced = lines[0]?.replace(
+    /^cluster lab kill (.+)/,
+    'cluster node start $1 --force-quorum',
+  );
+  if (lines.length === 2 && forced === lines[1]) return describeAction(lines[1] ?? '');
   return lines.map(describeAction).join(' and ');
 }

@@ -6,6 +6,7 @@
  * without the engine's help. Unchanged pages are shared between snapshots.
  */
 
+import type { Schemas } from '../api/types';
 import type { History } from '../timeline/history';
 import { simulatorStatus, UNAVAILABLE_TITLES } from './simulator-status';
 
@@ -18,6 +19,8 @@ export interface Progress {
   Notices: unknown[];
   Steps: StepResult[];
   Failures: string[];
+  /** The verdict on the user's last command, if it has failed since the previous call. */
+  CommandFailure: Schemas['RefusalView'] | null;
 }
 /** What an action does (browser-sim/src/meaning.rs). */
 export interface Meaning {
@@ -44,6 +47,8 @@ export interface SimTimeline {
   text: string;
   log: string[];
   failures: string[];
+  /** When and why the command that began this timeline fails, if it does. */
+  commandFailure: { at: number; failure: Schemas['RefusalView'] } | null;
 }
 export type OpenRequest =
   | { Open: { text: string } }
@@ -119,6 +124,7 @@ export class SimRun {
   #snapshots: MemorySnapshot[] = [];
   #notices: { at: number; notice: unknown }[] = [];
   #steps: StepResult[] = [];
+  #commandFailure: SimTimeline['commandFailure'] = null;
   now = 0;
 
   constructor(private readonly module: WebAssembly.Module) {
@@ -141,11 +147,12 @@ export class SimRun {
     this.#notices = [];
     this.#steps = [];
     this.#snapshots = [];
+    this.#commandFailure = null;
     this.now = this.call<Progress>(request).Now;
     return this.runAhead(endsWithScript);
   }
 
-  /** Runs scenario lines at the current time, discarding the previous future. */
+  /** Runs scenario lines until one fails, discarding the previous future. */
   perform(lines: readonly string[]): SimTimeline {
     this.#snapshots = this.#snapshots.filter((snapshot) => snapshot.at < this.now);
     this.#saveSnapshot();
@@ -156,10 +163,13 @@ export class SimRun {
     };
     this.#notices = [...before.notices];
     this.#steps = [...before.steps];
+    this.#commandFailure = null;
 
     try {
-      for (const line of lines)
-        this.#recordProgress(this.call<Progress>({ ExecuteLine: { line } }));
+      for (const line of lines) {
+        const progress = this.#recordProgress(this.call<Progress>({ ExecuteLine: { line } }));
+        if (progress.CommandFailure !== null) break;
+      }
     } catch (error) {
       this.#notices = before.notices;
       this.#steps = before.steps;
@@ -220,6 +230,7 @@ export class SimRun {
       text,
       log,
       failures: progress.Failures,
+      commandFailure: this.#commandFailure,
     };
   }
 
@@ -231,6 +242,8 @@ export class SimRun {
       })),
     );
     this.#steps.push(...progress.Steps);
+    if (progress.CommandFailure !== null)
+      this.#commandFailure = { at: progress.Now, failure: progress.CommandFailure };
     this.now = progress.Now;
     return progress;
   }

@@ -3,6 +3,8 @@ import { errorText } from '../api/error-text';
 import { interceptor, Refusal, send, UnreachableError } from '../api/client';
 import type { Action, FollowUp } from '../api/actions';
 import type { Renamable } from '../api/admin-actions';
+import { awaitFailure, CommandFailure, sendCommand, type Accepted } from '../api/commands';
+import { cluster } from './cluster.svelte';
 import { router } from './router.svelte';
 
 /** The row of the board that is open. */
@@ -25,7 +27,7 @@ function parseSelection(text: string | null): Selection | null {
 export interface CommandRecord {
   id: number;
   command: string;
-  outcome: 'sent' | 'accepted' | 'refused' | 'unknown' | 'unreachable';
+  outcome: 'sent' | 'accepted' | 'failed' | 'refused' | 'unknown' | 'unreachable';
   /** The command went to a simulation, and not to the live cluster. */
   isSimulated: boolean;
 }
@@ -80,8 +82,8 @@ class UiStore {
   }
 
   /**
-   * Sends the action's requests and records the outcome. Returns true if it was accepted; otherwise
-   * a toast says why not.
+   * Sends the action and records the outcome. Returns true if it was accepted; otherwise a toast
+   * says why not. A command that fails later also gets a toast.
    */
   async perform(action: Action): Promise<boolean> {
     try {
@@ -95,7 +97,7 @@ class UiStore {
 
   /**
    * Like `perform`, for a form that shows the problem next to a field. `response` answers the last
-   * request.
+   * step.
    */
   async attempt(action: Action): Promise<{ response: unknown; problem: string | null }> {
     try {
@@ -109,19 +111,35 @@ class UiStore {
     this.commandPreview = null;
     const id = this.record(action.command, 'sent');
 
+    const reportFailure = (failure: CommandFailure) => {
+      this.#setOutcome(id, 'failed');
+      this.#showError(action, failure);
+    };
+
     try {
-      let response: unknown = null;
+      let response: Accepted | null = null;
       if (interceptor.handler !== null && action.lines !== undefined)
-        await interceptor.handler.run(action.lines);
-      else for (const request of action.requests) response = await send(request);
+        await interceptor.handler.run(action.lines, (view) =>
+          reportFailure(new CommandFailure(view)),
+        );
+      else
+        for (const step of action.steps)
+          response =
+            'words' in step
+              ? await sendCommand(step, cluster.lab !== null)
+              : ((await send(step)) as Accepted | null);
       await action.finish?.();
       this.#setOutcome(id, 'accepted');
 
-      const note = (response as { Note?: unknown } | null | undefined)?.Note;
-      if (typeof note === 'string') this.showNote(action.command, note, action.followUp);
+      if (response?.Note != null && !action.showsNote)
+        this.showNote(action.command, response.Note, action.followUp);
+      // The button is free again while the command is pending.
+      if (response?.WaitToken != null)
+        void awaitFailure(response.WaitToken).then((failure) => failure && reportFailure(failure));
       return response;
     } catch (error) {
-      if (error instanceof Refusal)
+      if (error instanceof CommandFailure) this.#setOutcome(id, 'failed');
+      else if (error instanceof Refusal)
         this.#setOutcome(id, error.isOutcomeUnknown ? 'unknown' : 'refused');
       else this.#setOutcome(id, 'unreachable');
       throw error;
@@ -165,9 +183,10 @@ class UiStore {
     this.toasts = this.toasts.filter((toast) => !toast.isError);
   }
 
+  /** Only the verdict changes an outcome again. In a simulation, it may even arrive first. */
   #setOutcome(id: number, outcome: CommandRecord['outcome']): void {
     this.commands = this.commands.map((record) =>
-      record.id === id ? { ...record, outcome } : record,
+      record.id === id && record.outcome !== 'failed' ? { ...record, outcome } : record,
     );
   }
 
@@ -191,6 +210,10 @@ class UiStore {
         name,
         typeof value === 'string' ? value : JSON.stringify(value),
       ]);
+    } else if (error instanceof CommandFailure) {
+      const { Name, Code } = error.failure;
+      toast.code = Name === undefined ? '' : `${Name} (${Code})`;
+      toast.text = error.message;
     } else if (error instanceof UnreachableError) {
       toast.title = 'No response';
       toast.text = error.message;

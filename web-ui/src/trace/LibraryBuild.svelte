@@ -3,8 +3,8 @@
 -->
 <script lang="ts">
   import { reloadType } from '../api/admin-actions';
+  import type { Accepted } from '../api/commands';
   import type { Library, Versions } from '../api/types';
-  import { cluster } from '../stores/cluster.svelte';
   import { Refreshed } from '../stores/refreshed.svelte';
   import { ui } from '../stores/ui.svelte';
   import { href } from '../ui/routes';
@@ -17,9 +17,9 @@
   const POLL_MS = 3000;
 
   const versions = new Refreshed<Versions>(() => '/dll/versions', POLL_MS);
-  const ofType = (all: Versions | null) =>
-    (all?.Libraries ?? []).filter(({ ResourceType }) => ResourceType === type);
-  const libraries = $derived(ofType(versions.value));
+  const libraries = $derived(
+    (versions.value?.Libraries ?? []).filter(({ ResourceType }) => ResourceType === type),
+  );
   /** One library for each distinct digest. */
   const builds = $derived([
     ...new Map(libraries.map((library) => [library.Digest, library])).values(),
@@ -36,46 +36,10 @@
 
     isBusy = true;
     outcome = null;
-    outcome = await loadNewBuild();
+    const { response, problem } = await ui.attempt(reloadType(type));
+    outcome = { text: problem ?? (response as Accepted).Note ?? '', isBad: problem !== null };
     await versions.refresh();
     isBusy = false;
-  }
-
-  /**
-   * Follows the steps of `cluster restype reload`: first reloads the library where it is idle, and
-   * only if that works, moves the roles that still use the old build.
-   */
-  async function loadNewBuild(): Promise<NonNullable<typeof outcome>> {
-    const first = await ui.attempt(reloadType(type));
-    if (first.problem !== null) return { text: first.problem, isBad: true };
-
-    const loaded = ofType(first.response as Versions);
-    if (loaded.length === 0)
-      return {
-        text: 'Nothing was reloaded, because no resource of this type is using the library.',
-        isBad: true,
-      };
-
-    const outdated = loaded.filter(({ Newest }) => Newest === false);
-    const idle = outdated.filter(({ InUse }) => !InUse);
-    if (idle.length > 0)
-      return {
-        text: `The new build failed to load on ${nodesOf(idle)}. Nothing was interrupted.`,
-        isBad: true,
-      };
-
-    const groups = [
-      ...new Set(outdated.flatMap(({ Resource }) => cluster.resource(Resource)?.OwnerGroup ?? [])),
-    ];
-    if (groups.length === 0) return { text: 'Reloaded. Nothing was interrupted.', isBad: false };
-
-    const { problem } = await ui.attempt(reloadType(type, groups));
-    return problem === null
-      ? { text: `Reloaded after moving ${formatList(groups)}.`, isBad: false }
-      : {
-          text: `${problem} Restart any resources that still use the old build to load the new one.`,
-          isBad: true,
-        };
   }
 </script>
 
@@ -91,7 +55,7 @@
   {/each}
   {#if isOutdated}<p><b>A different build</b> is on disk.</p>{/if}
   <p role="status" class:error-text={outcome?.isBad} data-testid="reload-outcome">
-    {outcome?.text}
+    <span class="report">{outcome?.text}</span>
     {#if outcome?.isBad}<a href={href(['log', 'cluster'], { text: '[RHS]' })}>See the log</a>{/if}
   </p>
 </div>
@@ -113,6 +77,9 @@
     margin-right: 0.75rem;
     font-size: 0.8125rem;
     color: var(--soft);
+  }
+  .report {
+    white-space: pre-line;
   }
   b {
     color: var(--ink);

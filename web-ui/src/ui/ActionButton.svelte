@@ -4,7 +4,6 @@
   import type { Action } from '../api/actions';
   import { cluster } from '../stores/cluster.svelte';
   import { ui } from '../stores/ui.svelte';
-  import { sim } from '../sim/sim.svelte';
   import Icon from './Icon.svelte';
 
   interface Props {
@@ -47,7 +46,7 @@
   let preview: string | null = null;
 
   function showPreview(): void {
-    preview = (sim.isActive ? action.lines?.join('; ') : null) ?? action.command;
+    preview = action.command;
     ui.commandPreview = preview;
   }
 

@@ -14,6 +14,7 @@
   const OUTCOMES: Record<CommandRecord['outcome'], { icon: string; tone: string; text: string }> = {
     sent: { icon: 'dots', tone: 'busy', text: 'sent' },
     accepted: { icon: 'check', tone: 'good', text: 'accepted' },
+    failed: { icon: 'cross', tone: 'bad', text: 'failed' },
     refused: { icon: 'cross', tone: 'bad', text: 'refused' },
     unknown: { icon: 'question', tone: 'warn', text: 'outcome unknown' },
     unreachable: { icon: 'alert', tone: 'bad', text: 'no response' },

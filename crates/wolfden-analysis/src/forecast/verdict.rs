@@ -120,11 +120,9 @@ pub fn verdict(
     let is_same_state = changed_at.is_none_or(|at| at + LEAD_MS >= from)
         && history.from <= forecast.time
         && !has_changed(history, forecast.time, from.saturating_sub(LEAD_MS));
-    let join_ms = if forecast.lines.iter().any(|line| line.starts_with("force ")) {
-        FORCED_JOIN_MS
-    } else {
-        JOIN_MS
-    };
+    let forces_quorum =
+        |line: &String| line.starts_with("force ") || line.contains(" --force-quorum");
+    let join_ms = if forecast.lines.iter().any(forces_quorum) { FORCED_JOIN_MS } else { JOIN_MS };
     if !is_same_state || !forecast.cause.as_ref()?.matches(incident, from, join_ms) {
         return None;
     }

@@ -28,7 +28,7 @@
     .filter(({ State }) => sim.isActive || State === 'Online')
     .map(({ Name }) => `fail ${quoteName(Name)}`);
   const sections = Object.entries({
-    Witness: linesOf(witness === undefined ? [] : [actions.cutWitness(witness)]),
+    Witness: linesOf(witness === undefined ? [] : [actions.cutWitness()]),
     Sites: linesOf([
       ...sites.map(actions.killSite),
       ...sites.map((site) => actions.setSiteLink(site, null, true)),
