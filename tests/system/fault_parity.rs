@@ -3,6 +3,12 @@
 //! A case is a cluster and some steps, which inject faults and undo them. After each step, the
 //! cluster settles. The lab must then have the simulator's quorum, owners and states, and must have
 //! logged the same event IDs. No expected value is written down here.
+//!
+//! The cases below cover every kind of fault once. [`sequences`] combines commands and faults at
+//! random.
+
+mod generator;
+mod sequences;
 
 use std::collections::BTreeSet;
 

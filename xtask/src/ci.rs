@@ -124,7 +124,7 @@ const SMOKE_TESTS: [&str; 3] = [
 const FULL_ENVIRONMENT: [(&str, &str); 2] =
     [("WOLFDEN_SEEDS", "15"), ("WOLFDEN_HISTORY_STORMS", "88")];
 /// The same for `--long`.
-const LONG_ENVIRONMENT: [(&str, &str); 12] = [
+const LONG_ENVIRONMENT: [(&str, &str); 13] = [
     ("WOLFDEN_HISTORY_STORMS", "2000"),
     ("WOLFDEN_ARBITRATION_SEEDS", "2000"),
     ("WOLFDEN_VERIFIER_RUNS", "3"),
@@ -132,6 +132,7 @@ const LONG_ENVIRONMENT: [(&str, &str); 12] = [
     ("WOLFDEN_ROLE_STORMS", "200"),
     ("WOLFDEN_SWEEP_STRIDE", "1"),
     ("WOLFDEN_SEEDS", "500"),
+    ("WOLFDEN_SEQUENCES", "40"),
     ("WOLFDEN_CHAOS_SECONDS", "180"),
     ("WOLFDEN_CHAOS_MODELS", "3 5 disk share"),
     ("WOLFDEN_LEAK_CYCLES", "1000"),

@@ -1,0 +1,321 @@
+//! The differential test: generated sequences of commands and faults, each with `--wait`.
+//!
+//! Most disagreements need two or three commands in a row. A sequence runs in a lab, through the
+//! command line, and is checked in two ways:
+//!
+//! 1. Nothing changes after a command has returned.
+//! 2. The same lines, as a scenario, fail in the same places and pass through the same states.
+//!
+//! The first check also runs in the simulator alone, where a sequence takes milliseconds.
+
+use std::collections::BTreeSet;
+use std::process::Command;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use wolfden_api::Millis;
+use wolfden_sim::World;
+use wolfden_test_wait::wait_for;
+use wolfden_tests::artifacts;
+use wolfden_tests::lab::{Lab, run_cli};
+use wolfden_tests::test_dir::TestDir;
+
+use super::generator::{CLUSTER_FILE, Design, Generator, Timing};
+
+const COMMANDS: usize = 12;
+/// The limit of each `--wait` in a lab. Only a role that waits for an offline role reaches it.
+const WAIT_S: u32 = 20;
+/// The default limit of `--wait`.
+const DEFAULT_WAIT_S: u32 = 60;
+
+/// How many sequences each test runs, unless `WOLFDEN_SEQUENCES` asks for more in labs.
+const LAB_SEQUENCES: u64 = 1;
+const SIMULATED_SEQUENCES: u64 = 40;
+/// The seeds are divided among this many tests, which run at the same time.
+const LAB_TESTS: u64 = 4;
+
+#[test]
+fn lab_and_scenario_agree_1() {
+    compare_sequences(0);
+}
+
+#[test]
+fn lab_and_scenario_agree_2() {
+    compare_sequences(1);
+}
+
+#[test]
+fn lab_and_scenario_agree_3() {
+    compare_sequences(2);
+}
+
+#[test]
+fn lab_and_scenario_agree_4() {
+    compare_sequences(3);
+}
+
+#[test]
+fn nothing_changes_after_a_simulated_command_with_lab_timing() {
+    check_simulated_sequences(Timing::Lab);
+}
+
+#[test]
+fn nothing_changes_after_a_simulated_command_with_windows_timing() {
+    check_simulated_sequences(Timing::Windows);
+}
+
+fn setting(name: &str) -> Option<u64> {
+    std::env::var(name).ok().map(|value| value.parse().expect("a number"))
+}
+
+fn first_seed() -> u64 {
+    setting("WOLFDEN_FIRST_SEED").unwrap_or(1)
+}
+
+fn compare_sequences(share: u64) {
+    let count = setting("WOLFDEN_SEQUENCES").unwrap_or(LAB_SEQUENCES * LAB_TESTS);
+    let seeds = (0..count).filter(|index| index % LAB_TESTS == share).map(|i| first_seed() + i);
+    let reports: Vec<String> = seeds.filter_map(|seed| compare_sequence(seed).err()).collect();
+    assert!(reports.is_empty(), "{}", reports.join("\n\n"));
+}
+
+/// The error is a report with a scenario that repeats the sequence.
+fn compare_sequence(seed: u64) -> Result<(), String> {
+    let test_dir = TestDir::new();
+    let mut generator = Generator::new(seed, Timing::Lab, test_dir.path());
+    // Longer than it takes to detect a failure, between sites too.
+    let watch_ms = if generator.design().has_sites { 4000 } else { 2000 };
+    let mut lines = Vec::new();
+    for _ in 0..COMMANDS {
+        lines.push(generator.run_next(WAIT_S).0);
+        generator.let_time_pass(Millis(watch_ms));
+    }
+    let design = generator.design();
+
+    let mut up = Command::new(artifacts::cluster());
+    up.args(["up", "--wait", "60", "--port", "0", "--dir"]).arg(test_dir.lab_dir());
+    up.arg(test_dir.path().join(CLUSTER_FILE));
+    let lab = Lab::start(&test_dir, up);
+
+    let mut scenario = vec![format!("setup {CLUSTER_FILE}"), "begin".to_owned()];
+    let mut problems = Vec::new();
+    let mut failed_in_lab = BTreeSet::new();
+    for line in lines {
+        let words: Vec<&str> =
+            line.split(' ').skip(1).map(|word| word.trim_matches('\'')).collect();
+        let output = run_cli(&test_dir, &[&["--cluster", lab.url()], &words[..]].concat());
+        let facts = observe(&lab, design);
+
+        scenario.push(line);
+        let number = scenario.len();
+        if !output.status.success() {
+            failed_in_lab.insert(number);
+            let error = String::from_utf8_lossy(&output.stderr).replace('\n', " ");
+            scenario.push(format!("# In the lab: {}", error.trim()));
+        }
+        scenario.extend(facts.expected.iter().map(|fact| format!("expect {fact}")));
+        scenario.push(format!("wait {watch_ms}ms"));
+
+        let watch = Duration::from_millis(watch_ms);
+        let later = wait_for(watch, || Some(observe(&lab, design)).filter(|later| *later != facts));
+        if let Some(later) = later {
+            problems.push(format!(
+                "line {number}: after it returned, {}",
+                facts.describe_change(&later)
+            ));
+            break;
+        }
+    }
+    lab.shutdown();
+
+    for (number, text) in super::run(&test_dir, &scenario.join("\n"), &[]).failures {
+        if !failed_in_lab.remove(&number) {
+            problems.push(format!("line {number}: only in the simulator: {text}"));
+        }
+    }
+    problems
+        .extend(failed_in_lab.iter().map(|number| format!("line {number}: fails only in the lab")));
+    if problems.is_empty() { Ok(()) } else { Err(report(seed, design, &problems, &scenario)) }
+}
+
+fn report(seed: u64, design: &Design, problems: &[String], scenario: &[String]) -> String {
+    let file = std::fs::read_to_string(design.folder.join(CLUSTER_FILE)).expect("it was written");
+    format!(
+        "seed {seed}:\n{}\n\nTo repeat it, set WOLFDEN_FIRST_SEED={seed} and WOLFDEN_SEQUENCES=1. Or \
+         save these files, and run the scenario with and without --real.\n\n\
+         ---- slow.sh\n#!/bin/sh\n[ \"$1\" = Online ] && sleep 1\nexit 0\n\
+         ---- {CLUSTER_FILE}\n{file}---- sequence.scenario\n{}",
+        problems.join("\n"),
+        scenario.join("\n")
+    )
+}
+
+/// What a user can see of a cluster, as conditions of the scenario language.
+#[derive(Default, PartialEq)]
+struct Facts {
+    /// Those about quorum, the nodes and the roles, which the scenario must share.
+    expected: BTreeSet<String>,
+    /// Those about the core groups, the networks and the processes.
+    other: BTreeSet<String>,
+}
+
+impl Facts {
+    fn describe_change(&self, later: &Facts) -> String {
+        let all = |facts: &Facts| &facts.expected | &facts.other;
+        let (before, after) = (all(self), all(later));
+        format!("{:?} changed to {:?}", &before - &after, &after - &before)
+    }
+}
+
+fn observe(lab: &Lab, design: &Design) -> Facts {
+    let text = |value: &Value| value.as_str().expect("text").to_owned();
+    let list = |path: &str| lab.get(path).as_array().expect("a list").clone();
+
+    let mut facts = Facts::default();
+    for node in lab.get("/lab")["Nodes"].as_array().expect("a list") {
+        facts.other.insert(format!("{} is {}", text(&node["Name"]), text(&node["Process"])));
+    }
+
+    // Without quorum, the states depend on the node that answers.
+    let quorum = lab.request("GET", "/quorum?consistent=true", json!(null)).body;
+    if quorum["Quorate"] != true {
+        facts.expected.extend(design.nodes.iter().map(|node| format!("quorum lost at {node}")));
+        return facts;
+    }
+
+    let voters = quorum["Voters"].as_array().expect("a list").iter().filter(|v| v["Vote"] == 1);
+    let mut voters: Vec<String> = voters.map(|voter| text(&voter["Node"])).collect();
+    voters.extend((quorum["Witness"]["DynamicWeight"] == 1).then(|| "witness".to_owned()));
+    facts.expected.insert(format!("votes {}", voters.join(" ")));
+    for node in list("/nodes") {
+        facts.expected.insert(format!("{} {}", text(&node["Name"]), text(&node["State"])));
+    }
+
+    for object in list("/groups").into_iter().chain(list("/resources")) {
+        let name = text(&object["Name"]);
+        let fact = format!("{name} {} on {}", text(&object["State"]), text(&object["OwnerNode"]));
+        let is_role = design.roles.iter().any(|role| name.starts_with(role));
+        if is_role { &mut facts.expected } else { &mut facts.other }.insert(fact);
+    }
+    for object in list("/networks").into_iter().chain(list("/network-interfaces")) {
+        facts.other.insert(format!("{} {}", text(&object["Name"]), text(&object["State"])));
+    }
+    facts
+}
+
+/// Also checks that no wait with the default limit runs out; but see [`may_run_out`].
+fn check_simulated_sequences(timing: Timing) {
+    let count = setting("WOLFDEN_SEQUENCES").map_or(SIMULATED_SEQUENCES, |count| count * 10);
+    let mut reports = Vec::new();
+    for seed in first_seed()..first_seed() + count {
+        let test_dir = TestDir::new();
+        let mut generator = Generator::new(seed, timing, test_dir.path());
+        let mut scenario = vec![format!("setup {CLUSTER_FILE}"), "begin".to_owned()];
+
+        for _ in 0..COMMANDS {
+            let next_restart = time_to_restart(generator.world());
+            let began = generator.world().now();
+            let (line, failure) = generator.run_next(DEFAULT_WAIT_S);
+            let timeout = failure.filter(|text| text.contains("timed out"));
+            if timeout.is_some() && may_run_out(&line, generator.world()) {
+                break;
+            }
+            // A service that happened to restart during the command is no consequence of it.
+            let duration = generator.world().now().since(began);
+            let has_restarted = next_restart.is_some_and(|delay| delay <= duration);
+            scenario.push(line);
+
+            let before = observe_simulation(generator.world());
+            let watch = time_to_watch(generator.world());
+            generator.let_time_pass(watch);
+            scenario.push(format!("wait {}ms", watch.0));
+            let after = observe_simulation(generator.world());
+            let change = (before != after && !has_restarted)
+                .then(|| format!("after the last command, {}", before.describe_change(&after)));
+
+            if let Some(problem) = timeout.or(change) {
+                reports.push(report(seed, generator.design(), &[problem], &scenario));
+                break;
+            }
+        }
+    }
+    assert!(reports.is_empty(), "{}", reports.join("\n\n"));
+}
+
+/// Whether the cluster itself needs more than a minute for the command that has just run.
+fn may_run_out(line: &str, world: &World) -> bool {
+    // A node that stops spends up to three detection times trying to hand over its vote.
+    if line.contains(" stop ") {
+        return true;
+    }
+    match world.quorate_state() {
+        // A witness cannot leave while the cluster needs its vote.
+        Some(state) if state.quorum.witness.as_ref().is_some_and(|w| w.is_leaving) => true,
+        // These wait for GroupDependencyTimeout and for ClusterGroupWaitDelay.
+        Some(state) => {
+            state.groups_awaiting_providers().any(|waiting| waiting.is_blocked)
+                || state.shutdown.wait_until.or(state.cold_start.wait_until).is_some()
+        }
+        // Enough votes do not make a quorum if the node with the witness has an old database.
+        None => {
+            line.contains(" start ")
+                || world
+                    .machines()
+                    .values()
+                    .any(|m| m.is_responsive() && m.hosted_witness.is_some())
+        }
+    }
+}
+
+/// Three failure detection times, or less if a timer that `--wait` does not await is due sooner.
+fn time_to_watch(world: &World) -> Millis {
+    let Some(state) = world.newest_state() else { return Millis(0) };
+    let blocked = state.groups_awaiting_providers().filter(|waiting| waiting.is_blocked);
+    let retries = state.resources.values().filter_map(|resource| resource.retry_at);
+    let quarantines = state.nodes.values().filter_map(|node| node.quarantined_until);
+    let timers = blocked.map(|waiting| waiting.until).chain(retries).chain(quarantines);
+
+    let due = timers.map(|at| at.since(world.now())).chain(time_to_restart(world)).min();
+    let before_due_ms = due.map_or(u64::MAX, |due| due.0.saturating_sub(1000));
+    Millis(before_due_ms.min(3 * state.config.detection_time().0))
+}
+
+/// The time until the next restart of a service that has lost quorum.
+fn time_to_restart(world: &World) -> Option<Millis> {
+    let delays = world.machines().values().filter_map(|machine| {
+        Some(machine.engine.as_ref()?.restart_time()?.since(machine.clock(world.now())))
+    });
+    delays.min()
+}
+
+fn observe_simulation(world: &World) -> Facts {
+    let mut facts = BTreeSet::new();
+    for machine in world.machines().values() {
+        let running = machine.instances.values().filter(|instance| instance.is_running).count();
+        // A quarantined node makes contact without joining, and one that rejoins only restarts.
+        let is_quarantined = world.newest_state().is_some_and(|s| s.is_quarantined(machine.id));
+        let is_in_grace = machine
+            .engine
+            .as_ref()
+            .is_some_and(|engine| engine.is_in_grace(machine.clock(world.now())));
+        let has_quorum = (machine.is_quorate(world.now()) || is_in_grace) && !is_quarantined;
+        let status = (machine.is_responsive() || machine.rejoining.is_some(), has_quorum, running);
+        facts.insert(format!("{} (runs, has quorum, resources): {status:?}", machine.name));
+    }
+
+    if let Some(state) = world.quorate_state() {
+        facts.insert(format!("votes {:?}", state.votes_in_force().voters()));
+        for node in state.nodes.values() {
+            facts.insert(format!("{} {:?}", node.config.name, node.state));
+        }
+        for resource in state.resources.values() {
+            let owner = state.node_name(state.groups[&resource.group].owner);
+            facts.insert(format!("{} {:?} on {owner}", resource.config.name, resource.state));
+        }
+        for network in &state.config.networks {
+            let interfaces = state.nodes.keys().map(|node| state.interface_state(network, *node));
+            facts.insert(format!("{} {:?}", network.name, interfaces.collect::<Vec<_>>()));
+        }
+    }
+    Facts { other: facts, ..Facts::default() }
+}
