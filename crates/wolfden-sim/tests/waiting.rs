@@ -140,6 +140,13 @@ fn long_timers_are_reported_instead_of_awaited() {
 }
 
 #[test]
+fn node_that_forces_quorum_after_a_stop_is_the_only_voter() {
+    let lines =
+        "cluster stop --wait; cluster node start n1 --force-quorum --wait 200; expect votes n1";
+    check(WEB, lines, None);
+}
+
+#[test]
 fn wait_that_runs_out_fails_and_says_what_is_pending() {
     let line = "cluster group move Web n2 --wait 1";
     check(WEB, line, Some((line, "'App' is still OnlinePending")));

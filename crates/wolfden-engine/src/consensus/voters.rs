@@ -140,11 +140,6 @@ impl ClusterState {
             health = limit_health(health, self, reports);
         }
 
-        // Forcing quorum has replaced the voters at once, which the state may not show yet.
-        if self.quorum.forced_by.is_some() {
-            return false;
-        }
-
         let may_vote = match health {
             WitnessHealth::Healthy => true,
             WitnessHealth::Unknown => current.witness_has_vote(),

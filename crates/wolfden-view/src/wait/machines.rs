@@ -149,9 +149,7 @@ impl Machines {
             pending.extend(self.can_form_quorum(state).then_some(Pending::Quorum));
             return pending;
         }
-        if state.quorum.forced_by.is_none() {
-            pending.extend(self.quorum_change(state));
-        }
+        pending.extend(self.quorum_change(state));
 
         // The nodes do not monitor every link, so a cut or a repair may never show. The full quiet
         // period is long enough for those that do.

@@ -188,9 +188,16 @@ impl ClusterState {
     /// publish.
     pub fn on_voters_changed(&mut self, index: u64, voters: &Voters) -> Vec<crate::Notice> {
         self.applied = self.applied.max(index);
-        let before = std::mem::replace(&mut self.quorum.voters, voters.clone());
-
         let mut effects = Effects::new(index, self.at);
+        self.set_voters(voters, &mut effects);
+        self.retire_leaving_witness(&mut effects);
+        self.recent_notices.record(&effects.notices);
+        effects.notices
+    }
+
+    /// Replaces the voter set, and logs each vote that moves.
+    fn set_voters(&mut self, voters: &Voters, effects: &mut Effects) {
+        let before = std::mem::replace(&mut self.quorum.voters, voters.clone());
         let removed = before.voters.difference(&voters.voters).map(|v| (*v, false));
         let added = voters.voters.difference(&before.voters).map(|v| (*v, true));
         for (voter, has_vote) in removed.chain(added) {
@@ -201,10 +208,6 @@ impl ClusterState {
             effects.log(Level::Information, Component::Quorum, None, text).change =
                 self.vote_change(voter, has_vote);
         }
-
-        self.retire_leaving_witness(&mut effects);
-        self.recent_notices.record(&effects.notices);
-        effects.notices
     }
 
     /// Removes a leaving witness once it has lost its vote, and installs its successor.
@@ -449,6 +452,12 @@ impl ClusterState {
 
         self.quorum.lineage = lineage;
         self.quorum.forced_by = Some(node);
+        // Forcing has made this node the only voter without a log entry, so the state may not know.
+        if let Some(voter) = self.nodes.get(&node).map(|node| node.voter)
+            && !self.quorum.voters.voters.iter().eq([&voter])
+        {
+            self.set_voters(&Voters { voters: [voter].into(), ..Voters::default() }, effects);
+        }
         // No other node can become a member before this node does, so this node must not stay
         // quarantined.
         if self.is_quarantined(node) {
