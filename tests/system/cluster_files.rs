@@ -4,7 +4,7 @@ use wolfden_test_requirements::requires;
 
 use crate::platforms::run;
 
-const HELPERS: &str = r#"
+pub(crate) const HELPERS: &str = r#"
 examples=$SOURCE/examples/clusters
 up() { cluster up --port 0 --detach "$@"; }
 fails() { if "$@" >failure 2>&1; then cat failure; return 1; fi; cat failure; }

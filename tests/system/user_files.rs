@@ -2,6 +2,7 @@
 
 use wolfden_test_requirements::requires;
 
+use crate::cluster_files::HELPERS;
 use crate::platforms::run;
 
 /// Fills the folder `project` with decoys that have Wolfden's own file names, and enters it.
@@ -32,6 +33,18 @@ plant shared/util.c shared/temp/n1/notes check/list n1/notes n1/log/service.err 
     lab.lock lab.log nodes.json.tmp subnets.json authority.pem cluster.token open-dashboard.html \
     identity.json.tmp store.new/list run/nginx.pid log/cluster.log wine/list cmrp.json file-server.login \
     one_owner.scenario one_owner.trusted.scenario one_owner-2.trusted.scenario demo/main.c bin/cluster key lock
+"#;
+
+/// A cluster file with a disk and a script.
+const PROJECT: &str = r#"
+cat >cluster.toml <<'END'
+cluster.timing = "lab"
+nodes = [{ name = "n1" }, { name = "n2" }]
+lab.files."job.sh" = "exit 0"
+[[groups]]
+name = "Files"
+resources = [{ name = "Data", type = "Physical Disk" }]
+END
 "#;
 
 #[requires(namespaces, ip)]
@@ -132,4 +145,164 @@ END
 
         shows "give the full path: $PWD/script" cluster dll test clusres.dll --type 'Generic Script' \
             --only polls --property ScriptFilepath=./script"#]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
+fn failed_start_keeps_the_disks_that_were_there() {
+    run(&[
+        HELPERS,
+        PROJECT,
+        r#"
+        up cluster.toml --dir lab
+        echo kept >lab/shared/disks/data/file
+        cluster down
+        rm -r lab/n*
+        cat >>cluster.toml <<'END'
+[quorum]
+type = "NodeAndDiskMajority"
+[[groups]]
+name = "Cluster Group"
+resources = [{ name = "Witness", type = "Physical Disk", parameters.DiskPath = "/no/such/folder" }]
+END
+        fails up cluster.toml --dir lab
+        grep kept lab/shared/disks/data/file
+        test ! -e lab/n1
+
+        fails up cluster.toml --dir new
+        test ! -e new"#,
+    ]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
+fn nothing_is_written_or_deleted_through_a_link_or_a_mount() {
+    run(&[
+        HELPERS,
+        PROJECT,
+        r#"
+        up cluster.toml --dir lab
+        cluster down
+        mkdir mine
+        for file in shared/job.sh lab.log authority.pem n1/log/service.err; do
+            echo kept >"mine/${file##*/}"
+            ln -sf "$PWD/mine/${file##*/}" "lab/$file"
+        done
+        up --dir lab
+        cluster lab reset --configuration
+        mount --bind mine lab/shared/disks/disk1
+        cluster down --delete
+        test "$(cat mine/* | grep -c -x kept)" = 4"#,
+    ]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
+fn path_through_a_missing_folder_does_not_pass_for_a_new_one() {
+    run(&[
+        HELPERS,
+        r#"
+        mkdir -p project/shared
+        fails up --dir build/../project
+        test "$(ls project)" = shared
+
+        export WOLFDEN_SDK_DIR=$PWD/sdk
+        cluster restype new Foo
+        echo '// mine' >foo/src/lib.rs
+        fails cluster restype new Foo --dir out/..
+        grep mine foo/src/lib.rs"#,
+    ]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
+fn backup_and_original_are_not_taken_for_a_labs_own_nodes() {
+    run(&[
+        HELPERS,
+        PROJECT,
+        r#"
+        up cluster.toml --dir lab
+        cluster down
+        cp -a lab/n1 lab/n1-backup
+        rm lab/nodes.json
+        mv lab/n2 elsewhere
+        ln -s "$PWD/elsewhere" lab/n2
+
+        cp -a lab copy
+        fails up --dir copy --as-copy | grep 'is a link'
+        up --dir lab
+        cluster down --delete
+        test -e lab/n1-backup/identity.json"#,
+    ]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
+fn reset_copes_with_a_folder_that_cannot_be_deleted() {
+    run(&[
+        HELPERS,
+        PROJECT,
+        r#"
+        up cluster.toml --dir lab
+        mkdir -p mine lab/n2/home/cache
+        echo kept >mine/file
+        mount --bind mine lab/n2/home/cache
+        cluster lab reset --configuration
+        shows '^Files .* Online' cluster group list
+        grep kept mine/file
+        cluster down"#,
+    ]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
+fn next_start_finishes_an_interrupted_reset() {
+    run(&[
+        HELPERS,
+        PROJECT,
+        r#"
+        up cluster.toml --dir lab --json >started
+        cluster group create Extra
+        touch lab/n1/old
+        cluster lab reset --configuration &
+        timeout 90 sh -c 'while [ -e lab/n1/old ]; do :; done'
+        kill -KILL "$(grep -oP '"ProcessId": \K[0-9]+' started)"
+        wait
+
+        up --dir lab
+        test "$(cluster node list | grep -c ' Up')" = 2
+        shows '^Files .* Online' cluster group list
+        fails cluster group show Extra
+        cluster down"#,
+    ]);
+}
+
+#[requires(namespaces, ip, curl)]
+#[test]
+fn client_belongs_to_the_labs_owner_and_stops_with_the_lab() {
+    run(&[
+        HELPERS,
+        PROJECT,
+        r#"
+        cat >>cluster.toml <<'END'
+[client]
+resource = "Data"
+probe = true
+command = "PASSWORD=secret; test ! -e hang || exec sleep 601"
+END
+        up cluster.toml --dir lab
+        cluster lab client
+        token=$(cluster token create Guest --read-only --json | grep -oP '"Token": "\K[^"]+')
+        touch hang
+        eventually pgrep -fx 'sleep 601'
+
+        # A reader's request returns at once, because it runs nothing.
+        CLUSTER_TOKEN=$token timeout 8 cluster lab client >seen
+        CLUSTER_TOKEN=$token cluster export >>seen
+        fails grep secret seen
+
+        cluster down
+        is_gone() { ! pgrep -fx 'sleep 601'; }
+        eventually is_gone"#,
+    ]);
 }

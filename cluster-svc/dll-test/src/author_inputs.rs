@@ -4,9 +4,8 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, TcpListener};
-use std::os::unix::process::CommandExt;
 use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::process::Child;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
@@ -253,12 +252,11 @@ impl HelperCommands {
         let output =
             File::options().create(true).append(true).open(folders.root().join(OUTPUT_FILE))?;
 
-        let mut command = Command::new("sh");
-        command.args(["-c", KILL_ON_EOF_WRAPPER, "sh", line]).process_group(0);
+        let mut command = wolfden_os::programs::tethered_shell(line);
         command
             .env(TEST_DIR_VARIABLE, folders.common())
             .env(DISK_VARIABLE, folders.disk(&provider_disk(1))?);
-        command.stdin(Stdio::piped()).stdout(output.try_clone()?).stderr(output);
+        command.stdout(output.try_clone()?).stderr(output);
         if let Some(wine) = wine {
             wine.join(&mut command);
         }
@@ -308,12 +306,6 @@ impl Drop for HelperCommands {
         }
     }
 }
-
-/// Shell wrapper that kills its process group when its stdin pipe closes. This process cannot do
-/// that itself after a signal from the terminal or SIGKILL. The watcher is not a child of the
-/// command, which may wait for its own children.
-const KILL_ON_EOF_WRAPPER: &str =
-    r#"exec 3<&0; ( { read -r _ <&3; kill -KILL 0; } & ); exec sh -c "$1" </dev/null 3<&-"#;
 
 /// Parses all `--property` arguments.
 ///

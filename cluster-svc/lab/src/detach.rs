@@ -69,8 +69,7 @@ pub(super) fn leave_session() -> Result<(), LabError> {
 /// Prints `lab` for the waiting [`start_detached`], and redirects further output to the log file.
 pub(super) fn report_ready(lab: &DetachedLab, directory: &Path) -> Result<(), LabError> {
     let path = directory.join(LOG_FILE);
-    let log = private_files::open_options().write(true).create(true).truncate(true).open(&path);
-    let log = log.map_err(|error| LabError::Directory { path, error })?;
+    let log = private_files::create(&path).map_err(|error| LabError::Directory { path, error })?;
 
     let report = || -> io::Result<()> {
         rustix::stdio::dup2_stderr(&log)?;

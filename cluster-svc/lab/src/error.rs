@@ -94,6 +94,12 @@ pub enum LabError {
         /// The command that turns the copy into a separate cluster.
         remedy: String,
     },
+    #[error(
+        "{} is a link, so this copy would change the files of the original lab; replace the link \
+         with a copy of its target",
+        .0.display()
+    )]
+    LinkInCopy(PathBuf),
     /// The folder holds no usable cluster.
     #[error("the lab in {path} cannot be used: {error}")]
     Unusable { path: PathBuf, error: ForkError },

@@ -73,7 +73,6 @@ use wolfden_server::rest::Authenticator;
 use wolfden_server::rest::exposure::Exposure;
 use wolfden_server::startup::init_tracing;
 use wolfden_sim::fault::Fault;
-use wolfden_view::lab::EndRequest;
 use wolfden_view::wait::{Baseline, Goal, Progress, Wait, timeout_error};
 
 use self::client::ClientSlot;
@@ -175,7 +174,8 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
     if !matches!(ready, Ok(true)) {
         // A lab whose document was refused would be refused again at every start.
         if lab.state.is_first_run && matches!(ready, Err(LabError::Configuration(_))) {
-            lab.state.end_request.send_replace(Some(EndRequest { delete: true }));
+            actions::kill_all(&lab.state).await;
+            lab.state.folder.delete_new_entries();
         }
         lab.abandon().await;
         return ready.map(drop);
@@ -373,6 +373,7 @@ impl RunningLab {
         if let Some(message) = copy_detection::fork_if_copied(&folder.path, options.as_copy)? {
             print_line!("{message}");
         }
+        folder.wait_for_orphans().await;
 
         let listeners = listen(options.port, &options.exposure).await?;
         let port = listeners[0].local_addr().map_err(LabError::Listen)?.port();
@@ -554,7 +555,7 @@ impl RunningLab {
         actions::kill_all(&self.state).await;
         let should_delete = self.state.end_request.borrow().is_some_and(|request| request.delete);
         if should_delete && !self.state.folder.is_gone() {
-            self.state.folder.delete(&self.state.names());
+            self.state.folder.delete();
         }
         discovery::withdraw(&self.state);
         self.state.folder.release();

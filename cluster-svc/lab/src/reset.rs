@@ -49,8 +49,9 @@ pub(crate) async fn run(
     };
     if request.configuration {
         let created = create_again(&lab).await;
-        if created.is_err() {
-            // The lab stays in use, so its next start must not apply the document over later work.
+        let is_usable = !lab.ranked_apis().is_empty() && !lab.state().is_stopping;
+        if created.is_err() && is_usable {
+            // The lab stays in use, so its next start must not repeat the reset over later work.
             let _ = starting_document::mark_complete(&lab.directory);
         }
         created?;

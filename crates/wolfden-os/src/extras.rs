@@ -51,16 +51,27 @@ pub fn machine_ids() -> BTreeMap<String, String> {
 #[must_use]
 pub fn file_system_type(path: &Path) -> Option<String> {
     let path = path.canonicalize().ok()?;
-    let table = read_proc("self/mounts")?;
+    let above = mounts().into_iter().filter(|(point, _)| path.starts_with(point));
+    let innermost = above.max_by_key(|(point, _)| point.as_os_str().len());
+    innermost.map(|(_, kind)| kind)
+}
+
+/// A mount point at or below a folder, if there is one.
+#[must_use]
+pub fn mount_point_in(folder: &Path) -> Option<PathBuf> {
+    let folder = folder.canonicalize().ok()?;
+    mounts().into_iter().map(|(point, _)| point).find(|point| point.starts_with(&folder))
+}
+
+/// Each mount point, with the type of its file system.
+fn mounts() -> Vec<(PathBuf, String)> {
+    let table = read_proc("self/mounts").unwrap_or_default();
     // Each line is `DEVICE MOUNT_POINT TYPE ...`, with `\040` for a space in a path.
     let mounts = table.lines().filter_map(|line| {
         let mut fields = line.split(' ').skip(1);
-        Some((fields.next()?.replace("\\040", " "), fields.next()?))
+        Some((fields.next()?.replace("\\040", " ").into(), fields.next()?.to_owned()))
     });
-
-    let innermost =
-        mounts.filter(|(point, _)| path.starts_with(point)).max_by_key(|(point, _)| point.len());
-    innermost.map(|(_, kind)| kind.to_owned())
+    mounts.collect()
 }
 
 /// A path that starts this program even after a build has replaced its file.

@@ -12,7 +12,7 @@
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use crate::private_files::FOLDER_MODE;
+use crate::private_files::{self, FOLDER_MODE};
 use crate::searchable_dirs::{self, SEARCHABLE_MODE};
 
 /// The folder that holds each node's folder of mount points.
@@ -83,9 +83,7 @@ impl NodePaths {
     /// Creates or empties the temporary folder, as a boot does.
     pub fn reset_temp_dir(&self) -> io::Result<()> {
         let folder = self.temp_dir();
-        if folder.exists() {
-            fs::remove_dir_all(&folder)?;
-        }
+        private_files::remove(&folder)?;
 
         // Only root can run programs under other accounts.
         if !rustix::process::geteuid().is_root() {

@@ -1,8 +1,8 @@
 //! Owner-only folders and files. A node's data would let another local user impersonate it, and
 //! shows what its monitors run with the owner's privileges.
 
-use std::fs::{self, DirBuilder, OpenOptions, Permissions};
-use std::io;
+use std::fs::{self, DirBuilder, File, OpenOptions, Permissions};
+use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
@@ -156,25 +156,81 @@ pub fn open_options() -> OpenOptions {
     options
 }
 
-/// Writes a private file, as `fs::write` does.
+/// Creates or truncates a private file. A link at `path` is replaced, and its target is kept.
+///
+/// # Errors
+/// File system errors.
+pub fn create(path: &Path) -> io::Result<File> {
+    if path.is_symlink() {
+        fs::remove_file(path)?;
+    }
+    open_options().write(true).create(true).truncate(true).open(path)
+}
+
+/// Writes a private file that [`create`] has opened.
 ///
 /// # Errors
 /// File system errors.
 pub fn write(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
-    let mut file = open_options().write(true).create(true).truncate(true).open(path)?;
-    io::Write::write_all(&mut file, content.as_ref())
+    create(path)?.write_all(content.as_ref())
 }
 
 /// Atomically creates or replaces a file. The new file is private, whatever the old one's
-/// permissions. Links are preserved, and anything other than a regular file is written in place.
+/// permissions. A link at `path` is replaced, and its target is kept.
 ///
 /// # Errors
 /// File system errors; the old file is then unchanged.
 pub fn replace(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
-    match fs::canonicalize(path) {
-        Ok(target) if !target.is_file() => write(&target, content),
-        Ok(target) => crate::atomic_files::replace(&target, content.as_ref()),
-        Err(_) => crate::atomic_files::replace(&std::path::absolute(path)?, content.as_ref()),
+    crate::atomic_files::replace(&std::path::absolute(path)?, content.as_ref())
+}
+
+/// Like [`replace`], for a file that the user has named as a command's output. As in a shell, a link
+/// is followed, and a device or a pipe is written in place.
+///
+/// # Errors
+/// As [`replace`].
+pub fn write_output(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
+    if fs::metadata(path).is_ok_and(|found| !found.is_file()) {
+        return fs::write(path, content);
+    }
+    replace(fs::canonicalize(path).as_deref().unwrap_or(path), content)
+}
+
+/// Deletes a file, a link, or a folder with its contents, including read-only folders. No link is
+/// followed, and a missing path is not an error.
+///
+/// # Errors
+/// File system errors. On Linux, a folder with a mount point in it is refused untouched, because
+/// the mounted files belong to somebody else.
+pub fn remove(path: &Path) -> io::Result<()> {
+    match fs::symlink_metadata(path) {
+        Ok(found) if found.is_dir() => {}
+        Ok(_) => return fs::remove_file(path),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        Err(error) => return Err(error),
+    }
+    if let Some(point) = crate::extras::mount_point_in(path) {
+        let text = format!("{} is a mount point; unmount it first", point.display());
+        return Err(io::Error::new(io::ErrorKind::ResourceBusy, text));
+    }
+
+    if fs::remove_dir_all(path).is_ok() {
+        return Ok(());
+    }
+    make_folders_writable(path);
+    fs::remove_dir_all(path)
+}
+
+/// A folder that cannot be changed is skipped, and makes the deletion fail later.
+fn make_folders_writable(root: &Path) {
+    let mut folders = vec![root.to_owned()];
+    while let Some(folder) = folders.pop() {
+        let _ = fs::set_permissions(&folder, Permissions::from_mode(FOLDER_MODE));
+        for entry in fs::read_dir(&folder).into_iter().flatten().flatten() {
+            if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                folders.push(entry.path());
+            }
+        }
     }
 }
 
@@ -206,17 +262,33 @@ mod tests {
     }
 
     #[test]
-    fn replace_makes_the_file_private_and_keeps_symlinks() {
+    fn output_is_private_and_follows_a_link() {
         let temp = tempfile::tempdir().expect("temp dir");
         let (file, link) = (temp.path().join("f"), temp.path().join("link"));
-        replace(&file, "one").expect("new");
+        write_output(&file, "one").expect("new");
         set_mode(&file, 0o644);
         std::os::unix::fs::symlink("f", &link).expect("created");
-        replace(&link, "two").expect("exists");
+        write_output(&link, "two").expect("exists");
         assert_eq!((fs::read(&file).expect("exists"), mode(&file)), (b"two".to_vec(), 0o600));
         assert!(fs::symlink_metadata(&link).expect("exists").is_symlink());
-        replace(Path::new("/dev/null"), "three").expect("a device takes it");
+        write_output(Path::new("/dev/null"), "three").expect("a device takes it");
         assert_eq!(fs::read_dir(temp.path()).expect("listed").count(), 2);
+    }
+
+    #[test]
+    fn own_files_are_never_written_or_deleted_through_a_link() -> io::Result<()> {
+        let temp = tempfile::tempdir()?;
+        let (thesis, link) = (temp.path().join("thesis"), temp.path().join("link"));
+        fs::write(&thesis, "kept")?;
+        let changes: [fn(&Path) -> io::Result<()>; 3] =
+            [|path| write(path, "new"), |path| replace(path, "new"), remove];
+        for change in changes {
+            std::os::unix::fs::symlink(&thesis, &link)?;
+            change(&link)?;
+            assert_eq!(fs::read_to_string(&thesis)?, "kept");
+            remove(&link)?;
+        }
+        Ok(())
     }
 
     #[test]

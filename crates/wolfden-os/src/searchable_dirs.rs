@@ -15,10 +15,16 @@ const SEARCH_BITS: u32 = 0o011;
 /// folder that exists keeps its owner and permissions.
 ///
 /// # Errors
-/// File system errors.
+/// File system errors. `NotFound` if `..` follows a missing folder.
 pub fn create(path: &Path, mode: u32) -> io::Result<()> {
     if path.as_os_str().is_empty() || path.is_dir() {
         return Ok(());
+    }
+
+    // Otherwise `missing/../project` would pass for a new folder, and then lead to an existing one.
+    if path.ends_with("..") {
+        let text = format!("{} does not exist", path.display());
+        return Err(io::Error::new(io::ErrorKind::NotFound, text));
     }
 
     if let Some(parent) = path.parent() {

@@ -8,8 +8,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, Read, Seek};
-use std::os::unix::process::CommandExt;
-use std::process::{Command, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -20,6 +18,7 @@ use serde_json::Value;
 use wolfden_api::registry::{self, ValueType};
 use wolfden_config::ClientCommand;
 use wolfden_os::lab_clock::Instant;
+use wolfden_os::programs;
 
 /// The environment variable with the address that the resource depends on.
 pub const ADDRESS_VARIABLE: &str = "WOLFDEN_ADDRESS";
@@ -30,6 +29,9 @@ const EXIT_POLL_INTERVAL: Duration = Duration::from_millis(2);
 /// The first number to write exceeds all stored numbers by this much, so that `read` does not print
 /// it by chance, and a client that started earlier does not write it too.
 const NUMBER_GAP: u64 = 100_001;
+/// Greater numbers in the output of `read` are taken for other data, such as time stamps. The written
+/// numbers therefore fit into a signed 32-bit integer.
+const MAX_FIRST_NUMBER: u64 = 1 << 30;
 const MAX_OUTPUT_BYTES: u64 = 64 << 20;
 const MAX_QUOTED_CHARS: usize = 200;
 
@@ -92,7 +94,7 @@ impl Client {
 
         // A read can also fail because nothing has been written yet.
         let stored = client.read().unwrap_or_default();
-        let first = NUMBER_GAP + stored.last().unwrap_or(&0);
+        let first = NUMBER_GAP + stored.range(..MAX_FIRST_NUMBER).next_back().unwrap_or(&0);
         client.writes().next = first;
         client.request()?;
         if client.lost_writes()?.is_empty() {
@@ -175,29 +177,28 @@ impl Client {
         let stdout = tempfile::tempfile()?;
         let stderr = tempfile::tempfile()?;
         let line = [&[self.command.command.trim_end()], arguments].concat().join(" ");
-        let mut child = Command::new("/bin/sh")
-            .args(["-c", &line])
+        let mut child = programs::tethered_shell(&line)
             .current_dir(self.command.directory.as_deref().unwrap_or("."))
             .envs(&self.environment)
-            .stdin(Stdio::null())
             .stdout(stdout.try_clone()?)
             .stderr(stderr.try_clone()?)
-            .process_group(0)
             .spawn()?;
 
         let deadline = Instant::now() + TIMEOUT;
-        let status = loop {
-            if let Some(status) = child.try_wait()? {
-                break status;
-            }
-            if Instant::now() >= deadline || self.is_cancelled.load(Ordering::Relaxed) {
-                // It may have exited in the meantime.
-                let _ = kill_process_group(Pid::from_child(&child), Signal::KILL);
-                child.wait()?;
-                let text = format!("`{line}` did not finish within {TIMEOUT:?}");
-                return Err(ClientError::Failed(text));
-            }
+        let mut status = child.try_wait()?;
+        while status.is_none()
+            && Instant::now() < deadline
+            && !self.is_cancelled.load(Ordering::Relaxed)
+        {
             std::thread::sleep(EXIT_POLL_INTERVAL);
+            status = child.try_wait()?;
+        }
+        // This also kills whatever a finished command has left running. It fails only if the command
+        // has killed its own process group.
+        let _ = kill_process_group(Pid::from_child(&child), Signal::KILL);
+        child.wait()?;
+        let Some(status) = status else {
+            return Err(ClientError::Failed(format!("`{line}` did not finish within {TIMEOUT:?}")));
         };
 
         let output = read_text(stdout)?;
@@ -333,6 +334,25 @@ mod tests {
         std::fs::write(&file, older_content)?;
         assert_eq!((client.acknowledged(), client.lost_writes()?.len()), (2, 1));
         Ok(())
+    }
+
+    #[test]
+    fn other_large_numbers_in_the_output_are_ignored() -> Result<(), ClientError> {
+        let folder = tempfile::tempdir()?;
+        let file = folder.path().join("numbers");
+        std::fs::write(&file, "size 4294967290\n")?;
+        let line = format!("f() {{ echo $2 >>{0}; cat {0}; }}; f", file.display());
+        Client::connect(&command(&line, false), &Properties::new()).map(drop)
+    }
+
+    #[test]
+    fn background_process_does_not_outlive_the_run() -> Result<(), ClientError> {
+        let folder = tempfile::tempdir()?;
+        let file = folder.path().join("lock");
+        let line = format!("exec 9>{}; flock 9; sleep 600 &", file.display());
+        Client::connect(&command(&line, true), &Properties::new())?;
+        // The second run gets the lock only if the first one's `sleep` is gone.
+        Client::connect(&command(&line, true), &Properties::new()).map(drop)
     }
 
     #[test]

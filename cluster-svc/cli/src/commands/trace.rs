@@ -34,7 +34,8 @@ pub(super) async fn run(session: &Session, options: &Trace) -> Result<()> {
     let view = session.client.trace(&options.name).await?;
     warn_of_silent_nodes(&view.silent);
     if let Some(path) = &options.save {
-        wolfden_os::private_files::write(path, view.to_perfetto().to_string()).with_path(path)?;
+        wolfden_os::private_files::write_output(path, view.to_perfetto().to_string())
+            .with_path(path)?;
         let count = view.records.len();
         let text = || {
             format!(

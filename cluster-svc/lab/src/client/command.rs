@@ -4,9 +4,8 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use tokio::sync::MutexGuard;
 use tokio::task::spawn_blocking;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 use wolfden_api::built_in_types::Class;
 use wolfden_api::rpc::Kind;
 use wolfden_client::rest;
@@ -30,7 +29,7 @@ const READ_INTERVAL: Duration = Duration::from_secs(1);
 const READ_INTERVAL_PER_READ_TIME: u32 = 20;
 
 /// One definition of the client, and what it has seen.
-pub(super) struct Session {
+struct Session {
     command: ClientCommand,
     clock: Clock,
     shown: Arc<LabClient>,
@@ -49,39 +48,40 @@ pub(super) struct Session {
 
 /// Runs the lab's client whenever it has one, until the lab stops.
 pub(crate) async fn run(lab: Weak<LabState>, slot: ClientSlot) {
+    let mut session: Option<Session> = None;
+    let mut requested = slot.requested_checks.subscribe();
     while let Some(lab) = lab.upgrade().filter(|lab| !lab.state().is_stopping) {
+        let check_number = *requested.borrow_and_update();
+        let wanted = client_file::load(&lab.directory);
+        if wanted.as_ref() != session.as_ref().map(|session| &session.command) {
+            session = wanted.map(Session::new);
+            slot.set(session.as_ref().map(|session| Arc::clone(&session.shown)));
+        }
+
         let mut pause = IDLE_INTERVAL;
-        if let Some(session) = current_session(&lab, &slot).await.as_mut() {
-            session.run_once(&lab).await;
+        if let Some(session) = &mut session {
+            if check_number > *slot.finished_checks.borrow() {
+                session.properties_due_at = Instant::now();
+                session.read_due_at = Instant::now();
+            }
+            let result = session.request(&lab).await;
+            session.record(result);
             pause = Duration::from_millis(INTERVAL_MS.into());
         }
+        slot.finished_checks.send_replace(check_number);
+
         drop(lab);
-        sleep(pause).await;
+        let _ = timeout(pause, requested.changed()).await;
     }
 }
 
-/// Makes a request and reads all writes back, so that the results describe the service as it is
-/// now. The latest regular request may predate a failover that has just finished.
-pub(crate) async fn check(lab: Arc<LabState>, slot: ClientSlot) {
-    if let Some(session) = current_session(&lab, &slot).await.as_mut() {
-        session.properties_due_at = Instant::now();
-        session.read_due_at = Instant::now();
-        session.run_once(&lab).await;
-    }
-}
-
-/// Waits for the running request, and starts a new session if the lab has been given another client.
-async fn current_session<'a>(
-    lab: &LabState,
-    slot: &'a ClientSlot,
-) -> MutexGuard<'a, Option<Session>> {
-    let mut session = slot.session.lock().await;
-    let wanted = client_file::load(&lab.directory);
-    if wanted.as_ref() != session.as_ref().map(|session| &session.command) {
-        *session = wanted.map(Session::new);
-        slot.set(session.as_ref().map(|session| Arc::clone(&session.shown)));
-    }
-    session
+/// Makes the next request read all writes back, and waits for it, so that the results describe the
+/// service as it is now. The latest request may predate a failover that has just finished.
+pub(crate) async fn check(slot: &ClientSlot) {
+    slot.requested_checks.send_modify(|count| *count += 1);
+    let number = *slot.requested_checks.borrow();
+    // This cannot fail, because `slot` holds the sender.
+    let _ = slot.finished_checks.subscribe().wait_for(|finished| *finished >= number).await;
 }
 
 impl Session {
@@ -99,11 +99,6 @@ impl Session {
             lost: BTreeSet::new(),
             read_error: None,
         }
-    }
-
-    async fn run_once(&mut self, lab: &LabState) {
-        let result = self.request(lab).await;
-        self.record(result);
     }
 
     /// Makes one request, and reads the writes back if that is due. Returns whether it has read them.

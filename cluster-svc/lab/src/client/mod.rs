@@ -10,6 +10,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use tokio::sync::watch;
 use tokio::time::Instant;
 use wolfden_api::Time;
 use wolfden_view::lab_client::{ClientKind, ClientOutage, ClientRequest, ClientView};
@@ -32,8 +33,9 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_millis(500);
 #[derive(Clone, Default)]
 pub(crate) struct ClientSlot {
     shown: Arc<Mutex<Option<Arc<LabClient>>>>,
-    /// Set if the client is a command, and locked while that runs.
-    session: Arc<tokio::sync::Mutex<Option<command::Session>>>,
+    /// How often [`command::check`] was called, and how many of those calls have been answered.
+    requested_checks: watch::Sender<u64>,
+    finished_checks: watch::Sender<u64>,
 }
 
 impl ClientSlot {

@@ -133,7 +133,15 @@ pub(crate) fn create_disks_and_files(lab: &LabState, wanted: &Lab) -> Result<(),
         .map_err(|error| refusal(error.to_string()))?;
     for (name, text) in changed_files(lab, wanted) {
         let path = lab.directory.join("shared").join(name);
-        fs::create_dir_all(path.parent().expect("the file is in the shared folder"))
+        let folder = path.parent().expect("the file is in the shared folder");
+        if name.contains('/') && folder.is_symlink() {
+            let folder = folder.display();
+            return Err(refusal(format!(
+                "{folder} is a link, so the lab does not write '{name}'; remove the link, or the \
+                 entry in [lab.files]"
+            )));
+        }
+        fs::create_dir_all(folder)
             .and_then(|()| private_files::replace(&path, text))
             .and_then(|()| fs::set_permissions(&path, Permissions::from_mode(0o700)))
             .map_err(|error| refusal(format!("{} cannot be written: {error}", path.display())))?;

@@ -44,6 +44,10 @@ pub(crate) fn fork_if_copied(directory: &Path, as_copy: bool) -> Result<Option<S
         None => return Ok(None),
     };
 
+    let shared = directory.join("shared");
+    if let Some(link) = nodes.iter().chain([&shared]).find(|folder| folder.is_symlink()) {
+        return Err(LabError::LinkInCopy(link.clone()));
+    }
     let source = fork_cluster::fork(&nodes).map_err(unusable)?;
     Ok(Some(format!(
         "{reason}. It is now a separate cluster, based on the store of {} (up to entry {})",

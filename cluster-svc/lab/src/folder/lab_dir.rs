@@ -6,8 +6,10 @@
 //! The lab process locks `lab.lock` in it and records its identity and address there. The OS
 //! releases the lock however the process exits, so a dead lab blocks nothing. Its leftover
 //! processes exit by themselves, and the next lab waits for them
-//! ([`terminate_orphan`](wolfden_node::fencing::terminate_orphan)).
+//! ([`LabDir::wait_for_orphans`]).
 
+use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::fs::File;
 use std::io;
 use std::io::{Read, Seek, Write};
@@ -16,9 +18,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 use serde::{Deserialize, Serialize};
+use wolfden_node::fencing;
 use wolfden_node::store::identity;
 use wolfden_node::store::identity::Identity;
 use wolfden_os::scratch_dir::ScratchDir;
@@ -56,6 +60,8 @@ pub(crate) struct LabDir {
     scratch_dirs: Mutex<Vec<ScratchDir>>,
     /// A lab created the folder itself, and not only its contents.
     is_created_by_lab: bool,
+    /// The names of what the folder contained before this run.
+    earlier_entries: BTreeSet<OsString>,
     lock: File,
 }
 
@@ -124,7 +130,12 @@ impl LabDir {
         }
 
         let io_error = |error| LabError::Directory { path: path.clone(), error };
+        let entries = std::fs::read_dir(&path).map_err(io_error)?;
+        let earlier_entries = entries.flatten().map(|entry| entry.file_name()).collect();
         let file = path.join(LOCK_FILE);
+        if file.is_symlink() {
+            std::fs::remove_file(&file).map_err(io_error)?;
+        }
         let mut lock = private_files::open_options()
             .read(true)
             .write(true)
@@ -166,6 +177,7 @@ impl LabDir {
             temp_root,
             scratch_dirs: Mutex::new(scratch_dirs),
             is_created_by_lab,
+            earlier_entries,
             lock,
         };
 
@@ -226,21 +238,32 @@ impl LabDir {
             .unwrap_or(0)
     }
 
-    /// Deletes the folders of these nodes and [`OWN_ENTRIES`], and the folder itself if a lab
-    /// created it. All of the lab's nodes must have exited.
-    pub(crate) fn delete(&self, nodes: &[String]) {
-        for path in
-            nodes.iter().map(String::as_str).chain(OWN_ENTRIES).map(|name| self.path.join(name))
-        {
-            let removed = if path.is_dir() {
-                std::fs::remove_dir_all(&path)
-            } else {
-                std::fs::remove_file(&path)
-            };
-            if let Err(error) = removed
-                && error.kind() != io::ErrorKind::NotFound
-            {
-                tracing::warn!("{} was not removed: {error}", path.display());
+    /// Waits for the nodes that a killed lab has left behind. The folder must not be a copy, whose
+    /// files would name the processes of the original.
+    pub(crate) async fn wait_for_orphans(&self) {
+        let folders = node_list::node_folders(&self.path);
+        let run_dirs: Vec<PathBuf> = folders.iter().map(|folder| folder.join("run")).collect();
+        join_all(run_dirs.iter().map(|run_dir| fencing::terminate_orphan(run_dir))).await;
+    }
+
+    /// Deletes the folders of the nodes and [`OWN_ENTRIES`], and the folder itself if a lab created
+    /// it. All of the lab's nodes must have exited.
+    pub(crate) fn delete(&self) {
+        self.delete_except(&BTreeSet::new());
+    }
+
+    /// Like [`LabDir::delete`], but keeps whatever was there before this run.
+    pub(crate) fn delete_new_entries(&self) {
+        self.delete_except(&self.earlier_entries);
+    }
+
+    fn delete_except(&self, kept: &BTreeSet<OsString>) {
+        let mut paths = node_list::node_folders(&self.path);
+        paths.extend(OWN_ENTRIES.map(|name| self.path.join(name)));
+        paths.retain(|path| path.file_name().is_some_and(|name| !kept.contains(name)));
+        for path in paths {
+            if let Err(error) = private_files::remove(&path) {
+                tracing::warn!("{} was not deleted: {error}", path.display());
             }
         }
 

@@ -26,7 +26,7 @@ use wolfden_node::security::certificate_authority;
 use crate::{banner, detach};
 
 /// What a lab makes in its folder, beside the folders of its nodes.
-pub(crate) const OWN_ENTRIES: [&str; 14] = [
+pub(crate) const OWN_ENTRIES: [&str; 16] = [
     "shared",
     banner::REDIRECT_PAGE,
     certificate_authority::FILE_NAME,
@@ -37,6 +37,8 @@ pub(crate) const OWN_ENTRIES: [&str; 14] = [
     NODE_LIST_FILE,
     STARTING_FILE,
     INCOMPLETE_FILE,
+    RESET_FILE,
+    DISCARDED_FOLDER,
     PORTS_FILE,
     CLIENT_FILE,
     SITES_FILE,
@@ -50,6 +52,12 @@ pub(crate) const STARTING_FILE: &str = "start.toml";
 
 /// This file exists until that document has been applied.
 const INCOMPLETE_FILE: &str = "start.incomplete";
+
+/// This file exists while a reset replaces the nodes.
+const RESET_FILE: &str = "reset.incomplete";
+
+/// Holds the folders of former nodes until they have been deleted.
+const DISCARDED_FOLDER: &str = ".discarded";
 
 /// The ports that the lab has chosen for its resources.
 pub(crate) const PORTS_FILE: &str = "ports.json";

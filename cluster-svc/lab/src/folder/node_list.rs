@@ -10,6 +10,7 @@ use wolfden_api::names;
 use wolfden_config::Document;
 use wolfden_node::durable_file::replace_file;
 use wolfden_node::net::join::check_node_name;
+use wolfden_node::store::identity::Identity;
 use wolfden_node::store::node_dirs::is_node_folder;
 
 use crate::error::{LabError, NameError};
@@ -72,7 +73,12 @@ fn from_folders(directory: &Path) -> Vec<NodeRecord> {
     let nodes = entries.filter(|entry| is_node_folder(&entry.path()));
     let mut names: Vec<String> =
         nodes.filter_map(|entry| entry.file_name().into_string().ok()).collect();
-    names.retain(|name| check_node_name(name).is_ok());
+    // A backup such as `n1-old` contains a node, but one with another name.
+    let is_backup = |name: &str| {
+        let identity = Identity::load(&directory.join(name)).ok().flatten();
+        identity.is_some_and(|identity| !names::same(&identity.name, name))
+    };
+    names.retain(|name| check_node_name(name).is_ok() && !is_backup(name));
     names.sort_by_key(|name| (node_number(name), name.clone()));
     names
         .into_iter()

@@ -7,13 +7,35 @@ use std::path::Path;
 use wolfden_config::{Document, Format};
 use wolfden_os::private_files;
 
-use super::{INCOMPLETE_FILE, STARTING_FILE};
+use super::node_list::{self, NodeRecord};
+use super::{DISCARDED_FOLDER, INCOMPLETE_FILE, RESET_FILE, STARTING_FILE, layout};
 use crate::error::LabError;
 
-/// Saves the document of a lab that is about to be created.
-pub(crate) fn save(directory: &Path, document: &Document) -> io::Result<()> {
+/// Saves the document of a cluster that is about to be created, with its layout and its nodes.
+pub(crate) fn save(directory: &Path, document: &Document, nodes: &[NodeRecord]) -> io::Result<()> {
     private_files::replace(&directory.join(STARTING_FILE), document.to_text(Format::Toml))?;
-    private_files::replace(&directory.join(INCOMPLETE_FILE), "")
+    private_files::replace(&directory.join(INCOMPLETE_FILE), "")?;
+    layout::save_layout(directory, &layout::layout_of_document(document))?;
+    node_list::save(directory, nodes)
+}
+
+/// Deletes the folders of the lab's nodes, which must not run. From now until [`mark_complete`], a
+/// lab that starts in this folder repeats the reset.
+pub(crate) fn discard_nodes(directory: &Path) -> io::Result<()> {
+    private_files::replace(&directory.join(RESET_FILE), "")?;
+
+    // A folder can be renamed even if a program has left something in it that cannot be deleted.
+    let discarded = directory.join(DISCARDED_FOLDER);
+    private_files::create_dir(&discarded)?;
+    for folder in node_list::node_folders(directory) {
+        if folder.symlink_metadata().is_ok() {
+            std::fs::rename(folder, discarded.join(wolfden_os::random::token()))?;
+        }
+    }
+    if let Err(error) = private_files::remove(&discarded) {
+        tracing::warn!("{} was not deleted: {error}", discarded.display());
+    }
+    Ok(())
 }
 
 /// Returns an empty document if the file was deleted.
@@ -33,6 +55,12 @@ pub(crate) fn is_incomplete(directory: &Path) -> bool {
     directory.join(INCOMPLETE_FILE).exists()
 }
 
+/// Whether a reset has discarded the nodes, and has not created the cluster again yet.
+pub(crate) fn is_being_reset(directory: &Path) -> bool {
+    directory.join(RESET_FILE).exists()
+}
+
 pub(crate) fn mark_complete(directory: &Path) -> io::Result<()> {
-    std::fs::remove_file(directory.join(INCOMPLETE_FILE))
+    private_files::remove(&directory.join(RESET_FILE))?;
+    private_files::remove(&directory.join(INCOMPLETE_FILE))
 }

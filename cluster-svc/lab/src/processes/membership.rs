@@ -8,6 +8,7 @@ use std::sync::Arc;
 use wolfden_api::codes::win32;
 use wolfden_api::{Level, Refusal, names};
 use wolfden_engine::ProcessState;
+use wolfden_os::private_files;
 use wolfden_view::history::{Fact, Process};
 use wolfden_view::lab::NewNode;
 
@@ -203,18 +204,14 @@ pub(crate) async fn replace_all_nodes(lab: &Arc<LabState>) -> Result<(), Refusal
     for name in lab.names() {
         kill_and_keep_down(lab, &name).await;
     }
-    for name in lab.names() {
-        forget(lab, &name)?;
-    }
 
-    let layout = layout::layout_of_document(&lab.document);
-    starting_document::save(&lab.directory, &lab.document)
-        .and_then(|()| layout::save_layout(&lab.directory, &layout))
-        .and_then(|()| node_list::save(&lab.directory, &records))
+    starting_document::discard_nodes(&lab.directory)
+        .and_then(|()| starting_document::save(&lab.directory, &lab.document, &records))
         .map_err(|error| write_refusal(lab, &error))?;
-    lab.set_layout(layout);
+    lab.set_layout(layout::layout_of_document(&lab.document));
     {
         let mut state = lab.state();
+        state.members.clear();
         state.faults = Default::default();
         state.sites = Default::default();
         state.compared_index = 0;
@@ -256,10 +253,7 @@ fn clear_faults(lab: &LabState, name: &str) -> Result<(), Refusal> {
 
 /// Deletes a node that has no processes, with its folder.
 fn forget(lab: &LabState, name: &str) -> Result<(), Refusal> {
-    let folder = lab.directory.join(name);
-    if folder.exists() {
-        std::fs::remove_dir_all(folder).map_err(|error| write_refusal(lab, &error))?;
-    }
+    private_files::remove(&lab.directory.join(name)).map_err(|error| write_refusal(lab, &error))?;
     lab.state().members.remove(name);
     evictions::save_nodes(lab);
     lab.notify_watchers();

@@ -147,12 +147,7 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
     panic_record::clear(&member.dir).map_err(io_error)?;
     // A service that outlived the previous lab may have left its records.
     drop(last_records::take(&member.dir));
-    let error_file = private_files::open_options()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .open(folder.join("service.err"))
-        .map_err(io_error)?;
+    let error_file = private_files::create(&folder.join("service.err")).map_err(io_error)?;
 
     let (program, base_args) = lab.service_command.split_first().ok_or(NodeFailure::NoProgram)?;
     let paths = NodePaths::new(&lab.folder.temp_root, name);

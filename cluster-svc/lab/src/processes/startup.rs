@@ -1,11 +1,9 @@
 //! Starts the nodes of a lab that is starting.
 
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use wolfden_node::fencing;
 use wolfden_view::wait::{Goal, Scope, Wait};
 
 use crate::error::{LabError, NodeFailure};
@@ -15,7 +13,6 @@ use crate::nodes::{evictions, settling};
 use crate::options::Rebuild;
 use crate::processes::{membership, service, thread_limit};
 use crate::state::LabState;
-use crate::state::node::LabNode;
 
 /// Starts all nodes: existing members concurrently, new ones in order. A member that cannot start
 /// is reported, and the lab continues with the others.
@@ -33,10 +30,6 @@ pub(crate) async fn start_all(lab: &Arc<LabState>) -> Result<(), LabError> {
             has_node(&lab.directory.join(found)).then(|| found.clone())
         }
     };
-
-    // Deal with the processes that a crashed lab has left behind.
-    let run_dirs: Vec<PathBuf> = lab.state().members.values().map(LabNode::run_dir).collect();
-    join_all(run_dirs.iter().map(|run_dir| fencing::terminate_orphan(run_dir))).await;
 
     let (existing, new): (Vec<String>, Vec<String>) =
         names.into_iter().partition(|name| has_node(&lab.directory.join(name)));

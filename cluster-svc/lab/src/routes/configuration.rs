@@ -42,7 +42,7 @@ pub(crate) async fn export(
     let bytes = read(body).await?;
     configuration::refresh_sites(&lab).await;
 
-    // A script may contain a secret, which a read-only token must not reveal.
+    // A script or a client may contain a secret, which a read-only token must not reveal.
     let may_read_files = !http::is_serving_reader();
     let text = on_other_thread(move || {
         let text = String::from_utf8_lossy(&bytes);
@@ -51,6 +51,8 @@ pub(crate) async fn export(
         surroundings::describe(&lab, &mut document);
         if may_read_files {
             surroundings::embed_scripts(&lab, &mut document);
+        } else {
+            document.client = None;
         }
         document.to_text(Format::detect(&text))
     });

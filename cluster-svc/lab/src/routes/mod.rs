@@ -34,6 +34,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use wolfden_api::Refusal;
 use wolfden_api::codes::win32;
+use wolfden_server::http;
 use wolfden_server::http::error::{ApiError, ApiResult};
 use wolfden_server::requests::backend::BoxFuture;
 use wolfden_server::rest::auth::{AuthError, READ_ONLY_TOKENS_KEY};
@@ -48,7 +49,7 @@ use wolfden_view::lab::{
     CableChange, EndRequest, FaultScope, KillRequest, LabView, LinkChange, PartitionRequest,
     SiteAction, StartSwitches, StorageChange,
 };
-use wolfden_view::lab_client::ClientView;
+use wolfden_view::lab_client::{ClientKind, ClientView};
 use wolfden_view::request::PREFIX;
 use wolfden_view::wait::Goal;
 
@@ -62,6 +63,8 @@ use crate::state::LabState;
 
 /// The longest body that is accepted, in bytes: more than any node accepts.
 const MAX_BODY_BYTES: usize = 2 * MAX_IMPORT_BYTES;
+/// What a read-only token sees instead of the client's command.
+const HIDDEN_COMMAND: &str = "(hidden)";
 
 /// The authenticator of the lab's server. Read-only tokens are in the cluster registry, so it asks
 /// a node about them.
@@ -395,12 +398,19 @@ async fn get_client(
     Extension(client_slot): Extension<ClientSlot>,
     QueryParams(query): QueryParams<ClientQuery>,
 ) -> Json<Option<ClientView>> {
-    if let Some(seconds) = query.wait {
+    let is_reader = http::is_serving_reader();
+    if let Some(seconds) = query.wait.filter(|_| !is_reader) {
         let limit = Duration::from_secs(seconds.min(MAX_WAIT_S).into());
-        let check = run_to_end(command::check(Arc::clone(&lab), client_slot.clone()));
-        let _ = tokio::time::timeout(limit, check).await;
+        let _ = tokio::time::timeout(limit, command::check(&client_slot)).await;
     }
     let Some(client) = client_slot.get() else { return Json(None) };
     client.look_up_group(&lab).await;
-    Json(Some(client.view(query.after)))
+
+    let mut view = client.view(query.after);
+    if is_reader && view.kind != ClientKind::Ledger {
+        // Like a script, the command may contain a secret. Its errors quote it.
+        view.target = HIDDEN_COMMAND.to_owned();
+        view.error = view.error.map(|_| "the command has failed".to_owned());
+    }
+    Json(Some(view))
 }

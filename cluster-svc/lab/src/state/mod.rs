@@ -219,18 +219,24 @@ impl LabState {
         let existing_nodes = node_list::load(&folder.path)?;
         let io_error = |error| LabError::Directory { path: folder.path.clone(), error };
         let has_cluster = existing_nodes.iter().any(|node| has_node(&folder.path.join(&node.name)));
+        let is_being_reset = starting_document::is_being_reset(&folder.path);
         let (document, records, layout);
-        if has_cluster {
+        if has_cluster && !is_being_reset {
             document = starting_document::load(&folder.path)?;
             records = node_list::extend(&existing_nodes, &options, &folder.path)?;
             layout = layout::choose_layout(&options, &folder, &records, &existing_nodes)?;
             spare_disks::create(&folder.path, options.disks.unwrap_or(0))?;
+            node_list::save(&folder.path, &records).map_err(io_error)?;
         } else {
-            document = description::for_new_lab(&options, &existing_nodes, &folder.path)?;
+            if is_being_reset {
+                document = starting_document::load(&folder.path)?;
+                starting_document::discard_nodes(&folder.path).map_err(io_error)?;
+            } else {
+                document = description::for_new_lab(&options, &existing_nodes, &folder.path)?;
+            }
             records = node_list::of_document(&document, &existing_nodes, &folder.path)?;
             layout = layout::layout_of_document(&document);
-            starting_document::save(&folder.path, &document).map_err(io_error)?;
-            layout::save_layout(&folder.path, &layout).map_err(io_error)?;
+            starting_document::save(&folder.path, &document, &records).map_err(io_error)?;
         }
 
         let token = Token::load_or_create(&folder.path).map_err(io_error)?;
@@ -251,7 +257,6 @@ impl LabState {
         let cluster_name =
             document.cluster.name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME).to_owned();
         let mut state = MutableState { next_event: 1, cluster_name, ..MutableState::default() };
-        node_list::save(&folder.path, &records).map_err(io_error)?;
         for record in records {
             let node = LabNode::new(&folder.path, &record);
             // A cut storage path outlives the lab that has cut it.

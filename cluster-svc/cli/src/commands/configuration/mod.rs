@@ -279,5 +279,5 @@ fn read_file(path: &Path) -> Result<Vec<u8>> {
 
 /// Writes a file that only its owner can read, because private properties may be secrets.
 fn write_private_file(path: &Path, text: &str) -> Result<()> {
-    wolfden_os::private_files::replace(path, text).with_path(path)
+    wolfden_os::private_files::write_output(path, text).with_path(path)
 }

@@ -55,6 +55,8 @@ pub(crate) fn link(
 fn create(options: &NewType, sdk_parent: &Path, is_json: bool, out: &mut dyn Write) -> Result<u8> {
     let names = Names::parse(&options.name).map_err(into_usage_error)?;
     let folder = options.dir.join(&names.package);
+    // Until the parents exist, a path such as `missing/..` hides an existing project.
+    fs::create_dir_all(&options.dir).with_path(&options.dir)?;
     if folder.exists() || folder.is_symlink() {
         bail!(
             "{} already exists; choose another name, or another location with --dir",
