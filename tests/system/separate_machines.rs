@@ -22,9 +22,10 @@ END
         cd project
         cluster up --dir ../lab --nodes 2 --port 0 --detach
         # This program appears only after the lab has started.
-        echo 'exec ~/opt/server "$@"' >start.sh
+        printf '#!/bin/sh\nexec %s/opt/server "$@"\n' "$HOME" >bin/start
+        chmod +x bin/start
         cluster group create G
-        cluster resource create R --group G --type 'Generic Application' --param "CommandLine=sh start.sh $seen"
+        cluster resource create R --group G --type 'Generic Application' --param "CommandLine=bin/start $seen"
         cluster group online G --node n1 --wait
         eventually grep -x 'n1: n1 n1' "$seen"
         cluster group move G n2 --wait

@@ -306,3 +306,37 @@ END
         eventually is_gone"#,
     ]);
 }
+
+#[requires(namespaces, ip)]
+#[test]
+fn programs_with_relative_paths_start_without_links_to_the_users_files() {
+    run(&[
+        HELPERS,
+        r#"
+        export HOME=$PWD/home
+        unset PYTHONUSERBASE
+        mkdir -p home/documents bin
+        printf '#!/bin/sh\necho "$PYTHONUSERBASE" >seen\nexec sleep 600\n' >bin/server
+        printf '#!/bin/sh\n' >check.sh
+        chmod +x bin/server check.sh
+        up --dir lab --nodes 1
+        cluster group create Web
+        cluster resource create Server --group Web --type 'Generic Application' --param CommandLine=bin/server
+        cluster resource create Check --group Web --type 'Generic Script' --param ScriptFilepath=./check.sh
+        cluster group online Web --wait
+        eventually grep -x "$HOME/.local" lab/n1/work/seen
+        test -z "$(find lab/n1 -type l)"
+        cluster down"#,
+    ]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
+fn verifiers_library_finds_the_files_of_the_before_command() {
+    run(&[r#"
+        printf '#!/bin/sh\ntest "$1" != Online || cat settings.conf >>%s/seen\n' "$PWD" >script
+        chmod +x script
+        cluster dll test clusres.dll --type 'Generic Script' --only polls \
+            --property "ScriptFilepath=$PWD/script" --before 'echo found >$WOLFDEN_TEST_DIR/settings.conf'
+        grep found seen"#]);
+}

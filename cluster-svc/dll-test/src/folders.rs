@@ -86,10 +86,25 @@ impl Folders {
         NodePaths::new(&self.shared(), &node_name(node))
     }
 
-    /// A node's working folder and home. Relative paths find what is in [`Folders::common`], and
-    /// never the files of the user's project, which a library under test might damage.
-    pub(super) fn own_folders(&self, node: u32) -> NodeFolders {
-        NodeFolders::new(&self.root.join(node_name(node)), &self.common())
+    /// A node's working folder and home.
+    fn own_folders(&self, node: u32) -> NodeFolders {
+        NodeFolders::new(&self.root.join(node_name(node)))
+    }
+
+    /// A node's working folder and home, for a monitor that is about to start. Relative paths find
+    /// what is in [`Folders::common`] now, such as the files that `--before` has made, and never the
+    /// files of the user's project, which a library under test might damage.
+    pub(super) fn prepare_node(&self, node: u32) -> io::Result<NodeFolders> {
+        let folders = self.own_folders(node);
+        searchable_dirs::create(&folders.work_dir(), FOLDER_MODE)?;
+        for entry in std::fs::read_dir(self.common())? {
+            let entry = entry?;
+            let link = folders.work_dir().join(entry.file_name());
+            if link.symlink_metadata().is_err() {
+                node_paths::replace_link(&link, &entry.path())?;
+            }
+        }
+        Ok(folders)
     }
 
     /// `{disk:NAME}`. The disk is created on first use.

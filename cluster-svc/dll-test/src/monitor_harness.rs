@@ -165,7 +165,7 @@ impl Harness {
         let mut process = MonitorProcess::start(
             hosting,
             &address.to_string(),
-            &folders.own_folders(node_id),
+            &folders.prepare_node(node_id)?,
             &environment,
         )?;
         let monitor = MonitorConnection::accept(&listener, token.clone())

@@ -30,6 +30,7 @@ const SERVICE_VARIABLE: &str = "CLUSTER_ENDPOINT";
 /// Environment variable: the executable that understands `guard ...` (see
 /// [`crate::process::process_guard`]).
 pub const GUARD_VARIABLE: &str = "WOLFDEN_GUARD";
+pub use resapi::ffi::PROGRAM_PATH_VARIABLE;
 
 /// Environment variable: set if this node is part of a lab. Its value identifies the lab's process.
 pub const LAB_VARIABLE: &str = "WOLFDEN_LAB";

@@ -165,8 +165,6 @@ impl Resource {
             return;
         }
 
-        #[cfg(unix)]
-        wolfden_os::node_folders::refresh_links();
         self.sync_local_registry();
         match self.call_open() {
             Ok(opened) => {
@@ -290,8 +288,6 @@ impl Resource {
             return;
         }
 
-        #[cfg(unix)]
-        wolfden_os::node_folders::refresh_links();
         self.sync_local_registry();
         self.restore_checkpoints();
         // These steps may have waited for the service or for Wine. A resource that was terminated

@@ -160,6 +160,7 @@ fn spawn_service(lab: &LabState, name: &str) -> Result<Child, NodeFailure> {
         .args(base_args)
         .args(options)
         .env(clusres::environment::LAB_VARIABLE, &lab.run_id)
+        .env(clusres::environment::PROGRAM_PATH_VARIABLE, &lab.program_path)
         .env(lab_clock::VARIABLE, lab.clock_keeper.path())
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())

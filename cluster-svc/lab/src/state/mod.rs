@@ -84,6 +84,8 @@ pub(crate) struct LabState {
     /// request.
     pub(crate) token: Token,
     pub(crate) service_command: Vec<OsString>,
+    /// Where the nodes look for a program that has a relative path, in the form of `PATH`.
+    pub(crate) program_path: OsString,
     /// The key of the lab's witness server, once that runs.
     pub(crate) witness_key: Mutex<Option<String>>,
     pub(crate) addresses: Addresses,
@@ -285,6 +287,7 @@ impl LabState {
             client,
             token,
             service_command,
+            program_path: std::env::current_dir().unwrap_or_default().into(),
             witness_key: Mutex::default(),
             addresses,
             state: Mutex::new(state),

@@ -255,7 +255,7 @@ pub fn start(
         shared_dir,
         wine_prefix: dirs.run.with_file_name(crate::wine::prefix::PREFIX_DIR),
         run_dir: dirs.run,
-        folders: lab.then(|| NodeFolders::for_current_dir(&dirs.directory)),
+        folders: lab.then(|| NodeFolders::new(&dirs.directory)),
         log: log.clone(),
         clock,
     };

@@ -5,10 +5,11 @@
 //! Monitor dies.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use resapi::codes::events;
+use resapi::ffi::locate_program;
 use resapi::{Context, Error, Properties, ResourceType, Result, ResultExt, Value, Worker};
 use wolfden_api::names::NETWORK_NAME_VARIABLES;
 use wolfden_generic_service::network_name::COMPUTER_NAME_WARNING;
@@ -102,6 +103,9 @@ impl GenericApplication {
         let lookup = |name: &str| environment.get(name).cloned().or_else(|| inherited(name));
         let mut command =
             command_line::split(&addresses.translate(&settings.command_line), lookup)?;
+        let directory = command_line::expand(&settings.current_directory, lookup);
+        let start_in = PathBuf::from(self.instance.expand_path(&directory));
+        command[0] = locate_program(Path::new(&command[0]), Some(&start_in)).display().to_string();
 
         let is_windows_program =
             command_line::is_windows_program(&self.instance.expand_mount_dir(&command[0]));
@@ -115,7 +119,6 @@ impl GenericApplication {
             command.splice(0..0, [guard, "wine".into(), "run".into(), run_dir]);
         }
 
-        let directory = command_line::expand(&settings.current_directory, lookup);
         Ok(LaunchOptions {
             // One of the program's daemons may be the Wine server, which other programs share.
             spares_daemons: is_windows_program,

@@ -258,7 +258,9 @@ impl GenericScript {
     ) -> Result {
         self.check_hang_mode(entry)?;
         let mut settings = Settings::load(self.instance.context.stored())?;
-        settings.script_filepath = self.instance.expand_path(&settings.script_filepath);
+        let path = self.instance.expand_path(&settings.script_filepath);
+        settings.script_filepath =
+            resapi::ffi::locate_program(Path::new(&path), None).display().to_string();
         if script_engine::needs_engine(&settings.script_filepath) {
             return self.call_in_engine(&settings.script_filepath, entry, timeout, should_continue);
         }

@@ -31,7 +31,7 @@ mod tests;
 mod type_descriptor;
 
 #[cfg(unix)]
-pub use child::{reset_signals, run_as};
+pub use child::{PROGRAM_PATH_VARIABLE, locate_program, reset_signals, run_as};
 pub use health_check::HEALTH_CHECK_WAIT;
 pub use host::bind_host;
 pub use monitor_callbacks::QuorumLost;

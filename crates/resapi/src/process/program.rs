@@ -18,7 +18,7 @@ pub struct Program {
     pub(crate) path: OsString,
     pub(crate) arguments: Vec<OsString>,
     environment: Vec<(OsString, OsString)>,
-    pub(super) directory: Option<PathBuf>,
+    pub(crate) directory: Option<PathBuf>,
     pub(crate) account: String,
     pub(crate) stop_signal: Signal,
     is_unchecked: bool,

@@ -82,8 +82,9 @@ impl MonitorProcess {
             .env("WOLFDEN_NODE", &setup.node)
             .env("WOLFDEN_RUN_DIR", &setup.node_dir)
             .env("WOLFDEN_SHARED_DIR", &setup.shared_dir)
+            .env(resapi::ffi::PROGRAM_PATH_VARIABLE, std::env::current_dir().unwrap_or_default())
             .envs(NodePaths::new(&setup.shared_dir, &setup.node).temp_variables());
-        NodeFolders::for_current_dir(&setup.node_dir)
+        NodeFolders::new(&setup.node_dir)
             .apply(&mut command)
             .expect("a test needs a writable temporary directory");
         let process = MonitorProcess::start(serial, command);

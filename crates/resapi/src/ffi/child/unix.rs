@@ -50,6 +50,24 @@ enum Target {
     Ended,
 }
 
+/// The environment variable by which a lab or a test lists the user's folders, in the form of `PATH`.
+pub const PROGRAM_PATH_VARIABLE: &str = "WOLFDEN_PROGRAM_PATH";
+
+/// Finds a program that is named by a relative path, such as `bin/server`. If it is not in the
+/// `directory` in which it will run, the folders of [`PROGRAM_PATH_VARIABLE`] are searched. Any other
+/// name is returned unchanged.
+#[must_use]
+pub fn locate_program(program: &Path, directory: Option<&Path>) -> PathBuf {
+    let is_relative_path = program.is_relative() && program.components().count() > 1;
+    if !is_relative_path || directory.unwrap_or(Path::new(".")).join(program).exists() {
+        return program.to_owned();
+    }
+
+    let folders = std::env::var_os(PROGRAM_PATH_VARIABLE).unwrap_or_default();
+    let mut candidates = std::env::split_paths(&folders).map(|folder| folder.join(program));
+    candidates.find(|path| path.is_absolute() && path.exists()).unwrap_or(program.to_owned())
+}
+
 /// Starts a program with both its outputs going to `output`. The calling thread must live until it
 /// has ended.
 pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
@@ -90,6 +108,10 @@ pub(crate) fn spawn(program: &Program, output: PipeWriter) -> Result<Child> {
     Ok(Child { process, reports, control: Arc::new(Control { id, target: Mutex::new(target) }) })
 }
 
+fn path_of(program: &Program) -> PathBuf {
+    locate_program(Path::new(&program.path), program.directory.as_deref())
+}
+
 fn guard_command(guard: &OsStr, run_dir: &Path, program: &Program) -> Command {
     // Each library in this process has its own copy of the counter, so the counter's address is
     // needed to make the file name unique.
@@ -103,12 +125,12 @@ fn guard_command(guard: &OsStr, run_dir: &Path, program: &Program) -> Command {
     if !program.account.is_empty() {
         command.args(["--account", &program.account]);
     }
-    command.arg("--").arg(&program.path).stdin(Stdio::piped()).stdout(Stdio::piped());
+    command.arg("--").arg(path_of(program)).stdin(Stdio::piped()).stdout(Stdio::piped());
     command
 }
 
 fn unguarded_command(program: &Program, output: PipeWriter) -> Result<Command> {
-    let mut command = Command::new(&program.path);
+    let mut command = Command::new(path_of(program));
     command.stdin(Stdio::null()).stdout(output);
     run_as(&mut command, &program.account)?;
 
