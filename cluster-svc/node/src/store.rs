@@ -372,6 +372,8 @@ pub enum StartError {
     /// The store is intact but the engine rejects it.
     #[error("the store in {folder} cannot be used: {error}")]
     Engine { folder: PathBuf, error: ReplicaError },
+    #[error("the cluster cannot be formed: {}", .0.message)]
+    InvalidCluster(wolfden_api::Refusal),
     /// Any other I/O error.
     #[error("the node cannot be started: {0}")]
     Io(io::Error),

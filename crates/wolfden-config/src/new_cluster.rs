@@ -95,7 +95,10 @@ impl NewCluster {
         let group_ids = CORE_GROUP_NAMES.map(|name| derive_id(Kind::Group, name, 0));
         let address = &document.nodes[0].name;
         let spec = document.form_spec(derive_id(Kind::Cluster, name, 0), group_ids, address, NOON);
-        let mut scratch = ScratchCluster::new(spec.initial_state());
+        let formed = spec.checked_state().map_err(|refusal| {
+            vec![Problem { subject: "the cluster".to_owned(), reason: refusal.message }]
+        })?;
+        let mut scratch = ScratchCluster::new(formed);
         for (number, node) in (1..).zip(&document.nodes) {
             join_node(&mut scratch, &document, node, number)
                 .map_err(|refusal| vec![Problem::of(Kind::Node, &node.name, refusal.message)])?;

@@ -98,6 +98,7 @@ pub fn form_cluster_with_core(
 /// # Errors
 /// [`StartError`].
 pub fn form_cluster_from(dirs: &NodeDirs, spec: &FormSpec) -> Result<Identity, StartError> {
+    spec.checked_state().map_err(StartError::InvalidCluster)?;
     let stored = spec.initial_store();
     let node = spec.first_node();
     let membership = Membership {

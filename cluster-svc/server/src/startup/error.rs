@@ -240,7 +240,7 @@ impl ServiceError {
             }
             StartError::Store(error) => error.is_corruption().then_some(Damage::Store),
             StartError::Engine { .. } => Some(Damage::Store),
-            StartError::Io(_) => None,
+            StartError::InvalidCluster(_) | StartError::Io(_) => None,
         }
     }
 
@@ -255,7 +255,7 @@ impl ServiceError {
                 StartError::Store(_) | StartError::Engine { .. } => {
                     Some(events::DM_DATABASE_CORRUPT_OR_MISSING)
                 }
-                StartError::Io(_) => None,
+                StartError::InvalidCluster(_) | StartError::Io(_) => None,
             },
             ServiceError::MissingIdentity { .. } => Some(events::CS_EVENT_REG_OPERATION_FAILED),
             ServiceError::Bind(_) => Some(events::CS_EVENT_RPC_INIT_FAILED),

@@ -353,3 +353,41 @@ fn timeout_out_of_range_counts_as_absent() {
     cluster.apply(write(&Object::Resource(WEB_APP), "PendingTimeout", Value::dword(0)));
     assert_eq!(cluster.state.resources[&WEB_APP].config.pending_timeout, None);
 }
+
+#[test]
+fn some_network_carries_cluster_traffic() {
+    let mut cluster = cluster();
+    let [first, last] = [0, 1].map(|n| Object::Network(cluster.state.config.networks[n].id));
+    cluster.set_properties(&first, &[("Role", 0)]);
+    for route in [set, write] {
+        let result = cluster.try_apply(route(&last, "Role", Value::dword(0)));
+        assert_eq!(result.map_err(|r| r.code), Err(ERROR_CLUSTER_LAST_INTERNAL_NETWORK));
+    }
+}
+
+#[test]
+fn global_set_depends_on_global_sets_only() {
+    let mut cluster = cluster();
+    let change = ProviderChange::Remove(Object::Group(SQL));
+    cluster.apply(Operation::SetProviders { dependent: Object::Group(WEB), change });
+    cluster.set_properties(&FRONT, &[("IsGlobal", 1)]);
+
+    let change = ProviderChange::All("[Back]".to_owned());
+    let result = cluster.try_apply(Operation::SetProviders { dependent: FRONT, change });
+    let message = result.expect_err("Back is not global").message;
+    assert!(message.contains("global group sets only"), "{message}");
+}
+
+#[test]
+fn affinity_rule_can_take_the_former_name_of_another() {
+    let mut cluster = cluster();
+    cluster.apply(Operation::create_affinity_rule("Draft".to_owned(), 2));
+    cluster.apply(rename(&Object::AffinityRule("Apart".to_owned()), "Retired"));
+    cluster.apply(rename(&Object::AffinityRule("Draft".to_owned()), "Apart"));
+
+    let type_of = |name| {
+        let rule = cluster.state.find_object(wolfden_api::rpc::Kind::AffinityRule, name);
+        cluster.state.hive.dword(&rule.expect("it exists").key(), "RuleType")
+    };
+    assert_eq!([type_of("Apart"), type_of("Retired")], [Some(2), Some(4)]);
+}

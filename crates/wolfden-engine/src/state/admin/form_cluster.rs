@@ -4,7 +4,7 @@ use clusreg::{FileTime, Hive};
 use serde::{Deserialize, Serialize};
 use wolfden_api::built_in_types::{self, BuiltInType};
 use wolfden_api::registry::{Batch, Value};
-use wolfden_api::{Guid, NodeId, Time, names};
+use wolfden_api::{Guid, NodeId, Refusal, Time, names};
 
 use super::core_group::CoreSpec;
 use super::groups::{AVAILABLE_STORAGE, CORE_GROUP};
@@ -16,6 +16,7 @@ use crate::state::nodes::quorum::Quorum;
 use crate::state::policy::characteristics;
 use crate::state::properties::common;
 use crate::state::properties::typed_config::{ClusterConfig, GroupConfig, NodeConfig, TypeConfig};
+use crate::state::rules;
 
 /// What a new cluster starts with.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -201,6 +202,20 @@ impl FormSpec {
             state.create_core_resources(self.group_ids[0], core);
         }
         state
+    }
+
+    /// The state of [`FormSpec::initial_state`], checked against the rules that every later change
+    /// must obey.
+    ///
+    /// # Errors
+    /// The first rule that the cluster would break, such as having the name of its node.
+    pub fn checked_state(&self) -> Result<ClusterState, Refusal> {
+        // The registry cannot store every text, so the names are checked before it is written.
+        rules::check_cluster_name(&self.cluster_name)?;
+        rules::check_name("node", &self.node_name)?;
+        let state = self.initial_state();
+        state.check_all_rules()?;
+        Ok(state)
     }
 
     /// The store of the new cluster's first node, the sole voter.

@@ -81,7 +81,7 @@ impl ClusterState {
 
     /// An affinity rule is stored under its first name. If that name is used again, the renamed rule
     /// moves to the key of its present name.
-    fn vacate_key_of_renamed_rule(
+    pub(in crate::state) fn vacate_key_of_renamed_rule(
         &mut self,
         rule: &Object,
         effects: &Effects,
@@ -280,21 +280,12 @@ impl ClusterState {
         Ok(CommandOutput::Done)
     }
 
-    /// Both sets must have groups, and a global set depends on global sets only (MS-CMRP
-    /// 3.1.4.2.153).
+    /// Both sets must have groups (MS-CMRP 3.1.4.2.153).
     fn check_set_can_depend(&self, dependent: &Object, provider: &Object) -> Result<(), Refusal> {
-        let text = if let Some(empty) =
-            [dependent, provider].into_iter().find(|set| self.groups_in(set).is_empty())
-        {
-            format!("The group set '{}' is empty. Add a group to it first.", self.name_of(empty)?)
-        } else if self.is_global(&dependent.key()) && !self.is_global(&provider.key()) {
-            format!(
-                "'{}' is global, so it can depend on global group sets only.",
-                self.name_of(dependent)?
-            )
-        } else {
-            return Ok(());
-        };
+        let mut sets = [dependent, provider].into_iter();
+        let Some(empty) = sets.find(|set| self.groups_in(set).is_empty()) else { return Ok(()) };
+        let text =
+            format!("The group set '{}' is empty. Add a group to it first.", self.name_of(empty)?);
         Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text))
     }
 

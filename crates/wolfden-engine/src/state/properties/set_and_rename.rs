@@ -42,6 +42,9 @@ impl ClusterState {
                 "Name"
             }
         };
+        if object.kind() == Kind::AffinityRule && !wolfden_api::names::same(&object.id(), name) {
+            self.vacate_key_of_renamed_rule(&Object::AffinityRule(name.to_owned()), effects)?;
+        }
 
         self.try_write_hive(
             &Batch::at(object.key()).set_value(value_name, Value::sz(name)),

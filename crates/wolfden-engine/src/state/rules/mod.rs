@@ -13,7 +13,7 @@
 //! | `names` | the syntax and uniqueness of names |
 //! | `dependencies` | dependencies between resources, and between groups and group sets |
 //! | `quorum` | votes and the witness |
-//! | `objects` | core objects, shared volumes, sets and single-instance types |
+//! | `objects` | core objects, networks, shared volumes, sets and single-instance types |
 //! | `versions` | the features that each version of Windows has |
 //!
 //! Conditions on run-time state, such as "take it offline first", belong to the commands. Locks are
@@ -32,7 +32,7 @@ use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;
 
 pub use self::dependencies::GroupGraph;
-pub use self::names::{check_name, computer_name};
+pub use self::names::{check_cluster_name, check_name, computer_name};
 pub use self::versions::Feature;
 use super::deltas::{KINDS, classify_key};
 use super::effects::Effects;
@@ -41,7 +41,7 @@ use super::{ClusterState, CommandOutput, Group, Resource};
 type Verdict = Result<(), Refusal>;
 type Rule<T> = fn(&ClusterState, &T) -> Verdict;
 
-const CLUSTER_RULES: [fn(&ClusterState) -> Verdict; 7] = [
+const CLUSTER_RULES: [fn(&ClusterState) -> Verdict; 8] = [
     quorum::some_node_votes,
     quorum::witness_has_no_dependencies,
     quorum::witness_runs_on_every_node,
@@ -49,6 +49,7 @@ const CLUSTER_RULES: [fn(&ClusterState) -> Verdict; 7] = [
     quorum::only_voter_stays_online,
     names::cluster_is_not_named_like_a_node,
     objects::cluster_keeps_its_name_resource,
+    objects::some_network_is_internal,
 ];
 const OBJECT_RULES: [Rule<Object>; 4] = [
     versions::version_has_object,
@@ -152,6 +153,7 @@ impl ClusterState {
         }
 
         if affects_start_order {
+            self.check_rule(before, objects::global_sets_depend_on_global_sets)?;
             self.check_rule(before, dependencies::groups_have_a_start_order)?;
         }
         Ok(())

@@ -99,7 +99,10 @@ pub fn computer_name(name: &str) -> String {
 }
 
 /// A cluster's name is a computer's name: 1 to 15 letters, digits and hyphens.
-fn check_cluster_name(name: &str) -> Result<(), Refusal> {
+///
+/// # Errors
+/// `ERROR_INVALID_NAME`, or `RPC_S_STRING_TOO_LONG` for a name of more than 63 characters.
+pub fn check_cluster_name(name: &str) -> Result<(), Refusal> {
     /// The longest DNS label. A name beyond it has a code of its own (MS-CMRP 3.1.4.2.3).
     const MAX_LABEL_CHARS: usize = 63;
 

@@ -1,4 +1,4 @@
-//! Core objects, shared volumes, group sets, affinity rules, and what a resource's type demands.
+//! Core objects, networks, shared volumes, group sets, affinity rules, and what a resource's type demands.
 
 use std::collections::BTreeSet;
 
@@ -100,6 +100,29 @@ pub(super) fn set_is_well_formed(state: &ClusterState, set: &Object) -> Verdict 
         }
     }
     Ok(())
+}
+
+/// MS-CMRP 3.1.4.2.153.
+pub(super) fn global_sets_depend_on_global_sets(state: &ClusterState) -> Verdict {
+    let is_local_set =
+        |provider: &Object| provider.kind() == Kind::GroupSet && !state.is_global(&provider.key());
+    for (set, name) in state.objects(Kind::GroupSet) {
+        if state.is_global(&set.key()) && state.providers(&set).iter().any(is_local_set) {
+            let text = format!("'{name}' is global, so it can depend on global group sets only.");
+            return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text));
+        }
+    }
+    Ok(())
+}
+
+/// The nodes need a network whose role admits cluster traffic.
+pub(super) fn some_network_is_internal(state: &ClusterState) -> Verdict {
+    let networks = &state.config.networks;
+    if networks.is_empty() || networks.iter().any(|network| network.is_internal()) {
+        return Ok(());
+    }
+    let text = "No network would carry cluster traffic. Give another network Role 1 or 3 first.";
+    Err(Refusal::new(win32::ERROR_CLUSTER_LAST_INTERNAL_NETWORK, text))
 }
 
 /// Refuses a second resource of a single-instance type (reference 01.8). The characteristics of the
