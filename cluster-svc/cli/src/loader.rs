@@ -8,6 +8,7 @@ use clap::ValueEnum;
 use wolfden_analysis::forecast::ClusterCopy;
 use wolfden_analysis::study::template::{Origin, Template};
 use wolfden_analysis::sweep::Source;
+use wolfden_config::import;
 use wolfden_engine::state::ClusterState;
 use wolfden_engine::state::properties::Profile;
 use wolfden_project::cluster_file::ClusterFile;
@@ -85,12 +86,18 @@ pub(crate) fn loaders(scenario: &Path) -> Loaders {
 fn read_file(path: &Path, profile: Profile) -> Result<Origin> {
     let is_document =
         path.extension().is_some_and(|extension| extension == "toml" || extension == "json");
-    if !is_document && !wolfden_config::import::is_foreign(&std::fs::read(path).with_path(path)?) {
+    let bytes = std::fs::read(path).with_path(path)?;
+    if !is_document && !import::is_foreign(import::Source { name: "", bytes: &bytes }) {
         let text = crate::scenario::read_scenario(path).with_path(path)?;
         return Ok(Origin::Scenario { text, profile });
     }
 
-    let cluster = ClusterFile::read(path, profile.windows)?.build()?;
+    let file = ClusterFile::read(path, profile.windows)?;
+    let cluster = file.build()?;
+    let problems = wolfden_lab::check_nodes_and_subnets(&file.document);
+    if !problems.is_empty() && !file.is_foreign {
+        return Err(file.error(&problems).into());
+    }
     if profile.timing.is_some() {
         return Err(usage_error("a configuration file defines its own timing; omit --timing"));
     }

@@ -138,6 +138,12 @@ impl Session {
         }
     }
 
+    /// The lab on this computer that the session talks to, if any.
+    pub(super) fn lab(&self) -> Option<wolfden_lab::LabRecord> {
+        let address = &self.destination.as_ref()?.address;
+        wolfden_lab::running_labs().into_iter().find(|lab| lab.is_at(address))
+    }
+
     /// Marks the output as standard output, which enables colours and redrawing if that is a
     /// terminal.
     pub(super) fn on_standard_output(self) -> Session {

@@ -95,7 +95,7 @@ impl Property {
             Source::Argument { kind, .. } => Some(*kind),
             Source::File { value, .. } => {
                 let mut value = value.clone();
-                value.fill_references(|_| Some(0.to_string()));
+                value.fill_references(&self.name, |_| Some(0.to_string()));
                 value.to_value(None).ok().map(|value| value.kind)
             }
         };
@@ -109,7 +109,7 @@ impl Property {
                 text.contains(NUMBER_PLACEHOLDER) || text.contains(PORT_PLACEHOLDER)
             }
             Source::File { value, .. } => {
-                value.references().iter().any(|reference| *reference != Reference::LabFolder)
+                value.references().iter().any(|reference| !reference.is_lab_path())
             }
         }
     }
@@ -136,7 +136,7 @@ impl Property {
                 with_folders(id, text, folders).and_then(|text| with_numbers(id, *kind, &text))
             }
             Source::File { value, main_disk } => {
-                with_references(id, value, main_disk.as_deref(), folders, ports)
+                with_references(id, &self.name, value, main_disk.as_deref(), folders, ports)
             }
         };
         value.with_context(|| format!("the property {}", self.name))
@@ -173,6 +173,7 @@ fn with_numbers(id: u128, kind: ValueType, text: &str) -> Result<Value> {
 
 fn with_references(
     id: u128,
+    property: &str,
     value: &Setting,
     main_disk: Option<&str>,
     folders: &Folders,
@@ -192,13 +193,15 @@ fn with_references(
                 let plain = fold(name).replace(|letter: char| !letter.is_alphanumeric(), "-");
                 folders.disk(&format!("{plain}-{id}"))?.display().to_string()
             }
+            Reference::ClusterProgram => wolfden_os::current_exe()?.display().to_string(),
+            Reference::ExampleLibrary => bail!("only a lab can fill in {reference}"),
             Reference::Address(_) => provider_address(id).to_string(),
         });
     }
 
     let mut filled = filled.into_iter();
     let mut value = value.clone();
-    value.fill_references(|_| filled.next());
+    value.fill_references(property, |_| filled.next());
     Ok(value.to_value(None)?)
 }
 

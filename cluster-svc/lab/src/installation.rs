@@ -4,8 +4,6 @@ use std::path::PathBuf;
 
 /// The library of the example resource type in `examples/hello-resource`.
 pub(crate) const EXAMPLE_LIBRARY: &str = "hello_resource";
-/// Stands for that library's path in a document.
-pub(crate) const EXAMPLE_LIBRARY_REFERENCE: &str = "[[example library]]";
 
 /// Finds a resource library where `cargo build` puts it: next to the executable, one folder up from
 /// a test's, or in `deps` of either. The newest wins. `name` has no prefix and no extension.

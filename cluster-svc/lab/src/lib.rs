@@ -77,9 +77,10 @@ use wolfden_view::wait::{Baseline, Goal, Progress, Wait, timeout_error};
 
 use self::client::ClientSlot;
 pub use self::client::command::{PropertiesError, client_properties};
-pub use self::description::prepare_document;
+pub use self::description::{check_nodes_and_subnets, prepare_document};
 pub use self::detach::{DetachedLab, start_detached};
 pub use self::discovery::{LabRecord, running_labs};
+pub use self::documents::apply::{Application, ApplyError};
 use self::documents::{creation, surroundings};
 pub use self::error::{LabError, NameError, NodeFailure};
 use self::folder::lab_dir::LabDir;
@@ -336,7 +337,9 @@ async fn wait_for_start(lab: &LabState) -> Result<(), Refusal> {
 async fn compare_with_file(lab: &LabState, document: &Document) -> String {
     let text = document.to_text(Format::Json);
     let options = ImportOptions { dry_run: true, exact: true };
-    let differences = match creation::send(|| lab.rest.apply_configuration(&text, options)).await {
+    let differences = match documents::apply::send(|| lab.rest.apply_configuration(&text, options))
+        .await
+    {
         Ok(plan) => plan.to_lines(),
         Err(error) => {
             return format!("The lab existed already, and was not compared with the file: {error}");

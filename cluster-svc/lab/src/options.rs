@@ -14,7 +14,7 @@ pub const DEFAULT_PORT: u16 = 7820;
 /// How many nodes a lab can have: as many as a cluster.
 pub const MAX_NODES: u32 = 64;
 /// How many numbered disks a lab can have.
-pub const MAX_DISKS: u32 = 64;
+pub const MAX_DISKS: u32 = wolfden_config::Lab::MAX_DISKS;
 /// The default number of nodes in a new lab.
 pub(super) const DEFAULT_NODES: u32 = 3;
 /// How long a service that exited unexpectedly stays down, as measured on Windows Server 2025.

@@ -22,7 +22,8 @@ use wolfden_view::wait::{Goal, Scope, Wait};
 use wolfden_view::{GroupView, ResourceView};
 
 use crate::client::ClientSlot;
-use crate::documents::creation::{self, SETTLE_SECONDS, send, wait_for_groups};
+use crate::documents::apply::{SETTLE_SECONDS, send};
+use crate::documents::creation::{self, wait_for_groups};
 use crate::documents::surroundings;
 use crate::folder::starting_document;
 use crate::nodes::{health, settling};

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use wolfden_api::rpc::Kind;
 
 use crate::client::{ClientSlot, ledger};
-use crate::documents::creation::send;
+use crate::documents::apply::send;
 use crate::documents::references::effective_address;
 use crate::installation::{EXAMPLE_LIBRARY, find_built_library};
 use crate::state::LabState;

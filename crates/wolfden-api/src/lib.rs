@@ -56,6 +56,8 @@ pub mod object;
 #[cfg(feature = "messages")]
 mod operation;
 #[cfg(feature = "messages")]
+pub mod property_text;
+#[cfg(feature = "messages")]
 mod refusal;
 #[cfg(feature = "messages")]
 pub mod registry;

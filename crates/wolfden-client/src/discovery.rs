@@ -41,6 +41,12 @@ pub struct LabRecord {
 }
 
 impl LabRecord {
+    /// Whether it answers at this address, which may be written as a URL.
+    #[must_use]
+    pub fn is_at(&self, address: &str) -> bool {
+        crate::http::authority(&self.url) == crate::http::authority(address)
+    }
+
     /// Whether its cluster or one of its nodes has this short or full name.
     #[must_use]
     pub fn has_name(&self, name: &str) -> bool {

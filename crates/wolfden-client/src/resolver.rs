@@ -10,7 +10,6 @@ use serde::Deserialize;
 use wolfden_api::names::same;
 
 use crate::discovery::{self, DEFAULT_PORT, LabRecord, NO_CLUSTER};
-use crate::http;
 use crate::session::{self, Session};
 
 /// The result of resolving a name or an address.
@@ -119,8 +118,7 @@ fn preferred_address(labs: &[LabRecord]) -> Option<String> {
 /// The names of a cluster and its nodes. A lab's record has them even while none of its nodes is
 /// running.
 fn describe(address: &str, labs: &[LabRecord]) -> Result<LabRecord, u32> {
-    if let Some(lab) = labs.iter().find(|lab| http::authority(&lab.url) == http::authority(address))
-    {
+    if let Some(lab) = labs.iter().find(|lab| lab.is_at(address)) {
         return Ok(lab.clone());
     }
 

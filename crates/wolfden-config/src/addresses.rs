@@ -7,9 +7,10 @@
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
+use wolfden_api::built_in_types::Class;
 use wolfden_engine::state::Subnet;
 
-use crate::document::{Document, Network};
+use crate::document::{Document, Network, Resource};
 
 /// The host number of the first node in a subnet that is large enough.
 const FIRST_NODE_HOST: u32 = 101;
@@ -18,6 +19,16 @@ impl Network {
     /// Its subnet, if it states a valid one.
     pub(crate) fn stated_subnet(&self) -> Option<Subnet> {
         self.subnet.as_deref()?.parse().ok()
+    }
+
+    /// Whether a resource is an address that may belong to this network. Without subnets, only the
+    /// cluster can tell.
+    pub(crate) fn may_have_address(&self, resource: &Resource) -> bool {
+        let is_inside =
+            |address| self.stated_subnet().is_none_or(|subnet| subnet.contains(address));
+        resource.class() == Class::Address
+            && (resource.text("Network").is_some()
+                || resource.text("Address").is_none_or(is_inside))
     }
 }
 

@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use wolfden_api::WindowsVersion;
-use wolfden_api::built_in_types::{BuiltInType, Class};
+use wolfden_api::built_in_types::{BuiltInType, Class, is_built_in_library};
 use wolfden_api::link::{LinkQuality, LinkQualityError};
 use wolfden_api::names::same;
 use wolfden_api::rpc::Kind;
-use wolfden_engine::state::FormType;
 use wolfden_engine::state::properties::{self, Timing, common};
+use wolfden_engine::state::{FormType, ImportItem};
 
 use crate::setting::{Setting, Settings};
 
@@ -92,7 +92,7 @@ pub struct Quorum {
     /// `NodeMajority`, `NodeAndDiskMajority`, `NodeAndFileShareMajority` or `DiskOnly`.
     #[serde(rename = "type")]
     pub model: String,
-    /// The witness: the name of a resource. A new cluster is given a witness if this is left out.
+    /// The witness: the name of a resource. A witness is provided if this is left out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witness: Option<String>,
     /// The site of the witness in a lab or a simulation. It need not have nodes.
@@ -208,6 +208,9 @@ pub struct Lab {
 }
 
 impl Lab {
+    /// How many numbered disks a lab can have.
+    pub const MAX_DISKS: u32 = 64;
+
     /// Whether `name` can be a key of [`Lab::files`]: it is not hidden, and has no folder other
     /// than `services`.
     #[must_use]
@@ -251,7 +254,8 @@ pub struct GroupSet {
     pub name: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub groups: Option<Vec<String>>,
-    /// The groups and group sets that its groups depend on.
+    /// The groups and group sets that its groups depend on. Write a set that has the name of a group
+    /// as `[[group set NAME]]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub depends_on: Option<Vec<String>>,
     /// Common properties.
@@ -432,6 +436,16 @@ impl SiteLink {
     }
 }
 
+impl ResourceType {
+    /// Whether it names a library that is neither built in nor simulated.
+    #[must_use]
+    pub fn has_own_library(&self) -> bool {
+        !self.library.is_empty()
+            && !is_built_in_library(&self.library)
+            && !same(&self.library, crate::SIMULATED)
+    }
+}
+
 /// A built-in type as a new cluster has it.
 impl From<&BuiltInType> for ResourceType {
     fn from(built_in: &BuiltInType) -> ResourceType {
@@ -509,27 +523,36 @@ impl Document {
         self.resources().find(|(_, resource)| same(&resource.name, name))
     }
 
+    /// Whether this describes a cluster that has existed. Only an export or an import states the type
+    /// of the cluster's own group.
+    pub(crate) fn is_export(&self) -> bool {
+        self.groups.iter().any(Group::is_cluster_group)
+    }
+
     /// The node with this name, ignoring case.
     #[must_use]
     pub fn node(&self, name: &str) -> Option<&Node> {
         self.nodes.iter().find(|node| same(&node.name, name))
     }
 
-    /// Every text that may contain a path: the libraries, and the private properties of resources
-    /// and types.
-    pub fn texts_mut(&mut self) -> Vec<&mut String> {
-        let mut texts = Vec::new();
-        for ResourceType { library, parameters, .. } in &mut self.resource_types {
-            texts.push(library);
-            texts.extend(parameters.values_mut().flat_map(Setting::strings_mut));
+    /// The common and the private properties of the cluster, and of each node, network, resource type
+    /// and group.
+    pub(crate) fn settings_outside_resources(&self) -> Vec<(ImportItem, &Settings, &Settings)> {
+        let mut all =
+            vec![(ImportItem::Cluster, &self.cluster.properties, &self.cluster.parameters)];
+        for Node { name, properties, parameters, .. } in &self.nodes {
+            all.push((ImportItem::object(Kind::Node, name), properties, parameters));
         }
-        for resource in self.groups.iter_mut().flat_map(|group| &mut group.resources) {
-            let below = resource.keys.values_mut().flat_map(Settings::values_mut);
-            texts.extend(
-                resource.parameters.values_mut().chain(below).flat_map(Setting::strings_mut),
-            );
+        for Network { name, properties, parameters, .. } in &self.networks {
+            all.push((ImportItem::object(Kind::Network, name), properties, parameters));
         }
-        texts
+        for ResourceType { name, properties, parameters, .. } in &self.resource_types {
+            all.push((ImportItem::object(Kind::ResourceType, name), properties, parameters));
+        }
+        for Group { name, properties, parameters, .. } in &self.groups {
+            all.push((ImportItem::object(Kind::Group, name), properties, parameters));
+        }
+        all
     }
 
     /// Removes what is not part of a cluster's configuration, but of the lab or the simulation

@@ -504,10 +504,13 @@ impl HiveReader<'_> {
     /// The names of the groups and group sets in a list of ids.
     fn group_names(&self, key: &Key<'_>, name: &str) -> Vec<String> {
         let ids = key.value(name).and_then(Value::as_multi_sz).unwrap_or_default();
-        let name = |id: Guid| {
-            self.names.object(Kind::Group, id).or_else(|| self.names.object(Kind::GroupSet, id))
+        let name = |id: Guid| match self.names.object(Kind::GroupSet, id) {
+            Some(set) if !self.is_foreign && self.names.has_group(set) => {
+                Some(format!("[[group set {set}]]"))
+            }
+            set => set.or(self.names.object(Kind::Group, id)).map(str::to_owned),
         };
-        ids.iter().filter_map(|id| name(id.parse().ok()?)).map(str::to_owned).collect()
+        ids.iter().filter_map(|id| name(id.parse().ok()?)).collect()
     }
 
     /// Infers the quorum model from the size of the quorum log and the type of the witness.

@@ -10,6 +10,8 @@
 //! | `references` | placeholders such as `[[disk NAME]]` |
 //! | `shorten` | leaves out what a reader would assume anyway |
 //! | `validation` | standalone validation |
+//! | `unknown_names` | names that neither the document nor the cluster defines |
+//! | `defaults` | what a new cluster and a new object are given |
 //! | `problem_lines` | the line of a file that a problem concerns |
 //! | `plan` | the commands that make a cluster match a document: [`plan()`], [`difference`] |
 //! | `role` | the commands that make one group and its resources match a draft of the dashboard's editor |
@@ -27,6 +29,7 @@
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod addresses;
+mod defaults;
 mod document;
 mod findings;
 mod from_registry;
@@ -43,6 +46,7 @@ mod scratch_cluster;
 mod serialization;
 mod setting;
 mod shorten;
+mod unknown_names;
 mod validation;
 
 use wolfden_api::Guid;

@@ -14,6 +14,8 @@ use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, NodeId};
 use wolfden_engine::state::{ClusterState, kind_label_and_code};
 
+use crate::references::replace_bracketed;
+
 /// Length of a GUID with its hyphens.
 const ID_CHARS: usize = 36;
 /// The kinds of objects that have GUIDs. Where one kind's name is a prefix of another's, the longer
@@ -57,6 +59,11 @@ impl NameIndex {
             .map(|(_, name)| name.as_str())
     }
 
+    pub(crate) fn has_group(&self, name: &str) -> bool {
+        let mut objects = self.objects.values();
+        objects.any(|(kind, own)| *kind == Kind::Group && wolfden_api::names::same(own, name))
+    }
+
     pub(crate) fn node(&self, id: &str) -> Option<&str> {
         self.nodes.get(&id.parse().map(NodeId).ok()?).map(String::as_str)
     }
@@ -94,28 +101,26 @@ impl NameIndex {
 /// Replaces references in a text with the ids that `find` returns. An unknown reference is left
 /// unchanged.
 pub(crate) fn resolve(text: &str, find: &dyn Fn(Kind, &str) -> Option<String>) -> String {
-    let mut result = String::with_capacity(text.len());
-    let mut rest = text;
-    while let Some((before, inside)) = rest.split_once("[[") {
-        result.push_str(before);
-        if let Some((reference, after)) = inside.split_once("]]")
-            && let Some(id) = reference_id(reference, find)
-        {
-            result.push_str(&id);
-            rest = after;
-        } else {
-            result.push_str("[[");
-            rest = inside;
-        }
-    }
-    result + rest
-}
-
-fn reference_id(reference: &str, find: &dyn Fn(Kind, &str) -> Option<String>) -> Option<String> {
-    KINDS.into_iter().find_map(|kind| {
-        let name = reference.strip_prefix(kind_label_and_code(kind).0)?.strip_prefix(' ')?;
+    replace_bracketed(text, |inside| {
+        let (kind, name) = parse(inside)?;
         find(kind, name)
     })
+}
+
+/// The kind and the name of the object that the text between double brackets refers to.
+pub(crate) fn parse(inside: &str) -> Option<(Kind, &str)> {
+    KINDS.into_iter().find_map(|kind| {
+        Some((kind, inside.strip_prefix(kind_label_and_code(kind).0)?.strip_prefix(' ')?))
+    })
+}
+
+/// What an entry in the `depends_on` of a group or a group set may mean: the kinds of object, in
+/// order of precedence, and the name.
+pub(crate) fn provider(entry: &str) -> (&'static [Kind], &str) {
+    match entry.strip_prefix("[[group set ").and_then(|rest| rest.strip_suffix("]]")) {
+        Some(name) => (&[Kind::GroupSet], name),
+        None => (&[Kind::Group, Kind::GroupSet], entry),
+    }
 }
 
 /// A lookup of ids by name in `state`, for [`resolve`].

@@ -8,7 +8,6 @@
 //! gives the simulator its initial state, and finds the mistakes in a file before a lab exists.
 
 mod checks;
-mod defaults;
 
 use std::collections::BTreeMap;
 
@@ -28,7 +27,7 @@ use crate::document::{Document, Node, setting};
 use crate::plan::plan;
 use crate::scratch_cluster::ScratchCluster;
 use crate::setting::Setting;
-use crate::{CORE_GROUP_NAMES, CORE_GROUP_TYPES, Problem, SIMULATED, derive_id};
+use crate::{CORE_GROUP_NAMES, CORE_GROUP_TYPES, Problem, SIMULATED, defaults, derive_id};
 
 /// The name of a new cluster whose document has none.
 pub const DEFAULT_CLUSTER_NAME: &str = "WOLFDEN";
@@ -84,6 +83,7 @@ impl NewCluster {
         if !problems.is_empty() {
             return Err(problems);
         }
+        let is_export = document.is_export();
         let mut document = document.clone();
         defaults::complete(&mut document);
         let problems = checks::problems(&document);
@@ -109,6 +109,9 @@ impl NewCluster {
             run_step(&mut scratch, &step)?;
         }
         let mut state = scratch.finish();
+        if !is_export {
+            checks::addresses_are_on_client_networks(&state)?;
+        }
         let voters = initial_voters(&state);
         let _ = state.on_voters_changed(state.applied + 1, &voters);
 
@@ -214,12 +217,19 @@ impl Document {
 
         // Placement depends on the sites, on the roles of the networks and on the cluster's
         // properties, so those come first.
-        let foundation = Document {
+        let mut foundation = Document {
             cluster: whole.cluster.clone(),
             nodes: whole.nodes.clone(),
             networks: whole.networks.clone(),
             ..Document::default()
         };
+        // An address cannot be created on a network that is closed to clients, but an export may have
+        // one that was there before. Such a network is closed together with the last step.
+        for network in &mut foundation.networks {
+            if whole.resources().any(|(_, resource)| network.may_have_address(resource)) {
+                network.properties.retain(|name, _| !same(name, common::network::ROLE));
+            }
+        }
         let mut steps = vec![apply(foundation, false)];
 
         for (group_type, name) in CORE_GROUP_TYPES.into_iter().zip(CORE_GROUP_NAMES) {

@@ -24,9 +24,10 @@ use serde::{Serialize, Serializer};
 use wolfden_api::names::{fold, same};
 use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;
-use wolfden_api::{Guid, Operation};
-use wolfden_engine::state::{ClusterState, Command, ImportItem, ResourceState};
+use wolfden_api::{Guid, Operation, built_in_types};
+use wolfden_engine::state::{ClusterState, Command, ImportItem, Resource, ResourceState};
 use wolfden_view::Sign;
+use wolfden_view::request::SetQuorum;
 
 pub use self::create::resource_ids;
 use crate::document::{Document, Quorum};
@@ -50,6 +51,11 @@ pub struct Plan {
     /// The quorum to set last. Only a resource's library knows whether it can be the witness, so
     /// this is not among the commands: the caller sets it through the API, which asks the library.
     pub quorum: Option<Quorum>,
+    /// The resources that keep running with their old private properties or their old library.
+    pub outdated: Vec<String>,
+    /// Commands that give failed resources another attempt with their new settings. They follow
+    /// `operations`, and may be refused, because such a resource may be restarting by itself.
+    pub retries: Vec<Operation>,
 }
 
 /// One object that is not as the document says.
@@ -182,8 +188,10 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
         document.spell_out_resource_defaults();
     }
     implied::add_built_in_types(&mut document, state, exact);
-    if let Err(problem) = implied::keep_witness(&mut document, state) {
-        return Plan { problems: vec![problem], ..Plan::default() };
+    document.complete_for(state);
+    let problems = document.unknown_names(Some(state));
+    if !problems.is_empty() {
+        return Plan { problems, ..Plan::default() };
     }
 
     let scratch = ScratchCluster::new(state.clone());
@@ -194,6 +202,7 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
         exact,
         plan: Plan::default(),
         replaced: BTreeSet::new(),
+        reconfigured: BTreeSet::new(),
     };
     if let Some(version) = other_version {
         let reason = format!(
@@ -211,6 +220,7 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
     planner.find_replaced();
     planner.remove_sets();
     planner.create_sets();
+    planner.rename_networks();
     planner.change_closed_networks();
     planner.create();
     if !planner.plan.problems.is_empty() {
@@ -219,8 +229,10 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
     }
 
     planner.mark_cluster_name();
+    // A resource takes its providers along to another group, so old dependencies go first.
+    let dependencies = planner.clear_changed_dependencies();
     planner.move_resources();
-    planner.change_dependencies();
+    planner.add_dependencies(dependencies);
     planner.plan_quorum();
 
     // Delete before the following changes start anything: a resource that is coming online cannot
@@ -232,7 +244,9 @@ pub fn plan(state: &ClusterState, document: &Document, exact: bool) -> Plan {
     planner.change_possible_owners();
     planner.change_resources();
     planner.change_networks();
+    planner.move_new_groups();
     planner.change_nodes();
+    planner.find_outdated();
 
     let Planner { scratch, mut plan, .. } = planner;
     plan.operations = scratch.operations;
@@ -263,6 +277,8 @@ struct Planner<'a> {
     /// Resources whose type differs from the document's. In exact mode they are deleted, and
     /// created again by a later plan.
     replaced: BTreeSet<Guid>,
+    /// Resources with a change that takes effect only when they come online.
+    reconfigured: BTreeSet<Guid>,
 }
 
 impl Planner<'_> {
@@ -318,6 +334,25 @@ impl Planner<'_> {
         }
     }
 
+    /// Decides what becomes of the resources that were reconfigured.
+    fn find_outdated(&mut self) {
+        let state = &self.scratch.state;
+        for resource in self.reconfigured.iter().filter_map(|id| state.resources.get(id)) {
+            let Some(before) = self.original.resources.get(&resource.id) else { continue };
+            if !state.is_wanted(resource) {
+                continue;
+            }
+            if matches!(before.state, ResourceState::Online | ResourceState::OnlinePending) {
+                self.plan.outdated.push(resource.config.name.clone());
+            } else if before.state == ResourceState::Failed {
+                let options = Default::default();
+                let resource = resource.id.into();
+                self.plan.retries.push(Operation::OnlineResource { resource, options });
+            }
+        }
+        self.plan.outdated.sort();
+    }
+
     /// Plans the quorum change. One with a witness is left to the caller, who must wait until the
     /// witness is online.
     fn plan_quorum(&mut self) {
@@ -352,19 +387,48 @@ impl Planner<'_> {
             return;
         };
 
-        let Some(is_online) =
-            state.find_resource(name).map(|resource| resource.state == ResourceState::Online)
-        else {
-            let reason = format!("there is no resource '{name}' to use as the witness");
-            self.plan.problems.push(Problem { subject: Subject::Quorum.to_string(), reason });
-            return;
+        let witness = match check_witness(state, wanted, name) {
+            Ok(witness) => witness,
+            Err(reason) => {
+                self.plan.problems.push(Problem { subject: Subject::Quorum.to_string(), reason });
+                return;
+            }
         };
+        let is_online = witness.state == ResourceState::Online;
         if !is_online {
             self.plan.deferred.push(format!("quorum will be configured when '{name}' is online"));
         }
         self.plan.quorum = Some(wanted.clone());
         self.record_difference(DiffAction::Change, &Subject::Quorum, vec![change]);
     }
+}
+
+/// Finds the witness, and checks that it suits the quorum model. Only the library of a custom type
+/// knows whether it can be a witness.
+fn check_witness<'a>(
+    state: &'a ClusterState,
+    quorum: &Quorum,
+    name: &str,
+) -> Result<&'a Resource, String> {
+    let Some(witness) = state.find_resource(name) else {
+        return Err(format!("there is no resource '{name}' to use as the witness"));
+    };
+    let type_name = &witness.config.type_name;
+    let is_built_in = state.built_in_property_table(type_name).is_some();
+    let kind = witness.config.class.witness();
+    if is_built_in && kind.is_none() && !same(type_name, built_in_types::LOCAL_QUORUM) {
+        return Err(format!(
+            "'{name}' is a {type_name}; use a Physical Disk, a File Share Witness or a Cloud Witness"
+        ));
+    }
+
+    let request = SetQuorum {
+        quorum_type: Some(quorum.model.clone()),
+        quorum_resource: Some(name.to_owned()),
+        ..SetQuorum::default()
+    };
+    request.operation(state, kind).map_err(|refusal| refusal.message)?;
+    Ok(witness)
 }
 
 /// Finds an object by kind and name.

@@ -133,6 +133,18 @@ impl Setting {
         }
     }
 
+    /// The strings in the setting.
+    pub(crate) fn strings(&self) -> &[String] {
+        match self {
+            Setting::Text(text)
+            | Setting::Typed { kind: ValueType::EXPAND_SZ | ValueType::LINK, text } => {
+                std::slice::from_ref(text)
+            }
+            Setting::List(items) => items,
+            Setting::Number(_) | Setting::Typed { .. } | Setting::Bytes { .. } => &[],
+        }
+    }
+
     /// Mutable references to the strings in the setting.
     pub fn strings_mut(&mut self) -> Vec<&mut String> {
         match self {

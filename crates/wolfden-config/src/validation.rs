@@ -9,13 +9,15 @@ use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, Refusal};
 use wolfden_engine::quorum::Model;
 use wolfden_engine::state::model::dependency::{self, Expression};
-use wolfden_engine::state::{RULE_TYPES, Subnet, check_name, kind_label_and_code, properties};
+use wolfden_engine::state::{
+    ImportItem, RULE_TYPES, Subnet, check_name, kind_label_and_code, properties,
+};
 
-use crate::document::{Document, Group, setting};
+use crate::document::{Document, Group, Lab, setting};
 use crate::problem_lines::link_subject;
 use crate::references;
 use crate::setting::Settings;
-use crate::{NODE_ID_PROPERTIES, derive_id};
+use crate::{CORE_GROUP_TYPES, NODE_ID_PROPERTIES, derive_id};
 
 /// A part of a document that is invalid or cannot be applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -132,6 +134,8 @@ impl Document {
             }
         }
 
+        validator.check_duplicates(self);
+        validator.check_lab(&self.lab);
         validator.problems.extend(references::problems(self));
         if let Some(client) = &self.client {
             let mut add =
@@ -214,6 +218,65 @@ impl Validator {
                 Ok(Err(refusal)) => report(refusal.message),
                 Ok(Ok(_)) => {}
             }
+        }
+    }
+
+    /// Checks for two entries that describe one thing, because only one of them could be applied.
+    fn check_duplicates(&mut self, document: &Document) {
+        let mut check = |subject: &dyn fmt::Display, names: &mut dyn Iterator<Item = &String>| {
+            let mut seen = BTreeSet::new();
+            for name in names.filter(|name| !seen.insert(fold(name))) {
+                let reason = format!("'{name}' is listed twice");
+                self.problems.push(Problem { subject: subject.to_string(), reason });
+            }
+        };
+        for (subject, _, parameters) in document.settings_outside_resources() {
+            check(&subject, &mut parameters.keys());
+        }
+        for group in &document.groups {
+            let subject = ImportItem::object(Kind::Group, &group.name);
+            check(&subject, &mut group.preferred_owners.iter().flatten());
+        }
+        for (_, resource) in document.resources() {
+            let subject = ImportItem::object(Kind::Resource, &resource.name);
+            check(&subject, &mut resource.parameters.keys());
+            check(&subject, &mut resource.keys.keys());
+            check(&subject, &mut resource.checkpoints.iter().map(|checkpoint| &checkpoint.key));
+            for settings in resource.keys.values() {
+                check(&subject, &mut settings.keys());
+            }
+        }
+
+        let mut links = BTreeSet::new();
+        for [a, b] in document.site_links.iter().map(|link| &link.sites) {
+            if !links.insert(BTreeSet::from([fold(a), fold(b)])) {
+                let reason = "it is listed twice".to_owned();
+                self.problems.push(Problem { subject: link_subject(a, b), reason });
+            }
+        }
+
+        for group_type in CORE_GROUP_TYPES {
+            let mut groups = document.groups.iter().filter(|g| g.group_type == Some(group_type));
+            if let (Some(first), Some(second)) = (groups.next(), groups.next()) {
+                let reason = format!(
+                    "'{}' has type {group_type} too, which only one group can have",
+                    first.name
+                );
+                self.add(Kind::Group, &second.name, reason);
+            }
+        }
+    }
+
+    fn check_lab(&mut self, lab: &Lab) {
+        let mut report = |reason| self.problems.push(Problem { subject: "lab".to_owned(), reason });
+        if lab.spare_disks > Some(Lab::MAX_DISKS) {
+            report(format!("spare_disks can be at most {}", Lab::MAX_DISKS));
+        }
+        for name in lab.files.keys().filter(|name| !Lab::is_file_name(name)) {
+            report(format!(
+                "files cannot include '{name}'; use a name without a leading dot, and no folder \
+                 other than services/"
+            ));
         }
     }
 

@@ -1,4 +1,5 @@
-//! Any configuration can be turned into any other, and both then export the same text.
+//! Any configuration can be turned into any other, and both then export the same text. A file means
+//! the same whether a cluster is created from it or it is applied.
 
 use proptest::prelude::*;
 use wolfden_config::{
@@ -11,6 +12,8 @@ use common::converge;
 
 const TYPES: [&str; 3] = ["IP Address", "Physical Disk", "Web Shop"];
 const NODES: [&str; 3] = ["n1", "n2", "n3"];
+/// Stands for a text with references to the resource that has it, and to its group.
+const OWN_IDS: &str = "own IDs";
 
 fn pick<T: Clone + std::fmt::Debug + 'static>(from: &[T]) -> impl Strategy<Value = T> + use<T> {
     prop::sample::select(from.to_vec())
@@ -31,7 +34,7 @@ fn parameters() -> impl Strategy<Value = Settings> {
                 data: bytes
             }
         )),
-        Just(Setting::Text("x [[group A]] [[resource b]]".to_owned())),
+        Just(Setting::Text(OWN_IDS.to_owned())),
     ];
     prop::collection::btree_map("[A-C]", value, 0..3)
 }
@@ -77,7 +80,7 @@ fn groups() -> impl Strategy<Value = Vec<Group>> {
             let mut resources: Vec<Resource> = Vec::new();
             for (
                 index,
-                (_, type_name, depends_on_previous, possible_owners, parameters, threshold),
+                (_, type_name, depends_on_previous, possible_owners, mut parameters, threshold),
             ) in members.into_iter().enumerate()
             {
                 let before = resources
@@ -89,8 +92,15 @@ fn groups() -> impl Strategy<Value = Vec<Group>> {
                 } else {
                     [("RestartThreshold".to_owned(), Setting::Number(threshold))].into()
                 };
+                let own_name = name(b'a', 2 * number + index);
+                for text in parameters.values_mut().flat_map(Setting::strings_mut) {
+                    if text == OWN_IDS {
+                        *text =
+                            format!("x [[group {}]] [[resource {own_name}]]", name(b'A', number));
+                    }
+                }
                 resources.push(Resource {
-                    name: name(b'a', 2 * number + index),
+                    name: own_name,
                     type_name: type_name.to_owned(),
                     depends_on: before,
                     possible_owners,
@@ -164,6 +174,89 @@ fn documents() -> impl Strategy<Value = Document> {
     )
 }
 
+/// Like [`documents`], but as people write them: with the built-in types, and without what a new
+/// cluster is given.
+fn handwritten_documents() -> impl Strategy<Value = Document> {
+    let models = ["NodeMajority", "NodeAndDiskMajority", "NodeAndFileShareMajority"];
+    (documents(), pick(&models)).prop_map(|(mut document, model)| {
+        document.quorum = Some(Quorum { model: model.to_owned(), ..Quorum::default() });
+        document.resource_types.retain(|item| item.name == "Web Shop");
+        for group in &mut document.groups {
+            group
+                .properties
+                .retain(|name, value| name != "PersistentState" || *value == Setting::Number(0));
+            for resource in group.resources.iter_mut().filter(|item| item.type_name != "Web Shop") {
+                resource.parameters.clear();
+            }
+        }
+        document
+    })
+}
+
+/// An earlier version of a file. It lacks the last `missing_groups`, and each of the `edits` concerns
+/// one of the other groups.
+fn earlier_version(document: &Document, missing_groups: usize, edits: &[u8]) -> Document {
+    let mut earlier = document.clone();
+    earlier.groups.truncate(document.groups.len().saturating_sub(missing_groups));
+    earlier.group_sets.clear();
+    earlier.affinity_rules.clear();
+    for (group, edit) in earlier.groups.iter_mut().zip(edits) {
+        match edit {
+            0 => drop(group.resources.pop()),
+            1 => group.resources.iter_mut().for_each(|resource| resource.depends_on = None),
+            2 => {
+                let values =
+                    group.resources.iter_mut().flat_map(|item| item.parameters.values_mut());
+                values.for_each(|value| *value = Setting::Text("old".to_owned()));
+            }
+            3 => group.properties.clear(),
+            _ => earlier.quorum = None,
+        }
+    }
+    earlier
+}
+
+/// Applying a document moves no group.
+fn without_owners(mut document: Document) -> String {
+    document.groups.iter_mut().for_each(|group| group.owner = None);
+    document.to_text(Format::Toml)
+}
+
+fn check_own_file_changes_nothing(document: &Document) {
+    let state = build_cluster(document).expect("a good document");
+    let mut document = document.clone();
+    document.remove_surroundings();
+    for exact in [false, !document.groups.is_empty()] {
+        let replan = plan(&state, &document, exact);
+        assert_eq!(replan, Plan::default(), "{replan}");
+    }
+}
+
+fn check_edit_equals_new_cluster(earlier: &Document, document: &Document) {
+    let mut state = build_cluster(earlier).expect("a good document");
+    converge(&mut state, document, false);
+    let new = build_cluster(document).expect("a good document");
+    assert_eq!(without_owners(export(&state)), without_owners(export(&new)));
+}
+
+#[test]
+fn examples_mean_the_same_to_a_new_and_an_existing_cluster() {
+    let examples = [
+        include_str!("../../../examples/clusters/demo.toml"),
+        include_str!("../../../examples/clusters/two-nodes.toml"),
+        include_str!("../../../examples/clusters/two-sites.toml"),
+    ];
+    for text in examples {
+        let document = Document::parse(text).expect("a valid example");
+        check_own_file_changes_nothing(&document);
+
+        let mut without_roles = earlier_version(&document, 0, &[]);
+        without_roles.groups.retain(|group| group.name == "Cluster Group");
+        without_roles.resource_types.clear();
+        check_edit_equals_new_cluster(&without_roles, &document);
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(150))]
 
@@ -179,12 +272,21 @@ proptest! {
 
         let mut target = build_cluster(&target_document).expect("a good document");
         converge(&mut target, &exported, true);
-        // Applying a document moves no group.
-        let without_owners = |mut document: Document| {
-            document.groups.iter_mut().for_each(|group| group.owner = None);
-            document.to_text(Format::Toml)
-        };
         prop_assert_eq!(without_owners(export(&target)), without_owners(exported));
+    }
+
+    #[test]
+    fn applying_the_file_of_a_new_cluster_changes_nothing(document in handwritten_documents()) {
+        check_own_file_changes_nothing(&document);
+    }
+
+    #[test]
+    fn applying_an_edited_file_gives_the_cluster_of_that_file(
+        document in handwritten_documents(),
+        missing_groups in 0usize..3,
+        edits in prop::collection::vec(0u8..5, 4),
+    ) {
+        check_edit_equals_new_cluster(&earlier_version(&document, missing_groups, &edits), &document);
     }
 
     #[test]

@@ -12,9 +12,10 @@ use std::path::{Path, PathBuf};
 use wolfden_api::WindowsVersion;
 use wolfden_api::built_in_types::is_built_in_library;
 use wolfden_api::names::same;
+use wolfden_api::property_text::{self, COMMAND_LINE};
 use wolfden_api::rpc::Kind;
 use wolfden_config::import::{self, Source};
-use wolfden_config::{Document, NewCluster, Problem, Reference, Resource, ResourceType, Setting};
+use wolfden_config::{Document, NewCluster, Problem, Reference, Resource, ResourceType};
 
 /// The name of a project's configuration file.
 pub const PROJECT_FILE: &str = "cluster.toml";
@@ -22,8 +23,6 @@ pub const PROJECT_FILE: &str = "cluster.toml";
 /// Environment variable that overrides `[[library folder]]`. `cargo test` needs it, because it keeps
 /// a library apart from the package's programs.
 const LIBRARY_FOLDER_VARIABLE: &str = "WOLFDEN_LIBRARY_FOLDER";
-/// The private property that holds a program and its arguments.
-const COMMAND_LINE: &str = "CommandLine";
 /// The private properties of built-in types that hold one path on the node.
 const PATH_PROPERTIES: [&str; 2] = ["ScriptFilepath", "CurrentDirectory"];
 /// The most problems that an error lists.
@@ -60,10 +59,10 @@ impl ClusterFile {
             reason: reason.to_string(),
         };
         let bytes = std::fs::read(path).map_err(|error| unreadable(&error))?;
-        let is_foreign = import::is_foreign(&bytes);
+        let source = Source { name: &path.display().to_string(), bytes: &bytes };
+        let is_foreign = import::is_foreign(source);
         let mut text = String::new();
         let mut document = if is_foreign {
-            let source = Source { name: &path.display().to_string(), bytes: &bytes };
             import::read_as(&[source], false, windows).map_err(|error| unreadable(&error))?.document
         } else {
             text = String::from_utf8(bytes).map_err(|_| unreadable(&"this is not UTF-8 text"))?;
@@ -162,43 +161,36 @@ impl ClusterFile {
             let library = item.map(|item| Path::new(&item.library)).filter(|path| path.is_file());
             let has_directory = resource.text("CurrentDirectory").is_some();
             for (name, value) in &mut resource.parameters {
-                let Setting::Text(text) = value else { continue };
-                let mut report = |path: &str| {
-                    problems.push(Problem::of(
-                        Kind::Resource,
-                        &resource.name,
-                        format!("{name}: {}", missing(path)),
-                    ));
-                };
-
-                if same(name, COMMAND_LINE) {
+                let is_command_line = same(name, COMMAND_LINE);
+                let mut is_first = true;
+                value.replace_texts(name, |text| {
                     // With a CurrentDirectory, such as one on a disk, the program may be there.
-                    let program =
-                        text.split([' ', '"']).find(|word| !word.is_empty()).unwrap_or_default();
-                    if is_explicitly_relative(program)
-                        && !has_directory
-                        && !text.starts_with('"')
-                        && locate(program).is_none()
-                    {
-                        report(program);
-                    }
-                    *text = replace_words(text, |word| {
-                        locate(word).filter(|_| is_explicitly_relative(word))
-                    });
-                } else if is_explicitly_relative(text) || is_path_property(name) {
-                    match locate(text) {
-                        Some(path) => *text = path,
-                        None if is_explicitly_relative(text) && is_path_property(name) => {
-                            report(text)
+                    let is_program =
+                        is_command_line && std::mem::take(&mut is_first) && !has_directory;
+                    let (prefix, path) = split_assignment(text);
+                    let is_required = is_program || is_path_property(name);
+                    let is_path = is_explicitly_relative(path)
+                        || is_path_property(name)
+                        || (is_program && path.contains('/'));
+
+                    match is_path.then(|| locate(path)).flatten() {
+                        Some(absolute) => return format!("{prefix}{absolute}"),
+                        None if is_required && is_explicitly_relative(path) => {
+                            let reason = format!("{name}: {}", missing(path));
+                            problems.push(Problem::of(Kind::Resource, &resource.name, reason));
                         }
                         None => {}
                     }
-                }
+                    text.to_owned()
+                });
             }
 
             if let Some(library) = library {
                 adapt_to_library(resource, library, &folder);
-            } else if problems.is_empty() && uses_library_folder(resource) {
+            } else if problems.is_empty()
+                && item.is_some_and(ResourceType::has_own_library)
+                && uses_library_folder(resource)
+            {
                 let reason = "[[library folder]] needs a type whose library is given as a path";
                 problems.push(Problem::of(Kind::Resource, &resource.name, reason));
             }
@@ -206,14 +198,58 @@ impl ClusterFile {
         (document, problems)
     }
 
+    /// A line for each argument that names a file of the project in a way that no node can follow.
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        let Some(folder) = folder_of(&self.path).filter(|_| !self.is_foreign) else {
+            return Vec::new();
+        };
+        let (document, _) = self.with_absolute_paths();
+
+        let mut warnings = Vec::new();
+        for (_, resource) in document.resources() {
+            if resource.text("CurrentDirectory").is_some() {
+                continue;
+            }
+            let words = property_text::words(resource.text(COMMAND_LINE).unwrap_or_default());
+            for argument in
+                words.iter().skip(1).filter(|word| !split_assignment(word).1.starts_with('/'))
+            {
+                // An argument may be a shell's command, which has words of its own.
+                let mut parts = argument.split([' ', '=', ';', '<', '>', '"', '\'']);
+                let Some(name) =
+                    parts.find(|part| Path::new(part).is_relative() && folder.join(part).is_file())
+                else {
+                    continue;
+                };
+                let advice = if split_assignment(argument).1.contains(' ') {
+                    "set CurrentDirectory".to_owned()
+                } else {
+                    format!("write it as ./{name}")
+                };
+                let reason = format!(
+                    "{COMMAND_LINE}: the program starts in its node's own folder, where there is no \
+                     {name}; to use the file of your project, {advice}"
+                );
+                let problem = Problem::of(Kind::Resource, &resource.name, reason);
+                warnings.push(format!("warning: {}", self.describe(&problem)));
+            }
+        }
+        warnings
+    }
+
+    fn describe(&self, problem: &Problem) -> String {
+        let path = self.path.display();
+        match problem.line(&self.text) {
+            Some(line) => format!("{path}:{line}: {problem}"),
+            None => format!("{path}: {problem}"),
+        }
+    }
+
     /// An error that lists the problems with their lines.
     #[must_use]
     pub fn error(&self, problems: &[Problem]) -> FileError {
-        let path = self.path.display();
-        let describe = |problem: &Problem| match problem.line(&self.text) {
-            Some(line) => format!("{path}:{line}: {problem}"),
-            None => format!("{path}: {problem}"),
-        };
+        let describe = |problem| self.describe(problem);
         let mut lines: Vec<String> =
             problems.iter().take(MAX_LISTED_PROBLEMS).map(describe).collect();
         if problems.len() > MAX_LISTED_PROBLEMS {
@@ -273,19 +309,25 @@ fn adapt_to_library(resource: &mut Resource, library: &Path, folder: &Path) {
     let library_folder = library_folder.as_deref().or(library.parent()).unwrap_or(folder);
     let is_for_windows = is_windows_file(library);
 
-    for value in resource.parameters.values_mut() {
-        value.fill_references(|reference| {
+    for (name, value) in &mut resource.parameters {
+        value.fill_references(name, |reference| {
             (reference == Reference::LibraryFolder).then(|| library_folder.display().to_string())
         });
-        let Setting::Text(text) = value else { continue };
-        let is_path = [folder, library_folder].iter().any(|base| Path::new(text).starts_with(base))
-            || text.starts_with("[[disk ")
-            || text.starts_with("[[lab folder]]");
-        if is_for_windows && is_path {
+        if !is_for_windows {
+            continue;
+        }
+        value.replace_texts(name, |text| {
+            let is_path =
+                [folder, library_folder].iter().any(|base| Path::new(text).starts_with(base))
+                    || text.starts_with("[[disk ")
+                    || text.starts_with("[[lab folder]]");
+            if !is_path {
+                return text.to_owned();
+            }
             // A native build of the same program may be next to the Windows build.
             let suffix = if Path::new(&format!("{text}.exe")).is_file() { ".exe" } else { "" };
-            *text = format!("Z:{text}{suffix}");
-        }
+            format!("Z:{text}{suffix}")
+        });
     }
 }
 
@@ -316,16 +358,15 @@ pub fn make_paths_relative(document: &mut Document, file: &Path) {
     }
     let resources = document.groups.iter_mut().flat_map(|group| &mut group.resources);
     for (name, value) in resources.flat_map(|resource| &mut resource.parameters) {
-        let Setting::Text(text) = value else { continue };
-        if same(name, COMMAND_LINE) {
-            *text = replace_words(text, |word| {
-                relative(word).filter(|path| is_explicitly_relative(path))
-            });
-        } else if let Some(path) = relative(text.strip_prefix("Z:").unwrap_or(text))
-            && (is_explicitly_relative(&path) || is_path_property(name))
-        {
-            *text = path;
-        }
+        value.replace_texts(name, |text| {
+            let (prefix, path) = split_assignment(text);
+            match relative(path.strip_prefix("Z:").unwrap_or(path)) {
+                Some(path) if is_explicitly_relative(&path) || is_path_property(name) => {
+                    format!("{prefix}{path}")
+                }
+                Some(_) | None => text.to_owned(),
+            }
+        });
     }
 }
 
@@ -342,19 +383,12 @@ fn is_path_property(name: &str) -> bool {
     PATH_PROPERTIES.iter().any(|property| same(property, name))
 }
 
-/// Replaces the words of a command line for which `replacement` returns something. Text in double
-/// quotes is one word, and a replacement that contains a space gets such quotes.
-fn replace_words(line: &str, replacement: impl Fn(&str) -> Option<String>) -> String {
-    let unquoted = |word: &str| match replacement(word) {
-        Some(path) if path.contains(' ') => format!("\"{path}\""),
-        Some(path) => path,
-        None => word.to_owned(),
-    };
-    let parts = line.split('"').enumerate().map(|(index, part)| match index % 2 {
-        0 => part.split(' ').map(unquoted).collect::<Vec<_>>().join(" "),
-        _ => replacement(part).unwrap_or_else(|| part.to_owned()),
-    });
-    parts.collect::<Vec<_>>().join("\"")
+/// Splits `--config=VALUE` or `NAME=VALUE` before the value. Any other text is all value.
+fn split_assignment(text: &str) -> (&str, &str) {
+    match text.find('=') {
+        Some(index) if !text[..index].contains(['/', ' ']) => text.split_at(index + 1),
+        Some(_) | None => ("", text),
+    }
 }
 
 #[cfg(test)]
@@ -393,9 +427,45 @@ mod tests {
     }
 
     #[test]
+    fn argument_that_names_a_file_of_the_project_gets_a_warning() {
+        let temp = tempfile::tempdir().expect("temp dir");
+        std::fs::write(temp.path().join("server.py"), "").expect("written");
+        let check = |parameters: &str, expected: Option<&str>| {
+            let path = temp.path().join(PROJECT_FILE);
+            let text = format!(
+                "[[groups]]\nname = 'G'\n[[groups.resources]]\nname = 'R'\ntype = 'T'\n\
+                 parameters = {{ {parameters} }}"
+            );
+            std::fs::write(&path, text).expect("written");
+            let warnings = ClusterFile::read(&path, None).expect("it is valid").warnings();
+            let advice: Vec<_> =
+                warnings.iter().filter_map(|line| line.rsplit(", ").next()).collect();
+            assert_eq!(advice, expected.as_slice(), "{parameters}");
+        };
+        check("CommandLine = 'python3 server.py'", Some("write it as ./server.py"));
+        check("CommandLine = 'run --main=server.py'", Some("write it as ./server.py"));
+        check(r#"CommandLine = 'sh -c "exec ./server.py"'"#, Some("set CurrentDirectory"));
+        check("CommandLine = 'python3 ./server.py other.py'", None);
+        check("CommandLine = 'python3 server.py', CurrentDirectory = '.'", None);
+    }
+
+    #[test]
+    fn toml_file_is_never_an_import() {
+        let temp = tempfile::tempdir().expect("temp dir");
+        let path = temp.path().join(PROJECT_FILE);
+        let comment = "# 00000b10.00000c24::2025/03/04-02:11:09.412 INFO  [IM] Route is down\n";
+        std::fs::write(&path, format!("{comment}cluster.name = 'SHOP'")).expect("written");
+        let file = ClusterFile::read(&path, None).expect("it is valid");
+        assert_eq!(file.document.cluster.name.as_deref(), Some("SHOP"));
+
+        std::fs::write(&path, format!("{comment}cluster.nam = 'SHOP'")).expect("written");
+        assert!(ClusterFile::read(&path, None).is_err());
+    }
+
+    #[test]
     fn relative_paths_start_at_the_file_and_return_to_it() {
         let temp = tempfile::tempdir().expect("temp dir");
-        let folder = temp.path().canonicalize().expect("it exists").join("my shop");
+        let folder = temp.path().canonicalize().expect("it exists").join("Bob's shop");
         std::fs::create_dir(&folder).expect("created");
         for name in ["server", "shop.conf", "check.sh"] {
             std::fs::write(folder.join(name), "").expect("written");
@@ -407,7 +477,7 @@ mod tests {
             [[groups.resources]]
             name = "A"
             type = "Generic Application"
-            parameters = { CommandLine = './server -c "./shop.conf" ./later', CurrentDirectory = "." }
+            parameters = { CommandLine = './server -c "./shop.conf" --log=./shop.conf ./later', CurrentDirectory = "." }
             [[groups.resources]]
             name = "B"
             type = "Generic Script"
@@ -423,7 +493,9 @@ mod tests {
         };
         assert_eq!(
             command_line(&document),
-            Some(format!(r#""{shown}/server" -c "{shown}/shop.conf" ./later"#))
+            Some(format!(
+                r#""{shown}/server" -c "{shown}/shop.conf" "--log={shown}/shop.conf" ./later"#
+            ))
         );
         let error = file.error(&problems).to_string();
         assert!(
@@ -436,7 +508,7 @@ mod tests {
         make_paths_relative(&mut document, &path);
         assert_eq!(
             command_line(&document).as_deref(),
-            Some(r#""./server" -c "./shop.conf" ./later"#)
+            Some("./server -c ./shop.conf --log=./shop.conf ./later")
         );
         assert_eq!(document.groups[0].resources[0].text("CurrentDirectory"), Some("."));
     }

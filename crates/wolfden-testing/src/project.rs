@@ -80,6 +80,10 @@ impl Cluster {
         let mut roles = Document { groups, ..Document::default() };
         let ids = self.host_resources(&roles);
         self.fill_references(&mut roles, &ids, &document.lab.files);
+        let unfilled = roles.unfilled_references("a resource test cannot provide one");
+        if !unfilled.is_empty() {
+            return Err(file.error(&unfilled).into());
+        }
         let plan = plan(self.cluster_state(), &roles, false);
         if !plan.problems.is_empty() {
             return Err(file.error(&plan.problems).into());
@@ -177,11 +181,13 @@ impl Cluster {
                 Reference::Address(name) => {
                     Some(host.mapped_addresses.get(ids.get(&fold(name))?)?.to_string())
                 }
-                Reference::LibraryFolder => None,
+                Reference::LibraryFolder
+                | Reference::ClusterProgram
+                | Reference::ExampleLibrary => None,
             };
             for resource in &mut group.resources {
-                for value in resource.parameters.values_mut() {
-                    value.fill_references(&mut value_of);
+                for (name, value) in &mut resource.parameters {
+                    value.fill_references(name, &mut value_of);
                 }
             }
         }

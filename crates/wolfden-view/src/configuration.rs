@@ -17,7 +17,9 @@ pub struct ConfigurationView {
     /// Changes deferred until something else settles. Apply the document again to make them.
     pub later: Vec<String>,
     /// Errors, listed only in a dry run. Nothing is applied until they are fixed.
-    pub problems: Vec<String>,
+    pub problems: Vec<ProblemView>,
+    /// The resources that keep running with their old settings until they are restarted.
+    pub outdated: Vec<String>,
     /// The quorum configuration to set with `PUT /quorum` once these changes take effect.
     pub quorum: Option<WantedQuorum>,
     /// Send this to `POST /settled` to wait for the consequences of the changes.
@@ -26,7 +28,13 @@ pub struct ConfigurationView {
 }
 
 impl ConfigurationView {
-    /// The differences, and what is deferred, left out or impossible. Each ends with a newline.
+    /// Whether some steps must wait until an object has settled.
+    #[must_use]
+    pub fn has_deferred_steps(&self) -> bool {
+        !self.later.is_empty() || self.quorum.is_some()
+    }
+
+    /// The differences, and what is deferred or left out. Each ends with a newline.
     #[must_use]
     pub fn to_lines(&self) -> String {
         let mut text = String::new();
@@ -38,18 +46,24 @@ impl ConfigurationView {
             }
         }
 
-        let listed = [
-            ("Later", &self.later),
-            ("Left out", &self.left_out),
-            ("Cannot be applied", &self.problems),
-        ];
-        for (label, rows) in listed {
+        for (label, rows) in [("Later", &self.later), ("Left out", &self.left_out)] {
             for row in rows {
                 text.push_str(&format!("{label}: {row}\n"));
             }
         }
         text
     }
+}
+
+/// A part of a document that cannot be applied.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct ProblemView {
+    /// Such as `resource 'Web IP'`.
+    pub object: String,
+    /// What is wrong, and what would be right.
+    pub reason: String,
 }
 
 /// An object that differs from the document.

@@ -236,9 +236,9 @@ fn import_files(files: &[UploadedFile], rename: bool) -> Result<Imported, Refusa
         contents.push((file.name.as_str(), bytes));
     }
 
-    if let [(_, bytes)] = contents.as_slice()
+    if let [(name, bytes)] = contents.as_slice()
         && !rename
-        && !import::is_foreign(bytes)
+        && !import::is_foreign(Source { name, bytes })
         && let Ok(document) = Document::parse(&String::from_utf8_lossy(bytes))
     {
         return Ok(Imported { document, ..Imported::default() });

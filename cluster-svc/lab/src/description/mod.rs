@@ -6,19 +6,20 @@ use std::path::Path;
 
 use wolfden_api::built_in_types::Class;
 use wolfden_api::rpc::Kind;
-use wolfden_config::{Cluster, Document, Network, NewCluster, Node, Problem, Resource, Setting};
+use wolfden_config::{
+    Cluster, Document, Network, NewCluster, Node, Problem, Reference, Resource, Setting,
+};
 use wolfden_engine::NetworkLayout;
 use wolfden_engine::state::properties::common::cluster::{CROSS_SUBNET_DELAY, SAME_SUBNET_DELAY};
 use wolfden_engine::state::properties::{LAB_HEARTBEAT_DELAY_MS, Timing};
 use wolfden_engine::state::{Subnet, limits};
 use wolfden_node::cloud_settings::LAB_ENDPOINT;
-use wolfden_node::net::join::check_node_name;
 
 use crate::error::LabError;
 use crate::folder::layout::layout_of_options;
 use crate::folder::node_list::{self, NodeRecord};
-use crate::installation::{EXAMPLE_LIBRARY, EXAMPLE_LIBRARY_REFERENCE, find_built_library};
-use crate::options::{LabOptions, MAX_DISKS};
+use crate::installation::{EXAMPLE_LIBRARY, find_built_library};
+use crate::options::LabOptions;
 
 /// Heartbeats go from every node to every other. Above this many nodes the interval grows, to keep
 /// the total rate constant, up to the maximum SameSubnetDelay.
@@ -44,7 +45,7 @@ pub fn prepare_document(document: &Document) -> Result<Document, Vec<Problem>> {
     }
 
     let mut problems = check_limits(&document);
-    problems.extend(check_lab_section(&document));
+    problems.extend(check_nodes_and_subnets(&document));
     match NewCluster::new(&document) {
         Ok(cluster) if problems.is_empty() => return Ok(cluster.document),
         Ok(_) => {}
@@ -59,24 +60,14 @@ pub(crate) fn use_own_cloud_server(witness: &mut Resource) {
     witness.set_parameter("EndPointInfo", Setting::Text(LAB_ENDPOINT.to_owned()));
 }
 
-/// What a simulated cluster can have, but a lab cannot.
-fn check_limits(document: &Document) -> Vec<Problem> {
+/// The names and subnets with which no Cluster service starts.
+#[must_use]
+pub fn check_nodes_and_subnets(document: &Document) -> Vec<Problem> {
     let mut problems = Vec::new();
-    if let Some(name) = document.cluster.name.as_ref().filter(|name| check_node_name(name).is_err())
-    {
-        let reason =
-            format!("its name cannot be '{name}'; use 1 to 15 letters, digits and hyphens");
-        problems.push(Problem { subject: "the cluster".to_owned(), reason });
-    }
     for node in &document.nodes {
         if let Err(error) = node_list::check_name(&node.name) {
             problems.push(Problem::of(Kind::Node, &node.name, error.to_string()));
         }
-    }
-
-    if let Some(surplus) = document.networks.get(limits::NETWORKS as usize) {
-        let reason = format!("a lab can have at most {} networks", limits::NETWORKS);
-        problems.push(Problem::of(Kind::Network, &surplus.name, reason));
     }
     for network in &document.networks {
         let subnet = network.subnet.as_deref().and_then(|text| text.parse::<Subnet>().ok());
@@ -85,9 +76,18 @@ fn check_limits(document: &Document) -> Vec<Problem> {
             problems.push(Problem::of(Kind::Network, &network.name, reason));
         }
     }
+    problems
+}
 
+/// What a simulated cluster can have, but a lab on this computer cannot.
+fn check_limits(document: &Document) -> Vec<Problem> {
+    let mut problems = Vec::new();
+    if let Some(surplus) = document.networks.get(limits::NETWORKS as usize) {
+        let reason = format!("a lab can have at most {} networks", limits::NETWORKS);
+        problems.push(Problem::of(Kind::Network, &surplus.name, reason));
+    }
     for item in &document.resource_types {
-        if item.library == EXAMPLE_LIBRARY_REFERENCE
+        if item.library == Reference::ExampleLibrary.to_string()
             && find_built_library(EXAMPLE_LIBRARY).is_none()
         {
             let reason = "the example library is missing; run `cargo build -p hello-resource`";
@@ -95,21 +95,6 @@ fn check_limits(document: &Document) -> Vec<Problem> {
         }
     }
     problems
-}
-
-/// The problems of the document's `[lab]` table.
-pub(crate) fn check_lab_section(document: &Document) -> Vec<Problem> {
-    let mut reasons = Vec::new();
-    if document.lab.spare_disks > Some(MAX_DISKS) {
-        reasons.push(format!("spare_disks can be at most {MAX_DISKS}"));
-    }
-    for name in document.lab.files.keys().filter(|name| !wolfden_config::Lab::is_file_name(name)) {
-        reasons.push(format!(
-            "files cannot include '{name}'; use a name without a leading dot, and no folder other \
-             than services/"
-        ));
-    }
-    reasons.into_iter().map(|reason| Problem { subject: "lab".to_owned(), reason }).collect()
 }
 
 /// The completed document of a new lab in `directory`. The `known` nodes are left over from a start

@@ -1,27 +1,20 @@
 //! Configures a newly formed cluster from the starting document, through the API like any user.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use wolfden_api::built_in_types::Class;
-use wolfden_api::codes::win32;
-use wolfden_client::rest::{self, ImportOptions};
-use wolfden_config::{CreationStep, Document, Format, Setting};
-use wolfden_view::request::{CloudWitness, SetQuorum, Target};
+use wolfden_client::rest;
+use wolfden_config::CreationStep;
+use wolfden_view::request::Target;
 use wolfden_view::states::{GroupState, ResourceState};
 use wolfden_view::wait::{Scope, Wait};
 
+use crate::documents::apply::{Application, ApplyError, SETTLE_SECONDS, send};
 use crate::documents::surroundings;
 use crate::error::LabError;
 use crate::folder::spare_disks::DEFAULT_DISKS;
 use crate::folder::starting_document;
 use crate::nodes::settling;
 use crate::state::LabState;
-
-/// How long the lab waits for groups to come online or to move, in seconds.
-pub(crate) const SETTLE_SECONDS: u32 = 60;
-/// For how long, and how often, a request is repeated that the cluster cannot take at the moment.
-const RETRY_TIME: Duration = Duration::from_secs(30);
-const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
 /// Applies the starting document. Every step can be repeated, so this also continues a creation
 /// that was interrupted. The roles may still be starting when this returns.
@@ -41,7 +34,7 @@ pub(crate) async fn configure(lab: &LabState) -> Result<(), LabError> {
         .map_err(|error| LabError::Directory { path: lab.directory.clone(), error })
 }
 
-async fn run_step(lab: &LabState, step: CreationStep) -> Result<(), rest::Error> {
+async fn run_step(lab: &LabState, step: CreationStep) -> Result<(), ApplyError> {
     match step {
         CreationStep::Move { group, node } => {
             let groups = send(|| lab.rest.groups()).await?;
@@ -51,42 +44,8 @@ async fn run_step(lab: &LabState, step: CreationStep) -> Result<(), rest::Error>
             }
         }
         CreationStep::Apply { document, exact } => {
-            create_cloud_witnesses(lab, &document).await?;
-            let text = document.to_text(Format::Json);
-            let options = ImportOptions { dry_run: false, exact };
-            let applied = send(|| lab.rest.apply_configuration(&text, options)).await?;
-            if let Some(wanted) = applied.quorum {
-                let quorum = SetQuorum {
-                    quorum_type: Some(wanted.quorum_type.to_string()),
-                    quorum_resource: wanted.quorum_resource,
-                    keep_previous: true,
-                    ..SetQuorum::default()
-                };
-                send(|| lab.rest.set_quorum(&quorum).wait(SETTLE_SECONDS)).await?;
-            }
-        }
-    }
-    Ok(())
-}
-
-/// A document holds no account key, so these resources are created by the route that stores one.
-async fn create_cloud_witnesses(lab: &LabState, document: &Document) -> Result<(), rest::Error> {
-    for (_, resource) in
-        document.resources().filter(|(_, item)| item.class() == Class::CloudWitness)
-    {
-        let arbitration_delay_ms = match resource.parameters.get("ArbitrationDelayMs") {
-            Some(Setting::Number(delay_ms)) => u32::try_from(*delay_ms).ok(),
-            Some(_) | None => None,
-        };
-        let body = CloudWitness {
-            name: Some(resource.name.clone()),
-            arbitration_delay_ms,
-            ..CloudWitness::default()
-        };
-        match send(|| lab.rest.put_cloud_witness(&body).wait(SETTLE_SECONDS)).await {
-            Err(rest::Error::Refused(refusal))
-                if refusal.code == win32::ERROR_OBJECT_ALREADY_EXISTS => {}
-            result => drop(result?),
+            let application = Application::begin_patiently(&lab.rest, &document, exact).await?;
+            application.finish(Instant::now() + Duration::from_secs(SETTLE_SECONDS.into())).await?;
         }
     }
     Ok(())
@@ -125,24 +84,4 @@ pub(crate) async fn describe_missing_roles(lab: &LabState) -> Result<Vec<String>
         sentences.push(format!("warning: {} is not online; {reason}", group.name));
     }
     Ok(sentences)
-}
-
-/// Sends a request, and retries while a busy machine keeps the nodes from agreeing.
-pub(crate) async fn send<T: 'static>(
-    request: impl Fn() -> rest::Call<T>,
-) -> Result<T, rest::Error> {
-    let deadline = tokio::time::Instant::now() + RETRY_TIME;
-    loop {
-        let error = match request().await {
-            Ok(response) => return Ok(response),
-            Err(error) => error,
-        };
-
-        let is_unknown =
-            matches!(error, rest::Error::OutcomeUnknown { .. } | rest::Error::Interrupted { .. });
-        if !(is_unknown || error.is_transient()) || tokio::time::Instant::now() >= deadline {
-            return Err(error);
-        }
-        tokio::time::sleep(RETRY_INTERVAL).await;
-    }
 }

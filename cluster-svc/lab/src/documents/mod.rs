@@ -2,10 +2,12 @@
 //!
 //! | Module | Responsibility |
 //! |---|---|
+//! | `apply` | the requests that apply a document to a cluster |
 //! | `creation` | configures a newly formed cluster from the starting document |
 //! | `surroundings` | the witness's site, the links between sites, spare disks and embedded scripts |
 //! | `references` | `[[lab folder]]` and the other placeholders that keep a file portable |
 
+pub(crate) mod apply;
 pub(crate) mod creation;
 pub(crate) mod references;
 pub(crate) mod surroundings;

@@ -20,27 +20,28 @@ use clusres::storage::mounts::NodeMounts;
 use serde::{Deserialize, Serialize};
 use wolfden_api::built_in_types::Class;
 use wolfden_api::names::{fold, same};
+use wolfden_api::property_text::replace_path;
 use wolfden_config::{Document, Group, Reference, Resource, Setting};
 use wolfden_os::network::loopback_fallback;
 use wolfden_os::private_files;
 
-use crate::folder::PORTS_FILE;
-use crate::installation::{EXAMPLE_LIBRARY, EXAMPLE_LIBRARY_REFERENCE, find_built_library};
+use crate::folder::REFERENCES_FILE;
+use crate::installation::{EXAMPLE_LIBRARY, find_built_library};
 use crate::state::LabState;
 
 /// How many ports of the system's choice are tried when the wanted one is taken.
 const PORT_ATTEMPTS: usize = 10;
 
-/// What the lab has made of each `[[free port N]]`.
+/// What the lab has made of the references.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
-struct ChosenPorts {
+struct Record {
     choices: Vec<Choice>,
     /// The text with references for each value that has had its ports, disks or addresses filled in.
-    /// See [`value_key`].
+    /// See [`value_key`]. In a key, the lab's paths are references too, so that it outlasts a move.
     originals: BTreeMap<String, String>,
 }
 
-impl ChosenPorts {
+impl Record {
     /// Chooses a role's port on `host`, unless it has one. Without a host, nothing is reserved.
     fn port_of(&mut self, lab: &LabState, role: &str, host: Option<IpAddr>, wanted: u16) -> u16 {
         let is_earlier = |choice: &&Choice| choice.wanted == wanted && same(&choice.role, role);
@@ -87,7 +88,15 @@ struct Choice {
     chosen: SocketAddr,
 }
 
-/// Fills in all references. A dry run reserves no port, and assumes that the wanted one is free.
+/// A reference such as `[[lab folder]]`, and its value.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+struct PathReference {
+    reference: String,
+    path: String,
+}
+
+/// Fills in all references of a document that has been completed for the cluster. A dry run reserves
+/// no port, and assumes that the wanted one is free.
 ///
 /// # Errors
 /// The chosen ports cannot be saved.
@@ -96,12 +105,13 @@ pub(crate) async fn expand(
     document: &mut Document,
     is_dry_run: bool,
 ) -> io::Result<()> {
-    let saved = load_ports(lab);
-    let mut ports = saved.clone();
+    let paths = paths(lab);
+    let saved = load_record(lab);
+    let mut record = saved.clone();
     for group in &mut document.groups {
         let has_references = |resource: &Resource| {
             let mut found = resource.parameters.values().flat_map(Setting::references);
-            found.any(|reference| reference != Reference::LabFolder)
+            found.any(|reference| !reference.is_lab_path())
         };
         if !group.resources.iter().any(has_references) {
             continue;
@@ -113,49 +123,40 @@ pub(crate) async fn expand(
         for resource in &mut group.resources {
             for (name, value) in &mut resource.parameters {
                 let original = value.clone();
-                value.fill_references(|reference| match reference {
+                value.fill_references(name, |reference| match reference {
                     Reference::FreePort(wanted) => {
-                        Some(ports.port_of(lab, &group.name, host, wanted).to_string())
+                        Some(record.port_of(lab, &group.name, host, wanted).to_string())
                     }
                     Reference::Disk(name) | Reference::Address(name) => {
                         providers.get(&fold(name)).cloned()
                     }
-                    Reference::LabFolder | Reference::LibraryFolder => None,
+                    Reference::LabFolder
+                    | Reference::LibraryFolder
+                    | Reference::ClusterProgram
+                    | Reference::ExampleLibrary => None,
                 });
-                ports.remember(&resource.type_name, name, original, value);
+                if *value != original {
+                    let mut exported = value.clone();
+                    exported.replace_texts(name, |text| with_paths(text, &paths));
+                    exported.replace_texts(name, |text| with_references(text, &paths));
+                    record.remember(&resource.type_name, name, original, &exported);
+                }
             }
         }
     }
-    if ports != saved && !is_dry_run {
-        private_files::replace(&lab.directory.join(PORTS_FILE), serde_json::to_vec(&ports)?)?;
+    if record != saved && !is_dry_run {
+        save_record(lab, &record)?;
     }
 
-    let paths = paths(lab);
-    for text in document.texts_mut() {
-        for (reference, path) in &paths {
-            *text = text.replace(reference, path);
-        }
-    }
+    document.replace_texts(|text| with_paths(text, &paths));
     Ok(())
 }
 
 /// The reverse of [`expand`]. A value that was changed since keeps its port.
 pub(crate) fn contract(lab: &LabState, document: &mut Document) {
     let paths = paths(lab);
-    let with_references = |text: &str| {
-        let replace =
-            |text: String, (reference, path): &(&str, String)| replace_path(&text, path, reference);
-        paths.iter().fold(text.to_owned(), replace)
-    };
-    let originals: BTreeMap<String, String> = load_ports(lab)
-        .originals
-        .iter()
-        .map(|(filled, original)| (with_references(filled), with_references(original)))
-        .collect();
-
-    for text in document.texts_mut() {
-        *text = with_references(text);
-    }
+    let originals = load_record(lab).originals;
+    document.replace_texts(|text| with_references(text, &paths));
     for resource in document.groups.iter_mut().flat_map(|group| &mut group.resources) {
         for (name, value) in &mut resource.parameters {
             let original_of =
@@ -186,29 +187,28 @@ pub(crate) async fn effective_address(lab: &LabState, configured: IpAddr) -> IpA
 
 /// The references to paths, with their values. The lab's folder comes last, because the others may
 /// be inside it.
-fn paths(lab: &LabState) -> Vec<(&'static str, String)> {
+fn paths(lab: &LabState) -> Vec<PathReference> {
     let program = lab.service_command.first().map(|path| path.to_string_lossy().into_owned());
     let library = find_built_library(EXAMPLE_LIBRARY).map(|path| path.display().to_string());
     let all = [
-        (EXAMPLE_LIBRARY_REFERENCE, library),
-        ("[[cluster program]]", program),
-        ("[[lab folder]]", Some(lab.directory.display().to_string())),
+        (Reference::ExampleLibrary, library),
+        (Reference::ClusterProgram, program),
+        (Reference::LabFolder, Some(lab.directory.display().to_string())),
     ];
-    all.into_iter().filter_map(|(reference, path)| Some((reference, path?))).collect()
+    let known = all.into_iter().filter_map(|(reference, path)| Some((reference, path?)));
+    known
+        .map(|(reference, path)| PathReference { reference: reference.to_string(), path })
+        .collect()
 }
 
-/// Replaces `path`, except where it is only a part of another name.
-fn replace_path(text: &str, path: &str, reference: &str) -> String {
-    let is_in_name = |ch: char| ch.is_alphanumeric() || "._-".contains(ch);
-    let mut result = String::new();
-    let mut rest = text;
-    while let Some((before, after)) = rest.split_once(path) {
-        let is_whole = !before.ends_with(is_in_name) && !after.starts_with(is_in_name);
-        result.push_str(before);
-        result.push_str(if is_whole { reference } else { path });
-        rest = after;
-    }
-    result + rest
+fn with_paths(text: &str, paths: &[PathReference]) -> String {
+    paths.iter().fold(text.to_owned(), |text, item| text.replace(&item.reference, &item.path))
+}
+
+fn with_references(text: &str, paths: &[PathReference]) -> String {
+    paths
+        .iter()
+        .fold(text.to_owned(), |text, item| replace_path(&text, &item.path, &item.reference))
 }
 
 /// The path of each of a group's disks and the effective address of each of its addresses, by the
@@ -249,21 +249,11 @@ fn role_address(group: &Group) -> IpAddr {
 }
 
 /// Without the file, an export spells out the ports, and an apply chooses them again.
-fn load_ports(lab: &LabState) -> ChosenPorts {
-    let bytes = std::fs::read(lab.directory.join(PORTS_FILE)).unwrap_or_default();
+fn load_record(lab: &LabState) -> Record {
+    let bytes = std::fs::read(lab.directory.join(REFERENCES_FILE)).unwrap_or_default();
     serde_json::from_slice(&bytes).unwrap_or_default()
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_whole_paths_are_replaced() {
-        let replace = |text| replace_path(text, "/srv/lab", "[[lab folder]]");
-        assert_eq!(replace("cp /srv/lab/a '/srv/lab'"), "cp [[lab folder]]/a '[[lab folder]]'");
-        for other in ["/srv/lab2/a", "/srv/lab.sh", "/old/srv/lab"] {
-            assert_eq!(replace(other), other);
-        }
-    }
+fn save_record(lab: &LabState, record: &Record) -> io::Result<()> {
+    private_files::replace(&lab.directory.join(REFERENCES_FILE), serde_json::to_vec(record)?)
 }

@@ -39,7 +39,7 @@ pub(crate) const OWN_ENTRIES: [&str; 16] = [
     INCOMPLETE_FILE,
     RESET_FILE,
     DISCARDED_FOLDER,
-    PORTS_FILE,
+    REFERENCES_FILE,
     CLIENT_FILE,
     SITES_FILE,
     LOCK_FILE,
@@ -59,8 +59,8 @@ const RESET_FILE: &str = "reset.incomplete";
 /// Holds the folders of former nodes until they have been deleted.
 const DISCARDED_FOLDER: &str = ".discarded";
 
-/// The ports that the lab has chosen for its resources.
-pub(crate) const PORTS_FILE: &str = "ports.json";
+/// The values that the lab has given to references such as `[[free port 8080]]`.
+pub(crate) const REFERENCES_FILE: &str = "references.json";
 
 /// The client that a configuration document has given to the lab.
 const CLIENT_FILE: &str = "client.json";

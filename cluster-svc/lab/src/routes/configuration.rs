@@ -12,14 +12,20 @@ use axum::response::{IntoResponse, Response};
 use wolfden_api::Refusal;
 use wolfden_api::built_in_types::Class;
 use wolfden_api::codes::win32;
-use wolfden_api::rpc::Kind;
-use wolfden_config::{Document, Format};
+use wolfden_api::object::Object;
+use wolfden_client::rest;
+use wolfden_config::{Document, Format, Plan, Setting};
+use wolfden_engine::state::ClusterState;
 use wolfden_node::cloud_settings::LAB_ENDPOINT;
 use wolfden_server::http;
 use wolfden_server::http::error::ApiResult;
+use wolfden_server::rest::handlers::configuration::respond_without_change;
 use wolfden_view::ConfigurationView;
+use wolfden_view::request::CloudWitness;
+use wolfden_view::simulation::decode_state;
 
-use crate::description::{check_lab_section, use_own_cloud_server};
+use crate::description::use_own_cloud_server;
+use crate::documents::apply::SETTLE_SECONDS;
 use crate::documents::{references, surroundings};
 use crate::nodes::configuration;
 use crate::routes::proxy;
@@ -78,10 +84,7 @@ pub(crate) async fn apply(
         document.problems().is_empty().then_some(document)
     });
     // The node reports what is wrong with a malformed document.
-    let Some(document) = parsed.await else { return Ok(send(parts, body).await) };
-    if let Some(problem) = check_lab_section(&document).first() {
-        return Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, problem.to_string()).into());
-    }
+    let Some(mut document) = parsed.await else { return Ok(send(parts, body).await) };
 
     let has_flag = |name: &str| {
         let mut pairs = parts.uri.query().unwrap_or_default().split('&');
@@ -90,52 +93,107 @@ pub(crate) async fn apply(
     let is_dry_run = has_flag("dry_run");
     let exact = has_flag("exact");
 
+    let state = current_state(&lab, is_dry_run).await?;
+    document.use_stand_ins();
+    document.complete_for(&state);
+    let new_witnesses = use_own_cloud_servers(&state, &mut document);
+    let mut problems = document.unknown_names(Some(&state));
     let mut for_node = document.clone();
     for_node.remove_surroundings();
-    for_node.use_stand_ins();
-    keep_own_cloud_server(&lab, &mut for_node).await;
-    references::expand(&lab, &mut for_node, is_dry_run).await.map_err(|error| {
-        Refusal::new(win32::ERROR_ACCESS_DENIED, format!("the lab cannot save its ports: {error}"))
-    })?;
+    if problems.is_empty() {
+        references::expand(&lab, &mut for_node, is_dry_run).await.map_err(|error| {
+            let text = format!("the lab cannot save its ports: {error}");
+            Refusal::new(win32::ERROR_ACCESS_DENIED, text)
+        })?;
+        problems = for_node.unfilled_references("write the path instead");
+    }
+    if !problems.is_empty() {
+        return respond_without_change(&Plan { problems, ..Plan::default() }, is_dry_run);
+    }
     let body = Bytes::from(on_other_thread(move || for_node.to_text(Format::Json)).await);
 
+    // A script must exist before its resource starts, but a refused document changes nothing.
     let differences = surroundings::differences(&lab, &document, exact);
-    if !differences.is_empty() && !is_dry_run {
-        // A script must exist before its resource starts, but a refused document changes nothing.
+    let mut planned = None;
+    if !is_dry_run && (!differences.is_empty() || !new_witnesses.is_empty()) {
         let mut trial = parts.clone();
         let uri = format!("{}?dry_run=true&exact={exact}", parts.uri.path());
         trial.uri = uri.parse().expect("the path was part of a URI");
-        let plan = read(send(trial, body.clone()).await.into_body()).await?;
-        if serde_json::from_slice::<ConfigurationView>(&plan)
-            .is_ok_and(|plan| plan.problems.is_empty())
-        {
+        let response = send(trial, body.clone()).await;
+        if !response.status().is_success() {
+            return Ok(response);
+        }
+        let plan = read_view(response).await?;
+        if plan.problems.is_empty() {
             surroundings::create_disks_and_files(&lab, &document.lab)?;
+            create_cloud_witnesses(&lab, &new_witnesses).await?;
+            planned = Some(plan.differences);
         }
     }
 
     let response = send(parts, body).await;
-    if differences.is_empty() || !response.status().is_success() {
+    if !response.status().is_success() {
         return Ok(response);
     }
-    let mut view: ConfigurationView = serde_json::from_slice(&read(response.into_body()).await?)
-        .map_err(|error| Refusal::new(win32::ERROR_INVALID_DATA, error.to_string()))?;
-    if view.accepted {
+    let mut view = read_view(response).await?;
+    if view.accepted && !differences.is_empty() {
         surroundings::set_client(&lab, &document, exact)?;
         surroundings::set_sites(&lab, &document, exact).await?;
     }
+    view.differences = planned.unwrap_or(view.differences);
     view.differences.extend(differences);
     Ok(Json(view).into_response())
 }
 
-/// A witness that uses the lab's server keeps it, because a document has no key for another account.
-async fn keep_own_cloud_server(lab: &LabState, document: &mut Document) {
+/// The state for which a document is completed. Only a dry run can do with a stale one.
+async fn current_state(lab: &LabState, is_dry_run: bool) -> Result<ClusterState, Refusal> {
+    let cluster = lab.rest.clone().with_consistent_reads(!is_dry_run);
+    let copy = cluster.simulation_state().await.map_err(to_refusal)?;
+    on_other_thread(move || decode_state(&copy.state)).await
+}
+
+/// Points cloud witnesses at the lab's own server, because a document has no key for another account.
+/// An existing witness keeps any other server. Returns the witnesses that the cluster lacks.
+fn use_own_cloud_servers(state: &ClusterState, document: &mut Document) -> Vec<CloudWitness> {
+    let mut new_witnesses = Vec::new();
     let resources = document.groups.iter_mut().flat_map(|group| &mut group.resources);
     for witness in resources.filter(|resource| resource.class() == Class::CloudWitness) {
-        let current = lab.rest.parameters(Kind::Resource, &witness.name).await.unwrap_or_default();
-        if current.get("EndPointInfo").is_some_and(|endpoint| endpoint.value == LAB_ENDPOINT) {
+        let Some(existing) = state.find_resource(&witness.name) else {
+            use_own_cloud_server(witness);
+            let arbitration_delay_ms = match witness.parameters.get("ArbitrationDelayMs") {
+                Some(Setting::Number(delay_ms)) => u32::try_from(*delay_ms).ok(),
+                Some(_) | None => None,
+            };
+            let name = Some(witness.name.clone());
+            new_witnesses.push(CloudWitness { name, arbitration_delay_ms, ..Default::default() });
+            continue;
+        };
+        let key = Object::Resource(existing.id).parameters_key();
+        if state.hive.sz(&key, "EndPointInfo").is_some_and(|endpoint| endpoint == LAB_ENDPOINT) {
             use_own_cloud_server(witness);
         }
     }
+    new_witnesses
+}
+
+/// These resources are created by the route that stores the key of the lab's server.
+async fn create_cloud_witnesses(lab: &LabState, witnesses: &[CloudWitness]) -> Result<(), Refusal> {
+    for witness in witnesses {
+        lab.rest.put_cloud_witness(witness).wait(SETTLE_SECONDS).await.map_err(to_refusal)?;
+    }
+    Ok(())
+}
+
+fn to_refusal(error: rest::Error) -> Refusal {
+    match error {
+        rest::Error::Refused(refusal) => Refusal::new(refusal.code, refusal.message),
+        other => Refusal::new(win32::ERROR_CLUSTER_NODE_DOWN, other.to_string()),
+    }
+}
+
+async fn read_view(response: Response) -> Result<ConfigurationView, Refusal> {
+    serde_json::from_slice(&read(response.into_body()).await?)
+        .map_err(|error| Refusal::new(win32::ERROR_INVALID_DATA, error.to_string()))
 }
 
 async fn read(body: Body) -> Result<Bytes, Refusal> {

@@ -175,7 +175,8 @@ pub fn read_as(
             return Err(error(ImportErrorKind::TooLarge { bytes: source.bytes.len() }));
         }
         let text = encoding::decode(source.bytes);
-        let kind = detect_kind(&text).ok_or_else(|| error(ImportErrorKind::UnknownFormat))?;
+        let kind =
+            detect_kind(source.name, &text).ok_or_else(|| error(ImportErrorKind::UnknownFormat))?;
         texts.push((kind, source.name, text));
     }
     // The sort keeps the order of the files of one kind.
@@ -226,9 +227,12 @@ pub fn read_as(
     Ok(imported)
 }
 
-fn detect_kind(text: &str) -> Option<SourceKind> {
+fn detect_kind(file_name: &str, text: &str) -> Option<SourceKind> {
     let start = text.trim_start();
-    if start.starts_with("Windows Registry Editor") || start.starts_with("REGEDIT4") {
+    if file_name.to_ascii_lowercase().ends_with(".toml") {
+        // A comment or a script in a configuration file may quote anything.
+        None
+    } else if start.starts_with("Windows Registry Editor") || start.starts_with("REGEDIT4") {
         Some(SourceKind::Registry)
     } else if is_json(start) {
         Some(SourceKind::CmdletJson)
@@ -250,10 +254,8 @@ fn is_json(start: &str) -> bool {
 
 /// Whether a file can be read by [`read`]; false for a Wolfden document, and for everything else.
 #[must_use]
-pub fn is_foreign(bytes: &[u8]) -> bool {
-    let text = encoding::decode(bytes);
-    // A Wolfden document may pass for cmdlet output: in JSON, or by a text that it quotes.
-    let is_cmdlet_output = |kind| matches!(kind, SourceKind::CmdletJson | SourceKind::CmdletText);
-    detect_kind(&text)
-        .is_some_and(|kind| !is_cmdlet_output(kind) || Document::parse(&text).is_err())
+pub fn is_foreign(source: Source<'_>) -> bool {
+    let text = encoding::decode(source.bytes);
+    // Under another name, a Wolfden document may pass for an import by a text that it quotes.
+    detect_kind(source.name, &text).is_some() && Document::parse(&text).is_err()
 }

@@ -1,19 +1,13 @@
-//! What must hold for a document that is a whole cluster. A document that is applied may refer to
-//! nodes and groups that only the cluster has, but this one must define everything that it names.
+//! What must hold for a document that is a whole cluster.
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-use wolfden_api::names::{fold, same};
 use wolfden_api::rpc::Kind;
-use wolfden_engine::quorum::Model;
-use wolfden_engine::state::properties::common;
-use wolfden_engine::state::{limits, parse_fault_domain};
+use wolfden_engine::state::{ClusterState, limits};
 
 use crate::Problem;
-use crate::document::{Document, setting};
-use crate::problem_lines::link_subject;
-use crate::setting::Setting;
+use crate::document::Document;
 
 /// The problems of a completed document.
 pub(super) fn problems(document: &Document) -> Vec<Problem> {
@@ -22,11 +16,8 @@ pub(super) fn problems(document: &Document) -> Vec<Problem> {
         return vec![Problem { subject: "nodes".to_owned(), reason: reason.to_owned() }];
     }
 
-    let mut problems = Vec::new();
+    let mut problems = document.unknown_names(None);
     check_node_ids(document, &mut problems);
-    check_node_references(document, &mut problems);
-    check_group_references(document, &mut problems);
-    check_sites(document, &mut problems);
     check_subnets(document, &mut problems);
     if problems.is_empty() {
         check_interfaces(document, &mut problems);
@@ -44,98 +35,6 @@ fn check_node_ids(document: &Document, problems: &mut Vec<Problem>) {
         } else if !seen.insert(id) {
             let reason = format!("another node has the id {id}; give each node its own");
             problems.push(Problem::of(Kind::Node, &node.name, reason));
-        }
-    }
-}
-
-fn check_node_references(document: &Document, problems: &mut Vec<Problem>) {
-    let all: Vec<&str> = document.nodes.iter().map(|node| node.name.as_str()).collect();
-    let mut check = |kind, owner: &str, name: &String| {
-        if document.node(name).is_none() {
-            let reason = format!("there is no node '{name}'; the nodes are {}", all.join(", "));
-            problems.push(Problem::of(kind, owner, reason));
-        }
-    };
-
-    for network in &document.networks {
-        for node in network.nodes.iter().flatten() {
-            check(Kind::Network, &network.name, node);
-        }
-    }
-    for group in &document.groups {
-        for node in group.owner.iter().chain(group.preferred_owners.iter().flatten()) {
-            check(Kind::Group, &group.name, node);
-        }
-        for resource in &group.resources {
-            for node in resource.possible_owners.iter().flatten() {
-                check(Kind::Resource, &resource.name, node);
-            }
-        }
-    }
-
-    let lower_priority =
-        setting(&document.cluster.properties, common::cluster::LOWER_QUORUM_PRIORITY_NODE_ID);
-    if let Some(Setting::Text(name)) = lower_priority
-        && document.node(name).is_none()
-    {
-        let reason = format!("there is no node '{name}'; the nodes are {}", all.join(", "));
-        problems.push(Problem { subject: "the cluster".to_owned(), reason });
-    }
-}
-
-fn check_group_references(document: &Document, problems: &mut Vec<Problem>) {
-    let groups: BTreeSet<String> = document.groups.iter().map(|group| fold(&group.name)).collect();
-    let is_set = |name: &str| document.group_sets.iter().any(|set| same(&set.name, name));
-    let mut check = |kind, owner: &str, names: &Option<Vec<String>>, may_be_sets: bool| {
-        for name in names.iter().flatten() {
-            let exists = groups.contains(&fold(name)) || (may_be_sets && is_set(name));
-            if !exists {
-                let reason = format!("there is no group '{name}'; add it or correct the name");
-                problems.push(Problem::of(kind, owner, reason));
-            }
-        }
-    };
-
-    for set in &document.group_sets {
-        check(Kind::GroupSet, &set.name, &set.groups, false);
-        check(Kind::GroupSet, &set.name, &set.depends_on, true);
-    }
-    for rule in &document.affinity_rules {
-        check(Kind::AffinityRule, &rule.name, &rule.groups, false);
-    }
-    for group in &document.groups {
-        check(Kind::Group, &group.name, &group.depends_on, true);
-    }
-}
-
-fn check_sites(document: &Document, problems: &mut Vec<Problem>) {
-    let mut sites = Vec::new();
-    for node in &document.nodes {
-        let properties = node.properties_with_site();
-        if let Some(Setting::Text(domain)) = setting(&properties, common::node::FAULT_DOMAIN_ID) {
-            sites.extend(parse_fault_domain(domain).into_iter().next());
-        }
-    }
-
-    if let Some(quorum) = &document.quorum
-        && let Some(site) = &quorum.witness_site
-    {
-        sites.push(site.clone());
-        let mut report = |reason| problems.push(Problem { subject: "quorum".to_owned(), reason });
-        if quorum.model.parse().ok().and_then(Model::witness).is_none() {
-            report(format!("{} has no witness; remove witness_site", quorum.model));
-        } else if parse_fault_domain(site) != [site.as_str()] {
-            report(format!("'{site}' is not the name of a site; do not use slashes or a GUID"));
-        }
-    }
-
-    for link in &document.site_links {
-        for name in link.sites.iter().filter(|name| !sites.iter().any(|site| same(site, name))) {
-            let reason = format!(
-                "there is no site '{name}'; name it as a node's site or as the witness_site"
-            );
-            problems
-                .push(Problem { subject: link_subject(&link.sites[0], &link.sites[1]), reason });
         }
     }
 }
@@ -198,4 +97,17 @@ fn check_interfaces(document: &Document, problems: &mut Vec<Problem>) {
             }
         }
     }
+}
+
+/// Refuses an address on a network that is closed to clients, as an existing cluster would.
+pub(super) fn addresses_are_on_client_networks(state: &ClusterState) -> Result<(), Vec<Problem>> {
+    let mut problems = Vec::new();
+    for resource in state.resources.values() {
+        if let Some(network) = state.network_of_address(resource)
+            && let Err(refusal) = network.check_open_to_clients()
+        {
+            problems.push(Problem::of(Kind::Resource, &resource.config.name, refusal.message));
+        }
+    }
+    if problems.is_empty() { Ok(()) } else { Err(problems) }
 }

@@ -14,7 +14,7 @@ use wolfden_api::names::{find as find_name, fold, same};
 use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value, ValueType};
 use wolfden_api::rpc::Kind;
-use wolfden_api::{Guid, Operation, Refusal};
+use wolfden_api::{Guid, NodeId, Operation, Refusal};
 use wolfden_engine::state::RULE_TYPES;
 use wolfden_engine::state::model::dependency::Expression;
 use wolfden_engine::state::properties::common;
@@ -26,7 +26,7 @@ use super::{DiffAction, Planner, Subject, find_object};
 use crate::document::{Document, Group, Resource};
 use crate::name_references::{id_lookup, resolve};
 use crate::setting::{Setting, SettingError, Settings};
-use crate::{NODE_ID_PROPERTIES, Problem, SIMULATED, derive_id};
+use crate::{NODE_ID_PROPERTIES, Problem, Reference, SIMULATED, derive_id};
 
 /// The cluster's group that corresponds to a group of the document: by type for core groups,
 /// otherwise by name.
@@ -187,19 +187,20 @@ impl Planner<'_> {
         batch
     }
 
-    /// If the cluster has no name resource yet, the network name in the core group becomes that.
+    /// If the cluster has no name resource yet, a network name becomes that: the one with the
+    /// cluster's name, or else one in the core group.
     pub(super) fn mark_cluster_name(&mut self) {
         let state = &self.scratch.state;
         if state.hive.value("", NAME_RESOURCE).is_some() {
             return;
         }
-        let names = self
-            .document
-            .resources()
-            .filter(|(group, item)| group.is_cluster_group() && item.class().is_name());
         let is_other_name =
             |item: &Resource| item.text("Name").is_none_or(|name| !same(name, &state.config.name));
-        let name = names.min_by_key(|(_, item)| is_other_name(item));
+        let names = self.document.resources().filter(|(group, item)| {
+            item.class().is_name() && (group.is_cluster_group() || !is_other_name(item))
+        });
+        let name =
+            names.min_by_key(|(group, item)| (is_other_name(item), !group.is_cluster_group()));
         let Some(resource) = name.and_then(|(_, item)| state.find_resource(&item.name)) else {
             return;
         };
@@ -208,15 +209,43 @@ impl Planner<'_> {
         self.try_operation(Subject::object(Kind::Cluster, ""), Operation::Registry { batch });
     }
 
+    /// A running resource can join only a group on its own node. A new group that receives one is
+    /// therefore created there, and moves to its owner afterwards.
+    pub(super) fn move_new_groups(&mut self) {
+        for group in &self.document.groups {
+            if matching_group(self.original, group).is_none()
+                && let Some(node) = self.node_of_running_member(group)
+                && let Some(owner) = self.stated_owner(group).filter(|owner| *owner != node)
+                && let Some(id) = matching_group(&self.scratch.state, group)
+            {
+                let options = Default::default();
+                let operation =
+                    Operation::MoveGroup { group: id.into(), to: Some(owner.into()), options };
+                // If the node cannot take the group, the group stays, as any new group would.
+                let _ = self.scratch.apply_and_record(operation);
+            }
+        }
+    }
+
+    fn node_of_running_member(&self, group: &Group) -> Option<NodeId> {
+        let state = self.original;
+        let mut existing =
+            group.resources.iter().filter_map(|item| state.find_resource(&item.name));
+        let running = existing.find(|resource| !resource.state.is_stopped())?;
+        Some(state.groups.get(&running.group)?.owner)
+    }
+
+    fn stated_owner(&self, group: &Group) -> Option<NodeId> {
+        Some(self.scratch.state.find_node(group.owner.as_ref()?)?.id)
+    }
+
     fn with_group(&mut self, batch: Batch, ids: &ObjectIds, key: &str, group: &Group) -> Batch {
         let group_type = group.group_type.unwrap_or(crate::ORDINARY_GROUP);
         let mut batch = batch
             .set_value("Name", Value::sz(&group.name))
             .set_value(common::group::GROUP_TYPE, Value::dword(group_type));
-        if let Some(owner) =
-            group.owner.as_ref().and_then(|name| self.scratch.state.find_node(name))
-        {
-            batch = batch.set_value(OWNER_VALUE, Value::dword(owner.id.0));
+        if let Some(owner) = self.node_of_running_member(group).or(self.stated_owner(group)) {
+            batch = batch.set_value(OWNER_VALUE, Value::dword(owner.0));
         }
         if let Some(owners) = &group.preferred_owners {
             let owners = self.node_ids(&Subject::object(Kind::Group, &group.name), owners);
@@ -260,11 +289,22 @@ impl Planner<'_> {
             };
             match Expression::parse(expression, find) {
                 Ok(expression) => {
-                    // A resource that is about to be replaced cannot be a provider yet.
-                    let expression = self
-                        .replaced
-                        .iter()
-                        .fold(expression, |remaining, id| remaining.without(*id));
+                    // A resource that is about to be replaced, or to join this group, cannot be a
+                    // provider yet.
+                    let state = &self.scratch.state;
+                    let group_id = ids.groups[&fold(&group.name)];
+                    let is_joining = |provider: &wolfden_engine::state::Resource| {
+                        provider.group != group_id
+                            && group
+                                .resources
+                                .iter()
+                                .any(|item| same(&item.name, &provider.config.name))
+                    };
+                    let later = expression.providers().filter(|id| {
+                        self.replaced.contains(id)
+                            || state.resources.get(id).is_some_and(is_joining)
+                    });
+                    let expression = later.fold(expression.clone(), |kept, id| kept.without(id));
                     batch =
                         batch.set_value("DependencyExpression", Value::sz(&expression.to_stored()));
                 }
@@ -450,6 +490,13 @@ pub(super) fn resolve_value(
     kind: Option<ValueType>,
     find: &dyn Fn(Kind, &str) -> Option<String>,
 ) -> Result<Value, SettingError> {
+    // A simulation fills in no references, but a property that takes a number must get one.
+    if let [reference @ Reference::FreePort(port)] = setting.references()[..]
+        && *setting == Setting::Text(reference.to_string())
+    {
+        return Setting::Number(port.into()).to_value(kind);
+    }
+
     let mut setting = setting.clone();
     for text in setting.strings_mut() {
         *text = resolve(text, find);

@@ -2,11 +2,10 @@
 
 use wolfden_api::built_in_types;
 use wolfden_api::names::same;
-use wolfden_engine::quorum::Model;
 use wolfden_engine::state::ClusterState;
 
+use crate::SIMULATED;
 use crate::document::{Document, ResourceType, setting};
-use crate::{Problem, SIMULATED};
 
 /// Lists the built-in types that the document needs, as a new cluster has them. An exact document
 /// needs all that are registered by default. Types that must not be registered are removed from the
@@ -40,28 +39,4 @@ pub(super) fn add_built_in_types(document: &mut Document, state: &ClusterState, 
         }
     }
     document.resource_types.retain(|item| item.registered != Some(false));
-}
-
-/// Names the cluster's present witness if the document's quorum needs one and names none.
-///
-/// # Errors
-/// The cluster has no witness of that kind.
-pub(super) fn keep_witness(document: &mut Document, state: &ClusterState) -> Result<(), Problem> {
-    let Some(quorum) = document.quorum.as_mut().filter(|quorum| quorum.witness.is_none()) else {
-        return Ok(());
-    };
-    let Some(kind) = quorum.model.parse().ok().and_then(Model::witness) else { return Ok(()) };
-
-    let current =
-        state.chosen_quorum_resource().filter(|_| state.quorum.model.witness() == Some(kind));
-    let Some(current) = current else {
-        let reason = format!(
-            "{} needs a witness; only a new cluster is given one, so add a resource and name it \
-             as the witness",
-            quorum.model
-        );
-        return Err(Problem { subject: "quorum".to_owned(), reason });
-    };
-    quorum.witness = Some(current.config.name.clone());
-    Ok(())
 }

@@ -6,20 +6,50 @@ use wolfden_api::object::Object;
 use wolfden_api::registry::{Batch, Value};
 use wolfden_api::rpc::Kind;
 use wolfden_api::{DrainMode, Failback, Operation};
-use wolfden_engine::state::{NETWORK_PRIORITY, STRICT_SUBNETS};
+use wolfden_engine::state::{NETWORK_PRIORITY, Network, STRICT_SUBNETS};
 
 use super::{DiffAction, Planner, Subject, format_names};
 
 const ONLY_WHEN_NEW: &str = "only a new cluster gets this from a file";
 
 impl Planner<'_> {
+    /// Gives the cluster's networks the names that a whole cluster's document has for them. They
+    /// correspond by their subnets, or else by their order.
+    pub(super) fn rename_networks(&mut self) {
+        let networks = self.original.networks_by_number();
+        let wanted = &self.document.networks;
+        if self.document.nodes.is_empty() || wanted.len() != networks.len() {
+            return;
+        }
+
+        for (item, at_position) in wanted.iter().zip(&networks) {
+            let has_subnet = |network: &&&Network| {
+                network.subnet.is_some() && network.subnet == item.stated_subnet()
+            };
+            let network = networks.iter().find(has_subnet).unwrap_or(at_position);
+            let object = Object::Network(network.id);
+            let current = self.scratch.state.name_of(&object).unwrap_or_default();
+            let is_matched = networks.iter().any(|other| same(&other.name, &item.name))
+                || wanted.iter().any(|other| same(&other.name, &current));
+            if is_matched {
+                continue;
+            }
+
+            let subject = Subject::object(Kind::Network, &item.name);
+            if self.try_operation(&subject, Operation::Rename { object, name: item.name.clone() }) {
+                let detail = format!("Name: {current} -> {}", item.name);
+                self.record_difference(DiffAction::Change, &subject, vec![detail]);
+            }
+        }
+    }
+
     pub(super) fn change_networks(&mut self) {
         let state = self.original;
+        let networks = self.scratch.state.config.networks.clone();
         let mut is_same_layout = true;
         for wanted in &self.document.networks {
             let subject = Subject::object(Kind::Network, &wanted.name);
-            let Some(network) = state.config.networks.iter().find(|n| same(&n.name, &wanted.name))
-            else {
+            let Some(network) = networks.iter().find(|n| same(&n.name, &wanted.name)) else {
                 is_same_layout = false;
                 continue;
             };

@@ -4,7 +4,7 @@ use clusreg::Key;
 use wolfden_api::built_in_types::{PropertyTable, is_built_in_library};
 use wolfden_api::names::same;
 use wolfden_api::object::Object;
-use wolfden_api::registry::Value;
+use wolfden_api::registry::{Batch, Value};
 use wolfden_api::rpc::Kind;
 use wolfden_api::{NodeId, Operation};
 use wolfden_engine::state::properties;
@@ -20,6 +20,8 @@ use crate::{NODE_ID_PROPERTIES, Problem, SIMULATED};
 
 /// Longer values are truncated in a diff.
 const MAX_DISPLAY_CHARS: usize = 60;
+/// How much of a truncated value is shown before the difference.
+const CONTEXT_CHARS: usize = 20;
 /// Common properties that are changed by dedicated commands.
 const SET_BY_COMMANDS: [&str; 2] = ["Name", "Type"];
 
@@ -84,14 +86,9 @@ impl Planner<'_> {
             let subject = Subject::object(Kind::ResourceType, &item.name);
 
             let accepts_any_library = item.library.is_empty() || same(&item.library, SIMULATED);
+            let mut details = Vec::new();
             if !accepts_any_library && item.library != library {
-                self.skip(
-                    &subject,
-                    format!(
-                        "its library stays '{library}'; unregister the type first to change the \
-                         library"
-                    ),
-                );
+                details.extend(self.change_library(&object, &subject, &library, &item.library));
             }
 
             // The display name of a type is its common property `Name`.
@@ -101,7 +98,7 @@ impl Planner<'_> {
                 properties
                     .insert(common::resource_type::NAME.to_owned(), Setting::Text(name.clone()));
             }
-            self.change_properties(&object, &subject, &properties, &item.parameters, Vec::new());
+            self.change_properties(&object, &subject, &properties, &item.parameters, details);
         }
 
         for item in &self.document.groups {
@@ -118,11 +115,41 @@ impl Planner<'_> {
         }
     }
 
+    /// Gives a type another library, which each of its resources loads when it is next stopped.
+    /// Returns the details of the change.
+    fn change_library(
+        &mut self,
+        resource_type: &Object,
+        subject: &Subject,
+        old: &str,
+        new: &str,
+    ) -> Option<String> {
+        // The rules for these types differ from those for a custom type of the same name.
+        if is_built_in_library(old) && !same(old, SIMULATED) {
+            let reason = format!(
+                "its library stays '{old}'; unregister the type first to change the library"
+            );
+            self.skip(subject, reason);
+            return None;
+        }
+
+        let value = Value::sz(new);
+        let detail = format_change("library", Some(&Value::sz(old)), Some(&value));
+        let batch =
+            Batch::at(resource_type.key()).set_value(common::resource_type::DLL_NAME, value);
+        if !self.try_operation(subject, Operation::Registry { batch }) {
+            return None;
+        }
+        let resources = self.scratch.state.resources.values();
+        let users = resources.filter(|user| same(&user.config.type_name, &resource_type.id()));
+        self.reconfigured.extend(users.map(|user| user.id));
+        Some(detail)
+    }
+
     /// Plans the networks that admit no clients now. The document may open one for a new address.
     pub(super) fn change_closed_networks(&mut self) {
-        for network in
-            self.original.config.networks.iter().filter(|network| !network.is_open_to_clients())
-        {
+        let networks = self.scratch.state.config.networks.clone();
+        for network in networks.iter().filter(|network| !network.is_open_to_clients()) {
             if let Some(wanted) =
                 self.document.networks.iter().find(|item| same(&item.name, &network.name))
             {
@@ -211,6 +238,13 @@ impl Planner<'_> {
     ) {
         let (common, common_details) = self.diff_common(object, subject, properties);
         let (private, private_details) = self.diff_private(object, subject, parameters);
+        let changes_monitor =
+            common.iter().any(|(name, _)| name == common::resource::SEPARATE_MONITOR);
+        if let Object::Resource(id) = object
+            && (changes_monitor || !private.is_empty())
+        {
+            self.reconfigured.insert(*id);
+        }
 
         if !common.is_empty()
             && self.try_operation(
@@ -390,9 +424,7 @@ impl Planner<'_> {
         {
             let type_name = resource.config.type_name.clone();
             let wanted = Resource { type_name, parameters: wanted.clone(), ..Resource::default() };
-            // A disk that names no DiskPath keeps the one that it was given.
-            let is_given = |name: &str| wanted.lacks_disk() && same(name, "DiskPath");
-            existing.retain(|(name, _)| !wanted.is_status(name) && !is_given(name));
+            existing.retain(|(name, _)| !wanted.is_status(name));
         }
 
         for (name, current) in existing
@@ -408,17 +440,23 @@ impl Planner<'_> {
 
 /// Formats a change, e.g. `Priority: 2000 -> 3000`.
 pub(super) fn format_change(name: &str, old: Option<&Value>, new: Option<&Value>) -> String {
-    format!("{name}: {} -> {}", format_value(old), format_value(new))
+    let [old, new] = [old, new].map(|value| match value {
+        None => "not set".to_owned(),
+        Some(value) if value.as_sz().is_some_and(|text| text.is_empty()) => "empty".to_owned(),
+        Some(value) => value.to_string(),
+    });
+
+    // Long values are cut so that their first difference is visible.
+    let common_chars = old.chars().zip(new.chars()).take_while(|(a, b)| a == b).count();
+    let is_hidden = common_chars + CONTEXT_CHARS > MAX_DISPLAY_CHARS;
+    let start = if is_hidden { common_chars - CONTEXT_CHARS } else { 0 };
+    format!("{name}: {} -> {}", excerpt(&old, start), excerpt(&new, start))
 }
 
-fn format_value(value: Option<&Value>) -> String {
-    let Some(value) = value else { return "not set".to_owned() };
-    if value.as_sz().is_some_and(|text| text.is_empty()) {
-        return "empty".to_owned();
-    }
-    let text = value.to_string();
-    match text.char_indices().nth(MAX_DISPLAY_CHARS) {
-        Some((end, _)) => format!("{}...", &text[..end]),
-        None => text,
-    }
+/// At most [`MAX_DISPLAY_CHARS`] characters from `start` on, with dots for what is left out.
+fn excerpt(text: &str, start: usize) -> String {
+    let shown: String = text.chars().skip(start).take(MAX_DISPLAY_CHARS).collect();
+    let before = if start > 0 { "..." } else { "" };
+    let after = if text.chars().count() > start + MAX_DISPLAY_CHARS { "..." } else { "" };
+    format!("{before}{shown}{after}")
 }

@@ -18,7 +18,15 @@ use super::create::resolve_value;
 use super::{DiffAction, Planner, ScratchCluster, Subject, find_object, format_names, properties};
 use crate::Problem;
 use crate::document::Resource;
-use crate::name_references::id_lookup;
+use crate::name_references::{self, id_lookup};
+
+/// The dependencies that a resource has, and those that it should have.
+pub(super) struct DependencyChange {
+    dependent: Guid,
+    subject: Subject,
+    old: Expression,
+    new: Expression,
+}
 
 impl Planner<'_> {
     /// Group sets, affinity rules, and what groups and sets depend on.
@@ -109,13 +117,8 @@ impl Planner<'_> {
         }
         let wanted = wanted.unwrap_or_default();
 
-        let mut ids = BTreeSet::new();
-        for name in wanted {
-            match self.scratch.state.find_group(name) {
-                Some(group) => drop(ids.insert(group.id)),
-                None => self.skip(subject, format!("its group '{name}' is not in this cluster")),
-            }
-        }
+        let groups = wanted.iter().filter_map(|name| self.scratch.state.find_group(name));
+        let ids: BTreeSet<Guid> = groups.map(|group| group.id).collect();
 
         let current: BTreeSet<Guid> = self.scratch.state.groups_in(set).into_iter().collect();
         let mut details = Vec::new();
@@ -165,17 +168,8 @@ impl Planner<'_> {
         }
         let wanted = wanted.unwrap_or_default();
 
-        let mut providers = BTreeSet::new();
-        for name in wanted {
-            let found = find_object(&self.scratch.state, Kind::Group, name)
-                .or_else(|| find_object(&self.scratch.state, Kind::GroupSet, name));
-            match found {
-                Some(provider) => drop(providers.insert(provider.id())),
-                None => self
-                    .skip(subject, format!("it depends on '{name}', which is not in this cluster")),
-            }
-        }
-
+        let providers: BTreeSet<String> =
+            self.find_providers(wanted).iter().map(Object::id).collect();
         let current: BTreeSet<String> =
             self.scratch.state.providers(object).iter().map(Object::id).collect();
         if providers == current {
@@ -196,6 +190,15 @@ impl Planner<'_> {
         }
     }
 
+    /// The groups and group sets that the entries of a `depends_on` list name.
+    fn find_providers(&self, entries: &[String]) -> Vec<Object> {
+        let find = |entry: &String| {
+            let (kinds, name) = name_references::provider(entry);
+            kinds.iter().find_map(|kind| find_object(&self.scratch.state, *kind, name))
+        };
+        entries.iter().filter_map(find).collect()
+    }
+
     fn remove_old_providers(&mut self, kind: Kind, name: &str, wanted: Option<&[String]>) {
         if wanted.is_none() && !self.exact {
             return;
@@ -203,9 +206,10 @@ impl Planner<'_> {
         let Some(dependent) = find_object(&self.scratch.state, kind, name) else { return };
 
         let subject = Subject::object(kind, name);
+        let kept = self.find_providers(wanted.unwrap_or_default());
         for provider in self.scratch.state.providers(&dependent) {
             let provider_name = self.scratch.state.name_of(&provider).unwrap_or_default();
-            if wanted.unwrap_or_default().iter().any(|name| same(name, &provider_name)) {
+            if kept.contains(&provider) {
                 continue;
             }
             let change = ProviderChange::Remove(provider);
@@ -277,7 +281,11 @@ impl Planner<'_> {
             }
 
             let (subject, mut details) = self.rename(&Object::Resource(id), &resource.name);
-            details.extend(self.change_subkeys(id, &subject, resource));
+            let key_details = self.change_subkeys(id, &subject, resource);
+            if !key_details.is_empty() {
+                self.reconfigured.insert(id);
+            }
+            details.extend(key_details);
             details.extend(self.change_checkpoints(id, &subject, resource));
             self.change_properties(
                 &Object::Resource(id),
@@ -289,11 +297,11 @@ impl Planner<'_> {
         }
     }
 
-    /// Clears all changed dependencies before setting the new ones; changing them one by one could
-    /// close a temporary cycle.
-    pub(super) fn change_dependencies(&mut self) {
+    /// Clears all dependencies that change, because changing them one by one could close a temporary
+    /// cycle. Pass the result to [`Planner::add_dependencies`].
+    pub(super) fn clear_changed_dependencies(&mut self) -> Vec<DependencyChange> {
         let mut wanted = Vec::new();
-        for (_, resource) in self.document.resources() {
+        for (group, resource) in self.document.resources() {
             let Some(existing) = self.scratch.state.find_resource(&resource.name) else { continue };
             if self.replaced.contains(&existing.id) {
                 continue;
@@ -311,7 +319,17 @@ impl Planner<'_> {
             let expression = match &resource.depends_on {
                 Some(text) => Expression::parse(text, find),
                 None if self.exact => Ok(Expression::default()),
-                None => continue,
+                // A provider that the document puts into another group cannot stay one.
+                None => {
+                    let mut kept = existing.config.dependencies.clone();
+                    for id in existing.config.dependencies.providers() {
+                        let listed = self.document.resource(&self.scratch.state.resource_name(id));
+                        if listed.is_some_and(|(other, _)| other.name != group.name) {
+                            kept = kept.without(id);
+                        }
+                    }
+                    Ok(kept)
+                }
             };
             let expression = expression.map(|remaining| {
                 self.replaced.iter().fold(remaining, |remaining, id| remaining.without(*id))
@@ -320,12 +338,10 @@ impl Planner<'_> {
             let subject = Subject::object(Kind::Resource, &existing.config.name);
             match expression {
                 Ok(expression) if expression == existing.config.dependencies => {}
-                Ok(expression) => wanted.push((
-                    existing.id,
-                    subject,
-                    existing.config.dependencies.clone(),
-                    expression,
-                )),
+                Ok(new) => {
+                    let old = existing.config.dependencies.clone();
+                    wanted.push(DependencyChange { dependent: existing.id, subject, old, new });
+                }
                 Err(refusal) => self
                     .plan
                     .problems
@@ -333,8 +349,8 @@ impl Planner<'_> {
             }
         }
 
-        for (dependent, subject, ..) in
-            wanted.iter().filter(|(_, _, current, _)| *current != Expression::default())
+        for DependencyChange { dependent, subject, .. } in
+            wanted.iter().filter(|change| change.old != Expression::default())
         {
             self.try_operation(
                 subject,
@@ -344,18 +360,19 @@ impl Planner<'_> {
                 },
             );
         }
+        wanted
+    }
 
-        for (dependent, subject, current, expression) in wanted {
+    pub(super) fn add_dependencies(&mut self, changes: Vec<DependencyChange>) {
+        for DependencyChange { dependent, subject, old, new } in changes {
             let describe = |expression: &Expression| match expression
                 .display(|id| self.scratch.state.resource_name(id))
             {
                 text if text.is_empty() => "nothing".to_owned(),
                 text => text,
             };
-            let detail = format!("depends on: {} -> {}", describe(&current), describe(&expression));
-            if expression == Expression::default()
-                || self.set_dependencies(&subject, dependent, &expression)
-            {
+            let detail = format!("depends on: {} -> {}", describe(&old), describe(&new));
+            if new == Expression::default() || self.set_dependencies(&subject, dependent, &new) {
                 self.record_difference(DiffAction::Change, &subject, vec![detail]);
             }
         }

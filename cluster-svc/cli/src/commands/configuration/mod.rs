@@ -1,8 +1,6 @@
 //! `cluster export`, `cluster apply` and `cluster import`.
 //!
-//! `wolfden-config` interprets the document. Applying it takes several requests if something must
-//! settle in between: a resource must be offline before it is deleted, a witness online before it
-//! votes.
+//! `wolfden-config` interprets the document, and [`Application`] sends it to the cluster.
 
 #[cfg(test)]
 mod tests;
@@ -15,12 +13,12 @@ use anyhow::{Result, bail};
 use wolfden_analysis::report::html;
 use wolfden_api::Time;
 use wolfden_api::codes::win32;
-use wolfden_client::rest::{self, ImportOptions};
+use wolfden_client::rest::ImportOptions;
 use wolfden_config::import::{self, Imported, Source};
 use wolfden_config::{Document, Findings, Format};
+use wolfden_lab::{Application, ApplyError};
 use wolfden_project::cluster_file::{self, ClusterFile};
-use wolfden_view::request::SetQuorum;
-use wolfden_view::{ConfigurationView, RefusalView, WantedQuorum, rfc3339};
+use wolfden_view::{ConfigurationView, rfc3339};
 
 use crate::args::{Apply, Export, Import};
 use crate::error::{
@@ -32,7 +30,6 @@ use crate::session::Session;
 
 /// Default time for an apply to settle, in seconds.
 const DEFAULT_WAIT_S: u32 = 60;
-const POLL_INTERVAL: Duration = Duration::from_millis(300);
 
 pub(crate) async fn export(session: &Session, options: &Export) -> Result<()> {
     let by_name = options.file.as_ref().map(|file| Format::from_file_name(&file.to_string_lossy()));
@@ -61,101 +58,59 @@ pub(crate) async fn apply(session: &Session, options: &Apply) -> Result<()> {
             options.file.display()
         );
     }
-    // A file that is missing here may exist on the cluster's machines.
-    let (document, _) = file.with_absolute_paths();
-    apply_document(session, &document, options.dry_run, options.exact).await
+    // Outside a lab, a file that is missing here may exist on the cluster's machines.
+    let (document, problems) = file.with_absolute_paths();
+    if !problems.is_empty() && session.lab().is_some() {
+        return Err(file.error(&problems).into());
+    }
+    for warning in file.warnings() {
+        eprintln!("{warning}");
+    }
+
+    let options = ImportOptions { dry_run: options.dry_run, exact: options.exact };
+    let application = match Application::begin(&session.client, &document, options).await {
+        Err(ApplyError::Invalid(problems)) => return Err(file.error(&problems).into()),
+        result => result.map_err(to_command_error)?,
+    };
+    finish(session, &application).await
 }
 
-/// Applies the document and prints the initial differences, then repeats the request until no
-/// deferred step is left. With `--wait`, also waits for the consequences of all these requests.
-async fn apply_document(
-    session: &Session,
-    document: &Document,
-    is_dry_run: bool,
-    exact: bool,
-) -> Result<()> {
-    let text = document.to_text(Format::Json);
-    let apply =
-        || session.client.apply_configuration(&text, ImportOptions { dry_run: is_dry_run, exact });
-    let mut view = apply().await?;
+/// Prints the differences, and makes the deferred changes. With `--wait`, also waits for the
+/// consequences of all changes.
+async fn finish(session: &Session, application: &Application<'_>) -> Result<()> {
+    let mut view = application.first.clone();
     // The first token knows what was pending before any of the changes.
     let wait_token = view.wait_token.take().filter(|_| session.wait.is_some());
-    let is_unfinished =
-        has_deferred_steps(&view) || (wait_token.is_some() && !view.differences.is_empty());
-    session.print(&view, || format_differences(&view, is_unfinished))?;
-
-    if is_dry_run && !view.problems.is_empty() {
-        return Err(usage_error(
-            "part of the configuration cannot be applied; nothing would be changed",
-        ));
-    }
-    if is_dry_run || !is_unfinished {
+    let is_unfinished = view.accepted
+        && (view.has_deferred_steps() || (wait_token.is_some() && !view.differences.is_empty()));
+    session.print(&view, || format_differences(application, is_unfinished))?;
+    if !is_unfinished {
         return Ok(());
     }
 
     let deadline =
         Instant::now() + Duration::from_secs(session.wait.unwrap_or(DEFAULT_WAIT_S).into());
-    while has_deferred_steps(&view) {
-        if Instant::now() > deadline {
-            let remaining = if view.later.is_empty() {
-                "the quorum configuration".to_owned()
-            } else {
-                view.later.join("; ")
-            };
-            let message = format!(
-                "the configuration was accepted, but some changes are still pending: {remaining}"
-            );
-            return Err(state_not_reached(win32::ERROR_IO_PENDING, message));
-        }
-
-        if let Some(quorum) = &view.quorum {
-            set_quorum(session, quorum).await?;
-        }
-        tokio::time::sleep(POLL_INTERVAL).await;
-        view = apply().await.map_err(mark_partially_applied)?;
-    }
-
+    application.finish(deadline).await.map_err(to_command_error)?;
     if let Some(token) = wait_token {
         session.report_verdict(&session.continue_wait(&token, deadline).await?)?;
     }
     if session.json { Ok(()) } else { session.print_text(done_message(&view)) }
 }
 
-/// Whether some steps are deferred until an object has settled.
-fn has_deferred_steps(view: &ConfigurationView) -> bool {
-    !view.later.is_empty() || view.quorum.is_some()
-}
-
-/// Adds to a refusal that an earlier part of the document was already applied.
-fn mark_partially_applied(error: rest::Error) -> rest::Error {
+/// The exit code depends on the kind of the error.
+fn to_command_error(error: ApplyError) -> anyhow::Error {
     match error {
-        rest::Error::Refused(refusal) => {
-            let message = format!(
-                "Some changes were applied, but the rest were rejected. {}",
-                refusal.message
-            );
-            rest::Error::Refused(RefusalView { message, ..refusal })
-        }
-        other => other,
+        ApplyError::Invalid(_) => usage_error(error.to_string()),
+        ApplyError::Pending(_) => state_not_reached(win32::ERROR_IO_PENDING, error.to_string()),
+        ApplyError::Request(error) => error.into(),
     }
 }
 
-async fn set_quorum(session: &Session, quorum: &WantedQuorum) -> Result<()> {
-    let body = SetQuorum {
-        quorum_type: Some(quorum.quorum_type.to_string()),
-        quorum_resource: quorum.quorum_resource.clone(),
-        // The document decides which resources exist.
-        keep_previous: true,
-        ..SetQuorum::default()
-    };
-    session.send_and_wait(session.client.set_quorum(&body), Some(DEFAULT_WAIT_S)).await.map(drop)
-}
-
 /// Formats the differences and the overall result.
-fn format_differences(view: &ConfigurationView, is_unfinished: bool) -> String {
-    let text = view.to_lines();
-    let is_up_to_date =
-        view.differences.is_empty() && view.problems.is_empty() && !has_deferred_steps(view);
+fn format_differences(application: &Application<'_>, is_unfinished: bool) -> String {
+    let view = &application.first;
+    let text = view.to_lines() + &application.restart_advice();
+    let is_up_to_date = view.differences.is_empty() && !view.has_deferred_steps();
     if is_up_to_date && view.left_out.is_empty() {
         return text + "The cluster already matches the configuration.\n";
     }
@@ -244,7 +199,9 @@ pub(crate) async fn import(session: &Session, options: &Import) -> Result<()> {
     if !session.json {
         session.print_text(&format_findings(&imported.findings))?;
     }
-    apply_document(session, &imported.document, options.dry_run, false).await
+    let options = ImportOptions { dry_run: options.dry_run, exact: false };
+    let application = Application::begin(&session.client, &imported.document, options).await;
+    finish(session, &application.map_err(to_command_error)?).await
 }
 
 fn format_findings(findings: &Findings) -> String {

@@ -98,13 +98,9 @@ fn invalid_document_changes_nothing() {
           | ^^^^
         unknown field `prio`, expected one of `name`, `type`, `owner`, `preferred_owners`, `depends_on`, `properties`, `parameters`, `resources`
         $ cluster apply ./wrong.toml --dry-run
-        Cannot be applied: group 'Web': 'Priority' = 9000 is out of range; the valid range is 0 to 3000.
-
-        Nothing was changed.
-        [2] part of the configuration cannot be applied; nothing would be changed
+        [2] ./wrong.toml:3: group 'Web': 'Priority' = 9000 is out of range; the valid range is 0 to 3000.
         $ cluster apply ./wrong.toml
-        [87] This request changed nothing, because parts of it cannot be applied:
-        group 'Web': 'Priority' = 9000 is out of range; the valid range is 0 to 3000. (code 87 ERROR_INVALID_PARAMETER)
+        [2] ./wrong.toml:3: group 'Web': 'Priority' = 9000 is out of range; the valid range is 0 to 3000.
         $ cluster apply ./there.reg
         [1] ./there.reg: this file is a Windows cluster export; use `cluster import`
         $ cluster group list
@@ -277,8 +273,7 @@ fn apply_reports_done_after_deferred_steps_settle() {
         $ cluster apply ./before.toml --exact
         The cluster already matches the configuration.
         $ cluster apply ./cut.toml --exact
-        [87] This request changed nothing, because parts of it cannot be applied:
-        the document: it has no groups; an export always has some, so the file may be truncated (code 87 ERROR_INVALID_PARAMETER)
+        [2] ./cut.toml: the document: it has no groups; an export always has some, so the file may be truncated
     "#]].assert_eq(&output.replace(&folder.path().display().to_string(), "."));
 }
 

@@ -13,7 +13,7 @@ use wolfden_api::codes::win32;
 use wolfden_config::{Difference, Document, Format, Plan, Problem, plan};
 use wolfden_view::values::to_sentence;
 use wolfden_view::wait::{Goal, Wait};
-use wolfden_view::{ConfigurationView, DifferenceView, WantedQuorum};
+use wolfden_view::{ConfigurationView, DifferenceView, ProblemView, WantedQuorum};
 
 use super::registry::MAX_IMPORT_BYTES;
 use crate::http::error::ApiResult;
@@ -30,14 +30,18 @@ fn plan_view(plan: &Plan, accepted: bool) -> ConfigurationView {
         object: difference.subject.to_string(),
         details: difference.details.clone(),
     };
-    let to_strings = |problems: &[Problem]| problems.iter().map(ToString::to_string).collect();
+    let to_problem_view = |problem: &Problem| ProblemView {
+        object: problem.subject.clone(),
+        reason: problem.reason.clone(),
+    };
     ConfigurationView {
         accepted,
         wait_token: None,
         differences: plan.differences.iter().map(to_view).collect(),
-        left_out: to_strings(&plan.skipped),
+        left_out: plan.skipped.iter().map(ToString::to_string).collect(),
         later: plan.deferred.clone(),
-        problems: to_strings(&plan.problems),
+        problems: plan.problems.iter().map(to_problem_view).collect(),
+        outdated: plan.outdated.clone(),
         quorum: plan.quorum.as_ref().map(|quorum| WantedQuorum {
             quorum_type: quorum.model.parse().expect("only a valid document is planned"),
             quorum_resource: quorum.witness.clone(),
@@ -96,25 +100,41 @@ pub(in crate::rest) async fn apply(
         let text = std::str::from_utf8(&bytes)
             .map_err(|e| invalid_document(&format!("the document is not UTF-8: {e}")))?;
         let document = Document::parse(text).map_err(|e| invalid_document(&e.to_string()))?;
-        Ok::<_, Refusal>(plan(&state, &document, query.exact))
+        let mut plan = plan(&state, &document, query.exact);
+        if plan.problems.is_empty() {
+            plan.problems = document.unfilled_references("only a lab can provide one");
+        }
+        Ok::<_, Refusal>(plan)
     });
     let plan = planned
         .await
         .map_err(|_| invalid_document("the document could not be compared with the cluster"))??;
 
-    if query.dry_run {
-        return Ok(Json(plan_view(&plan, false)).into_response());
-    }
-    if !plan.problems.is_empty() {
-        return Err(problems_refusal(&plan.problems).into());
+    if query.dry_run || !plan.problems.is_empty() {
+        return respond_without_change(&plan, query.dry_run);
     }
     let waiter =
         api.begin_wait(Some(0), |_| Wait { goal: Goal::NoFailure, ..Wait::default() }).await?;
     if !plan.operations.is_empty() {
         api.submit(plan.operations.clone()).await?;
     }
+    for operation in plan.retries.clone() {
+        // The changes have been made, and the wait reports a resource that stays failed.
+        let _ = api.submit(vec![operation]).await;
+    }
     let view = ConfigurationView { wait_token: Some(waiter.to_token()), ..plan_view(&plan, true) };
     Ok(Json(view).into_response())
+}
+
+/// The response to a dry run, or else the refusal of a plan that has problems.
+///
+/// # Errors
+/// `ERROR_INVALID_PARAMETER` unless this is a dry run.
+pub fn respond_without_change(plan: &Plan, is_dry_run: bool) -> ApiResult<Response> {
+    if is_dry_run {
+        return Ok(Json(plan_view(plan, false)).into_response());
+    }
+    Err(problems_refusal(&plan.problems).into())
 }
 
 fn invalid_document(reason: &str) -> Refusal {

@@ -10,7 +10,7 @@
 
 use clusreg::Key;
 use wolfden_api::registry::{Batch, Value, ValueType};
-use wolfden_api::{Guid, NodeId};
+use wolfden_api::{Guid, NodeId, property_text};
 
 use crate::Lineage;
 use crate::replica::{
@@ -146,8 +146,9 @@ fn relocation_batches(state: &ClusterState, from: &str, to: &str) -> Vec<Batch> 
     while let Some(key) = keys.pop() {
         keys.extend(key.subkeys());
 
-        let relocated =
-            key.values().filter_map(|(name, value)| Some((name, relocate_value(value, from, to)?)));
+        let relocated = key
+            .values()
+            .filter_map(|(name, value)| Some((name, relocate_value(name, value, from, to)?)));
         let mut batch = Batch::at(key.path());
         for (name, value) in relocated {
             batch = batch.set_value(name, value);
@@ -160,40 +161,18 @@ fn relocation_batches(state: &ClusterState, from: &str, to: &str) -> Vec<Batch> 
 }
 
 /// The value with paths under `from` redirected to `to`; `None` if it has none.
-fn relocate_value(value: &Value, from: &str, to: &str) -> Option<Value> {
+fn relocate_value(name: &str, value: &Value, from: &str, to: &str) -> Option<Value> {
+    let relocate = |text: &String| {
+        property_text::replace(name, text, |word| property_text::replace_path(word, from, to))
+    };
     if value.kind == ValueType::MULTI_SZ {
         let items = value.as_multi_sz()?;
-        let relocated: Vec<String> =
-            items.iter().map(|item| relocate_text(item, from, to)).collect();
+        let relocated: Vec<String> = items.iter().map(relocate).collect();
         return (relocated != items).then(|| Value::multi_sz(relocated));
     }
     let text = value.as_sz()?;
-    let relocated = relocate_text(&text, from, to);
+    let relocated = relocate(&text);
     (relocated != text).then(|| Value { kind: value.kind, ..Value::sz(&relocated) })
-}
-
-/// Replaces the path `from` with `to` wherever it occurs as a complete path or path prefix, such as
-/// inside a quoted command line.
-fn relocate_text(text: &str, from: &str, to: &str) -> String {
-    let mut relocated = String::new();
-    let mut rest = text;
-    while !from.is_empty()
-        && let Some(index) = rest.find(from)
-    {
-        let before = &rest[..index];
-        let after = &rest[index + from.len()..];
-        let is_name_char = |ch: char| ch.is_alphanumeric() || matches!(ch, '-' | '_' | '.');
-        // `/a/lab` is neither in `/a/lab-2` nor in `/b/a/lab`, but it is in `-D/a/lab`.
-        let word = before.rsplit([' ', '\t', '"', '\'']).next().unwrap_or_default();
-        let follows_option = word.starts_with('-') && word.chars().all(is_name_char);
-        let is_full_match =
-            !after.starts_with(is_name_char) && (follows_option || !before.ends_with(is_name_char));
-
-        relocated.push_str(before);
-        relocated.push_str(if is_full_match { to } else { from });
-        rest = after;
-    }
-    relocated + rest
 }
 
 #[cfg(test)]
@@ -202,19 +181,13 @@ mod tests {
 
     #[test]
     fn paths_under_the_moved_folder_are_rewritten() {
-        let check =
-            |text: &str, expected: &str| assert_eq!(relocate_text(text, "/a/lab", "/c"), expected);
-        check("/a/lab", "/c");
-        check("postgres -D/a/lab/data -k/b/a/lab", "postgres -D/c/data -k/b/a/lab");
-        check("/a/lab/shared/hello.txt", "/c/shared/hello.txt");
-        check("\"/a/lab/bin/x\" --dir=/a/lab --to /a/labor", "\"/c/bin/x\" --dir=/c --to /a/labor");
-        check("/a/lab-2/x /a/lab.old /b/a/lab/x", "/a/lab-2/x /a/lab.old /b/a/lab/x");
-        check("C:\\a", "C:\\a");
-        assert_eq!(relocate_text("x", "", "/c"), "x");
+        let relocate = |name, value| relocate_value(name, &value, "/a/lab", "/c d");
         let list = Value::multi_sz(["/a/lab/1", "2"]);
-        assert_eq!(relocate_value(&list, "/a/lab", "/c"), Some(Value::multi_sz(["/c/1", "2"])));
-        assert_eq!(relocate_value(&Value::dword(7), "/a/lab", "/c"), None);
-        let expand = relocate_value(&Value::expand_sz("/a/lab/%X%"), "/a/lab", "/c");
-        assert_eq!(expand, Some(Value::expand_sz("/c/%X%")));
+        assert_eq!(relocate("List", list), Some(Value::multi_sz(["/c d/1", "2"])));
+        assert_eq!(relocate("Number", Value::dword(7)), None);
+        let expanded = relocate("Path", Value::expand_sz("/a/lab/%X%"));
+        assert_eq!(expanded, Some(Value::expand_sz("/c d/%X%")));
+        let line = relocate("CommandLine", Value::sz("/a/lab/run -v"));
+        assert_eq!(line, Some(Value::sz("\"/c d/run\" -v")));
     }
 }

@@ -9,6 +9,7 @@ use wolfden_api::rpc::Kind;
 use wolfden_api::{Guid, Refusal, names};
 
 use super::Verdict;
+use crate::state::nodes::network::Network;
 use crate::state::policy::characteristics::{SINGLE, SINGLE_CLUSTER_INSTANCE};
 use crate::state::{ClusterState, Group, RULE_TYPES, Resource};
 
@@ -190,11 +191,24 @@ pub(super) fn address_is_on_a_client_network(
         return Ok(());
     }
 
-    let text = format!(
-        "Network '{}' has Role {}, which does not allow client access. Choose an address on \
-         another network, or set its Role to 3.",
-        network.name, network.role
-    );
-    Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NETWORK, text)
-        .with_fact("Network", &network.name))
+    network.check_open_to_clients()
+}
+
+impl Network {
+    /// Checks that an address can be put on this network.
+    ///
+    /// # Errors
+    /// `ERROR_CLUSTER_INVALID_NETWORK` if its role does not admit clients.
+    pub fn check_open_to_clients(&self) -> Result<(), Refusal> {
+        if self.is_open_to_clients() {
+            return Ok(());
+        }
+        let text = format!(
+            "Network '{}' has Role {}, which does not allow client access. Choose an address on \
+             another network, or set its Role to 3.",
+            self.name, self.role
+        );
+        Err(Refusal::new(win32::ERROR_CLUSTER_INVALID_NETWORK, text)
+            .with_fact("Network", &self.name))
+    }
 }

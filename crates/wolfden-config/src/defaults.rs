@@ -1,20 +1,22 @@
-//! The defaults of a new cluster. Completing a document a second time changes nothing.
+//! The defaults of a new cluster, and of the objects that a document adds to an existing one.
+//! Completing a document a second time changes nothing.
 
 use std::collections::BTreeSet;
 
 use wolfden_api::Witness;
 use wolfden_api::built_in_types::{self, Class};
 use wolfden_api::names::{fold, same};
+use wolfden_api::object::Object;
 use wolfden_engine::quorum::Model;
-use wolfden_engine::state::FIRST_NETWORK;
 use wolfden_engine::state::properties::Timing;
 use wolfden_engine::state::properties::common::group::PERSISTENT_STATE;
 use wolfden_engine::state::rules::computer_name;
+use wolfden_engine::state::{ClusterState, FIRST_NETWORK};
 
-use super::DEFAULT_CLUSTER_NAME;
 use crate::document::{Document, Group, Network, Resource, setting};
+use crate::plan::create::matching_group;
 use crate::setting::Setting;
-use crate::{CORE_GROUP_NAMES, CORE_GROUP_TYPES};
+use crate::{CORE_GROUP_NAMES, CORE_GROUP_TYPES, DEFAULT_CLUSTER_NAME};
 
 /// The cluster's own address and mask, unless its subnets were chosen.
 const LOOPBACK_ADDRESS: (&str, &str) = ("127.77.0.1", "255.0.0.0");
@@ -25,8 +27,19 @@ const CLUSTER_HOST: u32 = 100;
 const LAB_DISK_INTERVAL_MS: u64 = 150;
 /// With lab timing, how long a node waits before it tries to lock a provided file share witness.
 const LAB_SHARE_DELAY_MS: u64 = 350;
+/// The longest `DiskPath` that is derived from a name, in bytes. File names are derived from it.
+const MAX_DISK_PATH_BYTES: usize = 64;
 
-pub(super) fn complete(document: &mut Document) {
+impl Document {
+    /// Gives the objects that `cluster` lacks the defaults that they would have in a new cluster. An
+    /// existing disk or witness is named as the cluster has it.
+    pub fn complete_for(&mut self, cluster: &ClusterState) {
+        complete_objects(self, Some(cluster));
+    }
+}
+
+/// Completes the document of a new cluster.
+pub(crate) fn complete(document: &mut Document) {
     if document.networks.is_empty() {
         document.networks.push(Network { name: FIRST_NETWORK.to_owned(), ..Network::default() });
     }
@@ -38,21 +51,25 @@ pub(super) fn complete(document: &mut Document) {
     cluster.strict_subnets.get_or_insert(states_subnets);
 
     number_nodes(document);
-    // A group that states its type comes from an export or an import, and is complete.
-    let is_core_complete = document.groups.iter().any(Group::is_cluster_group);
+    let is_core_complete = document.is_export();
     add_core_groups(document);
     if !is_core_complete {
         add_cluster_name(document);
     }
-    add_witness(document);
-    add_disk_paths(document);
+    complete_objects(document, None);
+    document.sort();
+}
+
+fn complete_objects(document: &mut Document, cluster: Option<&ClusterState>) {
+    add_witness(document, cluster);
+    add_disk_paths(document, cluster);
 
     for group in &mut document.groups {
-        if setting(&group.properties, PERSISTENT_STATE).is_none() {
+        let is_new = cluster.is_none_or(|state| matching_group(state, group).is_none());
+        if is_new && setting(&group.properties, PERSISTENT_STATE).is_none() {
             group.properties.insert(PERSISTENT_STATE.to_owned(), Setting::Number(1));
         }
     }
-    document.sort();
 }
 
 fn number_nodes(document: &mut Document) {
@@ -86,7 +103,8 @@ fn add_core_groups(document: &mut Document) {
 
 /// Gives the core group a network name that needs one of the group's addresses.
 fn add_cluster_name(document: &mut Document) {
-    if core_resources(document).iter().any(|resource| resource.class().is_name()) {
+    let has_clients = document.networks.iter().any(Network::is_open_to_clients);
+    if !has_clients || core_resources(document).iter().any(|item| item.class().is_name()) {
         return;
     }
     if !core_resources(document).iter().any(|resource| resource.class() == Class::Address) {
@@ -134,9 +152,9 @@ fn cluster_addresses(document: &Document) -> Vec<(String, String)> {
     addresses
 }
 
-/// Names the witness if the quorum model needs one. This is a suitable resource of the core group,
-/// which is added if necessary.
-fn add_witness(document: &mut Document) {
+/// Names the witness if the quorum model needs one. This is a suitable resource of the core group, or
+/// else the cluster's present witness, or else a new resource.
+fn add_witness(document: &mut Document, cluster: Option<&ClusterState>) {
     let Some(quorum) = document.quorum.as_ref().filter(|quorum| quorum.witness.is_none()) else {
         return;
     };
@@ -146,41 +164,99 @@ fn add_witness(document: &mut Document) {
     let is_suitable = |resource: &&Resource| {
         if is_disk { resource.class() == Class::Disk } else { resource.class().is_witness_only() }
     };
-    let declared = core_resources(document).iter().find(is_suitable).map(|item| item.name.clone());
-    let name = declared.unwrap_or_else(|| {
-        let (name, type_name, path, interval) = if is_disk {
-            let interval = ("ArbitrationIntervalMs", Setting::Number(LAB_DISK_INTERVAL_MS));
-            ("Disk Witness", built_in_types::PHYSICAL_DISK, None, interval)
-        } else {
-            let path = ("SharePath", Setting::Text("witness-share".to_owned()));
-            let delay = ("ArbitrationDelayMs", Setting::Number(LAB_SHARE_DELAY_MS));
-            ("File Share Witness", built_in_types::FILE_SHARE_WITNESS, Some(path), delay)
-        };
-        let interval = Some(interval).filter(|_| document.cluster.timing == Some(Timing::Lab));
-        add_core_resource(document, name, type_name, path.into_iter().chain(interval)).name.clone()
-    });
+    let declared: Vec<&String> =
+        core_resources(document).iter().filter(is_suitable).map(|item| &item.name).collect();
+    let present = cluster
+        .filter(|state| state.quorum.model.witness() == Some(kind))
+        .and_then(ClusterState::chosen_quorum_resource)
+        .map(|witness| &witness.config.name)
+        .filter(|name| declared.is_empty() || declared.iter().any(|other| same(other, name)));
+
+    let name = match present.or(declared.first().copied()) {
+        Some(name) => name.clone(),
+        None => add_new_witness(document, is_disk, cluster),
+    };
     if let Some(quorum) = &mut document.quorum {
         quorum.witness = Some(name);
     }
 }
 
-/// Gives each disk resource that names no disk a new one.
-fn add_disk_paths(document: &mut Document) {
+/// Returns its name.
+fn add_new_witness(
+    document: &mut Document,
+    is_disk: bool,
+    cluster: Option<&ClusterState>,
+) -> String {
+    let (name, type_name, path, interval) = if is_disk {
+        let interval = ("ArbitrationIntervalMs", Setting::Number(LAB_DISK_INTERVAL_MS));
+        ("Disk Witness", built_in_types::PHYSICAL_DISK, None, interval)
+    } else {
+        let path = ("SharePath", Setting::Text("witness-share".to_owned()));
+        let delay = ("ArbitrationDelayMs", Setting::Number(LAB_SHARE_DELAY_MS));
+        ("File Share Witness", built_in_types::FILE_SHARE_WITNESS, Some(path), delay)
+    };
+    let timing = document.cluster.timing.or(cluster.map(|state| state.config.timing()));
+    let interval = Some(interval).filter(|_| timing == Some(Timing::Lab));
+    // A former witness is used again as it is.
+    let is_new = cluster.is_none_or(|state| state.find_resource(name).is_none());
+    let parameters = path.into_iter().chain(interval).filter(|_| is_new);
+
+    if !document.groups.iter().any(is_cluster_group) {
+        let groups = cluster.into_iter().flat_map(|state| state.groups.values());
+        let mut names = groups.filter(|group| group.is_core()).map(|group| &group.config.name);
+        document.groups.push(Group {
+            name: names.next().map_or(CORE_GROUP_NAMES[0], String::as_str).to_owned(),
+            group_type: Some(CORE_GROUP_TYPES[0]),
+            ..Group::default()
+        });
+    }
+    add_core_resource(document, name, type_name, parameters).name.clone()
+}
+
+/// Gives each new disk resource that names no disk a new one. An existing resource keeps its disk.
+fn add_disk_paths(document: &mut Document, cluster: Option<&ClusterState>) {
+    let stored_path = |id| cluster?.hive.sz(&Object::Resource(id).parameters_key(), "DiskPath");
     let paths = document.resources().filter_map(|(_, resource)| resource.text("DiskPath"));
     let mut taken: BTreeSet<String> = paths.map(fold).collect();
+    let resources = cluster.into_iter().flat_map(|state| state.resources.values());
+    let disks = resources.filter(|resource| resource.config.class == Class::Disk);
+    taken.extend(disks.filter_map(|disk| stored_path(disk.id)).map(|path| fold(&path)));
+
     let resources = document.groups.iter_mut().flat_map(|group| &mut group.resources);
     for disk in resources.filter(|resource| resource.lacks_disk()) {
-        // Such as `cluster-disk-1`.
-        let mut path = disk.name.to_lowercase().replace(|ch: char| !ch.is_alphanumeric(), "-");
-        while !taken.insert(fold(&path)) {
-            path.push('-');
+        let path = match cluster.and_then(|state| state.find_resource(&disk.name)) {
+            Some(existing) => stored_path(existing.id),
+            None => Some(new_disk_path(&disk.name, &mut taken)),
+        };
+        if let Some(path) = path {
+            disk.set_parameter("DiskPath", Setting::Text(path));
         }
-        disk.set_parameter("DiskPath", Setting::Text(path));
     }
 }
 
+/// A path such as `cluster-disk-1`, which is added to those that are `taken`.
+fn new_disk_path(name: &str, taken: &mut BTreeSet<String>) -> String {
+    let mut stem = name.to_lowercase().replace(|ch: char| !ch.is_alphanumeric(), "-");
+    while stem.len() > MAX_DISK_PATH_BYTES {
+        stem.pop();
+    }
+    let mut path = stem.clone();
+    let mut number = 1;
+    while !taken.insert(fold(&path)) {
+        number += 1;
+        path = format!("{stem}-{number}");
+    }
+    path
+}
+
+/// A file that is applied may name the cluster's own group without stating its type.
+fn is_cluster_group(group: &Group) -> bool {
+    group.is_cluster_group()
+        || (group.group_type.is_none() && same(&group.name, CORE_GROUP_NAMES[0]))
+}
+
 fn core_resources(document: &Document) -> &[Resource] {
-    let group = document.groups.iter().find(|group| group.is_cluster_group());
+    let group = document.groups.iter().find(|group| is_cluster_group(group));
     group.map_or(&[], |group| &group.resources)
 }
 
@@ -198,7 +274,7 @@ fn add_core_resource<'a>(
         unique_name = format!("{name} ({number})");
     }
 
-    let group = document.groups.iter_mut().find(|group| group.is_cluster_group());
+    let group = document.groups.iter_mut().find(|group| is_cluster_group(group));
     let resources = &mut group.expect("the core groups were added").resources;
     resources.push(Resource {
         name: unique_name,

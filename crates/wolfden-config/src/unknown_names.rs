@@ -1,0 +1,195 @@
+//! Finds the names that a document uses, but that neither it nor the cluster defines.
+
+use std::collections::BTreeSet;
+
+use wolfden_api::names::{fold, same};
+use wolfden_api::rpc::Kind;
+use wolfden_engine::quorum::Model;
+use wolfden_engine::state::properties::common;
+use wolfden_engine::state::{ClusterState, kind_label_and_code, parse_fault_domain};
+
+use crate::document::{Document, setting};
+use crate::problem_lines::link_subject;
+use crate::references::bracketed;
+use crate::setting::Setting;
+use crate::{Problem, SIMULATED, name_references};
+
+/// The names that can be used, and the problems found so far.
+struct Scope<'a> {
+    document: &'a Document,
+    cluster: Option<&'a ClusterState>,
+    /// The document's objects, by their folded names.
+    objects: BTreeSet<(String, &'static str)>,
+    problems: Vec<Problem>,
+}
+
+impl Document {
+    /// A problem for each unknown node, group, site or other object. `cluster` is the one that the
+    /// document is applied to, or `None` if the document must define everything.
+    #[must_use]
+    pub fn unknown_names(&self, cluster: Option<&ClusterState>) -> Vec<Problem> {
+        let mut defined = Vec::new();
+        defined.extend(self.networks.iter().map(|item| (Kind::Network, &item.name)));
+        defined.extend(self.group_sets.iter().map(|item| (Kind::GroupSet, &item.name)));
+        defined.extend(self.groups.iter().map(|item| (Kind::Group, &item.name)));
+        defined.extend(self.resources().map(|(_, item)| (Kind::Resource, &item.name)));
+        let objects = defined.into_iter().map(|(kind, name)| (fold(name), label(kind))).collect();
+
+        let mut scope = Scope { document: self, cluster, objects, problems: Vec::new() };
+        scope.check_nodes();
+        scope.check_groups();
+        scope.check_sites();
+        scope.check_object_references();
+        scope.problems
+    }
+}
+
+impl Scope<'_> {
+    fn has(&self, kind: Kind, name: &str) -> bool {
+        self.objects.contains(&(fold(name), label(kind)))
+            || self.cluster.is_some_and(|state| state.find_object(kind, name).is_ok())
+    }
+
+    fn check_nodes(&mut self) {
+        let document = self.document;
+        let mut known: Vec<&str> = document.nodes.iter().map(|node| node.name.as_str()).collect();
+        let members = self.cluster.iter().flat_map(|state| state.nodes.values());
+        let names = members.map(|node| node.config.name.as_str());
+        known.extend(names.filter(|name| document.node(name).is_none()));
+
+        let unknown = |name: &String| {
+            let is_known = known.iter().any(|node| same(node, name));
+            let list = || known.join(", ");
+            (!is_known).then(|| format!("there is no node '{name}'; the nodes are {}", list()))
+        };
+        let mut check = |kind, owner: &str, names: &[String]| {
+            let reasons = names.iter().filter_map(unknown);
+            self.problems.extend(reasons.map(|reason| Problem::of(kind, owner, reason)));
+        };
+
+        for network in &document.networks {
+            check(Kind::Network, &network.name, network.nodes.as_deref().unwrap_or_default());
+        }
+        for group in &document.groups {
+            check(Kind::Group, &group.name, group.owner.as_slice());
+            check(Kind::Group, &group.name, group.preferred_owners.as_deref().unwrap_or_default());
+            for resource in &group.resources {
+                let owners = resource.possible_owners.as_deref().unwrap_or_default();
+                check(Kind::Resource, &resource.name, owners);
+            }
+        }
+
+        let lower_priority =
+            setting(&document.cluster.properties, common::cluster::LOWER_QUORUM_PRIORITY_NODE_ID);
+        if let Some(Setting::Text(name)) = lower_priority
+            && let Some(reason) = unknown(name)
+        {
+            self.problems.push(Problem { subject: "the cluster".to_owned(), reason });
+        }
+    }
+
+    fn check_groups(&mut self) {
+        let document = self.document;
+        let mut check = |kind, owner: &str, names: &Option<Vec<String>>, are_providers: bool| {
+            for entry in names.iter().flatten() {
+                let (kinds, name) = if are_providers {
+                    name_references::provider(entry)
+                } else {
+                    (&[Kind::Group][..], entry.as_str())
+                };
+                if !kinds.iter().any(|kind| self.has(*kind, name)) {
+                    let reason = format!(
+                        "there is no {} '{name}'; add it or correct the name",
+                        label(kinds[0])
+                    );
+                    self.problems.push(Problem::of(kind, owner, reason));
+                }
+            }
+        };
+
+        for set in &document.group_sets {
+            check(Kind::GroupSet, &set.name, &set.groups, false);
+            check(Kind::GroupSet, &set.name, &set.depends_on, true);
+        }
+        for rule in &document.affinity_rules {
+            check(Kind::AffinityRule, &rule.name, &rule.groups, false);
+        }
+        for group in &document.groups {
+            check(Kind::Group, &group.name, &group.depends_on, true);
+        }
+    }
+
+    fn check_sites(&mut self) {
+        let document = self.document;
+        let mut domains = Vec::new();
+        for node in &document.nodes {
+            let properties = node.properties_with_site();
+            if let Some(Setting::Text(domain)) = setting(&properties, common::node::FAULT_DOMAIN_ID)
+            {
+                domains.push(domain.clone());
+            }
+        }
+        if let Some(state) = self.cluster {
+            let keys = state.objects(Kind::Node).into_iter().map(|(node, _)| node.key());
+            domains
+                .extend(keys.filter_map(|key| state.hive.sz(&key, common::node::FAULT_DOMAIN_ID)));
+        }
+        let mut sites: Vec<String> = domains
+            .iter()
+            .filter_map(|domain| parse_fault_domain(domain).into_iter().next())
+            .collect();
+
+        if let Some(quorum) = &document.quorum
+            && let Some(site) = &quorum.witness_site
+        {
+            sites.push(site.clone());
+            let mut report =
+                |reason| self.problems.push(Problem { subject: "quorum".to_owned(), reason });
+            if quorum.model.parse().ok().and_then(Model::witness).is_none() {
+                report(format!("{} has no witness; remove witness_site", quorum.model));
+            } else if parse_fault_domain(site) != [site.as_str()] {
+                report(format!("'{site}' is not the name of a site; do not use slashes or a GUID"));
+            }
+        }
+
+        for [a, b] in document.site_links.iter().map(|link| &link.sites) {
+            for name in [a, b].into_iter().filter(|name| !sites.iter().any(|site| same(site, name)))
+            {
+                let reason = format!(
+                    "there is no site '{name}'; name it as a node's site or as the witness_site"
+                );
+                self.problems.push(Problem { subject: link_subject(a, b), reason });
+            }
+        }
+    }
+
+    /// Checks references such as `[[resource Web IP]]`. The interfaces of a new cluster are known
+    /// only once it has formed, and an imported resource may refer to something that was left out.
+    fn check_object_references(&mut self) {
+        let document = self.document;
+        let is_imported = |type_name: &str| {
+            let mut types = document.resource_types.iter();
+            types.any(|item| same(&item.name, type_name) && same(&item.library, SIMULATED))
+        };
+        if self.cluster.is_none() {
+            return;
+        }
+
+        for (_, resource) in document.resources().filter(|(_, item)| !is_imported(&item.type_name))
+        {
+            for (property, value) in &resource.parameters {
+                let references = value.strings().iter().flat_map(|text| bracketed(text));
+                for (kind, name) in references.filter_map(name_references::parse) {
+                    if !self.has(kind, name) {
+                        let reason = format!("{property}: there is no {} '{name}'", label(kind));
+                        self.problems.push(Problem::of(Kind::Resource, &resource.name, reason));
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn label(kind: Kind) -> &'static str {
+    kind_label_and_code(kind).0
+}
