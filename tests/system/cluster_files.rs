@@ -341,23 +341,6 @@ fn bad_file_creates_nothing() {
 
 #[requires(namespaces, ip)]
 #[test]
-fn existing_lab_is_started_and_compared_with_the_file() {
-    run(&[
-        HELPERS,
-        r#"
-        cp "$examples/two-nodes.toml" cluster.toml
-        up cluster.toml
-        cluster down
-        sed -i 's/^name = "App"$/&\nproperties.FailoverPeriod = 2/' cluster.toml
-        up cluster.toml >started 2>&1
-        grep 'FailoverPeriod' started
-        shows 'FailoverPeriod +6\b' cluster group properties App
-        cluster down"#,
-    ]);
-}
-
-#[requires(namespaces, ip)]
-#[test]
 fn export_of_a_windows_cluster_starts_with_its_subnets() {
     run(&[
         HELPERS,

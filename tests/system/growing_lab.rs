@@ -205,7 +205,7 @@ fn detached_labs_are_found_by_name_and_ended_one_by_one() {
     );
     std::fs::write(&lab_file, json!(records).to_string()).expect("writable");
     assert!(session.run_ok("cluster down").contains("cluster up --dir"));
-    session.assert_fails("cluster --cluster MAIL down --delete", "clusters/mail");
+    session.assert_fails("cluster --cluster MAIL down", "clusters/mail");
     assert_eq!(session.processes(), []);
     assert!(Path::new(&json_text(&mail["Directory"])).join("n1/identity.json").exists());
     assert_eq!(session.json("cluster lab list"), json!([]));

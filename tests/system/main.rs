@@ -17,6 +17,7 @@ mod demo;
 mod disasters;
 mod disks;
 mod documentation;
+mod edited_files;
 mod export_apply_import;
 mod fault_parity;
 mod forecasts;

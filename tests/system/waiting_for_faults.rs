@@ -130,6 +130,8 @@ fn up_and_apply_wait_for_the_roles_that_they_start_and_fail_with_them() {
         printf 'nodes = [{ name = "n1" }, { name = "n2" }]\n[cluster]\ntiming = "lab"\n' >cluster.toml
         role Old broken >>cluster.toml
         fails_with "'Old' ended in state Failed" cluster up cluster.toml --dir lab --detach --wait
+        # The lab belongs to cluster.toml, so other files need its name.
+        export CLUSTER_ENDPOINT=WOLFDEN
 
         # Neither the failed role nor the one that is still starting concerns the next file.
         role Slow slow 150 >slow.toml

@@ -12,7 +12,6 @@
 mod arbitration;
 pub mod args;
 pub mod cluster_exe_syntax;
-mod cluster_file;
 mod commands;
 mod dll;
 mod error;
@@ -325,8 +324,13 @@ fn query_cluster<T>(common: &Common, query: impl AsyncFnOnce(&Session) -> Result
 /// Runs a command that talks to a cluster. On a member machine, the start commands work without the
 /// REST API.
 async fn send_to_cluster(common: &Common, command: Command) -> Result<()> {
-    if let Command::Down { .. } = &command {
-        lab_lifecycle::ensure_unambiguous_lab(common)?;
+    if let Command::Down { dir, delete } = &command {
+        return lab_lifecycle::down(common, dir.as_deref(), *delete).await;
+    }
+    if let Command::Apply(options) = &command
+        && common.endpoint.is_none()
+    {
+        return commands::configuration::apply_to_default(common, options).await;
     }
 
     if let Command::Start(folder) = &command
@@ -412,7 +416,7 @@ async fn execute(session: &Session, command: Command) -> Result<()> {
         Command::Log(log) => commands::log::run(session, &log).await,
         Command::Events(events) => commands::events::run(session, &events).await,
         Command::Lab(verb) => commands::lab::run(session, verb).await,
-        Command::Down { delete } => lab_lifecycle::down(session, delete).await,
+        Command::Down { delete, .. } => lab_lifecycle::stop(session, delete).await,
         Command::Disk(verb) => commands::disks::run(session, verb).await,
         Command::Dashboard => commands::token::dashboard(session).await,
         Command::Token { curl, verb } => commands::token::run(session, curl, verb).await,

@@ -55,6 +55,8 @@ pub enum LabError {
         .0.display()
     )]
     NotALab(PathBuf),
+    #[error("{} does not contain a lab", .0.display())]
+    NoLab(PathBuf),
     #[error(transparent)]
     OtherVersion(wolfden_node::store::identity::IdentityError),
     #[error("the folder {} was deleted or moved, so the lab has stopped", .0.display())]

@@ -27,7 +27,7 @@
 //! | `nodes` | polls the running nodes, and sends them their cut links |
 //! | `discovery` | tells the `cluster` command where the lab is |
 //! | `state` | the nodes, the active faults and the events of the lab |
-//! | `description` | the document from which a new lab is created |
+//! | `description` | the user's file, and the document from which a new lab is created |
 //! | `folder` | the lab's files, and the lock on them |
 //! | `banner`, `emulation`, `detach` | what a starting lab prints, and a lab in the background |
 //! | `error`, `options`, `installation` | why a lab does not run, how it is started, and Wolfden's own files |
@@ -61,8 +61,6 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 use wolfden_api::Refusal;
-use wolfden_client::rest::ImportOptions;
-use wolfden_config::{Document, Format};
 use wolfden_node::clock::Clock;
 use wolfden_node::security::api_tls;
 use wolfden_node::security::api_token::Token;
@@ -77,19 +75,22 @@ use wolfden_view::wait::{Baseline, Goal, Progress, Wait, timeout_error};
 
 use self::client::ClientSlot;
 pub use self::client::command::{PropertiesError, client_properties};
-pub use self::description::{check_nodes_and_subnets, prepare_document};
+pub use self::description::check_nodes_and_subnets;
+pub use self::description::lab_file::LabFile;
 pub use self::detach::{DetachedLab, start_detached};
 pub use self::discovery::{LabRecord, running_labs};
 pub use self::documents::apply::{Application, ApplyError};
-use self::documents::{creation, surroundings};
+pub use self::documents::update::UpdateError;
+use self::documents::{creation, surroundings, update};
 pub use self::error::{LabError, NameError, NodeFailure};
 use self::folder::lab_dir::LabDir;
-pub use self::folder::lab_dir::is_running;
+pub use self::folder::lab_dir::{delete_stopped, has_cluster, is_running};
 pub use self::folder::node_list::node_folders;
+pub use self::folder::source_file::{Overrides, SourceFile};
 use self::folder::{copy_detection, starting_document};
 pub use self::installation::find_built_library;
 use self::nodes::arbitration_observer::RecordReader;
-use self::nodes::{evictions, history, settling, status_poll};
+use self::nodes::{evictions, health, history, settling, status_poll};
 pub use self::options::{DEFAULT_PORT, LabOptions, MAX_DISKS, MAX_NODES, Rebuild};
 pub use self::processes::actions::is_start_failure;
 use self::processes::{actions, membership, startup};
@@ -213,32 +214,28 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
 /// Prints the state of the lab, and how to use and stop it.
 async fn print_banner(lab: &RunningLab) -> Result<(), LabError> {
     let LabOptions {
-        document,
-        open_browser,
-        profile,
-        third_party_clients,
-        cluster_name,
-        is_detached,
-        ..
+        open_browser, profile, third_party_clients, cluster_name, is_detached, ..
     } = &lab.state.options;
-    let failure = wait_for_start(&lab.state).await.err().map(|failure| failure.message);
+    let is_updated = update::is_due(&lab.state);
+    let update = update_lab(lab).await;
+    let reports_roles = lab.is_new || (is_updated && !health::quorate_apis(&lab.state).is_empty());
+    if is_updated && reports_roles && update.is_ok() && lab.state.options.wait.is_none() {
+        creation::wait_for_groups(&lab.state).await;
+    }
+    let failure = match &update {
+        Ok(_) => wait_for_start(&lab.state).await.err().map(|failure| failure.message),
+        Err(error) => Some(error.to_string()),
+    };
 
-    let mut remarks = Vec::new();
+    let mut remarks: Vec<String> = update.unwrap_or_default().lines().map(str::to_owned).collect();
     // The client starts before the link is printed: whoever sees the link may kill a node at once.
     let is_demo = samples::is_demo(&lab.state);
     if is_demo {
         remarks.extend(samples::start_client(&lab.state, &lab.client).await);
     }
     tokio::spawn(client::command::run(Arc::downgrade(&lab.state), lab.client.clone()));
-    if lab.is_new {
+    if reports_roles {
         remarks.extend(creation::describe_missing_roles(&lab.state).await.unwrap_or_default());
-    }
-    if let Some(document) = document {
-        // A creation that was interrupted continues with its own document.
-        let document = prepare_document(document).unwrap_or_else(|_| document.clone());
-        if !lab.is_new || document != lab.state.document {
-            remarks.push(compare_with_file(&lab.state, &document).await);
-        }
     }
 
     print_line!(
@@ -333,26 +330,25 @@ async fn wait_for_start(lab: &LabState) -> Result<(), Refusal> {
     progress.failure.map_or(Ok(()), Err)
 }
 
-/// Describes how an existing lab differs from the document.
-async fn compare_with_file(lab: &LabState, document: &Document) -> String {
-    let text = document.to_text(Format::Json);
-    let options = ImportOptions { dry_run: true, exact: true };
-    let differences = match documents::apply::send(|| lab.rest.apply_configuration(&text, options))
-        .await
-    {
-        Ok(plan) => plan.to_lines(),
-        Err(error) => {
-            return format!("The lab existed already, and was not compared with the file: {error}");
-        }
-    };
-    if differences.is_empty() {
-        return "The lab existed already, and matches the file.".to_owned();
+/// Brings the lab up to date, and returns a report. Without quorum, that continues in the background.
+async fn update_lab(lab: &RunningLab) -> Result<String, UpdateError> {
+    let (state, is_new) = (Arc::clone(&lab.state), lab.is_new);
+    health::poll_health(&state).await;
+    if !health::quorate_apis(&state).is_empty() {
+        return update::run(&state, is_new).await;
     }
-    format!(
-        "The lab existed already, and was not changed. The file differs from it:\n{differences}To \
-         change the lab, use `cluster apply FILE`. To create it again, run `cluster down --delete` \
-         first."
-    )
+
+    let report = if update::is_due(&state) {
+        "The lab updates its settings and starts its roles once it has quorum."
+    } else {
+        ""
+    };
+    tokio::spawn(async move {
+        if let Err(error) = update::run(&state, is_new).await {
+            state.emit_warning(format!("the lab was not updated: {error}"), None);
+        }
+    });
+    Ok(report.to_owned())
 }
 
 /// A handle to a lab. Create it, start it, and finally either stop or abandon it.
@@ -424,6 +420,12 @@ impl RunningLab {
         cloud_witness::resume(state)
             .map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;
 
+        // A new cluster is configured before its roles exist.
+        let must_hold = !self.is_new && update::is_due(state);
+        let hold = if must_hold { update::hold_roles } else { update::remove_hold };
+        hold(&state.directory)
+            .map_err(|error| LabError::Directory { path: state.directory.clone(), error })?;
+
         let named_members = startup::named_members(state);
         startup::start_all(state).await?;
 
@@ -466,7 +468,7 @@ impl RunningLab {
         }
 
         if self.is_new
-            && let Err(error) = creation::configure(state).await
+            && let Err(error) = creation::configure(state, &state.document).await
         {
             if state.is_first_run {
                 return Err(error);

@@ -4,10 +4,11 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use wolfden_config::Document;
 use wolfden_engine::state::properties::Profile;
 use wolfden_server::cmrp::ForeignClients;
 use wolfden_server::rest::exposure::Exposure;
+
+use crate::LabFile;
 
 /// The dashboard's default port.
 pub const DEFAULT_PORT: u16 = 7820;
@@ -27,8 +28,9 @@ pub(super) const READY_TIMEOUT: Duration = Duration::from_secs(75);
 #[derive(Clone, Debug)]
 pub struct LabOptions {
     /// The cluster of a new lab. It takes the place of `samples`, `profile` and `cluster_name`, and
-    /// of the options for nodes, networks and disks. An existing lab is only compared with it.
-    pub document: Option<Document>,
+    /// of the options for nodes, networks and disks. An existing lab must belong to this file, and
+    /// applies it if it has changed.
+    pub file: Option<LabFile>,
     /// How many nodes to start, from 1 to [`MAX_NODES`]. Any further nodes in the folder stay
     /// stopped. Defaults to the nodes that exist or are named, or to three if there are none.
     pub nodes: Option<u32>,
@@ -88,7 +90,7 @@ pub struct LabOptions {
 impl Default for LabOptions {
     fn default() -> LabOptions {
         LabOptions {
-            document: None,
+            file: None,
             nodes: None,
             node_names: Vec::new(),
             disks: None,

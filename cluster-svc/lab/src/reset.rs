@@ -24,7 +24,7 @@ use wolfden_view::{GroupView, ResourceView};
 use crate::client::ClientSlot;
 use crate::documents::apply::{SETTLE_SECONDS, send};
 use crate::documents::creation::{self, wait_for_groups};
-use crate::documents::surroundings;
+use crate::documents::{surroundings, update};
 use crate::folder::starting_document;
 use crate::nodes::{health, settling};
 use crate::processes::{actions, membership};
@@ -78,7 +78,10 @@ pub(crate) async fn run(
 }
 
 async fn create_again(lab: &Arc<LabState>) -> Result<(), Refusal> {
-    if lab.document.nodes.is_empty() {
+    // The paths in the saved document change if the project is moved while the lab runs.
+    let document =
+        starting_document::load(&lab.directory).map_err(|error| incomplete(&error.to_string()))?;
+    if document.nodes.is_empty() {
         let text = format!(
             "the starting configuration is unknown, because {} was deleted from the lab's folder",
             folder::STARTING_FILE
@@ -86,14 +89,15 @@ async fn create_again(lab: &Arc<LabState>) -> Result<(), Refusal> {
         return Err(Refusal::new(win32::ERROR_FILE_NOT_FOUND, text));
     }
 
+    update::remove_hold(&lab.directory).map_err(|error| incomplete(&error.to_string()))?;
     // This lets the programs save their data. Without quorum, they have stopped already.
     let _ = lab.rest.stop_cluster().wait(SETTLE_SECONDS).await;
-    membership::replace_all_nodes(lab).await?;
+    membership::replace_all_nodes(lab, &document).await?;
     wait_for_nodes(lab).await?;
-    creation::configure(lab).await.map_err(|error| incomplete(&error.to_string()))?;
+    creation::configure(lab, &document).await.map_err(|error| incomplete(&error.to_string()))?;
     wait_for_groups(lab).await;
     discovery::update(lab);
-    surroundings::set_sites(lab, &lab.document, true).await
+    surroundings::set_sites(lab, &document, true).await
 }
 
 async fn undo_faults(lab: &Arc<LabState>) -> Result<(), Refusal> {

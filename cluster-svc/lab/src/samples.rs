@@ -21,7 +21,7 @@ pub(crate) fn is_demo(lab: &LabState) -> bool {
     let has_ledger = commands.any(|(_, item)| {
         item.text("CommandLine").is_some_and(|line| line.contains(" sample-ledger "))
     });
-    lab.options.samples || (has_ledger && lab.options.document.is_some())
+    lab.options.samples || (has_ledger && lab.options.file.is_some())
 }
 
 /// Starts the ledger's client. Returns a message for the user about each part of the demo that is

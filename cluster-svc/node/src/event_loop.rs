@@ -25,6 +25,7 @@ mod rejoin;
 mod secret_rotation;
 mod shared_volumes;
 mod shutdown;
+mod start_hold;
 mod storage_watch;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -66,6 +67,7 @@ use delays::ClockReadings;
 pub use input::Input;
 use node_handle::NodeMetadata;
 use online_queue::OnlineQueue;
+use start_hold::StartHold;
 use storage_watch::StorageWatch;
 
 /// How many inputs can queue for the node's task before senders block.
@@ -183,6 +185,7 @@ pub(super) struct Node {
     /// Requests and reports of this turn, batched into one engine step.
     batch: Vec<Event>,
     online_queue: OnlineQueue<Effect>,
+    start_hold: StartHold,
     /// The last write batch that was reported to the engine as durable.
     persisted: u64,
     /// When the engine was last given the wall-clock time.
@@ -233,6 +236,7 @@ impl Node {
         // A new engine assumes that engine time equals the wall-clock time.
         let started_at = parts.engine.clock();
         Node {
+            start_hold: StartHold::new(&parts.metadata.shared_dir, parts.metadata.lab),
             parts,
             clock_readings: ClockReadings { engine: started_at, wall: started_at },
             step_due_at: None,
@@ -554,6 +558,9 @@ impl Node {
             for effect in effects {
                 self.execute_or_queue(effect, now);
             }
+            for call in self.start_hold.release(self.parts.engine.state()) {
+                self.execute_effect(call);
+            }
             self.send_online_calls(now);
             if let Err(error) = self.parts.monitors.publish_fence_deadlines(&self.parts.engine) {
                 self.fatal_error = Some(NodeError::NoWatchdog(error));
@@ -564,18 +571,23 @@ impl Node {
         self.publish_changes();
     }
 
-    /// Executes an effect, except that Online calls go through the [`OnlineQueue`]. A queued call
-    /// is sent early if another call for its resource would otherwise overtake it.
+    /// Executes an effect, except that Online calls go through the [`OnlineQueue`], and Open calls may
+    /// wait for the [`StartHold`]. A queued call is sent early if another call for its resource would
+    /// otherwise overtake it.
     fn execute_or_queue(&mut self, effect: Effect, now: Time) {
         let Effect::Call { resource, ref entry, .. } = effect else {
             self.execute_effect(effect);
             return;
         };
 
-        if let Some(earlier) = self.online_queue.remove(resource) {
+        if let Some(earlier) =
+            self.start_hold.remove(resource).or(self.online_queue.remove(resource))
+        {
             self.execute_effect(earlier);
         }
-        if *entry == EntryPoint::Online {
+        if self.start_hold.applies_to(self.parts.engine.state(), resource, entry) {
+            self.start_hold.push(resource, effect);
+        } else if *entry == EntryPoint::Online {
             self.online_queue.push(resource, effect);
             self.send_online_calls(now);
         } else {

@@ -44,6 +44,9 @@ pub const FORGET_HISTORY_PATH: &str = "/api/v1/lab/forget-history";
 pub const STATUS_PATH: &str = "/api/v1/lab/status";
 /// The path that answers a [`SurveyRequest`].
 pub const SURVEY_PATH: &str = "/api/v1/lab/survey";
+/// The file in a lab's shared folder by which the lab keeps the roles from starting. It is empty, or
+/// holds the log index from which they may start.
+pub const HOLD_FILE: &str = ".hold-roles";
 /// The longest body that is read, in bytes.
 const MAX_BODY_BYTES: usize = 4096;
 /// The longest [`SurveyRequest`], in bytes. It may list every link and every group.

@@ -15,7 +15,7 @@ use wolfden_api::names::same;
 use wolfden_api::property_text::{self, COMMAND_LINE};
 use wolfden_api::rpc::Kind;
 use wolfden_config::import::{self, Source};
-use wolfden_config::{Document, NewCluster, Problem, Reference, Resource, ResourceType};
+use wolfden_config::{Document, Format, NewCluster, Problem, Reference, Resource, ResourceType};
 
 /// The name of a project's configuration file.
 pub const PROJECT_FILE: &str = "cluster.toml";
@@ -29,6 +29,7 @@ const PATH_PROPERTIES: [&str; 2] = ["ScriptFilepath", "CurrentDirectory"];
 const MAX_LISTED_PROBLEMS: usize = 20;
 
 /// A configuration file, or an export of a Windows cluster.
+#[derive(Clone, Debug)]
 pub struct ClusterFile {
     pub document: Document,
     /// Whether the file comes from Windows.
@@ -70,6 +71,19 @@ impl ClusterFile {
         };
         document.cluster.windows = windows.or(document.cluster.windows);
         Ok(ClusterFile { document, is_foreign, path: path.to_owned(), text })
+    }
+
+    /// The file's absolute path. Links are resolved in its folder, but the file itself may be one.
+    #[must_use]
+    pub fn absolute_path(&self) -> PathBuf {
+        let resolved = folder_of(&self.path).zip(self.path.file_name());
+        resolved.map_or_else(|| self.path.clone(), |(folder, name)| folder.join(name))
+    }
+
+    /// The file's text, or the converted document if the file is foreign.
+    #[must_use]
+    pub fn content(&self) -> String {
+        if self.is_foreign { self.document.to_text(Format::Toml) } else { self.text.clone() }
     }
 
     /// The cluster for a simulation. None of its programs is run, so they need not exist.

@@ -11,6 +11,7 @@ use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, windows};
 
 use super::readme::{code_blocks, read_repo_file};
+use crate::edited_files::USE_AGAIN;
 
 /// The packages that the library of a resource type is built from.
 const PACKAGES: [&str; 4] = ["wolfden-api", "resapi-derive", "resapi-sys-mock", "resapi"];
@@ -438,6 +439,20 @@ fn type_in_the_replication_guide_promotes_only_a_current_replica() {
 #[test]
 fn project_file_serves_a_lab_a_scenario_and_the_verifier() {
     let output = Installation::new().run("shop", ONE_FILE_FOR_EVERYTHING);
+    assert!(output.status.success(), "{}", combined_output(&output));
+}
+
+#[requires(make)]
+#[test]
+fn new_projects_can_be_applied_edited_and_moved() {
+    let script = r#"trap 'cluster down || true' EXIT
+cluster restype new Kiosk --lang c
+make -C kiosk
+use_again kiosk
+cluster restype new Stall
+(cd stall && cargo build)
+use_again stall"#;
+    let output = Installation::new().run("again", &format!("{USE_AGAIN}{script}"));
     assert!(output.status.success(), "{}", combined_output(&output));
 }
 

@@ -294,6 +294,31 @@ fn offer_faults(choices: &mut Choices, rng: &mut Rng, design: &Design, world: &W
     }
 }
 
+/// Writes the cluster file of this seed and its scripts into `folder`.
+pub(crate) fn write_project(seed: u64, folder: &Path) {
+    fs::create_dir_all(folder).expect("the folder can be created");
+    write_cluster_file(&mut Rng::new(seed), Timing::Lab, folder);
+}
+
+/// A file with which `cluster apply` makes the same change as the command with these words.
+pub(super) fn equivalent_file(words: &[&str]) -> Option<String> {
+    Some(match words {
+        ["group", "offline", role] => {
+            format!("groups = [{{ name = {role:?}, properties.PersistentState = 0 }}]")
+        }
+        ["group", "owners", role, node] => {
+            format!("groups = [{{ name = {role:?}, preferred_owners = [{node:?}] }}]")
+        }
+        ["node", "properties", node, setting] => {
+            format!("nodes = [{{ name = {node:?}, properties.{setting} }}]")
+        }
+        ["properties", setting] => format!("cluster.properties.{setting}"),
+        ["node", "pause", node] => format!("nodes = [{{ name = {node:?}, paused = true }}]"),
+        ["node", "resume", node] => format!("nodes = [{{ name = {node:?}, paused = false }}]"),
+        _ => return None,
+    })
+}
+
 fn write_cluster_file(rng: &mut Rng, timing: Timing, folder: &Path) -> Design {
     let count: usize = pick(rng, &[2, 2, 3, 3, 3, 4, 4, 5]);
     let nodes: Vec<String> = (1..=count).map(|number| format!("n{number}")).collect();

@@ -6,6 +6,9 @@
 //! 1. Nothing changes after a command has returned.
 //! 2. The same lines, as a scenario, fail in the same places and pass through the same states.
 //!
+//! If a file can express a command, the lab gets it as `cluster apply` half of the time, and the
+//! scenario keeps the command.
+//!
 //! The first check also runs in the simulator alone, where a sequence takes milliseconds.
 
 use std::collections::BTreeSet;
@@ -20,7 +23,7 @@ use wolfden_tests::artifacts;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::test_dir::TestDir;
 
-use super::generator::{CLUSTER_FILE, Design, Generator, Timing};
+use super::generator::{CLUSTER_FILE, Design, Generator, Timing, equivalent_file};
 
 const COMMANDS: usize = 12;
 /// The limit of each `--wait` in a lab. Only a role that waits for an offline role reaches it.
@@ -100,9 +103,20 @@ fn compare_sequence(seed: u64) -> Result<(), String> {
     let mut scenario = vec![format!("setup {CLUSTER_FILE}"), "begin".to_owned()];
     let mut problems = Vec::new();
     let mut failed_in_lab = BTreeSet::new();
+    let mut turns_of_apply = [true, false].into_iter().cycle();
+    let file = test_dir.path().join("change.toml").display().to_string();
     for line in lines {
-        let words: Vec<&str> =
+        let mut words: Vec<&str> =
             line.split(' ').skip(1).map(|word| word.trim_matches('\'')).collect();
+        // The last two words are `--wait SECONDS`.
+        let command = ..words.len() - 2;
+        if let Some(text) = equivalent_file(&words[command])
+            && turns_of_apply.next() == Some(true)
+        {
+            std::fs::write(&file, &text).expect("the file can be written");
+            words.splice(command, ["apply", &file]);
+            scenario.push(format!("# In the lab, `cluster apply` with: {text}"));
+        }
         let output = run_cli(&test_dir, &[&["--cluster", lab.url()], &words[..]].concat());
         let facts = observe(&lab, design);
 

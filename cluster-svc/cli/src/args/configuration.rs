@@ -20,7 +20,8 @@ pub struct Export {
 /// `cluster apply`
 ///
 /// Either all of the changes are applied or none are. Settings that are not in the file keep their
-/// current values. Applying the same file again changes nothing.
+/// current values. Applying the same file again changes nothing. Without --cluster, the command
+/// prefers the lab that was created from the file.
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Apply {
     /// The configuration file, in TOML or JSON

@@ -244,9 +244,12 @@ pub enum Command {
     /// Stop a lab and wait for its processes to exit
     Down {
         /// Also delete the lab's files, including the node stores and the contents of the lab's
-        /// disks
+        /// disks. A lab that is stopped already must be named with --cluster or --dir
         #[arg(long)]
         delete: bool,
+        /// The folder of the lab
+        #[arg(long)]
+        dir: Option<std::path::PathBuf>,
     },
     /// Recover a cluster when none of its nodes can start
     Repair(Repair),
@@ -590,7 +593,7 @@ pub struct Demo {
 #[derive(Args, Debug, Clone, PartialEq)]
 pub struct Up {
     /// A configuration file that describes the whole cluster, or an export of a Windows cluster. If
-    /// the lab exists already, the command starts it and shows how the file differs from it
+    /// the lab exists already, the command applies the changes that were made to the file
     #[arg(value_name = "FILE", conflicts_with_all = ["nodes", "node_names", "node_prefix", "networks", "subnet"])]
     pub file: Option<PathBuf>,
     /// The lab's folder, which must be new or empty. If the folder already contains a lab, the

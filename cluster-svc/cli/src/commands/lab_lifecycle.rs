@@ -3,26 +3,30 @@
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, ExitCode};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 use wolfden_api::codes::win32;
+use wolfden_api::names::same;
 use wolfden_client::discovery::state_folder;
-use wolfden_config::{DEFAULT_CLUSTER_NAME, Document};
-use wolfden_lab::{LabOptions, LabRecord, Rebuild};
+use wolfden_config::DEFAULT_CLUSTER_NAME;
+use wolfden_lab::{DetachedLab, LabFile, LabOptions, LabRecord, Overrides, Rebuild, SourceFile};
 use wolfden_os::{private_files, process_info};
 use wolfden_project::cluster_file::ClusterFile;
 use wolfden_server::rest::exposure::Exposure;
 use wolfden_view::lab::EndRequest;
+use wolfden_view::wait::{Goal, Wait};
 
 use crate::args::{Common, Demo, LabSetup, Up, WAIT_FOREVER};
+use crate::commands::configuration;
 use crate::error::{PathContext, state_not_reached, usage_error};
 use crate::output;
 use crate::session::Session;
 
 /// Interval of polling whether the lab's process has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+const NO_HOME: &str = "there is no home directory; specify a folder with --dir";
 
 /// Runs a lab with sample groups.
 pub(crate) fn demo(Demo { dir, setup }: Demo, common: &Common) -> Result<ExitCode> {
@@ -40,36 +44,117 @@ pub(crate) fn up(
         Some(None) => Rebuild::Damaged,
         Some(Some(node)) => Rebuild::Node(node),
     };
-    let document = file.map(|file| read_document(&file, &setup)).transpose()?;
-    let name = document.as_ref().map_or(&setup.name, |document| &document.cluster.name);
-    let dir = match dir {
-        Some(dir) => dir,
-        None => prepare_folder_for_name(name.as_deref().unwrap_or(DEFAULT_CLUSTER_NAME))?,
+    let file = file.map(|file| ClusterFile::read(&file, setup.emulation.windows)).transpose()?;
+    let stated_name = file.as_ref().and_then(|file| file.document.cluster.name.as_deref());
+    let name = setup.name.as_deref().or(stated_name).unwrap_or(DEFAULT_CLUSTER_NAME).to_owned();
+    let options = LabOptions { rebuild, as_copy, ..LabOptions::default() };
+    let Some(file) = file else {
+        let dir = dir.map_or_else(|| prepare_folder_for_name(&name), Ok)?;
+        return run(setup, LabOptions { dir: Some(dir), ..options }, common);
     };
-    let options =
-        LabOptions { document, dir: Some(dir), rebuild, as_copy, ..LabOptions::default() };
-    run(setup, options, common)
+
+    if !setup.is_background_process {
+        for warning in file.warnings() {
+            eprintln!("{warning}");
+        }
+    }
+    let mut running = labs_of(&file).into_iter().filter(|lab| same(&lab.name, &name));
+    let dir = dir.or_else(|| running.next().map(|lab| lab.dir.into())).or(folder_for_name(&name));
+    let Some(dir) = dir else {
+        // The file's own mistake, such as an invalid name, is the more likely reason.
+        LabFile::new(file, Overrides::default())?;
+        bail!(NO_HOME);
+    };
+    let file = file_of_lab(file, &dir, &setup)?;
+    if let Some(lab) = lab_in(&dir).filter(|_| options.rebuild == Rebuild::Never && !as_copy) {
+        return update_running(&lab, &file, common).map(|()| ExitCode::SUCCESS);
+    }
+
+    if Some(&dir) == folder_for_name(&name).as_ref() {
+        prepare_folder_for_name(&name)?;
+    }
+    run(setup, LabOptions { file: Some(file), dir: Some(dir), ..options }, common)
 }
 
-/// Reads and checks the file of a lab. The options take precedence over it.
-fn read_document(path: &Path, setup: &LabSetup) -> Result<Document> {
-    let mut file = ClusterFile::read(path, setup.emulation.windows)?;
-    let Document { cluster, lab, .. } = &mut file.document;
-    cluster.name = setup.name.clone().or(cluster.name.take());
-    cluster.timing = setup.emulation.timing.or(cluster.timing);
-    lab.spare_disks = setup.disks.or(lab.spare_disks);
-    crate::cluster_file::for_lab(&file)
+/// Checks a file for the lab in `dir`, which must be new or belong to that file.
+fn file_of_lab(file: ClusterFile, dir: &Path, setup: &LabSetup) -> Result<LabFile> {
+    let overrides = Overrides {
+        name: setup.name.clone(),
+        windows: setup.emulation.windows,
+        timing: setup.emulation.timing,
+        spare_disks: setup.disks,
+    };
+    let owner = match SourceFile::load(dir) {
+        Some(source) if source.is(&file) => {
+            return Ok(LabFile::new(file, overrides.after(&source.overrides))?);
+        }
+        Some(source) => format!("belongs to {}", source.path.display()),
+        None if wolfden_lab::has_cluster(dir) => "was made without a file".to_owned(),
+        None => return Ok(LabFile::new(file, overrides)?),
+    };
+
+    let folder = shlex::try_quote(&dir.to_string_lossy()).unwrap_or_default().into_owned();
+    let (start, name) = match lab_in(dir) {
+        Some(lab) => (String::new(), lab.name),
+        None => (format!("start it with `cluster up --dir {folder}`, and "), "NAME".to_owned()),
+    };
+    Err(usage_error(format!(
+        "the lab in {} {owner}, so it was not started or changed.\n\
+         To run this file as a lab of its own, choose another name with --name, or another folder with --dir.\n\
+         To change the existing lab with this file, {start}run `cluster apply --cluster {name} FILE`.",
+        dir.display()
+    )))
 }
 
-/// Where `cluster up --name` keeps a lab; `None` without a home directory.
-fn folder_for_name(name: &str) -> Option<PathBuf> {
+/// `cluster up FILE` for a lab that runs already.
+fn update_running(lab: &LabRecord, file: &LabFile, common: &Common) -> Result<()> {
+    let common = Common { endpoint: Some(lab.url.clone()), ..common.clone() };
+    crate::query_cluster(&common, async |session| {
+        let report = file.update(&session.client, Path::new(&lab.dir)).await;
+        let report = report.map_err(configuration::update_error)?;
+        let running = DetachedLab {
+            name: lab.name.clone(),
+            url: lab.url.clone(),
+            directory: lab.dir.clone(),
+            process_id: lab.pid,
+            dashboard: session.client.create_dashboard_link().await?.url,
+            failure: None,
+        };
+        let text = format!("The lab {} is running at {}.\n{report}", lab.name, lab.url);
+        if session.json {
+            eprint!("{text}");
+        }
+        session.print(&running, || text)?;
+
+        let Some(seconds) = session.wait else { return Ok(()) };
+        let wait = Wait { goal: Goal::NoFailure, ..Wait::default() };
+        let deadline = Instant::now() + Duration::from_secs(seconds.into());
+        session.report_verdict(&session.continue_wait(&wait.to_token(), deadline).await?)
+    })
+}
+
+/// The running labs that belong to a file, the newest first.
+pub(crate) fn labs_of(file: &ClusterFile) -> Vec<LabRecord> {
+    let mut labs = wolfden_lab::running_labs();
+    labs.retain(|lab| SourceFile::load(Path::new(&lab.dir)).is_some_and(|source| source.is(file)));
+    labs
+}
+
+/// The lab that runs in this folder.
+fn lab_in(folder: &Path) -> Option<LabRecord> {
+    let folder = folder.canonicalize().ok()?;
+    wolfden_lab::running_labs().into_iter().find(|lab| Path::new(&lab.dir) == folder)
+}
+
+/// Where `cluster up --name` keeps a lab; `None` without a home directory, or for an invalid name.
+pub(crate) fn folder_for_name(name: &str) -> Option<PathBuf> {
+    wolfden_node::net::join::check_node_name(name).ok()?;
     Some(state_folder()?.join("clusters").join(name.to_lowercase()))
 }
 
 /// Like [`folder_for_name`], but also creates the parent folder.
 fn prepare_folder_for_name(name: &str) -> Result<PathBuf> {
-    let folder =
-        folder_for_name(name).context("there is no home directory; specify a folder with --dir")?;
+    let folder = folder_for_name(name).context(NO_HOME)?;
     if let Some(parent) = folder.parent() {
         private_files::create_dir(parent).with_path(parent)?;
     }
@@ -162,46 +247,75 @@ pub(crate) fn list(is_json: bool, out: &mut dyn Write) -> Result<()> {
     output::write_text(out, &text)
 }
 
-/// Refuses `cluster down` unless it is certain which lab is meant.
-pub(crate) fn ensure_unambiguous_lab(common: &Common) -> Result<()> {
+/// `cluster down`. A stopped lab is deleted only if `--cluster` or `dir` names it.
+pub(crate) async fn down(common: &Common, dir: Option<&Path>, delete: bool) -> Result<()> {
+    let endpoint = common.endpoint.as_deref();
     let mut labs = wolfden_lab::running_labs();
-    let name = match common.endpoint.as_deref() {
-        Some(endpoint) if wolfden_client::resolver::is_address(endpoint) => return Ok(()),
-        name => name,
-    };
-    if let Some(name) = name {
+    if let Some(dir) = dir {
+        labs = Vec::from_iter(lab_in(dir));
+    } else if endpoint.is_some_and(wolfden_client::resolver::is_address) {
+        return crate::with_session(common, async |session| stop(session, delete).await).await;
+    } else if let Some(name) = endpoint {
         labs.retain(|lab| lab.has_name(name));
     }
 
-    let choices: Vec<String> =
-        labs.iter().map(|lab| format!("{} at {}", lab.name, lab.url)).collect();
-    match (choices.len(), name) {
-        (1, _) => Ok(()),
-        (0, None) => Err(usage_error("no labs are running.")),
-        (0, Some(name)) => Err(usage_error(describe_missing_lab(name))),
-        _ => Err(usage_error(format!(
-            "several labs are running: {}. Choose one with --cluster.",
-            choices.join(", ")
-        ))),
+    match labs.as_slice() {
+        [] => down_stopped(common, dir, delete).await,
+        [lab] => {
+            let common = Common { endpoint: Some(lab.url.clone()), ..common.clone() };
+            crate::with_session(&common, async |session| stop(session, delete).await).await
+        }
+        _ => {
+            let choices: Vec<String> =
+                labs.iter().map(|lab| format!("{} at {}", lab.name, lab.url)).collect();
+            Err(usage_error(format!(
+                "several labs are running: {}. Choose one with --cluster.",
+                choices.join(", ")
+            )))
+        }
     }
 }
 
-/// Explains why no running lab has this name.
-fn describe_missing_lab(name: &str) -> String {
-    let Some(folder) = folder_for_name(name).and_then(|folder| folder.canonicalize().ok()) else {
-        return format!("no lab named '{name}' is running; see `cluster lab list`.");
+async fn down_stopped(common: &Common, dir: Option<&Path>, delete: bool) -> Result<()> {
+    let folder = match (dir, common.endpoint.as_deref()) {
+        (Some(dir), _) => dir.canonicalize().with_path(dir)?,
+        (None, Some(name)) => folder_of_stopped_lab(name)?,
+        (None, None) if delete => {
+            return Err(usage_error(
+                "no labs are running. To delete a stopped lab, name it with --cluster or --dir.",
+            ));
+        }
+        (None, None) => return Err(usage_error("no labs are running.")),
     };
+    let directory = folder.display().to_string();
+    if !delete {
+        return Err(usage_error(format!("the lab is not running; its files are in {directory}.")));
+    }
 
-    let is_in_folder =
-        |lab: &LabRecord| std::fs::canonicalize(&lab.dir).is_ok_and(|dir| dir == folder);
-    match wolfden_lab::running_labs().into_iter().find(is_in_folder) {
-        Some(lab) => format!("the cluster '{name}' was renamed; use `--cluster {}`.", lab.name),
-        None => format!("the lab '{name}' is not running; its files are in {}.", folder.display()),
+    wolfden_lab::delete_stopped(&folder).await?;
+    let (result, text) = describe_stopped(&directory, delete);
+    let text = if common.json { format!("{result:#}\n") } else { text };
+    output::write_text(&mut std::io::stdout(), &text)
+}
+
+/// The folder of the lab with this name, which no running lab has.
+fn folder_of_stopped_lab(name: &str) -> Result<PathBuf> {
+    let Some(folder) = folder_for_name(name).filter(|folder| folder.exists()) else {
+        return Err(usage_error(format!(
+            "no lab named '{name}' is running; see `cluster lab list`."
+        )));
+    };
+    match lab_in(&folder) {
+        Some(lab) => Err(usage_error(format!(
+            "the cluster '{name}' was renamed; use `--cluster {}`.",
+            lab.name
+        ))),
+        None => Ok(folder),
     }
 }
 
-/// `cluster down`
-pub(crate) async fn down(session: &Session, delete: bool) -> Result<()> {
+/// Stops a running lab, and waits for its process to exit.
+pub(crate) async fn stop(session: &Session, delete: bool) -> Result<()> {
     let pid = i32::try_from(session.client.lab().await?.process_id)?;
     // The start time distinguishes the lab's process from a later process with the same ID.
     let start_time = process_info::start_time(pid);
@@ -221,20 +335,23 @@ pub(crate) async fn down(session: &Session, delete: bool) -> Result<()> {
         return Err(state_not_reached(win32::ERROR_TIMEOUT, message));
     }
 
-    let directory = &lab.directory;
+    let (result, text) = describe_stopped(&lab.directory, delete);
+    session.print(&result, || text)
+}
+
+/// The result of `cluster down`, as JSON and as text.
+fn describe_stopped(directory: &str, delete: bool) -> (Value, String) {
     let is_kept = std::fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some());
-    let result = json!({ "Directory": directory, "Deleted": !is_kept });
-    session.print(&result, || {
-        if !is_kept {
-            "The lab has stopped and its files were deleted.\n".to_owned()
-        } else if delete {
-            format!(
-                "The lab has stopped. The remaining files in {directory} do not belong to the lab \
-                 or could not be deleted.\n"
-            )
-        } else {
-            let quoted = shlex::try_quote(directory).unwrap_or_default();
-            format!("The lab has stopped. To start it again: cluster up --dir {quoted}\n")
-        }
-    })
+    let text = if !is_kept {
+        "The lab has stopped and its files were deleted.\n".to_owned()
+    } else if delete {
+        format!(
+            "The lab has stopped. The remaining files in {directory} do not belong to the lab or \
+             could not be deleted.\n"
+        )
+    } else {
+        let quoted = shlex::try_quote(directory).unwrap_or_default();
+        format!("The lab has stopped. To start it again: cluster up --dir {quoted}\n")
+    };
+    (json!({ "Directory": directory, "Deleted": !is_kept }), text)
 }

@@ -1,6 +1,7 @@
 //! The document from which a lab is created: the user's file, the demo, or what the options say.
 
 mod demo;
+pub(crate) mod lab_file;
 
 use std::path::Path;
 
@@ -35,7 +36,7 @@ const CLOUD_ACCOUNT: &str = "wolfden";
 ///
 /// # Errors
 /// Every problem of the document.
-pub fn prepare_document(document: &Document) -> Result<Document, Vec<Problem>> {
+fn prepare_document(document: &Document) -> Result<Document, Vec<Problem>> {
     let mut document = document.clone();
     document.use_stand_ins();
     // A lab contacts no other computer, so its own server takes the place of a storage account.
@@ -104,8 +105,8 @@ pub(crate) fn for_new_lab(
     known: &[NodeRecord],
     directory: &Path,
 ) -> Result<Document, LabError> {
-    if let Some(document) = &options.document {
-        return prepare_document(document).map_err(LabError::Document);
+    if let Some(file) = &options.file {
+        return prepare_document(&file.document).map_err(LabError::Document);
     }
 
     let mut nodes = node_list::extend(known, options, directory)?;

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use wolfden_client::rest;
-use wolfden_config::CreationStep;
+use wolfden_config::{CreationStep, Document};
 use wolfden_view::request::Target;
 use wolfden_view::states::{GroupState, ResourceState};
 use wolfden_view::wait::{Scope, Wait};
@@ -18,17 +18,17 @@ use crate::state::LabState;
 
 /// Applies the starting document. Every step can be repeated, so this also continues a creation
 /// that was interrupted. The roles may still be starting when this returns.
-pub(crate) async fn configure(lab: &LabState) -> Result<(), LabError> {
-    let mut contents = lab.document.lab.clone();
+pub(crate) async fn configure(lab: &LabState, document: &Document) -> Result<(), LabError> {
+    let mut contents = document.lab.clone();
     contents.spare_disks.get_or_insert(DEFAULT_DISKS);
     surroundings::create_disks_and_files(lab, &contents)
         .map_err(|refusal| LabError::Configuration(refusal.message))?;
 
-    for step in lab.document.creation_steps() {
+    for step in document.creation_steps() {
         wait_for_groups(lab).await;
         run_step(lab, step).await.map_err(|error| LabError::Configuration(error.to_string()))?;
     }
-    surroundings::set_client(lab, &lab.document, false)
+    surroundings::set_client(lab, document, false)
         .map_err(|refusal| LabError::Configuration(refusal.message))?;
     starting_document::mark_complete(&lab.directory)
         .map_err(|error| LabError::Directory { path: lab.directory.clone(), error })

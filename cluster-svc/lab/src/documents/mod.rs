@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `apply` | the requests that apply a document to a cluster |
 //! | `creation` | configures a newly formed cluster from the starting document |
+//! | `update` | follows a lab or a project that has moved, and applies a file that has changed |
 //! | `surroundings` | the witness's site, the links between sites, spare disks and embedded scripts |
 //! | `references` | `[[lab folder]]` and the other placeholders that keep a file portable |
 
@@ -11,3 +12,4 @@ pub(crate) mod apply;
 pub(crate) mod creation;
 pub(crate) mod references;
 pub(crate) mod surroundings;
+pub(crate) mod update;

@@ -35,6 +35,8 @@ const PORT_ATTEMPTS: usize = 10;
 /// What the lab has made of the references.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
 struct Record {
+    /// The paths that the cluster's values were given.
+    paths: Vec<PathReference>,
     choices: Vec<Choice>,
     /// The text with references for each value that has had its ports, disks or addresses filled in.
     /// See [`value_key`]. In a key, the lab's paths are references too, so that it outlasts a move.
@@ -90,9 +92,9 @@ struct Choice {
 
 /// A reference such as `[[lab folder]]`, and its value.
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
-struct PathReference {
-    reference: String,
-    path: String,
+pub(crate) struct PathReference {
+    pub(crate) reference: String,
+    pub(crate) path: String,
 }
 
 /// Fills in all references of a document that has been completed for the cluster. A dry run reserves
@@ -175,6 +177,35 @@ pub(crate) fn contract(lab: &LabState, document: &mut Document) {
     }
 }
 
+/// The former values of the paths that have moved since the lab last ran. A program or a library that
+/// is still there has not moved, even if the lab now runs from another installation.
+pub(crate) fn moved_paths(lab: &LabState) -> Vec<PathReference> {
+    let current = paths(lab);
+    let mut former = load_record(lab).paths;
+    // The lab's folder comes last, as in `paths`.
+    former.sort_by_key(|old| old.reference == Reference::LabFolder.to_string());
+    former.retain(|old| {
+        let is_replaced =
+            |new: &PathReference| new.reference == old.reference && new.path != old.path;
+        let is_lab_folder = old.reference == Reference::LabFolder.to_string();
+        current.iter().any(is_replaced) && (is_lab_folder || !Path::new(&old.path).exists())
+    });
+    former
+}
+
+/// Records that no value of the cluster has one of the [`moved_paths`].
+pub(crate) fn remember_paths(lab: &LabState) -> io::Result<()> {
+    let mut record = load_record(lab);
+    let moved = moved_paths(lab);
+    record.paths.retain(|old| !moved.contains(old));
+    for new in paths(lab) {
+        if !record.paths.contains(&new) {
+            record.paths.push(new);
+        }
+    }
+    save_record(lab, &record)
+}
+
 /// The loopback address that this lab uses for a configured one. Another lab may be using the
 /// address itself.
 pub(crate) async fn effective_address(lab: &LabState, configured: IpAddr) -> IpAddr {
@@ -205,7 +236,7 @@ fn with_paths(text: &str, paths: &[PathReference]) -> String {
     paths.iter().fold(text.to_owned(), |text, item| text.replace(&item.reference, &item.path))
 }
 
-fn with_references(text: &str, paths: &[PathReference]) -> String {
+pub(crate) fn with_references(text: &str, paths: &[PathReference]) -> String {
     paths
         .iter()
         .fold(text.to_owned(), |text, item| replace_path(&text, &item.path, &item.reference))

@@ -86,6 +86,27 @@ pub fn is_running(folder: &Path) -> bool {
     })
 }
 
+/// Whether this folder has a lab with nodes, whether it runs or not.
+#[must_use]
+pub fn has_cluster(folder: &Path) -> bool {
+    is_lab(folder) && node_list::node_folders(folder).iter().any(|node| has_node(node))
+}
+
+/// Deletes the lab in this folder, which must not be running. A lab of another version is deleted too.
+///
+/// # Errors
+/// [`LabError::NoLab`], or those of locking the folder.
+pub async fn delete_stopped(path: &Path) -> Result<(), LabError> {
+    if !is_lab(path) {
+        return Err(LabError::NoLab(path.to_owned()));
+    }
+    let folder = LabDir::lock(Some(path)).await?;
+    folder.wait_for_orphans().await;
+    folder.delete();
+    folder.release();
+    Ok(())
+}
+
 impl LabDir {
     /// Locks the folder, creating it if necessary. Waits for a lab that is shutting down there.
     ///
@@ -94,6 +115,13 @@ impl LabDir {
     /// [`LabError::OtherVersion`] when the folder holds something else; nothing was touched.
     /// [`LabError::Directory`].
     pub(crate) async fn acquire(requested: Option<&Path>) -> Result<LabDir, LabError> {
+        for node in requested.map(node_list::node_folders).unwrap_or_default() {
+            identity::check_format(&node).map_err(LabError::OtherVersion)?;
+        }
+        LabDir::lock(requested).await
+    }
+
+    async fn lock(requested: Option<&Path>) -> Result<LabDir, LabError> {
         let temp_error = |error| LabError::Directory { path: std::env::temp_dir(), error };
         let temp_dir = ScratchDir::for_programs("wolfden-nodes-").map_err(temp_error)?;
         let temp_root = temp_dir.path().to_owned();
@@ -109,9 +137,6 @@ impl LabDir {
         };
 
         let io_error = |error| LabError::Directory { path: path.clone(), error };
-        for node in node_list::node_folders(&path) {
-            identity::check_format(&node).map_err(LabError::OtherVersion)?;
-        }
         let is_new = !path.exists();
         if !is_new && !is_empty(&path).map_err(io_error)? && !is_lab(&path) {
             return Err(LabError::NotALab(path));
@@ -238,8 +263,7 @@ impl LabDir {
             .unwrap_or(0)
     }
 
-    /// Waits for the nodes that a killed lab has left behind. The folder must not be a copy, whose
-    /// files would name the processes of the original.
+    /// Waits for the nodes that a killed lab has left behind.
     pub(crate) async fn wait_for_orphans(&self) {
         let folders = node_list::node_folders(&self.path);
         let run_dirs: Vec<PathBuf> = folders.iter().map(|folder| folder.join("run")).collect();

@@ -6,6 +6,7 @@
 //! | `layout` | which nodes are on which network |
 //! | `lab_dir` | one lab at a time in a folder |
 //! | `node_list` | the names and numbers of the nodes |
+//! | `source_file` | the user's file that the lab belongs to |
 //! | `starting_document` | the document from which the lab was created |
 //! | `stated_sites` | the links between sites that documents have stated |
 //! | `spare_disks` | numbered disks that no resource uses yet |
@@ -17,6 +18,7 @@ pub(crate) mod copy_detection;
 pub(crate) mod lab_dir;
 pub(crate) mod layout;
 pub(crate) mod node_list;
+pub(crate) mod source_file;
 pub(crate) mod spare_disks;
 pub(crate) mod starting_document;
 pub(crate) mod stated_sites;
@@ -26,7 +28,7 @@ use wolfden_node::security::certificate_authority;
 use crate::{banner, detach};
 
 /// What a lab makes in its folder, beside the folders of its nodes.
-pub(crate) const OWN_ENTRIES: [&str; 16] = [
+pub(crate) const OWN_ENTRIES: [&str; 17] = [
     "shared",
     banner::REDIRECT_PAGE,
     certificate_authority::FILE_NAME,
@@ -36,6 +38,7 @@ pub(crate) const OWN_ENTRIES: [&str; 16] = [
     LAYOUT_FILE,
     NODE_LIST_FILE,
     STARTING_FILE,
+    SOURCE_FILE,
     INCOMPLETE_FILE,
     RESET_FILE,
     DISCARDED_FOLDER,
@@ -50,7 +53,10 @@ pub(crate) const NODE_LIST_FILE: &str = "nodes.json";
 /// The document from which the lab was created.
 pub(crate) const STARTING_FILE: &str = "start.toml";
 
-/// This file exists until that document has been applied.
+/// Which of the user's files the lab belongs to.
+const SOURCE_FILE: &str = "source.json";
+
+/// This file exists until the starting document has been applied.
 const INCOMPLETE_FILE: &str = "start.incomplete";
 
 /// This file exists while a reset replaces the nodes.

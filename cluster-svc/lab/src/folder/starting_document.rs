@@ -8,20 +8,27 @@ use wolfden_config::{Document, Format};
 use wolfden_os::private_files;
 
 use super::node_list::{self, NodeRecord};
+use super::source_file::SourceFile;
 use super::{DISCARDED_FOLDER, INCOMPLETE_FILE, RESET_FILE, STARTING_FILE, layout};
 use crate::error::LabError;
 
 /// Saves the document of a cluster that is about to be created, with its layout and its nodes.
 pub(crate) fn save(directory: &Path, document: &Document, nodes: &[NodeRecord]) -> io::Result<()> {
-    private_files::replace(&directory.join(STARTING_FILE), document.to_text(Format::Toml))?;
+    replace(directory, document)?;
     private_files::replace(&directory.join(INCOMPLETE_FILE), "")?;
     layout::save_layout(directory, &layout::layout_of_document(document))?;
     node_list::save(directory, nodes)
 }
 
+/// Saves the document alone.
+pub(crate) fn replace(directory: &Path, document: &Document) -> io::Result<()> {
+    private_files::replace(&directory.join(STARTING_FILE), document.to_text(Format::Toml))
+}
+
 /// Deletes the folders of the lab's nodes, which must not run. From now until [`mark_complete`], a
 /// lab that starts in this folder repeats the reset.
 pub(crate) fn discard_nodes(directory: &Path) -> io::Result<()> {
+    SourceFile::mark_unapplied(directory)?;
     private_files::replace(&directory.join(RESET_FILE), "")?;
 
     // A folder can be renamed even if a program has left something in it that cannot be deleted.

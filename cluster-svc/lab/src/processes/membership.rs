@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use wolfden_api::codes::win32;
 use wolfden_api::{Level, Refusal, names};
+use wolfden_config::Document;
 use wolfden_engine::ProcessState;
 use wolfden_os::private_files;
 use wolfden_view::history::{Fact, Process};
@@ -196,19 +197,22 @@ pub(crate) async fn remove_node(lab: Arc<LabState>, name: String) -> Result<(), 
 
 /// Replaces all nodes with those of the starting document, which form a new cluster. The old nodes
 /// are killed, and their folders are deleted.
-pub(crate) async fn replace_all_nodes(lab: &Arc<LabState>) -> Result<(), Refusal> {
+pub(crate) async fn replace_all_nodes(
+    lab: &Arc<LabState>,
+    document: &Document,
+) -> Result<(), Refusal> {
     let _guard = lab.membership_change.lock().await;
     let known = lab.state().records();
-    let records = node_list::of_document(&lab.document, &known, &lab.directory)
+    let records = node_list::of_document(document, &known, &lab.directory)
         .map_err(|error| Refusal::new(win32::ERROR_INVALID_NAME, error.to_string()))?;
     for name in lab.names() {
         kill_and_keep_down(lab, &name).await;
     }
 
     starting_document::discard_nodes(&lab.directory)
-        .and_then(|()| starting_document::save(&lab.directory, &lab.document, &records))
+        .and_then(|()| starting_document::save(&lab.directory, document, &records))
         .map_err(|error| write_refusal(lab, &error))?;
-    lab.set_layout(layout::layout_of_document(&lab.document));
+    lab.set_layout(layout::layout_of_document(document));
     {
         let mut state = lab.state();
         state.members.clear();

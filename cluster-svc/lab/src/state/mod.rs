@@ -39,6 +39,7 @@ use crate::error::{LabError, NodeFailure};
 use crate::folder::addresses::Addresses;
 use crate::folder::lab_dir::{LabDir, has_node};
 use crate::folder::node_list::NodeRecord;
+use crate::folder::source_file::SourceFile;
 use crate::folder::{layout, node_list, spare_disks, starting_document};
 use crate::options::LabOptions;
 use crate::state::node::{Device, Health, LabNode, LinkDelivery, ServiceProcess, to_pid};
@@ -235,6 +236,10 @@ impl LabState {
                 starting_document::discard_nodes(&folder.path).map_err(io_error)?;
             } else {
                 document = description::for_new_lab(&options, &existing_nodes, &folder.path)?;
+                match &options.file {
+                    Some(file) => file.source.save(&folder.path).map_err(io_error)?,
+                    None => SourceFile::mark_unapplied(&folder.path).map_err(io_error)?,
+                }
             }
             records = node_list::of_document(&document, &existing_nodes, &folder.path)?;
             layout = layout::layout_of_document(&document);
@@ -249,6 +254,12 @@ impl LabState {
                 vec![executable.into(), "service".into(), "run".into()]
             }
         };
+
+        let source = options.file.as_ref().map(|file| file.source.clone());
+        let project = source.or_else(|| SourceFile::load(&folder.path));
+        let project = project.and_then(|source| source.path.parent().map(Path::to_owned));
+        let program_path = project.into_iter().chain(std::env::current_dir());
+        let program_path = std::env::join_paths(program_path).unwrap_or_default();
 
         let client = token
             .client_builder()
@@ -287,7 +298,7 @@ impl LabState {
             client,
             token,
             service_command,
-            program_path: std::env::current_dir().unwrap_or_default().into(),
+            program_path,
             witness_key: Mutex::default(),
             addresses,
             state: Mutex::new(state),

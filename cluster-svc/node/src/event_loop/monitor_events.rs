@@ -317,6 +317,7 @@ impl Node {
         };
 
         for resource in &lost.resources {
+            self.start_hold.remove(*resource);
             self.online_queue.remove(*resource);
         }
         self.clear_volatile_status(&lost.resources);

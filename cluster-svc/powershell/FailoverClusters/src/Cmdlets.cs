@@ -251,11 +251,13 @@ partial class StartClusterCommand
         Connection.ForgetDiscoveries();
         var running = ClusterCmdletException.OrDefault(() => Connection.Find(Name));
         // A stopped lab takes precedence over another lab's node or role of the same name.
+        bool HasName(JsonNode lab) =>
+            (string)lab["Url"] == running.Url && Matches(Name, (string)lab["Name"]);
         if (
             Name != null
             && Directory.Exists(LabFolder(Name))
-            && running?.Lab is { } lab
-            && !Matches(Name, (string)lab["Name"])
+            && running?.Lab != null
+            && !ClusterProgram.Run(["lab", "list"]).AsArray().Any(HasName)
         )
             running = null;
 

@@ -13,14 +13,16 @@ use anyhow::{Result, bail};
 use wolfden_analysis::report::html;
 use wolfden_api::Time;
 use wolfden_api::codes::win32;
+use wolfden_api::names::same;
 use wolfden_client::rest::ImportOptions;
 use wolfden_config::import::{self, Imported, Source};
-use wolfden_config::{Document, Findings, Format};
-use wolfden_lab::{Application, ApplyError};
+use wolfden_config::{DEFAULT_CLUSTER_NAME, Document, Findings, Format};
+use wolfden_lab::{Application, ApplyError, LabFile, LabRecord, SourceFile, UpdateError};
 use wolfden_project::cluster_file::{self, ClusterFile};
 use wolfden_view::{ConfigurationView, rfc3339};
 
-use crate::args::{Apply, Export, Import};
+use crate::args::{Apply, Common, Export, Import};
+use crate::commands::lab_lifecycle;
 use crate::error::{
     PathContext, into_usage_error, refuse_overwriting_input, state_not_reached, usage_error,
 };
@@ -50,29 +52,128 @@ pub(crate) async fn export(session: &Session, options: &Export) -> Result<()> {
     }
 }
 
+/// `cluster apply` for the cluster that the user has named.
 pub(crate) async fn apply(session: &Session, options: &Apply) -> Result<()> {
-    let file = ClusterFile::read(&options.file, None)?;
-    if file.is_foreign {
-        bail!(
-            "{}: this file is a Windows cluster export; use `cluster import`",
-            options.file.display()
-        );
+    apply_file(session, read_own_format(&options.file)?, options, true).await
+}
+
+/// `cluster apply` without `--cluster`. It prefers the file's own lab, and then the lab with the name
+/// that the file states.
+pub(crate) async fn apply_to_default(common: &Common, options: &Apply) -> Result<()> {
+    let file = read_own_format(&options.file)?;
+    let name = file.document.cluster.name.as_deref();
+    let has_name = |lab: &LabRecord| name.is_some_and(|name| same(name, &lab.name));
+    let mut labs = lab_lifecycle::labs_of(&file);
+    labs.sort_by_key(|lab| !has_name(lab));
+    labs.extend(wolfden_lab::running_labs().into_iter().filter(has_name));
+
+    let endpoint = labs.into_iter().next().map(|lab| lab.url);
+    let folder = lab_lifecycle::folder_for_name(name.unwrap_or(DEFAULT_CLUSTER_NAME));
+    let source = folder.and_then(|folder| SourceFile::load(&folder));
+    if endpoint.is_none() && source.is_some_and(|source| source.is(&file)) {
+        return Err(usage_error(
+            "the lab of this file is not running. Run `cluster up FILE` to start the lab and apply \
+             the file, or choose another cluster with --cluster.",
+        ));
     }
+
+    let common = Common { endpoint, ..common.clone() };
+    crate::with_session(&common, async |session| apply_file(session, file, options, false).await)
+        .await
+}
+
+fn read_own_format(path: &Path) -> Result<ClusterFile> {
+    let file = ClusterFile::read(path, None)?;
+    if file.is_foreign {
+        bail!("{}: this file is a Windows cluster export; use `cluster import`", path.display());
+    }
+    Ok(file)
+}
+
+/// `is_named` says whether the user has chosen the cluster.
+async fn apply_file(
+    session: &Session,
+    file: ClusterFile,
+    options: &Apply,
+    is_named: bool,
+) -> Result<()> {
+    let lab = session.lab();
+    let own = match &lab {
+        Some(lab) => as_file_of(lab, &file, is_named)?,
+        None => None,
+    };
+    let (mut document, problems) = match &own {
+        Some(own) => (own.document.clone(), Vec::new()),
+        None => file.with_absolute_paths(),
+    };
     // Outside a lab, a file that is missing here may exist on the cluster's machines.
-    let (document, problems) = file.with_absolute_paths();
-    if !problems.is_empty() && session.lab().is_some() {
+    if !problems.is_empty() && lab.is_some() {
         return Err(file.error(&problems).into());
     }
     for warning in file.warnings() {
         eprintln!("{warning}");
     }
 
+    let kept_name =
+        lab.as_ref().filter(|_| !is_named).and_then(|lab| keep_name(&mut document, &lab.name));
+    let own = own.zip(lab).filter(|_| !options.dry_run);
+    if let Some((own, lab)) = &own {
+        let report = own.follow_move(&session.client, Path::new(&lab.dir)).await;
+        eprint!("{}", report.map_err(update_error)?);
+    }
+
     let options = ImportOptions { dry_run: options.dry_run, exact: options.exact };
-    let application = match Application::begin(&session.client, &document, options).await {
+    let mut application = match Application::begin(&session.client, &document, options).await {
         Err(ApplyError::Invalid(problems)) => return Err(file.error(&problems).into()),
         result => result.map_err(to_command_error)?,
     };
-    finish(session, &application).await
+    application.first.left_out.extend(kept_name);
+    finish(session, &application).await?;
+    if let Some((own, lab)) = &own {
+        own.mark_applied(Path::new(&lab.dir))?;
+    }
+    Ok(())
+}
+
+/// The file with the options that the lab was created with, if the lab belongs to it. A lab whose file
+/// is gone adopts a whole cluster's file, if the user names that lab.
+///
+/// # Errors
+/// The lab belongs to another file, and neither the user nor this file names it.
+fn as_file_of(lab: &LabRecord, file: &ClusterFile, is_named: bool) -> Result<Option<LabFile>> {
+    let Some(source) = SourceFile::load(Path::new(&lab.dir)) else { return Ok(None) };
+    if source.is(file) {
+        return Ok(Some(LabFile::new(file.clone(), source.overrides)?));
+    }
+    if is_named && !source.path.exists() {
+        return Ok(LabFile::new(file.clone(), source.overrides).ok());
+    }
+
+    let states_name = file.document.cluster.name.as_ref().is_some_and(|name| same(name, &lab.name));
+    if is_named || states_name {
+        return Ok(None);
+    }
+    Err(usage_error(format!(
+        "the lab {0} belongs to {1}, so nothing was changed. To change that lab with this file, add \
+         `--cluster {0}`.",
+        lab.name,
+        source.path.display()
+    )))
+}
+
+/// Makes the document keep the cluster's name. Returns a line for the user if it had another.
+fn keep_name(document: &mut Document, name: &str) -> Option<String> {
+    let stated = document.cluster.name.take().filter(|stated| !same(stated, name))?;
+    // An export has the cluster's name in its name resource too.
+    let resources = document.groups.iter_mut().flat_map(|group| &mut group.resources);
+    for resource in resources.filter(|resource| resource.class().is_name()) {
+        if resource.text("Name").is_some_and(|own| same(own, &stated)) {
+            resource.parameters.retain(|key, _| !same(key, "Name") && !same(key, "DnsName"));
+        }
+    }
+    Some(format!(
+        "the cluster: its name stays {name}; to rename it to {stated}, add `--cluster {name}`"
+    ))
 }
 
 /// Prints the differences, and makes the deferred changes. With `--wait`, also waits for the
@@ -98,6 +199,14 @@ async fn finish(session: &Session, application: &Application<'_>) -> Result<()> 
 }
 
 /// The exit code depends on the kind of the error.
+pub(crate) fn update_error(error: UpdateError) -> anyhow::Error {
+    match error {
+        UpdateError::File(error) => error.into(),
+        UpdateError::Apply(error) => to_command_error(error),
+        UpdateError::Folder(error) => error.into(),
+    }
+}
+
 fn to_command_error(error: ApplyError) -> anyhow::Error {
     match error {
         ApplyError::Invalid(_) => usage_error(error.to_string()),

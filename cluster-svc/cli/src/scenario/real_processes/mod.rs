@@ -39,7 +39,7 @@ use tokio::sync::watch;
 use wolfden_api::{Millis, RequestError, Time, Witness};
 use wolfden_engine::NetworkLayout;
 use wolfden_engine::state::properties::{Profile, Timing};
-use wolfden_lab::{LabOptions, RunningLab};
+use wolfden_lab::{LabFile, LabOptions, Overrides, RunningLab};
 use wolfden_node::clock::Clock;
 use wolfden_os::lab_clock::LabClock;
 use wolfden_os::private_files;
@@ -303,10 +303,10 @@ impl RealRunner {
             }
         }
 
-        let document = crate::cluster_file::for_lab(&file)?;
-        self.file_client = document.client.clone().map(ScenarioClient::new);
-        self.timing = document.cluster.timing.unwrap_or(Timing::Real);
-        self.start_lab(LabOptions { document: Some(document), ..LabOptions::default() })
+        let file = LabFile::new(file, Overrides::default())?;
+        self.file_client = file.document.client.clone().map(ScenarioClient::new);
+        self.timing = file.document.cluster.timing.unwrap_or(Timing::Real);
+        self.start_lab(LabOptions { file: Some(file), ..LabOptions::default() })
     }
 
     /// Runs the client of the `setup` file, if its resource is online.
