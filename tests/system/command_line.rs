@@ -329,7 +329,7 @@ fn output_file_does_not_overwrite_the_input() {
         let output = combined_output(
             &command.current_dir(shell.test_dir.path()).output().expect("it starts"),
         );
-        assert!(output.contains("is an input of this command"), "{line}: {output}");
+        assert!(output.contains("Choose another file for the output"), "{line}: {output}");
         assert_eq!(std::fs::read_to_string(&input).expect("read"), "nodes 3\n", "{line}");
     }
 }

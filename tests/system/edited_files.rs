@@ -313,7 +313,8 @@ fn stopped_lab_is_deleted_only_if_the_command_names_it() {
         test -d "$folder" -a -f shop/server
 
         # The running lab is not the one that is meant.
-        up --name OTHER --nodes 1
+        up --name OTHER --node shop
+        fails cluster down --delete --cluster SHOP --dir lab
         cluster down --delete --cluster SHOP
         cluster down --delete --dir lab
         test ! -e "$folder" -a ! -e lab

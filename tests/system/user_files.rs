@@ -66,7 +66,8 @@ fn every_command_that_writes_files_leaves_the_decoys_intact() {
         is_refused 'not a link to' cluster restype link --copy
         is_refused 'does not belong' "$BUILT/xtask" install --root . --built "$BUILT"
         is_refused 'is an input' cluster import lab.log --output lab.log
-        is_refused 'is an input' cluster dll test lab.log --type Hello --junit lab.log
+        is_refused 'not a report' cluster dll test lab.log --type Hello --junit lab.log
+        is_refused 'not a report' cluster scenario run --junit one_owner*.scenario
         is_refused 'one_owner-2' cluster arbitration test "$BUILT/libarbitration_algorithms.so" \
             --type 'Timed Lease' --set WaitMs=0 --set LeaseMs=600000 --trust-arbitrate --html out.html
 
@@ -198,6 +199,51 @@ fn nothing_is_written_or_deleted_through_a_link_or_a_mount() {
 
 #[requires(namespaces, ip)]
 #[test]
+fn locks_and_logs_are_not_written_through_a_link() {
+    run(&[
+        HELPERS,
+        r#"
+        up --dir lab --nodes 1
+        cluster down
+        seq 1000 >thesis
+        for file in run/service.lock log/.bookmark log/cluster.log; do ln -sf "$PWD/thesis" lab/n1/$file; done
+        ln -f thesis lab/lab.log
+        up --dir lab
+        ln -s thesis n1_cluster.log
+        cluster log --destination .
+        cluster down
+        seq 1000 | diff - thesis"#,
+    ]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
+fn deletion_stops_at_a_mount_point_and_can_be_repeated() {
+    run(&[
+        HELPERS,
+        r#"
+        mkdir mine tmp
+        touch mine/thesis
+        mount_in() { mkdir "$1/mounted"; mount --bind mine "$1/mounted"; }
+        TMPDIR=$PWD/tmp cluster demo --nodes 1 --port 0 --detach
+        mount_in tmp/wolfden-lab-*/n1/work
+        cluster down
+        test -e mine/thesis
+
+        up --dir 'a\b' --nodes 1
+        mount_in 'a\b/n1/home'
+        cluster down --delete
+        fails cluster down --delete --dir 'a\b'
+        grep 'mounted is a mount point' failure
+        umount 'a\b/n1/home/mounted'
+        cluster down --delete --dir 'a\b'
+        test -e mine/thesis -a ! -e 'a\b'
+        umount tmp/wolfden-lab-*/n1/work/mounted"#,
+    ]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
 fn path_through_a_missing_folder_does_not_pass_for_a_new_one() {
     run(&[
         HELPERS,
@@ -225,11 +271,15 @@ fn backup_and_original_are_not_taken_for_a_labs_own_nodes() {
         cluster down
         cp -a lab/n1 lab/n1-backup
         rm lab/nodes.json
-        mv lab/n2 elsewhere
-        ln -s "$PWD/elsewhere" lab/n2
+        for part in n2 n2/store shared; do
+            cp -a lab copy
+            rm -r copy/$part
+            ln -s "$PWD/lab/$part" copy/$part
+            fails up --dir copy --as-copy
+            grep "copy/$part is a link" failure
+            rm -r copy
+        done
 
-        cp -a lab copy
-        fails up --dir copy --as-copy | grep 'is a link'
         up --dir lab
         cluster down --delete
         test -e lab/n1-backup/identity.json"#,

@@ -73,6 +73,24 @@ pub(super) fn refuse_overwriting_input(
     }
 }
 
+/// Refuses to write an XML or HTML report over a file of another kind. Unlike
+/// [`refuse_overwriting_input`], this also protects the inputs that the command line does not name,
+/// and the first file in `--junit *.scenario`.
+pub(super) fn refuse_overwriting_with_report(
+    outputs: &[&Option<std::path::PathBuf>],
+) -> anyhow::Result<()> {
+    for output in outputs.iter().copied().flatten().filter(|output| output.is_file()) {
+        let content = std::fs::read(output).unwrap_or_default();
+        if content.first().is_some_and(|first| *first != b'<') {
+            return Err(usage_error(format!(
+                "{} exists and is not a report. Choose another file for the output.",
+                output.display()
+            )));
+        }
+    }
+    Ok(())
+}
+
 /// Reports a library's error as an invalid argument.
 pub(super) fn into_usage_error(error: impl Into<anyhow::Error>) -> anyhow::Error {
     usage_error(error_text(&error.into()))

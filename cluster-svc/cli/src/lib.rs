@@ -38,7 +38,6 @@ use anyhow::{Context, Result};
 use clap::{CommandFactory, Parser};
 use wolfden_api::rpc::Kind;
 use wolfden_client::{discovery, resolver, rest};
-use wolfden_project::cluster_file::PROJECT_FILE;
 use wolfden_view::RefusalBody;
 
 use self::args::{Cluster, Command, Common};
@@ -234,8 +233,7 @@ fn run(cluster: Cluster) -> ExitCode {
         Command::Dll(args::Dll::Test(options)) => {
             let mut out = |text: &str| output::write_text(&mut std::io::stdout(), text);
             let mut err = |text: &str| output::write_text(&mut std::io::stderr(), text);
-            let input = options.file.clone().unwrap_or(PROJECT_FILE.into());
-            let result = error::refuse_overwriting_input(&input, &[&options.junit])
+            let result = error::refuse_overwriting_with_report(&[&options.junit])
                 .and_then(|()| wolfden_dll_test::run(&options, common.json, &mut out, &mut err));
             finish_with_code(result, common.json)
         }

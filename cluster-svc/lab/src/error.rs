@@ -83,6 +83,8 @@ pub enum LabError {
     UnknownNode { name: String, nodes: Vec<String> },
     #[error("{path}: {error}; specify another folder with --dir")]
     Directory { path: PathBuf, error: io::Error },
+    #[error("{path} was not deleted: {error}")]
+    NotDeleted { path: PathBuf, error: io::Error },
     /// The folder is a copy of a lab that is still there.
     #[error(
         "{path} is a copy of the lab in {original}; nothing was started, and the original was not \
@@ -97,11 +99,11 @@ pub enum LabError {
         remedy: String,
     },
     #[error(
-        "{} is a link, so this copy would change the files of the original lab; replace the link \
-         with a copy of its target",
+        "{} is a link, so this lab might change the files of another; replace the link with a \
+         copy of its target",
         .0.display()
     )]
-    LinkInCopy(PathBuf),
+    Link(PathBuf),
     /// The folder holds no usable cluster.
     #[error("the lab in {path} cannot be used: {error}")]
     Unusable { path: PathBuf, error: ForkError },

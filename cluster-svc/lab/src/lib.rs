@@ -177,7 +177,9 @@ async fn run_until_signal(options: LabOptions) -> Result<(), LabError> {
         // A lab whose document was refused would be refused again at every start.
         if lab.state.is_first_run && matches!(ready, Err(LabError::Configuration(_))) {
             actions::kill_all(&lab.state).await;
-            lab.state.folder.delete_new_entries();
+            if let Err(error) = lab.state.folder.delete_new_entries() {
+                tracing::warn!("{error}");
+            }
         }
         lab.abandon().await;
         return ready.map(drop);
@@ -559,8 +561,11 @@ impl RunningLab {
     pub async fn abandon(&self) {
         actions::kill_all(&self.state).await;
         let should_delete = self.state.end_request.borrow().is_some_and(|request| request.delete);
-        if should_delete && !self.state.folder.is_gone() {
-            self.state.folder.delete();
+        if should_delete
+            && !self.state.folder.is_gone()
+            && let Err(error) = self.state.folder.delete()
+        {
+            tracing::warn!("{error}");
         }
         discovery::withdraw(&self.state);
         self.state.folder.release();

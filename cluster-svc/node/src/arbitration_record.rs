@@ -51,10 +51,11 @@ pub fn path(shared_dir: &Path) -> PathBuf {
 /// # Errors
 /// File system errors.
 pub fn append(shared_dir: &Path, node: &str, event: ArbitrationEvent) -> io::Result<()> {
-    let mut file = match OpenOptions::new().append(true).open(path(shared_dir)) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-        opened => opened?,
-    };
+    let mut file =
+        match wolfden_os::private_files::open(&path(shared_dir), OpenOptions::new().append(true)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+            opened => opened?,
+        };
 
     let record = ArbitrationRecord {
         at_ms: wolfden_os::lab_clock::system_ms(),

@@ -29,7 +29,7 @@ use resmon::wine_session::SERVICE_LOCK;
 use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 use wolfden_os::extras::cgroup;
-use wolfden_os::process_set;
+use wolfden_os::{private_files, process_set};
 
 use crate::log::LogWriter;
 use crate::process_files::{self, LOCK_VARIABLE};
@@ -160,7 +160,10 @@ impl ServiceLock {
 
         let control_group = cgroup::create();
         if let Some(group) = &control_group {
-            fs::write(process_files::control_group_file(&path), group.as_os_str().as_bytes())?;
+            private_files::write(
+                &process_files::control_group_file(&path),
+                group.as_os_str().as_bytes(),
+            )?;
         }
         Ok((MonitorLock { path, control_group }, file))
     }
@@ -349,7 +352,7 @@ async fn is_free_within(path: &Path, timeout: Duration) -> io::Result<bool> {
 }
 
 fn open_lock_file(path: &Path) -> io::Result<File> {
-    OpenOptions::new().read(true).write(true).create(true).truncate(false).open(path)
+    private_files::open(path, OpenOptions::new().read(true).write(true).create(true))
 }
 
 /// Removes a lock that has no processes left, and its cgroup.

@@ -265,19 +265,17 @@ struct LogFile {
 
 impl LogFile {
     fn open(path: &Path) -> io::Result<LogFile> {
-        let file = OpenOptions::new().create(true).append(true).open(path)?;
+        let file =
+            wolfden_os::private_files::open(path, OpenOptions::new().create(true).append(true))?;
         let bytes = file.metadata()?.len();
         Ok(LogFile { path: path.to_owned(), file: BufWriter::new(file), bytes })
     }
 
     fn save_bookmark(&self, bookmark: Bookmark) -> io::Result<()> {
         let text = format!("{:BOOKMARK_BYTES$}", serde_json::to_string(&bookmark)?);
-        let mut file = OpenOptions::new()
-            .create(true)
-            .write(true)
-            .truncate(false)
-            .open(bookmark_path(&self.path))?;
-        file.write_all(text.as_bytes())
+        let path = bookmark_path(&self.path);
+        wolfden_os::private_files::open(&path, OpenOptions::new().create(true).write(true))?
+            .write_all(text.as_bytes())
     }
 
     fn write(&mut self, line: &LogLine, max_bytes: u64) -> io::Result<()> {

@@ -71,7 +71,10 @@ impl NodeProcess {
 /// When the file cannot be written.
 pub fn record(run_dir: &Path, role: &str, process_id: u32) -> io::Result<()> {
     let started = i32::try_from(process_id).ok().and_then(start_time).unwrap_or_default();
-    fs::write(run_dir.join(format!("{process_id}.pid")), format!("{role} {started}\n"))
+    wolfden_os::private_files::write(
+        &run_dir.join(format!("{process_id}.pid")),
+        format!("{role} {started}\n"),
+    )
 }
 
 /// Whether a process has a PID file, even if it has exited.

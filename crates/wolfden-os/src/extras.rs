@@ -66,10 +66,14 @@ pub fn mount_point_in(folder: &Path) -> Option<PathBuf> {
 /// Each mount point, with the type of its file system.
 fn mounts() -> Vec<(PathBuf, String)> {
     let table = read_proc("self/mounts").unwrap_or_default();
-    // Each line is `DEVICE MOUNT_POINT TYPE ...`, with `\040` for a space in a path.
+    // Each line is `DEVICE MOUNT_POINT TYPE ...`, with an octal escape for a special character.
+    let unescape = |path: &str| {
+        let escapes = [("\\040", " "), ("\\011", "\t"), ("\\012", "\n"), ("\\134", "\\")];
+        escapes.iter().fold(path.to_owned(), |path, (code, text)| path.replace(code, text))
+    };
     let mounts = table.lines().filter_map(|line| {
         let mut fields = line.split(' ').skip(1);
-        Some((fields.next()?.replace("\\040", " ").into(), fields.next()?.to_owned()))
+        Some((unescape(fields.next()?).into(), fields.next()?.to_owned()))
     });
     mounts.collect()
 }

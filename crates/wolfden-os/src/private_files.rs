@@ -156,15 +156,28 @@ pub fn open_options() -> OpenOptions {
     options
 }
 
-/// Creates or truncates a private file. A link at `path` is replaced, and its target is kept.
+/// Opens a file that is changed in place, such as a lock or a log. A symbolic link at `path` is
+/// removed first, and its target is kept.
+///
+/// # Errors
+/// File system errors.
+pub fn open(path: &Path, options: &OpenOptions) -> io::Result<File> {
+    if path.is_symlink() {
+        fs::remove_file(path)?;
+    }
+    options.open(path)
+}
+
+/// Creates or truncates a private file. A symbolic or hard link at `path` is replaced, and the file
+/// that it leads to is kept.
 ///
 /// # Errors
 /// File system errors.
 pub fn create(path: &Path) -> io::Result<File> {
-    if path.is_symlink() {
+    if fs::symlink_metadata(path).is_ok_and(|found| found.is_file() && found.nlink() > 1) {
         fs::remove_file(path)?;
     }
-    open_options().write(true).create(true).truncate(true).open(path)
+    open(path, open_options().write(true).create(true).truncate(true))
 }
 
 /// Writes a private file that [`create`] has opened.

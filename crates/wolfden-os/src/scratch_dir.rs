@@ -12,18 +12,19 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use rustix::io::{FdFlags, fcntl_setfd};
-use tempfile::TempDir;
 
 use crate::{private_files, searchable_dirs};
 
-const CLEANER_SCRIPT: &str = r#"trap '' HUP INT TERM; read -r _; rm -rf -- "$1""#;
+/// Like [`private_files::remove`], this keeps a folder that contains a mount point.
+const CLEANER_SCRIPT: &str =
+    r#"trap '' HUP INT TERM; read -r _; grep -qsF " $1/" /proc/self/mounts || rm -rf -- "$1""#;
 
 /// A new folder that only this user can enter. It is removed when this is dropped, or soon after
 /// the process has died.
 #[derive(Debug)]
 pub struct ScratchDir {
-    /// Declared before the cleaner, so that the cleaner takes over if the removal is interrupted.
-    folder: TempDir,
+    path: PathBuf,
+    /// Takes over if the removal is interrupted.
     _cleaner: Cleaner,
     /// systemd-tmpfiles does not remove old files from a folder that is locked; see tmpfiles.d(5).
     _lock: File,
@@ -70,13 +71,20 @@ impl ScratchDir {
         let lock = File::open(folder.path())?;
         // Not every file system can lock a folder.
         let _ = lock.try_lock_shared();
-        Ok(ScratchDir { folder, _cleaner: cleaner, _lock: lock })
+        Ok(ScratchDir { path: folder.keep(), _cleaner: cleaner, _lock: lock })
     }
 
     /// The absolute path.
     #[must_use]
     pub fn path(&self) -> &Path {
-        self.folder.path()
+        &self.path
+    }
+}
+
+impl Drop for ScratchDir {
+    fn drop(&mut self) {
+        // What cannot be removed is left to the system's cleanup of temporary files.
+        let _ = private_files::remove(&self.path);
     }
 }
 

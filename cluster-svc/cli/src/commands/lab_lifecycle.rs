@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail};
 use serde_json::{Value, json};
 use wolfden_api::codes::win32;
 use wolfden_api::names::same;
-use wolfden_client::discovery::state_folder;
+use wolfden_client::discovery::{ENDPOINT_VARIABLE, state_folder};
 use wolfden_config::DEFAULT_CLUSTER_NAME;
 use wolfden_lab::{DetachedLab, LabFile, LabOptions, LabRecord, Overrides, Rebuild, SourceFile};
 use wolfden_os::{private_files, process_info};
@@ -252,11 +252,18 @@ pub(crate) async fn down(common: &Common, dir: Option<&Path>, delete: bool) -> R
     let endpoint = common.endpoint.as_deref();
     let mut labs = wolfden_lab::running_labs();
     if let Some(dir) = dir {
+        // The option takes precedence over the variable.
+        if endpoint.is_some() && endpoint != std::env::var(ENDPOINT_VARIABLE).ok().as_deref() {
+            return Err(usage_error("--cluster and --dir both name a lab; give only one of them."));
+        }
         labs = Vec::from_iter(lab_in(dir));
     } else if endpoint.is_some_and(wolfden_client::resolver::is_address) {
         return crate::with_session(common, async |session| stop(session, delete).await).await;
     } else if let Some(name) = endpoint {
-        labs.retain(|lab| lab.has_name(name));
+        // A lab with this name, even a stopped one, takes precedence over a node of another lab.
+        let is_lab = labs.iter().any(|lab| same(&lab.name, name))
+            || folder_for_name(name).is_some_and(|folder| folder.exists());
+        labs.retain(|lab| if is_lab { same(&lab.name, name) } else { lab.has_name(name) });
     }
 
     match labs.as_slice() {
@@ -343,7 +350,7 @@ pub(crate) async fn stop(session: &Session, delete: bool) -> Result<()> {
 fn describe_stopped(directory: &str, delete: bool) -> (Value, String) {
     let is_kept = std::fs::read_dir(directory).is_ok_and(|mut entries| entries.next().is_some());
     let text = if !is_kept {
-        "The lab has stopped and its files were deleted.\n".to_owned()
+        format!("The lab has stopped and its files were deleted.\nThey were in {directory}.\n")
     } else if delete {
         format!(
             "The lab has stopped. The remaining files in {directory} do not belong to the lab or \

@@ -161,7 +161,7 @@ fn write_files(
         match log {
             Ok(text) => {
                 let path = folder.join(file_name(node));
-                wolfden_os::private_files::write_output(&path, lines_since(&text, since))
+                wolfden_os::private_files::replace(&path, lines_since(&text, since))
                     .with_path(&path)?;
                 files.push([node.clone(), path.display().to_string(), String::new()]);
             }

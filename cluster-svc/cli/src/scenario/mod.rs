@@ -25,7 +25,7 @@ use self::real_processes::{RealOptions, run_real, unsupported_steps};
 use super::args::{Run, Scenario};
 use super::output::write_text;
 use crate::arbitration::library;
-use crate::error::{PathContext, error_text, refuse_overwriting_input, usage_error};
+use crate::error::{PathContext, error_text, refuse_overwriting_with_report, usage_error};
 
 /// Exit code: an expectation of a scenario was not met.
 const EXIT_FAILED: u8 = 1;
@@ -54,9 +54,7 @@ pub(super) fn run(verb: &Scenario, is_json: bool, out: &mut dyn Write) -> Result
 /// Runs the files in order, printing each result, and then writes the requested reports. Returns
 /// the exit code of the worst result.
 fn run_files(options: &Run, is_json: bool, out: &mut dyn Write) -> Result<u8> {
-    for file in &options.files {
-        refuse_overwriting_input(file, &[&options.junit, &options.html])?;
-    }
+    refuse_overwriting_with_report(&[&options.junit, &options.html])?;
 
     let mut results = Vec::new();
     let mut is_interrupted = false;

@@ -4,7 +4,7 @@
 //! This is checked before anything starts: a copy's PID files refer to the original's processes,
 //! and its nodes would contact the original's.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use wolfden_node::store::fork_cluster;
 use wolfden_node::store::fork_cluster::ProvenanceSummary;
@@ -18,8 +18,10 @@ use crate::folder::node_list;
 ///
 /// # Errors
 /// [`LabError::Copy`]: the original still exists, and `as_copy` was not given.
+/// [`LabError::Link`]: a node's folder is a link, or a copy shares a folder with its original.
 pub(crate) fn fork_if_copied(directory: &Path, as_copy: bool) -> Result<Option<String>, LabError> {
     let mut nodes = node_list::node_folders(directory);
+    refuse_links(nodes.iter().cloned())?;
     nodes.retain(|folder| folder.join(FILE_NAME).is_file());
     let unusable = |error| LabError::Unusable { path: directory.to_owned(), error };
     let ProvenanceSummary { has_original, has_restored, copy_of } =
@@ -44,15 +46,17 @@ pub(crate) fn fork_if_copied(directory: &Path, as_copy: bool) -> Result<Option<S
         None => return Ok(None),
     };
 
-    let shared = directory.join("shared");
-    if let Some(link) = nodes.iter().chain([&shared]).find(|folder| folder.is_symlink()) {
-        return Err(LabError::LinkInCopy(link.clone()));
-    }
+    let parts = nodes.iter().flat_map(|node| ["store", "log", "run"].map(|part| node.join(part)));
+    refuse_links(parts.chain([directory.join("shared")]))?;
     let source = fork_cluster::fork(&nodes).map_err(unusable)?;
     Ok(Some(format!(
         "{reason}. It is now a separate cluster, based on the store of {} (up to entry {})",
         source.node, source.index
     )))
+}
+
+fn refuse_links(mut folders: impl Iterator<Item = PathBuf>) -> Result<(), LabError> {
+    folders.find(|folder| folder.is_symlink()).map_or(Ok(()), |link| Err(LabError::Link(link)))
 }
 
 /// The shell command that turns the copied folder into a separate cluster.

@@ -95,16 +95,16 @@ pub fn has_cluster(folder: &Path) -> bool {
 /// Deletes the lab in this folder, which must not be running. A lab of another version is deleted too.
 ///
 /// # Errors
-/// [`LabError::NoLab`], or those of locking the folder.
+/// [`LabError::NoLab`], or those of locking and deleting the folder.
 pub async fn delete_stopped(path: &Path) -> Result<(), LabError> {
     if !is_lab(path) {
         return Err(LabError::NoLab(path.to_owned()));
     }
     let folder = LabDir::lock(Some(path)).await?;
     folder.wait_for_orphans().await;
-    folder.delete();
+    let result = folder.delete();
     folder.release();
-    Ok(())
+    result
 }
 
 impl LabDir {
@@ -157,17 +157,9 @@ impl LabDir {
         let io_error = |error| LabError::Directory { path: path.clone(), error };
         let entries = std::fs::read_dir(&path).map_err(io_error)?;
         let earlier_entries = entries.flatten().map(|entry| entry.file_name()).collect();
-        let file = path.join(LOCK_FILE);
-        if file.is_symlink() {
-            std::fs::remove_file(&file).map_err(io_error)?;
-        }
-        let mut lock = private_files::open_options()
-            .read(true)
-            .write(true)
-            .create(true)
-            .truncate(false)
-            .open(file)
-            .map_err(io_error)?;
+        let mut options = private_files::open_options();
+        options.read(true).write(true).create(true);
+        let mut lock = private_files::open(&path.join(LOCK_FILE), &options).map_err(io_error)?;
 
         let mut polls_left = HOLDER_GRACE.as_millis() / POLL_INTERVAL.as_millis();
         let mut has_printed = false;
@@ -272,29 +264,36 @@ impl LabDir {
 
     /// Deletes the folders of the nodes and [`OWN_ENTRIES`], and the folder itself if a lab created
     /// it. All of the lab's nodes must have exited.
-    pub(crate) fn delete(&self) {
-        self.delete_except(&BTreeSet::new());
+    ///
+    /// # Errors
+    /// [`LabError::NotDeleted`] for the first entry that remains. The folder then still counts as a
+    /// lab, so that the deletion can be repeated.
+    pub(crate) fn delete(&self) -> Result<(), LabError> {
+        self.delete_except(&BTreeSet::new())
     }
 
     /// Like [`LabDir::delete`], but keeps whatever was there before this run.
-    pub(crate) fn delete_new_entries(&self) {
-        self.delete_except(&self.earlier_entries);
+    pub(crate) fn delete_new_entries(&self) -> Result<(), LabError> {
+        self.delete_except(&self.earlier_entries)
     }
 
-    fn delete_except(&self, kept: &BTreeSet<OsString>) {
+    fn delete_except(&self, kept: &BTreeSet<OsString>) -> Result<(), LabError> {
         let mut paths = node_list::node_folders(&self.path);
         paths.extend(OWN_ENTRIES.map(|name| self.path.join(name)));
         paths.retain(|path| path.file_name().is_some_and(|name| !kept.contains(name)));
+        // These two say what belongs to the lab, so they go last.
+        paths.sort_by_key(|path| {
+            path.ends_with(LOCK_FILE) || path.ends_with(folder::NODE_LIST_FILE)
+        });
         for path in paths {
-            if let Err(error) = private_files::remove(&path) {
-                tracing::warn!("{} was not deleted: {error}", path.display());
-            }
+            private_files::remove(&path).map_err(|error| LabError::NotDeleted { path, error })?;
         }
 
         if self.is_created_by_lab {
             // This fails if the user has put something there.
             let _ = std::fs::remove_dir(&self.path);
         }
+        Ok(())
     }
 
     /// Unlocks the folder, and removes the temporary folders. All of the lab's nodes must have
