@@ -169,7 +169,10 @@ fn is_quorum_true(span: &QuorumSpan, moment: &Moment) -> bool {
         QuorumStatus::Kept => moment.has_quorum(),
         QuorumStatus::Forced => moment.has_quorum() && moment.force_count > 0,
         QuorumStatus::InGrace => keeps_running,
-        QuorumStatus::Lost => !keeps_running,
+        // An evicted node may use its grace to stop, but it is no part of the cluster any more.
+        QuorumStatus::Lost => {
+            !moment.nodes.iter().any(|node| node.has_lease_or_grace && node.member.is_some())
+        }
         QuorumStatus::Unknown => false,
     };
 
