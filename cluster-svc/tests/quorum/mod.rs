@@ -151,10 +151,7 @@ fn one_of_three_forces_quorum_and_the_others_rejoin() {
         let quorum = first
             .wait_until("/quorum", |quorum| quorum["FixQuorum"] == 0 && quorum["Votes"] == 3)
             .await;
-        assert!(
-            quorum["Lineage"].as_str().is_some_and(|lineage| lineage.starts_with("1-")),
-            "{quorum}"
-        );
+        assert!(quorum["Lineage"].as_str().is_some_and(|lineage| lineage != "0"), "{quorum}");
         // Now any one node may fail, even the one that forced quorum.
         first.kill();
         second.wait_for_write().await;

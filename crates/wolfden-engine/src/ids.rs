@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use wolfden_api::NodeId;
+use wolfden_api::{NodeId, Time};
 
 /// One request of one node's engine. Every proposal carries one, so that it takes effect once
 /// however often it is sent.
@@ -23,11 +23,23 @@ pub struct RequestId {
     Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
 )]
 pub struct Lineage {
-    /// Raised by one with each forced quorum. 0: never forced.
+    /// When quorum was forced, in ms since 1970; see [`Lineage::next`]. 0: never forced.
     pub number: u64,
     /// A random tie-breaker between lineages forced at the same time: the greater one wins.
     #[serde(rename = "draw")]
     pub tie_breaker: u64,
+}
+
+impl Lineage {
+    /// The lineage that a force, a restore, a repair or a copy begins. `self` is the highest that the
+    /// node knows, and `now` is its wall-clock time.
+    ///
+    /// The time makes the latest force win even over one that this node has never heard of, as the
+    /// Paxos tag does on Windows (Microsoft KB 947713). A slow clock cannot make the number go back.
+    #[must_use]
+    pub fn next(self, now: Time, tie_breaker: u64) -> Lineage {
+        Lineage { number: self.number.saturating_add(1).max(now.0), tie_breaker }
+    }
 }
 
 impl fmt::Display for Lineage {

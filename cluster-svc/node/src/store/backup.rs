@@ -13,7 +13,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use clusreg::store::StoreError;
-use wolfden_engine::Lineage;
 use wolfden_engine::replica::{StoredState, StoredStateError};
 use wolfden_engine::state::ClusterCopy;
 use wolfden_os::private_files;
@@ -98,12 +97,9 @@ pub fn restore(backup: &Path, folders: &NodeDirs) -> Result<Identity, BackupErro
     let stored = copy_store(backup, staging.path(), &identity)?;
 
     // Quorum may have been forced since the backup, and a witness remembers that.
-    let replaced_number = Identity::load(&folders.directory)
-        .ok()
-        .flatten()
-        .map_or(0, |replaced| replaced.lineage.number);
-    let number = identity.lineage.number.max(replaced_number).saturating_add(1);
-    let lineage = Lineage { number, tie_breaker: wolfden_os::random::u64() };
+    let replaced = Identity::load(&folders.directory).ok().flatten().map(|old| old.lineage);
+    let lineage =
+        super::force_quorum::next_lineage(identity.lineage.max(replaced.unwrap_or_default()));
     let cluster = ClusterCopy {
         id: None,
         lineage,

@@ -15,6 +15,7 @@ use wolfden_engine::state::ClusterState;
 use super::identity::Identity;
 use super::node_dirs::NodeDirs;
 use super::{StartError, StoreFile, replace_store};
+use crate::clock::Clock;
 
 /// Turns this node's store into a separate cluster. Durable on return; `identity` is what was
 /// saved.
@@ -40,11 +41,14 @@ fn prepare(folders: &NodeDirs, identity: &mut Identity) -> Result<(), StartError
         .map_err(|error| engine_error(error.into()))?;
     replace_store::prepare(folders, identity.voter, &stored)?;
 
-    let nonce = wolfden_os::random::u64();
-    identity.lineage =
-        Lineage { number: identity.lineage.number.saturating_add(1), tie_breaker: nonce };
+    identity.lineage = next_lineage(identity.lineage);
     identity.forced = true;
     Ok(())
+}
+
+/// Begins a lineage now. `highest` is the highest that this node knows.
+pub(super) fn next_lineage(highest: Lineage) -> Lineage {
+    highest.next(Clock::start().wall_time(), wolfden_os::random::u64())
 }
 
 #[cfg(test)]
@@ -86,6 +90,7 @@ mod tests {
     /// forced.
     fn check_crash_after(steps: u32, force_again: bool, expected_forces: Option<u64>) {
         let (_folder, folders, mut identity, before) = three_voter_node();
+        let began = Clock::start().wall_time();
         if steps >= 1 {
             prepare(&folders, &mut identity).expect("prepared");
         }
@@ -104,8 +109,8 @@ mod tests {
         assert_eq!(Identity::load(&folders.directory).expect("loaded"), Some(reloaded.clone()));
         assert!(!reloaded.is_replacing_store && !folders.new_store().exists());
         assert_eq!(
-            (reloaded.forced, reloaded.lineage.number),
-            (expected_forces.is_some(), expected_forces.unwrap_or(0))
+            (reloaded.forced, reloaded.lineage.number >= began.0),
+            (expected_forces.is_some(), expected_forces.is_some())
         );
         let after = read_store(&folders, reloaded.voter);
         let Some(times) = expected_forces else { return assert_eq!(after, before) };

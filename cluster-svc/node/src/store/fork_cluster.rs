@@ -167,9 +167,7 @@ impl CopiedNode {
     fn form_cluster(self, others: &[&PathBuf]) -> Result<ForkSource, CopiedNodeError> {
         let CopiedNode { folders, mut identity, stored, .. } = self;
         let cluster = new_guid();
-        let nonce = wolfden_os::random::u64();
-        let lineage =
-            Lineage { number: identity.lineage.number.saturating_add(1), tie_breaker: nonce };
+        let lineage = super::force_quorum::next_lineage(identity.lineage);
         let node = identity.node;
         let voter = identity.voter;
         let new_cluster = ClusterCopy {

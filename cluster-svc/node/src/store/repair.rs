@@ -161,11 +161,8 @@ impl Salvage {
         // since this one ran.
         let other_identities =
             others.iter().filter_map(|other| Identity::load(other).ok().flatten());
-        let highest = other_identities
-            .map(|other| other.lineage.number)
-            .fold(identity.lineage.number, u64::max);
-        let lineage =
-            Lineage { number: highest.saturating_add(1), tie_breaker: wolfden_os::random::u64() };
+        let highest = other_identities.map(|other| other.lineage).fold(identity.lineage, Ord::max);
+        let lineage = super::force_quorum::next_lineage(highest);
 
         let cluster = ClusterCopy {
             id: None,

@@ -82,7 +82,7 @@ impl World {
             Ok(()) => {
                 // Raise the lineage first: a forced store that kept its old lineage would form a
                 // second majority.
-                machine.lineage = Lineage { number: machine.lineage.number + 1, tie_breaker };
+                machine.lineage = machine.lineage.next(machine.clock(self.now), tie_breaker);
                 machine.rejoining = None;
                 machine.stored = stored;
                 machine.reset_recorded_progress();
