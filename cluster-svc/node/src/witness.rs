@@ -36,15 +36,15 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use wolfden_api::codes::win32;
 use wolfden_api::{Guid, NodeId, Refusal, Time};
 use wolfden_engine::replica::{StoredState, VoterId, Write};
-use wolfden_engine::{DeviceRecord, Event, PeerMessage};
+use wolfden_engine::{DeviceRecord, Event, PeerMessage, WitnessRefusal};
 
 use crate::log::LogWriter;
 use crate::security::resource_encryption::ResourceCipher;
 use crate::store::StoreFile;
 use cloud::{CloudDevice, CloudStore};
 use cloud_settings::CloudSettings;
-pub(super) use device::Observation;
 use device::{Claim, CopiedStore, Device, DeviceError};
+pub(super) use device::{Observation, Owner};
 use location::DeviceSpec;
 pub(super) use location::Location;
 
@@ -59,6 +59,8 @@ const MAX_JOBS_PER_FLUSH: usize = 64;
 pub(super) struct WitnessConfig {
     /// This node.
     pub(super) node: NodeId,
+    /// Its cluster and its lineage.
+    pub(super) owner: Owner,
     /// The directory that all nodes see.
     pub(super) shared_dir: PathBuf,
     /// This node's storage path to the device.
@@ -108,7 +110,7 @@ impl WitnessConfig {
         // Looking for the folder touches the device already.
         storage.check().map_err(DeviceError::Unreachable)?;
         let folder = spec.folder(&self.shared_dir).map_err(DeviceError::Location)?;
-        Ok(Device::new(folder, storage))
+        Ok(Device::new(folder, storage, self.owner))
     }
 
     fn cloud_device(&self, settings: &CloudSettings) -> Result<CloudDevice, DeviceError> {
@@ -116,6 +118,7 @@ impl WitnessConfig {
         Ok(CloudDevice {
             account,
             resource: settings.resource,
+            owner: self.owner,
             storage: self.storage.to_device(&settings.resource.to_string()),
         })
     }
@@ -224,7 +227,7 @@ impl Witness {
     pub(super) fn acquire(&mut self, request: AcquireRequest) {
         self.session += 1;
         let started = if self.jobs.is_none() { self.spawn_thread() } else { Ok(()) };
-        let reason = match started {
+        let text = match started {
             Err(error) => format!("the thread of the witness cannot be started: {error}"),
             Ok(()) if self.is_full() => "the quorum device has not answered for a long time".into(),
             Ok(()) => {
@@ -232,7 +235,11 @@ impl Witness {
                 return;
             }
         };
-        self.emit(Event::WitnessRefused { round: request.round, missing: false, text: reason });
+        self.emit(Event::WitnessRefused {
+            round: request.round,
+            reason: WitnessRefusal::Unusable,
+            text,
+        });
     }
 
     /// Writes a batch, and reports when it is durable.
@@ -430,8 +437,12 @@ impl WitnessHost {
                 Event::WitnessTaken { round, epoch, stored: Box::new(stored), previous_heartbeat }
             }
             Err(error) => {
-                let missing = matches!(error, DeviceError::Missing { .. });
-                Event::WitnessRefused { round, missing, text: error.to_string() }
+                let reason = match error {
+                    DeviceError::Missing { .. } => WitnessRefusal::Missing,
+                    DeviceError::Superseded(_) => WitnessRefusal::Superseded,
+                    _ => WitnessRefusal::Unusable,
+                };
+                Event::WitnessRefused { round, reason, text: error.to_string() }
             }
         };
         self.emit(session, WitnessAction::Event(event));

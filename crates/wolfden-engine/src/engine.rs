@@ -538,9 +538,9 @@ impl Engine {
                     arbiter.on_witness_taken(env, round, epoch, *stored, previous_heartbeat)
                 });
             }
-            Event::WitnessRefused { round, missing, text } => {
+            Event::WitnessRefused { round, reason, text } => {
                 self.with_arbiter(|arbiter, env| {
-                    arbiter.on_witness_refused(env, round, missing, &text)
+                    arbiter.on_witness_refused(env, round, reason, &text)
                 });
             }
             Event::WitnessPersisted { epoch, n } => {

@@ -19,6 +19,17 @@ use crate::replica::{EntryBody, LogEntry, LogPosition, RaftMessage, StoredState,
 use crate::state::{ClusterState, Command, CommandOutput, Proposal, Update};
 use crate::witness::reach::ReachReports;
 
+/// Why the witness's store could not be taken over.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum WitnessRefusal {
+    /// The device or the store cannot be used, or another node has taken it.
+    Unusable,
+    /// The device is usable but has no store for this voter: it was wiped or replaced.
+    Missing,
+    /// A newer lineage has owned the device.
+    Superseded,
+}
+
 /// Something that happened.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Event {
@@ -111,8 +122,7 @@ pub enum Event {
     WitnessRefused {
         /// The round that asked.
         round: u64,
-        /// The device is usable but has no store for this voter: it was wiped or replaced.
-        missing: bool,
+        reason: WitnessRefusal,
         text: String,
     },
     /// Everything up to [`Effect::WitnessPersist`] number `n` is durable on the device, and *after*

@@ -49,7 +49,7 @@ pub use consensus::prepared_entries::{ApplyJob, PreparedEntries};
 pub use consensus::proposals::CLIENT_TIMEOUT;
 pub use consensus::shared_apply_cache::SharedApplyCache;
 pub use engine::Engine;
-pub use event::{Effect, Event, PeerBody, PeerMessage, Sender};
+pub use event::{Effect, Event, PeerBody, PeerMessage, Sender, WitnessRefusal};
 pub use ids::{Lineage, RequestId, next_incarnation};
 pub use local_status::{Activity, ActivityChange, MembershipPhase};
 pub use membership::connectivity::LinkStates;

@@ -233,6 +233,7 @@ pub fn start(
     let (secrets, secrets_rx) = watch::channel(identity.secrets());
     let (witness, witness_events) = Witness::new(WitnessConfig {
         node: identity.node,
+        owner: crate::witness::Owner { cluster: identity.cluster_id(), lineage: identity.lineage },
         shared_dir: shared_dir.clone(),
         storage: StoragePath::for_node(&dirs.run),
         log: log.clone(),

@@ -4,7 +4,7 @@
 //! | blob | what it is | who may write |
 //! |---|---|---|
 //! | `<id>.reservation` | what the resource type arbitrates for, as on a share | whoever has read the last version |
-//! | `<id>.vote` | the epoch, the host heartbeat and the witness's store | the holder of its lease |
+//! | `<id>.vote` | the epoch, its lineage, the host heartbeat and the witness's store | the holder of its lease |
 //! | `<id>.grace` | the last grace request of each node | whoever has read the last version |
 //!
 //! A new host breaks the lease and takes one of its own, and the server refuses the former host
@@ -21,7 +21,7 @@ use wolfden_api::Guid;
 use wolfden_engine::replica::{StoredState, VoterId, Write};
 use wolfden_engine::{DeviceRecord, DeviceRecords};
 
-use super::device::{DeviceError, Observation};
+use super::device::{DeviceError, Observation, Owner};
 use crate::blob::Account;
 use crate::format;
 
@@ -38,6 +38,7 @@ const STORES_KEPT: usize = 4;
 pub(super) struct CloudDevice {
     pub(super) account: Account,
     pub(super) resource: Guid,
+    pub(super) owner: Owner,
     pub(super) storage: StoragePath,
 }
 
@@ -47,7 +48,9 @@ struct Vote {
     epoch: u64,
     /// The last host heartbeat, and its epoch.
     heartbeat: Option<(u64, DeviceRecord)>,
+    /// A newer lineage discards these, because two lineages may give their witnesses the same id.
     stores: BTreeMap<VoterId, StoredState>,
+    owner: Owner,
 }
 
 /// The witness's store while this node has the lease.
@@ -68,9 +71,12 @@ impl CloudDevice {
         may_create: bool,
     ) -> Result<CloudStore, DeviceError> {
         let name = self.blob_name(VOTE)?;
-        if self.account.get(&name)?.is_none() {
-            self.write(VOTE, &Vote::default(), None, None)?;
+        let (etag, vote): (_, Vote) = self.read(VOTE)?;
+        if etag.is_none() {
+            self.write(VOTE, &vote, None, None)?;
         }
+        // A superseded lineage must not even break the lease.
+        self.owner.check_may_follow(vote.owner)?;
 
         let lease = uuid::Uuid::new_v4().to_string();
         self.account.break_lease(&name)?;
@@ -79,6 +85,11 @@ impl CloudDevice {
         }
 
         let (etag, mut vote): (_, Vote) = self.read(VOTE)?;
+        self.owner.check_may_follow(vote.owner)?;
+        let previous = std::mem::replace(&mut vote.owner, self.owner);
+        if previous.cluster == self.owner.cluster && previous.lineage < self.owner.lineage {
+            vote.stores.clear();
+        }
         if !vote.stores.contains_key(&voter) {
             if !may_create {
                 return Err(DeviceError::Missing { voter, folder: name.into() });
@@ -102,22 +113,24 @@ impl CloudDevice {
         voter: VoterId,
         request: Option<DeviceRecord>,
     ) -> Result<DeviceRecords, DeviceError> {
-        let host_heartbeat = match self.observe(voter)? {
-            Observation::NoStore => None,
-            Observation::Store { host_heartbeat } => {
-                if let Some(request) = request {
-                    self.request_grace(request)?;
-                }
-                host_heartbeat
-            }
-        };
+        let (_, vote): (_, Vote) = self.read(VOTE)?;
+        let has_store = vote.owner == self.owner && vote.stores.contains_key(&voter);
+        if has_store && let Some(request) = request {
+            self.request_grace(request)?;
+        }
+
+        // A superseded lineage sees that the witness has a host, and so does not keep challenging it.
+        let is_superseded = self.owner.check_may_follow(vote.owner).is_err();
+        let host_heartbeat =
+            vote.heartbeat.filter(|_| has_store || is_superseded).map(|(_, heartbeat)| heartbeat);
         let (_, grace_requests) = self.read(GRACE)?;
         Ok(DeviceRecords { host_heartbeat, grace_requests })
     }
 
     pub(super) fn observe(&self, voter: VoterId) -> Result<Observation, DeviceError> {
         let (_, vote): (_, Vote) = self.read(VOTE)?;
-        Ok(match vote.stores.contains_key(&voter) {
+        self.owner.check_may_follow(vote.owner)?;
+        Ok(match vote.owner == self.owner && vote.stores.contains_key(&voter) {
             true => Observation::Store {
                 host_heartbeat: vote.heartbeat.map(|(_, heartbeat)| heartbeat),
             },
@@ -260,11 +273,14 @@ mod tests {
             lacks_majority: true,
         };
         let stores = BTreeMap::from([(VoterId(9), StoredState::default())]);
-        let vote = Vote { epoch: 7, heartbeat: Some((6, record)), stores };
+        let lineage = wolfden_engine::Lineage { number: 4, tie_breaker: 5 };
+        let owner = Owner { cluster: Guid(8), lineage };
+        let vote = Vote { epoch: 7, heartbeat: Some((6, record)), stores, owner };
         let (format_and_epoch, heartbeat, one_voter, empty_store) =
             ([format::VERSION as u8, 7], [1, 6, 2, 1, 3, 0xac, 2, 1], [1, 9], [0; 10]);
         let expected =
-            [&format_and_epoch[..], &heartbeat[..], &one_voter[..], &empty_store[..]].concat();
+            [&format_and_epoch[..], &heartbeat[..], &one_voter[..], &empty_store[..], &[8, 4, 5]]
+                .concat();
         assert_eq!(encode(&vote), expected, "a new layout needs a new format::VERSION");
     }
 }

@@ -9,6 +9,10 @@
 //! | `voter-<id>/e<epoch>` | the store that this voter had in this epoch, complete |
 //! | `voter-<id>/e<epoch>.tmp` | a copy that is being made, or never got finished |
 //!
+//! After a forced quorum, a voter's folder is `voter-<id>-<lineage>`, because two lineages may give
+//! their witnesses the same id. The ownership names the host's lineage, and an older one can neither
+//! claim the device nor get grace from it.
+//!
 //! An epoch is claimed by publishing a file name that must not exist yet, like a version of a
 //! reservation. A process that is suspended midway and resumes much later finds its number taken or
 //! obsolete, so it can never roll ownership back. With a single replaced file it could, and a stale
@@ -33,9 +37,9 @@ use clusres::storage::device::StoragePath;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wolfden_api::codes::win32;
-use wolfden_api::{NodeId, Refusal};
+use wolfden_api::{Guid, NodeId, Refusal};
 use wolfden_engine::replica::{StoredState, VoterId};
-use wolfden_engine::{DeviceRecord, DeviceRecords};
+use wolfden_engine::{DeviceRecord, DeviceRecords, Lineage};
 use wolfden_os::atomic_files::{self, publish_new};
 
 use super::location::LocationError;
@@ -94,6 +98,13 @@ pub(super) enum DeviceError {
     /// Too many nodes are claiming the device at once.
     #[error("the ownership of {0} keeps changing; check which nodes arbitrate for it")]
     Contested(PathBuf),
+    /// This newer lineage has owned the device.
+    #[error(
+        "a cluster in which quorum was forced later (lineage {0}) has used the witness; join that \
+         cluster. If it is gone for good, force quorum here, and choose another witness if its clock \
+         was ahead of this one"
+    )]
+    Superseded(Lineage),
     /// There is no store of this voter.
     #[error("there is no store of {voter} in {folder}: the device was emptied or replaced")]
     Missing { voter: VoterId, folder: PathBuf },
@@ -167,6 +178,31 @@ pub enum Observation {
     Store { host_heartbeat: Option<DeviceRecord> },
 }
 
+/// On whose behalf a node uses the device.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Owner {
+    pub(crate) cluster: Guid,
+    pub(crate) lineage: Lineage,
+}
+
+/// The owner of a device that no cluster has used.
+impl Default for Owner {
+    fn default() -> Owner {
+        Owner { cluster: Guid(0), lineage: Lineage::default() }
+    }
+}
+
+impl Owner {
+    /// Refuses this owner if `latest`, which the device names, has superseded it. The copy of a
+    /// cluster is another cluster, so it supersedes nothing.
+    pub(super) fn check_may_follow(self, latest: Owner) -> Result<(), DeviceError> {
+        if latest.cluster == self.cluster && latest.lineage > self.lineage {
+            return Err(DeviceError::Superseded(latest.lineage));
+        }
+        Ok(())
+    }
+}
+
 /// The ownership that this process has, or had.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Claim {
@@ -174,6 +210,7 @@ pub(super) struct Claim {
     pub(super) epoch: u64,
     /// The node that made the claim.
     host: NodeId,
+    owner: Owner,
     /// Differs for every claim.
     key: String,
 }
@@ -183,6 +220,7 @@ pub(super) struct Claim {
 pub(super) struct Device {
     folder: PathBuf,
     storage: StoragePath,
+    owner: Owner,
 }
 
 /// The result of [`Device::copy_newest`].
@@ -194,8 +232,8 @@ pub(super) struct CopiedStore {
 
 impl Device {
     /// The device on which `folder` is the witness's folder. Does no I/O.
-    pub(super) fn new(folder: PathBuf, storage: StoragePath) -> Device {
-        Device { folder, storage }
+    pub(super) fn new(folder: PathBuf, storage: StoragePath, owner: Owner) -> Device {
+        Device { folder, storage, owner }
     }
 
     /// Begins an acquisition: raises the ownership epoch, durably. Every former owner is fenced
@@ -213,8 +251,11 @@ impl Device {
                 std::thread::sleep(Duration::from_micros(random * u64::from(attempt)));
             }
 
+            // A newer lineage that gets in after this check takes the same epoch or a greater one.
             let newest = self.newest_owner_epoch()?.unwrap_or(0).max(self.newest_store_epoch()?);
-            let claim = Claim { epoch: newest + 1, host, key: wolfden_os::random::token() };
+            self.check_lineage()?;
+            let key = wolfden_os::random::token();
+            let claim = Claim { epoch: newest + 1, host, owner: self.owner, key };
             let path = self.owner_path(claim.epoch);
             let text = to_json(&claim);
             if publish_new(&path, &text).map_err(io_error_at(&path))?
@@ -232,6 +273,22 @@ impl Device {
             }
         }
         Err(DeviceError::Contested(self.folder.clone()))
+    }
+
+    /// Fails if the latest host belongs to a newer lineage. A record that is gone or damaged names no
+    /// lineage, and must not block the device for ever.
+    fn check_lineage(&self) -> Result<(), DeviceError> {
+        let Some(epoch) = self.newest_owner_epoch()? else { return Ok(()) };
+        let path = self.owner_path(epoch);
+        match read_json::<Claim>(&path) {
+            Ok(latest) => self.owner.check_may_follow(latest.owner),
+            Err(error)
+                if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::InvalidData) =>
+            {
+                Ok(())
+            }
+            Err(error) => Err(DeviceError::Io { path, error }),
+        }
     }
 
     /// Reads the ownership anew: does it still belong to this claim?
@@ -301,7 +358,7 @@ impl Device {
 
     /// Writes the grace `request` durably, and reads all records. This does not require ownership
     /// of the device. Nothing is written to a folder that has no store of `voter`, since the other
-    /// nodes must be using a different folder.
+    /// nodes must be using a different folder. Nor does a superseded lineage write a request.
     ///
     /// # Errors
     /// [`DeviceError`].
@@ -314,7 +371,10 @@ impl Device {
         let has_store = !self.store_epochs(voter)?.complete.is_empty();
         let names = names_in(&self.folder)?;
 
-        if has_store && let Some(request) = request {
+        if has_store
+            && let Some(request) = request
+            && self.check_lineage().is_ok()
+        {
             let prefix = format!("grace-{}-", request.node);
             let own_name = format!("{prefix}{}.json", request.incarnation);
             let path = self.folder.join(&own_name);
@@ -340,6 +400,7 @@ impl Device {
     /// [`DeviceError`].
     pub(super) fn observe(&self, voter: VoterId) -> Result<Observation, DeviceError> {
         self.check_reachable()?;
+        self.check_lineage()?;
         if self.store_epochs(voter)?.complete.is_empty() {
             return Ok(Observation::NoStore);
         }
@@ -477,7 +538,10 @@ impl Device {
     }
 
     fn voter_folder(&self, voter: VoterId) -> PathBuf {
-        self.folder.join(format!("voter-{}", voter.0))
+        let Owner { lineage, .. } = self.owner;
+        let suffix =
+            if lineage == Lineage::default() { String::new() } else { format!("-{lineage}") };
+        self.folder.join(format!("voter-{}{suffix}", voter.0))
     }
 
     fn store_path(&self, voter: VoterId, epoch: u64) -> PathBuf {
@@ -499,18 +563,27 @@ impl Device {
     /// owner files and left the stores.
     fn newest_store_epoch(&self) -> Result<u64, DeviceError> {
         let mut newest = 0;
-        for voter in names_in(&self.folder)?
-            .iter()
-            .filter_map(|name| name.strip_prefix("voter-")?.parse().ok())
-        {
-            let StoreEpochs { complete, unfinished } = self.store_epochs(VoterId(voter))?;
+        for name in names_in(&self.folder)?.iter().filter(|name| name.starts_with("voter-")) {
+            let StoreEpochs { complete, unfinished } = StoreEpochs::read(&self.folder.join(name))?;
             newest = complete.into_iter().chain(unfinished).fold(newest, u64::max);
         }
         Ok(newest)
     }
 
     fn store_epochs(&self, voter: VoterId) -> Result<StoreEpochs, DeviceError> {
-        let names = names_in(&self.voter_folder(voter))?;
+        StoreEpochs::read(&self.voter_folder(voter))
+    }
+}
+
+/// The epochs for which there is a store, ascending.
+struct StoreEpochs {
+    complete: Vec<u64>,
+    unfinished: Vec<u64>,
+}
+
+impl StoreEpochs {
+    fn read(voter_folder: &Path) -> Result<StoreEpochs, DeviceError> {
+        let names = names_in(voter_folder)?;
         let epochs_with = |suffix: &str| {
             let parse_epoch =
                 |name: &String| name.strip_prefix('e')?.strip_suffix(suffix)?.parse::<u64>().ok();
@@ -520,12 +593,6 @@ impl Device {
         };
         Ok(StoreEpochs { complete: epochs_with(""), unfinished: epochs_with(".tmp") })
     }
-}
-
-/// The epochs for which there is a store, ascending.
-struct StoreEpochs {
-    complete: Vec<u64>,
-    unfinished: Vec<u64>,
 }
 
 fn io_error_at(path: &Path) -> impl FnOnce(io::Error) -> DeviceError {

@@ -27,6 +27,7 @@ impl TestNode {
             Arc::new(ResourceCipher::new(crate::security::cluster_secret::Secret::generate()));
         let config = WitnessConfig {
             node: NodeId(node),
+            owner: Owner::default(),
             shared_dir: shared.to_owned(),
             storage,
             log: LogWriter::silent(),
@@ -96,10 +97,10 @@ impl TestNode {
     fn expect_refused(&mut self, may_create: bool) -> (bool, String) {
         self.request_acquire(may_create);
         match self.next_action() {
-            WitnessAction::Event(Event::WitnessRefused { round, missing, text })
+            WitnessAction::Event(Event::WitnessRefused { round, reason, text })
                 if round == self.rounds =>
             {
-                (missing, text)
+                (reason == WitnessRefusal::Missing, text)
             }
             other => panic!("{other:?}"),
         }

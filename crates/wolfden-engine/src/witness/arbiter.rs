@@ -35,7 +35,7 @@ use wolfden_api::{Guid, Level, Millis, Time, Witness};
 use crate::consensus::Consensus;
 use crate::consensus::proposals::PendingRequests;
 use crate::context::Context;
-use crate::event::Effect;
+use crate::event::{Effect, WitnessRefusal};
 use crate::executor::{ArbitrateAttempt, DeviceClaim, Executor};
 use crate::membership::Membership;
 use crate::membership::grace_period::DeviceRecord;
@@ -92,7 +92,7 @@ pub(crate) struct Arbiter {
     attempts: u32,
     /// When this node last stopped hosting the witness.
     lost_at: Option<Time>,
-    /// How many times in a row the witness was hosted here without reaching quorum.
+    /// How many times in a row the witness was won here without reaching quorum.
     hosting_timeouts: u32,
     /// Since when this partition has lacked only the witness's vote.
     needed_since: Option<Time>,
@@ -629,13 +629,12 @@ impl Arbiter {
         }
     }
 
-    /// Handles a failed takeover of the witness's store, and releases the device. `missing` means
-    /// that the device is usable but has no store for the witness's voter.
+    /// Handles a failed takeover of the witness's store, and releases the device.
     pub(crate) fn on_witness_refused(
         &mut self,
         env: &mut Environment<'_>,
         round: u64,
-        missing: bool,
+        reason: WitnessRefusal,
         text: &str,
     ) {
         let cx = env.cx;
@@ -658,8 +657,11 @@ impl Arbiter {
         env.out.notice(notice);
 
         self.phase = Phase::Idle;
+        if reason == WitnessRefusal::Superseded && !env.contact().is_quorate() {
+            self.leave_witness_to_others(env);
+        }
         self.back_off_arbitration(env);
-        if missing && env.contact().is_quorate() {
+        if reason == WitnessRefusal::Missing && env.contact().is_quorate() {
             // A voter that lost its store has lost its votes too, so it is replaced by a new voter
             // id.
             self.renew_request =
@@ -1017,6 +1019,13 @@ impl Arbiter {
             env,
             "there is no quorum with it; the newest configuration gives votes to others",
         );
+        self.leave_witness_to_others(env);
+    }
+
+    /// The witness knows a newer cluster than this side does. Logs that, and keeps away from the
+    /// device for long enough that the other side can take it.
+    fn leave_witness_to_others(&mut self, env: &mut Environment<'_>) {
+        let cx = env.cx;
         env.out.notice(cx.event_notice::<SERVICE_NONSTORAGE_WITNESS_BETTER_TAG>(&[]));
 
         self.hosting_timeouts = (self.hosting_timeouts + 1).min(MAX_BACKOFF_DOUBLINGS);

@@ -49,6 +49,8 @@ pub struct Device {
     pub record_serial: u64,
     /// Who hosts the witness.
     pub epoch: Option<Epoch>,
+    /// The lineage of the latest host. An older one may neither host the witness nor get grace.
+    pub lineage: Lineage,
     /// The witness's complete stores by epoch, excluding copies in progress. Also keyed by lineage,
     /// because two lineages forced at the same time assign the same id to different voters.
     pub stores: VecMap<(Lineage, VoterId), VecMap<u64, StoredState>>,
@@ -75,6 +77,7 @@ impl Device {
             record: Reservation::default(),
             record_serial: 0,
             epoch: None,
+            lineage: Lineage::default(),
             stores: VecMap::new(),
             host_heartbeats: VecMap::new(),
             grace_requests: VecMap::new(),
@@ -144,6 +147,7 @@ impl Device {
     pub fn wipe(&mut self) {
         self.clear_reservation();
         self.epoch = None;
+        self.lineage = Lineage::default();
         self.stores.clear();
         self.host_heartbeats.clear();
         self.grace_requests.clear();
@@ -151,7 +155,8 @@ impl Device {
     }
 
     /// Raises the ownership epoch, which fences the previous host of the witness.
-    pub fn raise_epoch(&mut self, node: NodeId, incarnation: u64) -> u64 {
+    pub fn raise_epoch(&mut self, node: NodeId, incarnation: u64, lineage: Lineage) -> u64 {
+        self.lineage = lineage;
         let number = self.epoch.map_or(0, |e| e.number) + 1;
         self.epoch = Some(Epoch { number, node, incarnation });
         number

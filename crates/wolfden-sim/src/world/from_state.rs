@@ -68,7 +68,7 @@ impl World {
             for _ in 0..epoch {
                 // Raise the device's epoch to the one that the cluster has agreed on; no
                 // incarnation owns that epoch.
-                device.raise_epoch(NodeId(0), 0);
+                device.raise_epoch(NodeId(0), 0, state.quorum.lineage);
             }
             world.devices.insert(witness.resource, device);
         }

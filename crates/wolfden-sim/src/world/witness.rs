@@ -10,7 +10,7 @@ use std::collections::VecDeque;
 
 use wolfden_api::{Guid, Millis, NodeId, Time};
 use wolfden_engine::replica::{StoredState, VoterId, Write};
-use wolfden_engine::{DeviceRecord, DeviceRecords, Event, PeerMessage};
+use wolfden_engine::{DeviceRecord, DeviceRecords, Event, PeerMessage, WitnessRefusal};
 
 use super::World;
 use super::events::SimEvent;
@@ -188,7 +188,7 @@ impl World {
         let lineage = machine.lineage;
         let records = self.reachable_device_mut(node, resource).map(|device| {
             let has_store = device.stores.contains_key(&(lineage, voter));
-            if requests_grace && has_store {
+            if requests_grace && has_store && lineage >= device.lineage {
                 let latest = device.grace_requests.entry(node).or_insert(request);
                 *latest = std::cmp::max_by_key(*latest, request, |record| {
                     (record.incarnation, record.stamp)
@@ -361,8 +361,17 @@ impl World {
                 self.refuse_witness_takeover(
                     node,
                     round,
-                    false,
+                    WitnessRefusal::Unusable,
                     "the quorum device cannot be reached".to_owned(),
+                );
+            }
+            (Task::RaiseEpoch { round, .. }, Some(device)) if lineage < device.lineage => {
+                let text = "a cluster in which quorum was forced later has used the witness";
+                self.refuse_witness_takeover(
+                    node,
+                    round,
+                    WitnessRefusal::Superseded,
+                    text.to_owned(),
                 );
             }
             (Task::RaiseEpoch { round, may_create, copied: None }, Some(device))
@@ -375,7 +384,7 @@ impl World {
                 }
             }
             (Task::RaiseEpoch { round, may_create, copied }, Some(device)) => {
-                let number = device.raise_epoch(node, incarnation);
+                let number = device.raise_epoch(node, incarnation, lineage);
                 // The copy starts now; writes that a previous host still has in flight are not in
                 // it.
                 let copied = copied.or_else(|| {
@@ -390,7 +399,12 @@ impl World {
                 let Some(Epoch { number, .. }) = epoch.filter(|epoch| device.is_owned(*epoch))
                 else {
                     let text = "another node has taken the quorum device meanwhile";
-                    self.refuse_witness_takeover(node, round, false, text.to_owned());
+                    self.refuse_witness_takeover(
+                        node,
+                        round,
+                        WitnessRefusal::Unusable,
+                        text.to_owned(),
+                    );
                     return;
                 };
 
@@ -401,7 +415,7 @@ impl World {
                     None if may_create => StoredState::empty(),
                     None => {
                         let text = format!("there is no store of {} on the device", voter.1);
-                        self.refuse_witness_takeover(node, round, true, text);
+                        self.refuse_witness_takeover(node, round, WitnessRefusal::Missing, text);
                         return;
                     }
                 };
@@ -520,9 +534,15 @@ impl World {
         }
     }
 
-    fn refuse_witness_takeover(&mut self, node: NodeId, round: u64, missing: bool, text: String) {
+    fn refuse_witness_takeover(
+        &mut self,
+        node: NodeId,
+        round: u64,
+        reason: WitnessRefusal,
+        text: String,
+    ) {
         self.witness_end(node);
-        self.deliver_event(node, Event::WitnessRefused { round, missing, text });
+        self.deliver_event(node, Event::WitnessRefused { round, reason, text });
     }
 
     /// Stops the hosted witness at once and drops its queued tasks (R6 of

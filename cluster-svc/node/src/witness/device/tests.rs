@@ -12,7 +12,11 @@ const TORN_BYTES: u64 = 1000;
 
 fn temp_device() -> (tempfile::TempDir, Device) {
     let folder = tempfile::tempdir().expect("temp dir");
-    let device = Device::new(folder.path().join("q"), StoragePath::for_node(folder.path()));
+    let device = Device::new(
+        folder.path().join("q"),
+        StoragePath::for_node(folder.path()),
+        Owner::default(),
+    );
     (folder, device)
 }
 
@@ -254,4 +258,40 @@ fn io_errors_name_the_path() {
     check(device.check_ownership(&claim).expect_err("cut"), "storage path");
     check(device.claim(NODE).expect_err("cut"), "storage path");
     check(device.copy_newest(&claim, VOTER, true).expect_err("cut"), "storage path");
+}
+
+#[test]
+fn older_lineage_neither_claims_the_device_nor_gets_grace() {
+    let (_folder, old) = temp_device();
+    let voter = VoterId(9);
+    let of_lineage = |cluster, number| {
+        let owner = Owner { cluster: Guid(cluster), lineage: Lineage { number, tie_breaker: 0 } };
+        Device { owner, ..old.clone() }
+    };
+    let host = |device: &Device| {
+        let claim = device.claim(NodeId(1))?;
+        let copied = device.copy_newest(&claim, voter, true)?;
+        device.complete_copy(&claim, voter).map(|()| (claim, copied.source))
+    };
+    host(&old).expect("the device is new");
+
+    // The copy of a cluster does not lock out its original.
+    host(&of_lineage(7, 9)).expect("another cluster");
+    host(&old).expect("not superseded");
+
+    let forced = of_lineage(0, 5);
+    let (claim, source) = host(&forced).expect("a newer lineage");
+    assert_eq!(source, None, "it has a store of its own, although the voter's id is the same");
+    for stale in [old.clone(), of_lineage(0, 4)] {
+        assert!(matches!(host(&stale), Err(DeviceError::Superseded(_))));
+        let request = DeviceRecord {
+            node: NodeId(2),
+            voter: VoterId(2),
+            incarnation: 1,
+            stamp: wolfden_api::Time(1),
+            lacks_majority: false,
+        };
+        assert_eq!(stale.poll(voter, Some(request)).expect("readable").grace_requests, []);
+    }
+    forced.check_ownership(&claim).expect("the attempts have not fenced the host");
 }
