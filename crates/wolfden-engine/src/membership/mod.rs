@@ -411,6 +411,7 @@ impl Membership {
             clock: cx.clock(),
             lease_length: lease_length(cx.detection_time()),
             is_ack: is_to_leader,
+            log_end: replicas.own().last_term_and_index(),
             grants: if is_to_leader {
                 Grace::own_grants(cx, &self.peers)
             } else {

@@ -50,6 +50,8 @@ pub struct Heartbeat {
     pub is_ack: bool,
     /// From a leader: everything up to this log index is committed.
     pub committed: u64,
+    /// The term and the index of the last entry in the sender's own log.
+    pub log_end: (u64, u64),
     /// The witness, when the sender hosts it.
     pub witness: Option<WitnessHeartbeat>,
     /// In an acknowledgement: when the sender last granted grace to each node (rule G2).
@@ -91,6 +93,8 @@ struct Peer {
     stamp: Option<Time>,
     /// Its wall clock in that heartbeat.
     clock: Time,
+    /// The end of its log in that heartbeat.
+    log_end: (u64, u64),
     /// The latest local time that it acknowledged in the current term.
     acked: Option<Time>,
 }
@@ -171,6 +175,7 @@ impl Peers {
             lease_length: Millis(0),
             is_ack: false,
             committed,
+            log_end: (0, 0),
             witness,
             grants: GrantAges::default(),
         }
@@ -194,6 +199,7 @@ impl Peers {
         peer.last_heard = Some(now);
         peer.stamp = peer.stamp.max(Some(heartbeat.sent));
         peer.clock = heartbeat.clock;
+        peer.log_end = heartbeat.log_end;
 
         // An echo of a timestamp that this incarnation did not send proves nothing.
         let echo = heartbeat
@@ -317,6 +323,11 @@ impl Peers {
     /// When a node was last heard.
     pub(crate) fn last_heard(&self, node: NodeId) -> Option<Time> {
         self.peers.get(&node).and_then(|peer| peer.last_heard)
+    }
+
+    /// The term and the index at which a node's log ended in its last heartbeat.
+    pub(crate) fn log_end(&self, node: NodeId) -> Option<(u64, u64)> {
+        self.peers.get(&node).map(|peer| peer.log_end)
     }
 
     /// Every node that has been heard, with the time at which it was last heard.

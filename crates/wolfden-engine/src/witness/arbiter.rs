@@ -1001,7 +1001,8 @@ impl Arbiter {
     }
 
     /// Releases the witness if hosting it has not produced quorum in time: its store names voters
-    /// that are in another partition, which should get it instead (event 1561).
+    /// that are in another partition, which should get it instead (event 1561). A share is released
+    /// at once if it is certain not to vote for any node here.
     fn check_hosting_timeout(&mut self, env: &mut Environment<'_>) {
         let cx = env.cx;
         let Some(hosted) = env.hosted() else { return };
@@ -1011,14 +1012,14 @@ impl Arbiter {
         }
         let without_quorum_since =
             hosted.since().max(env.contact().lease().unwrap_or(hosted.since()));
-        if cx.now().since(without_quorum_since) < timeout {
+        let reason = if self.is_behind_witness && is_ahead_of_peers(hosted, env.contact()) {
+            "its log is ahead of every node here"
+        } else if cx.now().since(without_quorum_since) >= timeout {
+            "there is no quorum with it; the newest configuration gives votes to others"
+        } else {
             return;
-        }
-
-        self.relinquish(
-            env,
-            "there is no quorum with it; the newest configuration gives votes to others",
-        );
+        };
+        self.relinquish(env, reason);
         self.leave_witness_to_others(env);
     }
 
@@ -1033,6 +1034,14 @@ impl Arbiter {
             Millis((cx.detection_time().0 * HOSTING_BACKOFF_DETECTIONS) << self.hosting_timeouts);
         self.backoff_until = Some(cx.now() + backoff);
     }
+}
+
+/// Whether the witness's log is ahead of those of all other reachable nodes, and no leader is there to
+/// change that.
+fn is_ahead_of_peers(witness: &HostedWitness, contact: Contact<'_>) -> bool {
+    let log_end = Some(witness.replica().last_term_and_index());
+    let mut others = contact.reachable().into_iter().filter(|node| *node != contact.cx.node());
+    others.all(|node| contact.peers.log_end(node) < log_end && contact.leader() != Some(node))
 }
 
 fn urgent_backoff(cx: &Context) -> Millis {
