@@ -522,12 +522,10 @@ impl Arbiter {
         // device can show a rival (see `reconcile`).
         self.has_lost_to_rival = !is_undecided(code) && env.contact().electors().len() == 1;
         let is_forming = env.membership.local().phase(cx) == MembershipPhase::Starting;
-        if is_forming && self.attempts == 1 && code == win32::ERROR_NOT_READY {
+        if is_forming && self.attempts == 1 && !env.contact().is_quorate() {
             let node = cx.state().node_name(cx.node());
-            env.out.notice(cx.event_notice::<SERVICE_FORM_WITNESS_FAILED>(&[
-                &node,
-                "the device cannot be reached",
-            ]));
+            let reason = describe_arbitrate_error(code).unwrap_or("the arbitration was lost");
+            env.out.notice(cx.event_notice::<SERVICE_FORM_WITNESS_FAILED>(&[&node, reason]));
         }
 
         let round = self.round;
