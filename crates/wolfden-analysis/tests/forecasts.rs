@@ -756,3 +756,22 @@ fn summary_names_running_nodes_that_are_not_members() {
         assert!(summary.starts_with(expected), "{summary}");
     }
 }
+
+#[test]
+fn split_brain_comes_first() {
+    let setup = "nodes 3\ngroup Web on n1\nresource App in Web\n";
+    let copy = Cluster::new(setup, "").copy();
+    let ask = |lines: &[&str]| {
+        let lines = lines.iter().map(|line| (*line).to_owned()).collect();
+        forecast::forecast(&copy, &Question { lines, ..Question::default() }).expect("a forecast")
+    };
+
+    // n1 and n2 are a majority, and never hear of the force.
+    let split = ask(&["partition n1 n2 | n3", "wait 1min", "force n3"]);
+    assert_eq!(split.summary, "there is a split brain: Web runs on two nodes at once");
+    assert_eq!(split.split_brain, ["Web"]);
+    assert!(split.outcomes[0].text.ends_with("at once until the two sides meet."), "{split:?}");
+
+    let safe = ask(&["kill n1 n2", "wait 1min", "force n3"]);
+    assert_eq!(safe.split_brain, [""; 0], "{safe:?}");
+}

@@ -73,6 +73,8 @@ pub struct Forecast {
     /// A clause without a full stop: `Web moves and quorum is kept`.
     pub summary: String,
     pub quorum: QuorumForecast,
+    /// The roles that run on two nodes at once in some run, as they can after a forced quorum.
+    pub split_brain: Vec<String>,
     /// Why the cluster would not carry out an operation.
     pub refusal: Option<String>,
     /// The groups that stop, start or move in any run, or stay down although quorum comes back; by
@@ -311,8 +313,9 @@ fn summarize(copy: &ClusterCopy, question: &Question, results: &[RunResult]) -> 
     let is_quorum_back = results.iter().any(|result| !result.had_quorum && result.has_quorum);
     for (name, first) in &results[0].groups {
         let group_results = results_of(name, results);
-        let is_affected =
-            group_results.iter().any(|group| group.from != group.to || group.outage.is_some());
+        let is_affected = group_results
+            .iter()
+            .any(|group| group.from != group.to || group.outage.is_some() || group.is_split());
         if is_affected || (is_quorum_back && first.is_wanted) {
             groups.push(GroupForecast::new(name, &group_results, &copy.conditions));
         } else if first.from.is_some() {
@@ -327,14 +330,21 @@ fn summarize(copy: &ClusterCopy, question: &Question, results: &[RunResult]) -> 
         _ => QuorumForecast::Kept,
     };
 
+    let is_split = |name: &&String| {
+        results_of(name, results).iter().any(|group| group.is_split() && !group.is_system)
+    };
+    let split_brain: Vec<String> = results[0].groups.keys().filter(is_split).cloned().collect();
+
     Forecast {
         lines: question.lines.clone(),
         time: copy.conditions.time,
         runs: results.len() as u32,
         cause: results[0].cause.clone(),
         duration_ms: results.iter().map(|result| result.duration_ms).max().unwrap_or(0),
-        summary: text::summary(quorum, &groups, results),
+        summary: text::split_brain_summary(&split_brain, results)
+            .unwrap_or_else(|| text::summary(quorum, &groups, results)),
         quorum,
+        split_brain,
         refusal: results.iter().find_map(|result| result.refusal.clone()),
         assumed: [
             assumptions::assumed(copy, &groups),

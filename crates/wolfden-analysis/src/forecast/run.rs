@@ -69,6 +69,9 @@ pub(super) struct GroupResult {
     pub(super) to: Option<String>,
     /// `None` if it was not interrupted.
     pub(super) outage: Option<OutageSample>,
+    /// For how long it ran on two nodes at once, and whether it still does in the end.
+    pub(super) two_owners_ms: u64,
+    pub(super) has_two_owners: bool,
     /// Its state in the end; `None` if it was deleted.
     pub(super) state: Option<GroupState>,
     /// The run reached its time limit while the cluster was still changing.
@@ -86,6 +89,12 @@ pub(super) struct GroupResult {
     /// It is a core group or a shared volume.
     pub(super) is_system: bool,
     pub(super) resources: Vec<String>,
+}
+
+impl GroupResult {
+    pub(super) fn is_split(&self) -> bool {
+        self.has_two_owners || self.two_owners_ms > 0
+    }
 }
 
 /// The waits in a run that its reader may not expect.
@@ -236,6 +245,8 @@ pub(crate) fn run_question(
                 from,
                 to,
                 outage,
+                two_owners_ms: after.two_owners_ms,
+                has_two_owners: after.has_two_owners,
                 state,
                 is_unsettled: pending.is_some(),
                 is_wanted,

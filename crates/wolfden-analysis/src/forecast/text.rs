@@ -14,6 +14,16 @@ const MAX_LISTED: usize = 5;
 /// A summary names this many groups, and counts more.
 const MAX_NAMED_GROUPS: usize = 2;
 
+/// A split brain takes the place of the whole summary, because it matters more than any downtime.
+/// `None` if there are no such `roles`.
+pub(super) fn split_brain_summary(roles: &[String], results: &[RunResult]) -> Option<String> {
+    let is_split = |result: &RunResult| result.groups.values().any(GroupResult::is_split);
+    let verb = if results.iter().all(is_split) { "is" } else { "may be" };
+    let clause = || summary_clause(roles, "run", &results[0]);
+    (!roles.is_empty())
+        .then(|| format!("there {verb} a split brain: {} on two nodes at once", clause()))
+}
+
 /// What becomes of the groups and of quorum, as one clause.
 pub(super) fn summary(
     quorum: QuorumForecast,
@@ -143,7 +153,8 @@ pub(super) fn outcomes(groups: &[GroupForecast], results: &[RunResult]) -> Vec<O
     }
 
     let mut sets: Vec<Vec<&GroupForecast>> = alike.into_values().collect();
-    sets.sort_by(|a, b| a[0].name.cmp(&b[0].name));
+    let is_split = |name| results_of(name, results).iter().any(|group| group.is_split());
+    sets.sort_by_key(|set| (!is_split(&set[0].name), &set[0].name));
 
     let mut sentences = Vec::new();
     for set in sets {
@@ -168,6 +179,19 @@ pub(super) fn outcomes(groups: &[GroupForecast], results: &[RunResult]) -> Vec<O
 pub(super) fn predicate(group: &GroupForecast, results: &[&GroupResult], count: usize) -> String {
     let word = |one: &'static str, many: &'static str| plural(count, one, many);
     let total = results.len();
+    let splits: Vec<&&GroupResult> = results.iter().filter(|result| result.is_split()).collect();
+    if let Some(longest_ms) = splits.iter().map(|result| result.two_owners_ms).max() {
+        let length = match splits.iter().any(|result| result.has_two_owners) {
+            true => "until the two sides meet".to_owned(),
+            false => format!("for up to {}", duration(longest_ms)),
+        };
+        let share = match splits.len() {
+            runs if runs == total => String::new(),
+            runs => format!(" ({runs} of {total} runs)"),
+        };
+        return format!("{} on two nodes at once {length}{share}.", word("runs", "run"));
+    }
+
     let mut nodes = Vec::new();
     for destination in &group.to {
         let share = if group.to.len() > 1 {

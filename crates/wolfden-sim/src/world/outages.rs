@@ -48,6 +48,9 @@ pub struct GroupOutage {
     pub is_down: bool,
     /// For how long it ran on two machines at once, as it can after a forced quorum.
     pub two_owners_ms: u64,
+    /// It runs on two machines now.
+    #[serde(skip)]
+    pub has_two_owners: bool,
     /// The time from the start of the measurement to its first outage.
     pub first_down_ms: Option<u64>,
     /// The node on which it is available now.
@@ -76,7 +79,6 @@ struct MeasuredGroup {
     id: Guid,
     /// The resources that must be online. Never empty.
     resources: Vec<Guid>,
-    has_two_owners: bool,
     /// The length of the outage in progress.
     current_ms: u64,
     outage: GroupOutage,
@@ -224,8 +226,8 @@ impl OutageMeter {
 
         let elapsed_ms = self.duration_ms;
         self.duration_ms += span_ms;
-        for MeasuredGroup { has_two_owners, current_ms, outage, .. } in &mut self.groups {
-            if *has_two_owners {
+        for MeasuredGroup { current_ms, outage, .. } in &mut self.groups {
+            if outage.has_two_owners {
                 outage.two_owners_ms += span_ms;
             }
             if outage.is_down {
@@ -261,8 +263,7 @@ impl MeasuredGroup {
 
         let outage =
             GroupOutage { name: group.config.name.clone(), was_online, ..GroupOutage::default() };
-        let mut measured =
-            MeasuredGroup { id: group.id, resources, has_two_owners: false, current_ms: 0, outage };
+        let mut measured = MeasuredGroup { id: group.id, resources, current_ms: 0, outage };
         measured.observe(world);
         Some(measured)
     }
@@ -285,7 +286,7 @@ impl MeasuredGroup {
             }
         }
 
-        self.has_two_owners = owners > 1;
+        self.outage.has_two_owners = owners > 1;
         self.outage.is_down = self.outage.node.is_none();
     }
 }
