@@ -13,6 +13,8 @@ use super::{
 
 /// The log shows at most this many lines before the violation.
 const MAX_SHOWN_LINES: usize = 60;
+/// In a log with at most this many lines, even repeated calls are shown.
+const MAX_COMPLETE_LINES: usize = 20;
 /// Calls of two nodes that arrive within this time may be a race, and are always shown.
 const RACE_MS: u64 = 2;
 
@@ -110,7 +112,7 @@ fn describe(outcome: &Outcome, violation: &Violation) -> Vec<String> {
     let mut lines = Vec::new();
     let mut hidden = 0;
     for (line, is_repeated) in log.iter().zip(find_repeated_calls(log)) {
-        if is_repeated {
+        if is_repeated && log.len() > MAX_COMPLETE_LINES {
             hidden += 1;
             continue;
         }
@@ -158,7 +160,7 @@ fn find_repeated_calls(log: &[LogLine]) -> Vec<bool> {
     };
 
     let mut is_repeated = vec![false; log.len()];
-    // The calls so far of each series, by node, source line and kind of request.
+    // The calls so far of each series, by node, source line, kind of request and record.
     let mut series: BTreeMap<_, Vec<usize>> = BTreeMap::new();
     for (index, line) in log.iter().enumerate() {
         if !line.kind.is_device_call() {
@@ -166,8 +168,9 @@ fn find_repeated_calls(log: &[LogLine]) -> Vec<bool> {
             continue;
         }
 
-        let calls =
-            series.entry((line.node, &line.location, line.text.split(' ').next())).or_default();
+        // Such as `writes owner`, without the values.
+        let request: Vec<&str> = line.text.split([' ', ':']).take(2).collect();
+        let calls = series.entry((line.node, &line.location, request)).or_default();
         if let [_first, .., previous] = calls[..] {
             is_repeated[previous] = !is_in_race(previous);
         }
