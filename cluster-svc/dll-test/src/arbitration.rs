@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use wolfden_api::Millis;
 use wolfden_api::call::{EntryPoint, Status, Timing, TypeSpec};
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_TYPE_GET_ARB_TIMEOUT;
 use wolfden_api::codes::win32::{ERROR_OPERATION_ABORTED, ERROR_RESOURCE_FAILED, ERROR_SUCCESS};
 use wolfden_node::wine::host_selection::is_windows_dll;
 use wolfden_node::wine::standalone_session::StandaloneSession;
@@ -148,7 +149,7 @@ impl RealMonitors {
 }
 
 impl Monitors for RealMonitors {
-    fn start(&mut self, node: u32) -> Result<(), Error> {
+    fn start(&mut self, node: u32) -> Result<u32, Error> {
         // Each node has its own log.
         self.fixture.evidence = SharedEvidence::default();
         let mut harness = self.fixture.start_monitor_on(node).map_err(to_error)?;
@@ -161,11 +162,16 @@ impl Monitors for RealMonitors {
             )));
         }
 
+        let (code, output) = harness
+            .type_control(self.fixture.library.clone(), CLUSCTL_RESOURCE_TYPE_GET_ARB_TIMEOUT, &[])
+            .map_err(to_error)?;
+        let timeout_s = output.first_chunk().filter(|_| code == 0).copied().map(u32::from_le_bytes);
+
         self.nodes.insert(
             node,
             Node { harness, calls: BTreeMap::new(), is_paused: false, hold: Hold::None },
         );
-        Ok(())
+        Ok(timeout_s.unwrap_or(0))
     }
 
     fn call(&mut self, node: u32, entry: Entry) {

@@ -12,7 +12,7 @@ use crate::fields::{for_enum, for_struct};
 
 /// Raised with every change to the types here or in [`crate::device`]. A library does not reply to
 /// another version.
-pub const VERSION: u32 = 5;
+pub const VERSION: u32 = 6;
 
 /// A command, with the version of its sender.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -79,6 +79,8 @@ pub enum Report {
         is_quorum_capable: bool,
         /// Its resource class is storage.
         is_storage: bool,
+        /// Its answer to `CLUSCTL_RESOURCE_TYPE_GET_ARB_TIMEOUT`, in seconds; 0 if it gives none.
+        arbitration_timeout_s: u32,
     },
     Opened {
         instance: u64,
@@ -143,7 +145,7 @@ for_enum!(Entry {
 });
 for_enum!(Outcome { Elapsed {}, Answered { answer }, Unreachable {}, TimedOut {} });
 for_enum!(Report {
-    Type { name, is_quorum_capable, is_storage },
+    Type { name, is_quorum_capable, is_storage, arbitration_timeout_s },
     Opened { instance },
     Refused { text },
     Sleeps { wait, ms },

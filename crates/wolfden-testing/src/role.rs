@@ -5,9 +5,8 @@ use std::path::PathBuf;
 
 use wolfden_api::object::Object;
 use wolfden_api::registry::Value;
-use wolfden_api::{Guid, Millis, Operation, Witness};
+use wolfden_api::{Guid, Operation, Witness};
 use wolfden_engine::quorum::HYBRID_SIZE;
-use wolfden_sim::arbitration::DEFAULT_TIME_MAX_MS;
 use wolfden_sim::quorum_device::Device;
 use wolfden_sim::scenario::script::{
     Action, AdminCommand, CustomWitness, Setup, StepKind, WitnessMode,
@@ -94,7 +93,7 @@ impl Cluster {
             type_name: type_name.to_owned(),
             library: None,
             mode: WitnessMode::Fenced,
-            time_max: Millis(DEFAULT_TIME_MAX_MS),
+            time_max: None,
             values: properties
                 .iter()
                 .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))

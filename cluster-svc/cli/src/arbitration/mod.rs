@@ -66,7 +66,7 @@ pub(super) fn run(arguments: &ArbitrationTest, is_json: bool, out: &mut dyn Writ
         nodes: arguments.nodes,
         max_pause_ms: arguments.max_pause,
         drift_ppm: arguments.drift,
-        time_max_ms: arguments.time_max * 1_000,
+        time_max_ms: arguments.time_max.map(|seconds| seconds * 1_000),
         keeps_going: arguments.keep_going,
     };
     if options.seeds.is_empty() {

@@ -79,15 +79,10 @@ pub struct ArbitrationTest {
     /// faults. The default is three times the duration of a quorum device takeover
     #[arg(long, value_name = "SPAN", value_parser = parse_pause)]
     pub max_pause: Option<u64>,
-    /// The maximum time that the quorum device can remain without an owner
-    /// (QuorumArbitrationTimeMax)
-    #[arg(
-        long,
-        value_name = "SECONDS",
-        default_value_t = 90,
-        value_parser = value_parser!(u64).range(1..=3_600)
-    )]
-    pub time_max: u64,
+    /// The maximum time that the quorum device can remain without an owner. The default is the time
+    /// that a cluster gives Arbitrate: 20 seconds or the type's GET_ARB_TIMEOUT, plus 6 for a share
+    #[arg(long, value_name = "SECONDS", value_parser = value_parser!(u64).range(1..=3_600))]
+    pub time_max: Option<u64>,
     /// Show how a violation would affect a cluster that relies only on the Arbitrate entry point to
     /// protect the witness. Normally, Wolfden also uses epoch numbers to block writes from a
     /// previous owner

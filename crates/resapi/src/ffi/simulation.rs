@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, Once, PoisonError};
 
+use wolfden_api::codes::control::CLUSCTL_RESOURCE_TYPE_GET_ARB_TIMEOUT;
 use wolfden_api::codes::win32::{
     ERROR_INVALID_PARAMETER, ERROR_OPERATION_ABORTED, ERROR_RESOURCE_FAILED, ERROR_SUCCESS,
 };
@@ -69,6 +70,15 @@ fn simulate(entries: &[TypeEntry], message: &str) -> String {
     message.map(|message| execute(entries, message.command).encode()).unwrap_or_default()
 }
 
+/// Asks a type what a node asks it, and like a node only if it is quorum-capable.
+fn arbitration_timeout_s(entry: &TypeEntry) -> Option<u32> {
+    let descriptor = entry.is_quorum_capable.then(entry.descriptor)?;
+    match (descriptor.type_control)(CLUSCTL_RESOURCE_TYPE_GET_ARB_TIMEOUT, &[]) {
+        Ok(crate::Control::Done(output)) => output.first_chunk().copied().map(u32::from_le_bytes),
+        _ => None,
+    }
+}
+
 /// Executes one command of the simulator, and returns the reports produced until all of the
 /// instance's threads have finished or are waiting. A command for an unknown instance returns no
 /// reports.
@@ -80,6 +90,7 @@ fn execute(entries: &[TypeEntry], command: Command) -> Vec<Report> {
                 name: entry.name.to_owned(),
                 is_quorum_capable: entry.is_quorum_capable,
                 is_storage: entry.is_storage,
+                arbitration_timeout_s: arbitration_timeout_s(entry).unwrap_or(0),
             })
             .collect(),
         Command::Open { type_name, initiator, properties, now_ms, is_watched } => {

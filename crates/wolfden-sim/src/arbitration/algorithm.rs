@@ -18,11 +18,12 @@ pub type StartMonitors =
 
 /// One real Resource Monitor for each node of a run. Dropping this kills them all.
 pub trait Monitors {
-    /// Starts a node's monitor, and opens the resource in it.
+    /// Starts a node's monitor, and opens the resource in it. Returns the type's answer as in
+    /// [`Algorithm::arbitration_timeout_s`].
     ///
     /// # Errors
     /// If the monitor cannot be started, Open fails, or the type is not quorum-capable.
-    fn start(&mut self, node: u32) -> Result<(), Error>;
+    fn start(&mut self, node: u32) -> Result<u32, Error>;
 
     /// Calls an entry point without waiting for it.
     fn call(&mut self, node: u32, entry: Entry);
@@ -121,6 +122,9 @@ pub struct Algorithm {
     /// As in a lab, a type of the storage class is a disk witness, and any other is a file share
     /// witness.
     pub witness_kind: Witness,
+    /// Its answer to `GET_ARB_TIMEOUT`, in seconds. It is 0 if the type gives none, and in real time,
+    /// where only a running monitor can ask.
+    pub arbitration_timeout_s: u32,
     /// The file, as a scenario names it; `None` for a type that is linked in.
     pub library: Option<String>,
     /// By name, as text. Lists are separated by commas.
@@ -141,6 +145,7 @@ impl Algorithm {
             host: Host::Simulated(exchange),
             type_name: String::new(),
             witness_kind: Witness::FileShare,
+            arbitration_timeout_s: 0,
             library,
             properties: BTreeMap::new(),
         };
@@ -149,27 +154,34 @@ impl Algorithm {
         let mut matching = Vec::new();
         let mut capable = Vec::new();
         for report in algorithm.send(Command::ListTypes)? {
-            let Report::Type { name, is_quorum_capable, is_storage } = report else { continue };
+            let Report::Type { name, is_quorum_capable, is_storage, arbitration_timeout_s } =
+                report
+            else {
+                continue;
+            };
             types.push(format!("'{name}'"));
             if type_name.is_none_or(|wanted| names::same(wanted, &name)) {
                 matching.push(format!("'{name}'"));
                 let kind = if is_storage { Witness::Disk } else { Witness::FileShare };
                 if is_quorum_capable {
-                    capable.push((name, kind));
+                    capable.push((name, kind, arbitration_timeout_s));
                 }
             }
         }
 
         match capable.as_slice() {
-            [(name, kind)] => {
-                Ok(Algorithm { type_name: name.clone(), witness_kind: *kind, ..algorithm })
-            }
+            [(name, kind, timeout_s)] => Ok(Algorithm {
+                type_name: name.clone(),
+                witness_kind: *kind,
+                arbitration_timeout_s: *timeout_s,
+                ..algorithm
+            }),
             [] if matching.is_empty() => {
                 Err(Error::NoSuchType { name: type_name.unwrap_or_default().to_owned(), types })
             }
             [] => Err(Error::NotQuorumCapable(matching)),
             several => Err(Error::SeveralTypes(
-                several.iter().map(|(name, _)| format!("'{name}'")).collect(),
+                several.iter().map(|(name, ..)| format!("'{name}'")).collect(),
             )),
         }
     }
@@ -181,6 +193,7 @@ impl Algorithm {
             host: Host::Real(start),
             type_name: type_name.to_owned(),
             witness_kind: Witness::FileShare,
+            arbitration_timeout_s: 0,
             library: Some(library),
             properties: BTreeMap::new(),
         }

@@ -4,7 +4,7 @@
 use serde::Serialize;
 
 use super::testbed::{Detail, Testbed};
-use super::{Action, Algorithm, DEFAULT_TIME_MAX_MS, Entry, Error, LogLine, Outcome, Schedule};
+use super::{Action, Algorithm, Entry, Error, LogLine, Outcome, Schedule};
 
 /// A busy machine can make a step appear to wait in real time, so the wait is reported only if it
 /// occurs in this many runs in a row.
@@ -68,7 +68,7 @@ impl Algorithm {
     }
 
     fn calibrate_in_real_time(&self) -> Result<Calibration, Error> {
-        let mut testbed = Testbed::new(self.clone(), DEFAULT_TIME_MAX_MS, Detail::Log);
+        let mut testbed = Testbed::new(self.clone(), None, Detail::Log);
         testbed.open_all(2);
         testbed.apply(1, Action::Call(Entry::Arbitrate));
         let alone = testbed.finish()?;

@@ -7,9 +7,7 @@ use serde::Serialize;
 use super::schedule::format_time;
 use super::sequence::{EventKind, Sequence};
 use super::shrink::Counterexample;
-use super::{
-    Algorithm, Calibration, DEFAULT_TIME_MAX_MS, Error, LogLine, Outcome, Schedule, Violation,
-};
+use super::{Algorithm, Calibration, Error, LogLine, Outcome, Schedule, Violation};
 
 /// The log shows at most this many lines before the violation.
 const MAX_SHOWN_LINES: usize = 60;
@@ -72,8 +70,8 @@ impl Algorithm {
     fn scenario(&self, schedule: &Schedule, violation: &Violation) -> String {
         let invariant = violation.invariant;
         let mode = match schedule.time_max_ms {
-            DEFAULT_TIME_MAX_MS => " by hand".to_owned(),
-            ms => format!(" by hand within {ms}ms"),
+            None => " by hand".to_owned(),
+            Some(ms) => format!(" by hand within {ms}ms"),
         };
         let option = if self.is_real() { " --real" } else { "" };
 

@@ -40,7 +40,7 @@ pub use self::consequence::{CONSEQUENCE_RUNS, Consequence};
 pub use self::finding::Finding;
 pub use self::limits::{Limits, MAX_DRIFT_PPM, Takeover};
 pub use self::schedule::{
-    Action, Attempt, CallFault, Calls, DEFAULT_TIME_MAX_MS, DeviceCall, Invariant, LogLine,
-    Outcome, Schedule, Step, Violation, parse_drift,
+    Action, Attempt, CallFault, Calls, DeviceCall, Invariant, LogLine, Outcome, Schedule, Step,
+    Violation, parse_drift,
 };
 pub use self::search::{Coverage, Options, SeedResult, TestReport};

@@ -12,9 +12,6 @@ use super::sequence::EventKind;
 use super::testbed::{Detail, Testbed};
 use super::{Algorithm, Entry, Error};
 
-/// The default of [`Schedule::time_max_ms`], which stands for QuorumArbitrationTimeMax.
-pub const DEFAULT_TIME_MAX_MS: u64 = 90_000;
-
 /// Timed actions on nodes that have opened the resource. The device is initially empty.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Schedule {
@@ -23,8 +20,9 @@ pub struct Schedule {
     pub steps: Vec<Step>,
     /// The schedule ends at this time, or once the device is won if a node is still trying.
     pub until_ms: u64,
-    /// The limit of [`Invariant::DeviceIsWon`].
-    pub time_max_ms: u64,
+    /// The limit of [`Invariant::DeviceIsWon`]. `None`: the time after which a cluster aborts this
+    /// type's Arbitrate.
+    pub time_max_ms: Option<u64>,
 }
 
 /// An action, and when and to whom it happens.
@@ -215,7 +213,7 @@ impl Schedule {
     /// A schedule in which nothing happens yet.
     #[must_use]
     pub fn new(nodes: u32) -> Schedule {
-        Schedule { nodes, steps: Vec::new(), until_ms: 0, time_max_ms: DEFAULT_TIME_MAX_MS }
+        Schedule { nodes, steps: Vec::new(), until_ms: 0, time_max_ms: None }
     }
 
     /// Adds a step, after the others of that time.

@@ -8,10 +8,7 @@ use serde::Serialize;
 use super::generator::Generator;
 use super::shrink::Counterexample;
 use super::testbed::{Detail, Testbed};
-use super::{
-    Algorithm, Calibration, DEFAULT_TIME_MAX_MS, Error, Finding, Invariant, Outcome, Schedule,
-    Takeover,
-};
+use super::{Algorithm, Calibration, Error, Finding, Invariant, Outcome, Schedule, Takeover};
 use crate::machine::MAX_DRIFT;
 
 /// Shrinking finds only a local minimum. So up to this many counterexamples are shrunk, from this
@@ -33,8 +30,8 @@ pub struct Options {
     pub max_pause_ms: Option<u64>,
     /// How much a clock may be fast or slow, in parts per million.
     pub drift_ppm: u32,
-    /// The limit of [`Invariant::DeviceIsWon`].
-    pub time_max_ms: u64,
+    /// See [`Schedule::time_max_ms`].
+    pub time_max_ms: Option<u64>,
     /// All seeds are run and counted, even after a violation.
     pub keeps_going: bool,
 }
@@ -46,7 +43,7 @@ impl Default for Options {
             nodes: 3,
             max_pause_ms: None,
             drift_ppm: u32::try_from(MAX_DRIFT).unwrap_or(0),
-            time_max_ms: DEFAULT_TIME_MAX_MS,
+            time_max_ms: None,
             keeps_going: false,
         }
     }

@@ -160,8 +160,8 @@ pub struct CustomWitness {
     /// The file; `None`: the runner knows the type.
     pub library: Option<String>,
     pub mode: WitnessMode,
-    /// The limit of `device_is_won`.
-    pub time_max: Millis,
+    /// The limit of `device_is_won`; `None`: that of a cluster.
+    pub time_max: Option<Millis>,
     /// Private properties.
     pub values: Vec<(String, String)>,
     /// The type's code with those properties; `None` until it is loaded.

@@ -87,7 +87,11 @@ impl Runner for TestbedRunner {
             Setup::CustomWitness(witness) => {
                 let algorithm = witness.algorithm.clone().ok_or(SimError::NoLoader)?;
                 self.testbed
-                    .insert(Testbed::new(algorithm, witness.time_max.0, Detail::Log))
+                    .insert(Testbed::new(
+                        algorithm,
+                        witness.time_max.map(|limit| limit.0),
+                        Detail::Log,
+                    ))
                     .open_all(self.nodes);
                 self.run_until(0)?;
             }

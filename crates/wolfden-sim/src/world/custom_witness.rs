@@ -19,7 +19,7 @@ use super::World;
 use super::events::SimEvent;
 use super::health_checks::HealthCheck;
 use crate::arbitration::testbed::{Detail, Notification, Testbed};
-use crate::arbitration::{self, Action, Algorithm, DEFAULT_TIME_MAX_MS, LogLine};
+use crate::arbitration::{self, Action, Algorithm, LogLine};
 
 /// The world's one custom witness.
 pub(super) struct CustomWitness {
@@ -43,10 +43,10 @@ impl World {
         name: &str,
         resource: Guid,
         algorithm: Algorithm,
-        time_max: Millis,
+        time_max: Option<Millis>,
     ) {
         self.custom_witness = Some(Box::new(CustomWitness {
-            testbed: Testbed::new(algorithm, time_max.0, Detail::Log),
+            testbed: Testbed::new(algorithm, time_max.map(|limit| limit.0), Detail::Log),
             name: name.to_owned(),
             resource,
             origin: self.now,
@@ -65,12 +65,7 @@ impl World {
         algorithm: Option<&Algorithm>,
     ) {
         if let Some((resource, algorithm)) = state.quorum_resource().zip(algorithm) {
-            self.add_custom_witness(
-                &resource.config.name,
-                resource.id,
-                algorithm.clone(),
-                Millis(DEFAULT_TIME_MAX_MS),
-            );
+            self.add_custom_witness(&resource.config.name, resource.id, algorithm.clone(), None);
         }
     }
 
@@ -128,6 +123,10 @@ impl World {
                 return true;
             }
             EntryPoint::Arbitrate => {
+                let engine = self.machines.get(&node).and_then(|machine| machine.engine.as_ref());
+                if let Some(engine) = engine {
+                    witness.testbed.limit = engine.state().arbitration_limit();
+                }
                 witness.arbitrated.insert(node);
                 Entry::Arbitrate
             }

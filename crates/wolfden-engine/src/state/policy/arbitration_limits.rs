@@ -12,6 +12,8 @@ pub const VALUE: &str = "ArbitrationTimeout";
 
 /// The length of the death timer in the published logs of Windows.
 const DEFAULT_DEATH_TIMEOUT: Millis = Millis::seconds(90);
+/// The default of `QuorumArbitrationTimeMax`.
+const DEFAULT_TIME_MAX: Millis = Millis::seconds(20);
 /// The default of `ArbitrationDelay`, in seconds.
 const DEFAULT_DELAY_S: u32 = 6;
 
@@ -27,6 +29,24 @@ pub struct ArbitrationLimit {
 }
 
 impl ArbitrationLimit {
+    /// The limit in a cluster with default properties. `reported_s` is the type's answer, as in
+    /// [`VALUE`].
+    #[must_use]
+    pub fn by_default(kind: Witness, reported_s: u32) -> ArbitrationLimit {
+        let delay_s = if kind == Witness::Disk { 0 } else { DEFAULT_DELAY_S };
+        let reported = (reported_s > 0).then(|| Millis::seconds(reported_s.into()));
+        ArbitrationLimit::new(reported, DEFAULT_TIME_MAX, Millis::seconds(delay_s.into()))
+    }
+
+    fn new(reported: Option<Millis>, time_max: Millis, delay: Millis) -> ArbitrationLimit {
+        match reported {
+            Some(timeout) => ArbitrationLimit { source: "GET_ARB_TIMEOUT", timeout, delay },
+            None => {
+                ArbitrationLimit { source: QUORUM_ARBITRATION_TIME_MAX, timeout: time_max, delay }
+            }
+        }
+    }
+
     /// The time after which the call is aborted.
     #[must_use]
     pub fn total(self) -> Millis {
@@ -38,11 +58,12 @@ impl ClusterState {
     /// The limit for the quorum resource. Its type's timeout replaces `QuorumArbitrationTimeMax`.
     #[must_use]
     pub fn arbitration_limit(&self) -> ArbitrationLimit {
-        let (source, timeout) = match self.reported_arbitration_timeout() {
-            Some(timeout) => ("GET_ARB_TIMEOUT", timeout),
-            None => (QUORUM_ARBITRATION_TIME_MAX, self.config.arbitration_max),
-        };
-        ArbitrationLimit { source, timeout, delay: self.arbitration_delay().unwrap_or_default() }
+        let delay = self.arbitration_delay().unwrap_or_default();
+        ArbitrationLimit::new(
+            self.reported_arbitration_timeout(),
+            self.config.arbitration_max,
+            delay,
+        )
     }
 
     /// How long a side that lacks only the witness's vote keeps trying before its services stop

@@ -19,7 +19,7 @@ const REAL_RESOLUTION_MS: u64 = 50;
 
 /// What the checks remember.
 pub(super) struct Watch {
-    time_max_ms: u64,
+    time_max_ms: Option<u64>,
     /// Since when the device has been contested without a fault.
     contested_since: Option<u64>,
     /// Since when there have been two owners, excused or not.
@@ -29,7 +29,7 @@ pub(super) struct Watch {
 }
 
 impl Watch {
-    pub(super) fn new(time_max_ms: u64) -> Watch {
+    pub(super) fn new(time_max_ms: Option<u64>) -> Watch {
         Watch { time_max_ms, contested_since: None, overlap_since: None, is_overlapping: false }
     }
 
@@ -178,7 +178,7 @@ impl Testbed {
             return;
         }
 
-        let time_max_ms = self.watch.time_max_ms;
+        let time_max_ms = self.watch.time_max_ms.unwrap_or(self.limit.total().0);
         let deadline =
             self.watch.contested_since.get_or_insert(self.now_ms).saturating_add(time_max_ms);
         if deadline < until_ms {

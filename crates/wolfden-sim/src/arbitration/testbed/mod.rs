@@ -19,6 +19,7 @@ use std::fmt::Display;
 
 use wolfden_api::device::{DeviceState, Initiator};
 use wolfden_api::simulation::{self, Command, Entry, Report};
+use wolfden_engine::state::policy::arbitration_limits::ArbitrationLimit;
 
 use self::device_calls::Call;
 use self::invariants::Watch;
@@ -73,6 +74,8 @@ enum Event {
 
 /// Dropping a testbed stops the threads of its instances.
 pub(crate) struct Testbed {
+    /// How long a cluster lets Arbitrate take.
+    pub(crate) limit: ArbitrationLimit,
     algorithm: Algorithm,
     /// `None` in virtual time.
     monitors: Option<Box<dyn Monitors>>,
@@ -104,9 +107,9 @@ pub(crate) struct Testbed {
 
 impl Testbed {
     /// Creates a testbed without nodes, in which a contested device must be won within
-    /// `time_max_ms`. If real monitors are needed and cannot start, the failure is stored in
+    /// `time_max_ms`, or by default within a cluster's limit. If real monitors are needed and cannot start, the failure is stored in
     /// `error`.
-    pub(crate) fn new(algorithm: Algorithm, time_max_ms: u64, detail: Detail) -> Testbed {
+    pub(crate) fn new(algorithm: Algorithm, time_max_ms: Option<u64>, detail: Detail) -> Testbed {
         let mut monitors = None;
         let mut error = None;
         if let Host::Real(start) = &algorithm.host {
@@ -116,7 +119,10 @@ impl Testbed {
             }
         }
 
+        let limit =
+            ArbitrationLimit::by_default(algorithm.witness_kind, algorithm.arbitration_timeout_s);
         Testbed {
+            limit,
             algorithm,
             error,
             monitors,
@@ -175,7 +181,7 @@ impl Testbed {
     /// the outcome.
     pub(super) fn finish(&mut self) -> Result<Outcome, Error> {
         while self.is_contested() && !self.has_failed() {
-            self.run_while(super::DEFAULT_TIME_MAX_MS, Testbed::is_contested);
+            self.run_while(self.limit.total().0, Testbed::is_contested);
         }
         self.outcome.ended_ms = self.now_ms;
         match self.error.take() {
@@ -280,7 +286,11 @@ impl Testbed {
 
         if let Some(monitors) = &mut self.monitors {
             match monitors.start(id) {
-                Ok(()) => self.node(id).instance = Some(Instance::default()),
+                Ok(timeout_s) => {
+                    self.limit =
+                        ArbitrationLimit::by_default(self.algorithm.witness_kind, timeout_s);
+                    self.node(id).instance = Some(Instance::default());
+                }
                 Err(error) => self.error = Some(error),
             }
             return;

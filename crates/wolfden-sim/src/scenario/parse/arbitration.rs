@@ -8,7 +8,7 @@ use super::super::script::{Action, Condition, CustomWitness, Setup, StepKind, Wi
 use super::super::syntax_error::SyntaxError;
 use super::super::tokens::{SymbolTable, Tokens};
 use super::{ParseResult, setup};
-use crate::arbitration::{self, CallFault, Calls, DEFAULT_TIME_MAX_MS, Entry, MAX_DRIFT_PPM};
+use crate::arbitration::{self, CallFault, Calls, Entry, MAX_DRIFT_PPM};
 use crate::fault::Fault;
 
 /// Parses a `witness` line, and registers the name as a resource and a quorum device. A witness
@@ -28,8 +28,7 @@ pub(super) fn parse_witness(tokens: &mut Tokens, symbols: &mut SymbolTable) -> P
     } else {
         WitnessMode::Fenced
     };
-    let time_max =
-        if tokens.accept("within") { tokens.duration()? } else { Millis(DEFAULT_TIME_MAX_MS) };
+    let time_max = if tokens.accept("within") { Some(tokens.duration()?) } else { None };
 
     let mut values = Vec::new();
     if tokens.accept("set") {

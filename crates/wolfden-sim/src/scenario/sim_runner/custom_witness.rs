@@ -5,7 +5,10 @@
 //! violation.
 
 use wolfden_api::Operation;
+use wolfden_api::object::Object;
+use wolfden_api::registry::{Batch, Value};
 use wolfden_engine::quorum::HYBRID_SIZE;
+use wolfden_engine::state::policy::arbitration_limits;
 
 use super::error::{Mismatch, SimError};
 use super::{DEVICE_GROUP, SETUP_TIMEOUT, SimRunner};
@@ -69,7 +72,7 @@ impl SimRunner {
 
         let algorithm = witness.algorithm.clone().ok_or(SimError::NoLoader)?;
         let type_name = algorithm.type_name.clone();
-        let kind = algorithm.witness_kind;
+        let (kind, timeout_s) = (algorithm.witness_kind, algorithm.arbitration_timeout_s);
         let id = self.world()?.next_guid();
 
         self.world()?.add_custom_witness(&witness.name, id, algorithm, witness.time_max);
@@ -102,6 +105,12 @@ impl SimRunner {
             separate_monitor: false,
         };
         self.submit_setup(create, None)?;
+        // A node records the type's answer in the same way.
+        if timeout_s > 0 {
+            let batch = Batch::at(Object::Resource(id).key())
+                .set_value(arbitration_limits::VALUE, Value::dword(timeout_s));
+            self.submit_setup(Operation::Registry { batch }, None)?;
+        }
 
         self.submit_setup(
             Operation::OnlineResource { resource: id.into(), options: Default::default() },
