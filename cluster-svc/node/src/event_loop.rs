@@ -653,8 +653,11 @@ impl Node {
             Effect::Reply { ticket, result } => self.reply(ticket, result),
             Effect::Read { ticket, is_current } => self.complete_read(ticket, is_current),
             Effect::Snapshot { index, state } => self.encode_snapshot(index, state),
-            Effect::WitnessTake { round, resource, voter, may_create } => {
-                let location = Location::read(&self.parts.engine.state().hive, resource);
+            Effect::WitnessTake { round, resource: _, voter, may_create } => {
+                // If the voter was replaced since, the engine has abandoned this round.
+                let Some(location) = Location::of_voter(self.parts.engine.state(), voter) else {
+                    return;
+                };
                 self.parts.witness.acquire(AcquireRequest { round, location, voter, may_create });
             }
             Effect::WitnessPersist { epoch, n, writes } => {
@@ -674,7 +677,7 @@ impl Node {
                     stamp,
                     lacks_majority: false,
                 };
-                let location = Location::read(&engine.state().hive, resource);
+                let Some(location) = Location::of_voter(engine.state(), voter) else { return };
                 self.parts.witness.poll(PollRequest {
                     resource,
                     location,

@@ -238,7 +238,7 @@ impl Node {
         let Some(watch) = &mut self.storage.witness else { return };
 
         let config = self.parts.witness.config().clone();
-        let location = Location::read(&state.hive, witness.resource);
+        let location = Location::new(&state.hive, witness.resource, &witness.location);
         let voter = witness.voter;
         let host = witness.host.map(|host| host.node);
         watch.probed_host = host;

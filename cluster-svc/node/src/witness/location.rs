@@ -1,7 +1,7 @@
 //! The witness store's location: on the device of the quorum resource, in the folder that
 //! `Quorum\Path` names.
 //!
-//! The node's task reads the cluster registry without touching a device; the folder is resolved
+//! The node's task reads the cluster's state without touching a device; the folder is resolved
 //! later, on the thread that may block.
 
 use std::path::{Component, Path, PathBuf};
@@ -10,6 +10,8 @@ use clusreg::Hive;
 use clusres::storage::device::{self, DiskSelector};
 use wolfden_api::Guid;
 use wolfden_api::built_in_types::Class;
+use wolfden_engine::replica::VoterId;
+use wolfden_engine::state::{ClusterState, WitnessLocation};
 
 use super::cloud_settings::CloudSettings;
 
@@ -45,10 +47,21 @@ pub(crate) enum Location {
 }
 
 impl Location {
-    /// Reads the location for this quorum resource from the registry.
-    pub(crate) fn read(hive: &Hive, resource: Guid) -> Location {
-        CloudSettings::read(hive, resource)
-            .map_or_else(|| Location::Folder(DeviceSpec::read(hive, resource)), Location::Cloud)
+    /// The location of a quorum resource's witness. Only the resource's type and a cloud witness's key
+    /// come from the registry, whose other values may already describe a successor.
+    pub(crate) fn new(hive: &Hive, resource: Guid, location: &WitnessLocation) -> Location {
+        let Some(mut cloud) = CloudSettings::read(hive, resource) else {
+            return Location::Folder(DeviceSpec::new(hive, resource, location));
+        };
+        cloud.account_name = location.property("AccountName").to_owned();
+        cloud.endpoint = location.property("EndPointInfo").to_owned();
+        Location::Cloud(cloud)
+    }
+
+    /// The location of the cluster's witness; `None` unless it has this voter id.
+    pub(crate) fn of_voter(state: &ClusterState, voter: VoterId) -> Option<Location> {
+        let witness = state.quorum.witness.as_ref().filter(|witness| witness.voter == voter)?;
+        Some(Location::new(&state.hive, witness.resource, &witness.location))
     }
 }
 
@@ -68,11 +81,9 @@ enum DeviceKind {
 }
 
 impl DeviceSpec {
-    /// Reads the location for this quorum resource from the registry.
-    pub(crate) fn read(hive: &Hive, resource: Guid) -> DeviceSpec {
-        let parameters = format!("Resources\\{resource}\\Parameters");
-        let text = |name| hive.sz(&parameters, name).unwrap_or_default();
-        let number = |name| hive.dword(&parameters, name).unwrap_or_default();
+    pub(super) fn new(hive: &Hive, resource: Guid, location: &WitnessLocation) -> DeviceSpec {
+        let text = |name| location.property(name).to_owned();
+        let number = |name| location.property(name).parse().unwrap_or_default();
         let type_name = hive.sz(&format!("Resources\\{resource}"), "Type").unwrap_or_default();
         let class = Class::of(&type_name);
 
@@ -83,7 +94,7 @@ impl DeviceSpec {
         } else {
             DeviceKind::Other
         };
-        DeviceSpec { resource, device, path: hive.sz("Quorum", "Path").unwrap_or_default() }
+        DeviceSpec { resource, device, path: location.folder.clone() }
     }
 
     /// The folder of the witness's store. The device has to be there, the folder need not.
@@ -148,7 +159,7 @@ mod tests {
         hive.apply(&batch, FileTime(1)).expect("valid batch");
         let batch = Batch::at("").create_key("Quorum").set_value("Path", Value::sz(path));
         hive.apply(&batch, FileTime(2)).expect("valid batch");
-        DeviceSpec::read(&hive, ID).folder(shared)
+        DeviceSpec::new(&hive, ID, &WitnessLocation::read(&hive, ID)).folder(shared)
     }
 
     #[test]

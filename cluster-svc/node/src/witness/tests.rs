@@ -19,6 +19,12 @@ struct TestNode {
     run_dir: tempfile::TempDir,
 }
 
+/// The device of a quorum resource of a custom type.
+fn device_spec() -> DeviceSpec {
+    let hive = Hive::new();
+    DeviceSpec::new(&hive, Guid(1), &wolfden_engine::state::WitnessLocation::read(&hive, Guid(1)))
+}
+
 impl TestNode {
     fn new(node: u32, shared: &Path) -> TestNode {
         let run_dir = tempfile::tempdir().expect("temp dir");
@@ -39,7 +45,7 @@ impl TestNode {
 
     fn request_acquire(&mut self, may_create: bool) {
         self.rounds += 1;
-        let location = Location::read(&Hive::new(), Guid(1));
+        let location = Location::Folder(device_spec());
         self.witness.acquire(AcquireRequest {
             round: self.rounds,
             location,
@@ -49,7 +55,7 @@ impl TestNode {
     }
 
     fn poll(&mut self, voter: VoterId, request: Option<DeviceRecord>) -> Option<DeviceRecords> {
-        let location = Location::read(&Hive::new(), Guid(1));
+        let location = Location::Folder(device_spec());
         self.witness.poll(PollRequest {
             resource: Guid(1),
             location,
@@ -383,7 +389,7 @@ fn a_grace_request_that_cannot_be_read_ends_the_hosting() {
     let shared = tempfile::tempdir().expect("temp dir");
     let mut host = TestNode::new(1, shared.path());
     let (epoch, _) = host.expect_acquired(true);
-    let folder = DeviceSpec::read(&Hive::new(), Guid(1)).folder(shared.path()).expect("the folder");
+    let folder = device_spec().folder(shared.path()).expect("the folder");
     std::fs::write(folder.join("grace-2-7.json"), "{").expect("written");
     host.witness.check(epoch, device_record(1, 5));
     assert!(host.expect_lost(epoch).contains("grace-2-7.json is damaged"));

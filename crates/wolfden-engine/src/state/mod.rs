@@ -67,6 +67,7 @@ pub use nodes::network::{
 pub use nodes::network_health::{InterfaceState, LostLink, NetworkState};
 pub use nodes::quorum::{Quorum, WitnessHost, WitnessState};
 pub use nodes::replacement::{JoinClaim, WAIT_SECONDS_FACT};
+pub use nodes::witness_location::WitnessLocation;
 pub use policy::affinity::RULE_TYPES;
 pub use policy::fault_domains::parse_fault_domain;
 pub use policy::group_start_order::ProviderWait;

@@ -2,6 +2,7 @@
 
 use wolfden_api::codes::win32::*;
 use wolfden_api::object::Object;
+use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{Guid, Operation, Witness};
 use wolfden_engine::quorum::{LEGACY_SIZE, Model};
 use wolfden_engine::replica::VoterId;
@@ -74,7 +75,7 @@ fn log_size_and_path_select_the_model_and_are_stored() {
     for (kind, size, path, model, stored_path) in [
         (Witness::Disk, 65_536, "", Model::NodeAndDiskMajority, "MSCS"),
         (Witness::Disk, LEGACY_SIZE, "Logs", Model::DiskOnly, "Logs"),
-        (Witness::Disk, 65_536, "", Model::DiskOnly, "MSCS"),
+        (Witness::Disk, 65_536, "Logs", Model::DiskOnly, "Logs"),
         (Witness::FileShare, 65_536, "", Model::NodeAndFileShareMajority, "MSCS"),
         (Witness::Disk, 0, "", Model::NodeMajority, ""),
     ] {
@@ -197,4 +198,45 @@ fn group_of_the_quorum_resource_is_never_kept_offline_or_isolated() {
 
     cluster.set_properties(&Object::Group(WEB), &[("ResiliencyPeriod", 60)]);
     assert_eq!(cluster.state.resilience_period(&cluster.state.groups[&WEB]).0, 0);
+}
+
+fn set_parameter(resource: Guid, name: &str, value: &str) -> Operation {
+    let batch = Batch::at("").create_key(Object::Resource(resource).parameters_key());
+    Operation::Registry { batch: batch.set_value(name, Value::sz(value)) }
+}
+
+#[test]
+fn change_of_location_replaces_the_witness() {
+    let other_folder = set_quorum(A, Witness::Disk, HYBRID_SIZE, "Other");
+    for change in [set_parameter(A, "DiskPath", "elsewhere"), other_folder] {
+        let mut cluster = cluster();
+        run(&mut cluster, use_disk(A));
+        let old = witness(&cluster);
+        set_vote(&mut cluster, old.voter, true);
+        run(&mut cluster, set_parameter(A, "Comment", "no location"));
+        assert_eq!(witness(&cluster), old);
+
+        // The old voter stays where it is for as long as it has a vote.
+        run(&mut cluster, change);
+        assert_eq!(witness(&cluster), WitnessState { is_leaving: true, ..old.clone() });
+
+        set_vote(&mut cluster, old.voter, false);
+        let new = witness(&cluster);
+        assert!(new.voter != old.voter && new.location != old.location, "{new:?}");
+        assert_eq!((new.resource, new.is_leaving), (A, false));
+        assert!(cluster.state.groups[&cluster.state.resources[&A].group].is_core());
+    }
+}
+
+#[test]
+fn only_voter_cannot_change_its_location() {
+    let mut cluster = cluster();
+    run(&mut cluster, set_quorum(A, Witness::Disk, LEGACY_SIZE, ""));
+    let before = witness(&cluster);
+    let other_folder = set_quorum(A, Witness::Disk, LEGACY_SIZE, "Other");
+    for change in [set_parameter(A, "DiskPath", "elsewhere"), other_folder] {
+        let refusal = cluster.try_apply(change).expect_err("it has the only vote");
+        assert_eq!(refusal.code, ERROR_INVALID_OPERATION_ON_QUORUM);
+        assert_eq!(witness(&cluster), before);
+    }
 }

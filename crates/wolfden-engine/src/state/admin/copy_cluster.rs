@@ -98,6 +98,7 @@ impl ClusterCopy {
                 // A path that has become too long for the registry stays as it was.
                 let _ = state.try_write_hive(&batch, &effects);
             }
+            state.replace_moved_witness(&mut effects);
         }
     }
 }

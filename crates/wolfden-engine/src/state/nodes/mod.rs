@@ -14,6 +14,7 @@ pub(crate) mod network_health;
 pub(crate) mod quarantine;
 pub(crate) mod quorum;
 pub(crate) mod replacement;
+pub(crate) mod witness_location;
 
 use wolfden_api::codes::events::{EVENT_JOINING_NODE_QUARANTINED, EVENT_NODE_DOWN};
 use wolfden_api::codes::win32;

@@ -21,7 +21,7 @@ use crate::replica::{VoterId, Voters};
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
 use crate::state::model::cluster_state::{ClusterState, Node, NodeState, ResourceState};
-use crate::state::{Resource, limits};
+use crate::state::{Resource, WitnessLocation, limits};
 use crate::{ArbitrationStep, Change, Component, Lineage, Subject};
 
 /// Run-time state of quorum.
@@ -51,6 +51,8 @@ pub struct WitnessState {
     pub kind: Witness,
     /// Its store's voter id, valid for that store's lifetime.
     pub voter: VoterId,
+    /// Where that store is.
+    pub location: WitnessLocation,
     /// Its host, as agreed by the cluster.
     pub host: Option<WitnessHost>,
     /// The quorum changed; it leaves once it loses its vote.
@@ -219,7 +221,7 @@ impl ClusterState {
             if let Some((resource, kind)) = self.quorum.successor.take() {
                 self.add_witness(resource, kind);
             }
-            if retired.kind == Witness::Disk {
+            if retired.kind == Witness::Disk && !self.is_quorum_resource(retired.resource) {
                 self.move_disk_to_available_storage(retired.resource, effects);
             }
         }
@@ -229,8 +231,27 @@ impl ClusterState {
     fn add_witness(&mut self, resource: Guid, kind: Witness) {
         let voter = VoterId(self.next_voter);
         self.next_voter += 1;
+        let location = WitnessLocation::read(&self.hive, resource);
         self.quorum.witness =
-            Some(WitnessState { resource, kind, voter, host: None, is_leaving: false });
+            Some(WitnessState { resource, kind, voter, location, host: None, is_leaving: false });
+    }
+
+    /// The witness, if it is to stay but the registry describes another location for it.
+    pub(in crate::state) fn moved_witness(&self) -> Option<&WitnessState> {
+        self.quorum.witness.as_ref().filter(|witness| {
+            !witness.is_leaving
+                && witness.location != WitnessLocation::read(&self.hive, witness.resource)
+        })
+    }
+
+    /// Replaces a witness whose location has changed with a new voter on the same resource.
+    pub(in crate::state) fn replace_moved_witness(&mut self, effects: &mut Effects) {
+        let Some(&WitnessState { resource, kind, .. }) = self.moved_witness() else { return };
+        let name = self.resource_name(resource);
+        let text =
+            format!("The location of '{name}' has changed, so a new witness replaces the old one.");
+        effects.log(Level::Information, Component::Quorum, Some(Subject::Resource(name)), text);
+        self.replace_witness(Some((resource, kind)), effects);
     }
 
     /// Marks the current witness as leaving, to be replaced by `successor`.
@@ -303,6 +324,7 @@ impl ClusterState {
         if kind == Witness::Disk {
             self.move_disk_to_core_group(id, effects);
         }
+        self.write_quorum(&id.to_string(), size, path, effects);
         match &mut self.quorum.witness {
             Some(witness) if witness.resource == id && witness.kind == kind => {
                 witness.is_leaving = false;
@@ -311,7 +333,6 @@ impl ClusterState {
             Some(_) | None => self.replace_witness(Some((id, kind)), effects),
         }
         self.quorum.model = model;
-        self.write_quorum(&id.to_string(), size, path, effects);
 
         let text = format!("Quorum is {model} now, with '{name}' as the witness.");
         effects

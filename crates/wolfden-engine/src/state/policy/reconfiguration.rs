@@ -48,6 +48,7 @@ impl ClusterState {
             }
         }
 
+        self.replace_moved_witness(effects);
         if self.config.name != before.config.name {
             self.rename_core_network_name(effects);
         }

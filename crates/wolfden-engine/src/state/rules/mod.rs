@@ -104,6 +104,7 @@ impl ClusterState {
 
     fn check_rules(&self, before: &ClusterState, changed: &[Object]) -> Verdict {
         self.check_invariants(Some(before), changed)?;
+        quorum::only_voter_stays_in_place(self, before)?;
         for object in changed {
             if let Object::Resource(id) = object
                 && let Some(resource) = self.resources.get(id)

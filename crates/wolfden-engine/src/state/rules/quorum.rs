@@ -64,6 +64,18 @@ pub(super) fn only_voter_stays_online(state: &ClusterState) -> Verdict {
     }
 }
 
+/// With Disk Only, the disk has the only vote and the authoritative database.
+pub(super) fn only_voter_stays_in_place(state: &ClusterState, before: &ClusterState) -> Verdict {
+    let is_only_voter = [before, state].iter().all(|state| !state.quorum.model.has_node_votes());
+    match state.quorum_resource() {
+        Some(disk) if is_only_voter && state.moved_witness().is_some() => {
+            let problem = "change its location while it has the only vote";
+            Err(refusal(disk, win32::ERROR_INVALID_OPERATION_ON_QUORUM, problem))
+        }
+        _ => Ok(()),
+    }
+}
+
 fn witnesses(state: &ClusterState) -> impl Iterator<Item = &Resource> {
     let successor = state.quorum.successor.and_then(|(id, _)| state.resources.get(&id));
     state.quorum_resource().into_iter().chain(successor)
