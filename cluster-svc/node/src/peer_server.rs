@@ -15,8 +15,7 @@ use tokio::sync::mpsc;
 use wolfden_api::codes::win32;
 use wolfden_api::{NodeId, RequestError};
 use wolfden_engine::Lineage;
-use wolfden_engine::replica::VoterId;
-use wolfden_engine::state::{ClusterState, CommandOutput, JoinClaim, NodeCommand};
+use wolfden_engine::state::{ClusterState, CommandOutput, JoinClaim, NodeCommand, NodeState};
 
 use crate::event_loop::Input;
 use crate::event_loop::node_handle::NodeHandle;
@@ -26,7 +25,7 @@ use crate::net::join::{check_address, check_node_name, is_long_wait};
 use crate::net::listener::{NODES, accept_authenticated, send_response};
 use crate::net::peers::{ConnectionGuard, PeerContext};
 use crate::net::start_request::{StartMode, StartOutcome, StartRequest};
-use crate::net::wire::{self, Frame, HandshakeRequest, HandshakeResponse, Hello};
+use crate::net::wire::{self, Expulsion, Frame, HandshakeRequest, HandshakeResponse, Hello};
 use crate::security::secret_rotation;
 use crate::security::tls::Connection;
 use crate::store::identity::{Identity, Membership};
@@ -109,18 +108,18 @@ async fn serve_member(
     inbox: mpsc::Sender<Input>,
     handle: NodeHandle,
 ) -> io::Result<()> {
-    let Hello { from, voter, lineage, .. } = hello;
+    let from = hello.from;
     let local_ip = stream.local_addr.ip();
     let accepted = accept_hello(&hello, &context);
-    let expelled = handle.read(move |engine, _| {
-        expulsion_reason(engine.state(), engine.config().lineage, from, voter, lineage)
-    });
+    let caller = hello.clone();
+    let expelled =
+        handle.read(move |engine, _| expulsion(engine.state(), engine.config().lineage, &caller));
     // A replaced machine is notified even though its successor is connected under its node id.
     if matches!(accepted, Ok(_) | Err(HelloError::OtherIncarnationConnected(_)))
-        && let Ok(Some(reason)) = expelled.await
+        && let Ok(Some(expulsion)) = expelled.await
     {
-        send_response(stream, &HandshakeResponse::Expelled(reason.clone())).await?;
-        return Err(io::Error::other(format!("refused node {from}: {reason}")));
+        send_response(stream, &HandshakeResponse::Expelled(expulsion.clone())).await?;
+        return Err(io::Error::other(format!("refused node {from}: {}", expulsion.reason)));
     }
 
     let _guard = match accepted {
@@ -140,7 +139,7 @@ async fn serve_member(
         &HandshakeResponse::Welcome { incarnation: context.identity.incarnation },
     )
     .await?;
-    if inbox.send(Input::PeerConnected { from, address: hello.address }).await.is_err() {
+    if inbox.send(Input::PeerConnected { from, address: hello.address.clone() }).await.is_err() {
         return Ok(());
     }
 
@@ -161,6 +160,24 @@ async fn serve_member(
         let Some(frame) = frame else { return Ok(()) };
         if context.table.link(from, local_ip).incoming_cut {
             continue;
+        }
+
+        // The caller may be evicted while it is connected. Until this node can tell, its engine must not
+        // invite the caller to rejoin.
+        let own_lineage = context.identity.lineage;
+        if hello.lineage < own_lineage {
+            let caller = hello.clone();
+            let standing = handle.read(move |engine, _| {
+                let state = engine.state();
+                (state.quorum.lineage == own_lineage)
+                    .then(|| expulsion(state, own_lineage, &caller))
+            });
+            match standing.await {
+                Ok(Some(None)) => {}
+                // It is told when it connects again.
+                Ok(Some(Some(Expulsion { reason, .. }))) => return Err(io::Error::other(reason)),
+                Ok(None) | Err(_) => continue,
+            }
         }
 
         let input = match frame {
@@ -207,15 +224,18 @@ fn accept_hello(hello: &Hello, context: &PeerContext) -> Result<ConnectionGuard,
 ///
 /// An unknown node may have joined a moment ago, in a log entry that this node has not seen. But
 /// voter ids only grow and are never reused: an id that was already assigned and belongs to no node
-/// is a former member's. A node of another lineage is left to the engines.
-fn expulsion_reason(
-    state: &ClusterState,
-    own_lineage: Lineage,
-    from: NodeId,
-    voter: VoterId,
-    lineage: Lineage,
-) -> Option<String> {
-    if lineage != own_lineage || voter.0 >= state.next_voter {
+/// is a former member's.
+///
+/// Ids mean nothing across lineages, so a node of an older one is recognised by its name. If it is
+/// still a member, the engines make it rejoin.
+fn expulsion(state: &ClusterState, own_lineage: Lineage, hello: &Hello) -> Option<Expulsion> {
+    let Hello { from, name, voter, lineage, .. } = hello;
+    let is_superseded = *lineage < own_lineage;
+    let is_certain = match is_superseded {
+        true => state.quorum.lineage == own_lineage,
+        false => *lineage == own_lineage && voter.0 < state.next_voter,
+    };
+    if !is_certain {
         return None;
     }
 
@@ -232,14 +252,28 @@ fn expulsion_reason(
         false => "to become a member again start it with --rebuild --join ADDRESS of a member",
     };
 
-    match state.nodes.get(&from) {
-        None => Some(format!("node {from} was evicted from this cluster; {remedy}")),
-        Some(node) if node.voter.0 > voter.0 => Some(format!(
+    let member = match is_superseded {
+        true => state.nodes.values().find(|node| wolfden_api::names::same(&node.config.name, name)),
+        false => state.nodes.get(from),
+    };
+    let has_other_store = |node: &wolfden_engine::state::Node| match is_superseded {
+        // A force marks the other nodes as down, so one that is up has a store of this lineage.
+        true => node.id != *from || node.state == NodeState::Up,
+        false => node.voter > *voter,
+    };
+    let reason = match member {
+        None if is_superseded => format!(
+            "quorum was forced elsewhere, and that cluster has evicted '{name}' or has never had it; \
+             {remedy}"
+        ),
+        None => format!("node {from} was evicted from this cluster; {remedy}"),
+        Some(node) if has_other_store(node) => format!(
             "node {from} was replaced, or joined again with another store since; stop this one, or \
              {remedy}"
-        )),
-        Some(_) => None,
-    }
+        ),
+        Some(_) => return None,
+    };
+    Some(Expulsion { reason, is_superseded })
 }
 
 /// A running service's answer to a start request.
@@ -349,12 +383,14 @@ mod tests {
     use super::*;
     use crate::net::peers::tests::test_context;
     use wolfden_api::Guid;
+    use wolfden_engine::replica::VoterId;
 
     #[test]
     fn hello_is_accepted_only_from_members_of_this_cluster() {
         let good = Hello {
             cluster: Guid(7),
             from: NodeId(2),
+            name: "n2".into(),
             incarnation: 5,
             address: "127.0.0.1:2".into(),
             to: NodeId(1),

@@ -538,6 +538,7 @@ impl Engine {
                     arbiter.on_witness_taken(env, round, epoch, *stored, previous_heartbeat)
                 });
             }
+            Event::Expelled => self.membership.on_expelled(),
             Event::WitnessRefused { round, reason, text } => {
                 self.with_arbiter(|arbiter, env| {
                     arbiter.on_witness_refused(env, round, reason, &text)

@@ -35,6 +35,9 @@ pub enum WitnessRefusal {
 pub enum Event {
     /// Time has passed. The driver sends this no later than `Engine::next_deadline`.
     Tick,
+    /// A newer lineage has evicted this node. It terminates its resources and stays out, but still
+    /// answers reads.
+    Expelled,
     /// A client of this node wants a change. Answered by exactly one [`Effect::Reply`] with the
     /// same `ticket`.
     Client {

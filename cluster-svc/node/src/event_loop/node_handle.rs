@@ -320,7 +320,7 @@ impl NodeHandle {
     /// state.
     #[must_use]
     pub fn expelled(&self) -> Option<String> {
-        self.inner.peers.expelled()
+        self.inner.peers.expelled().map(|expulsion| expulsion.reason)
     }
 
     /// Cuts or restores each direction of the link to a node. If `at` is given, only traffic

@@ -3,9 +3,10 @@
 
 use wolfden_api::NodeId;
 use wolfden_engine::state::NodeState;
-use wolfden_engine::{Lineage, Notice};
+use wolfden_engine::{Event, Lineage, Notice};
 
 use super::{Node, Phase, Rejoin};
+use crate::net::wire::Expulsion;
 
 /// The id of the event that Windows logs on a node that is not a member of its cluster.
 const NM_EVENT_NODE_NOT_MEMBER: u32 = 1093;
@@ -61,13 +62,19 @@ impl Node {
         }
     }
 
-    /// Emits a notice, once, if this node has been expelled.
+    /// Emits a notice, once, if this node has been expelled. A node that has missed a forced quorum
+    /// also stops its resources; any other has no lease.
     pub(super) fn report_expulsion(&mut self) {
         if self.has_reported_expulsion {
             return;
         }
-        let Some(reason) = self.parts.peer_table.expelled() else { return };
+        let Some(Expulsion { reason, is_superseded }) = self.parts.peer_table.expelled() else {
+            return;
+        };
         self.has_reported_expulsion = true;
+        if is_superseded {
+            self.step(Event::Expelled);
+        }
 
         let name = self.parts.metadata.name.clone();
         let cluster = self.parts.engine.state().config.name.clone();

@@ -205,6 +205,7 @@ pub(super) async fn connect(
     let hello = HandshakeRequest::Hello(Hello {
         cluster: identity.cluster_id(),
         from: identity.node,
+        name: identity.name.clone(),
         incarnation: identity.incarnation,
         address: identity.address.clone(),
         to,
@@ -225,9 +226,9 @@ pub(super) async fn connect(
         HandshakeResponse::Refused { reason, .. } => {
             Err(io::Error::other(format!("it refused: {reason}")))
         }
-        HandshakeResponse::Expelled(reason) => {
-            context.table.set_expelled(reason.clone());
-            Err(io::Error::other(format!("it refused: {reason}")))
+        HandshakeResponse::Expelled(expulsion) => {
+            context.table.set_expelled(expulsion.clone());
+            Err(io::Error::other(format!("it refused: {}", expulsion.reason)))
         }
         HandshakeResponse::ClusterStopped => {
             context.table.set_cluster_stopped();

@@ -136,7 +136,7 @@ pub async fn join(sponsors: &[String], request: JoinRequest<'_>) -> Result<Membe
                     }
                     Ok(
                         HandshakeResponse::Refused { reason, is_temporary: true }
-                        | HandshakeResponse::Expelled(reason),
+                        | HandshakeResponse::Expelled(super::wire::Expulsion { reason, .. }),
                     ) => reason,
                     Ok(
                         HandshakeResponse::Welcome { .. }

@@ -24,6 +24,7 @@ use wolfden_engine::state::{ClusterState, Network};
 
 use super::dialer::Dialer;
 use super::peer_addresses::PeerAddresses;
+use super::wire::Expulsion;
 use super::wire::{self, Frame, Gossip};
 use crate::log::LogWriter;
 use crate::security::secret_rotation::Secrets;
@@ -67,7 +68,7 @@ pub struct LinkFaults {
 pub struct PeerTable {
     entries: Mutex<BTreeMap<NodeId, Entry>>,
     /// The reason that a member gave for expelling this node.
-    expelled: Mutex<Option<String>>,
+    expelled: Mutex<Option<Expulsion>>,
     /// This node's addresses whose cables a lab has pulled.
     unplugged: Mutex<BTreeSet<IpAddr>>,
     /// A member has reported that this incarnation stopped with the cluster.
@@ -155,7 +156,7 @@ impl PeerTable {
     }
 
     /// Why this node is no member any more, when a member has said so.
-    pub(crate) fn expelled(&self) -> Option<String> {
+    pub(crate) fn expelled(&self) -> Option<Expulsion> {
         self.expelled.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
@@ -175,8 +176,8 @@ impl PeerTable {
         cut.map(|(node, entry)| (*node, entry.link)).collect()
     }
 
-    pub(super) fn set_expelled(&self, reason: String) {
-        self.expelled.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(reason);
+    pub(super) fn set_expelled(&self, expulsion: Expulsion) {
+        self.expelled.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(expulsion);
     }
 
     /// The faults that apply to traffic with a node through this local address.

@@ -60,6 +60,8 @@ pub struct Hello {
     pub cluster: Guid,
     /// The sender.
     pub from: NodeId,
+    /// Its name, because another lineage may have given its id to another node.
+    pub name: String,
     /// The incarnation of its service.
     pub incarnation: u64,
     /// Where it listens itself.
@@ -70,6 +72,15 @@ pub struct Hello {
     pub voter: VoterId,
     /// The lineage of its store.
     pub lineage: Lineage,
+}
+
+/// Why a node is no longer a member.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Expulsion {
+    /// Also says what to do.
+    pub reason: String,
+    /// The node has missed a forced quorum, so it may have a quorum of its own.
+    pub is_superseded: bool,
 }
 
 /// The answer to the first message.
@@ -89,8 +100,8 @@ pub enum HandshakeResponse {
     },
     /// The join was accepted.
     Joined(Membership),
-    /// The caller is no longer a member; retrying does not help. The text says what to do.
-    Expelled(String),
+    /// The caller is no longer a member; retrying does not help.
+    Expelled(Expulsion),
     /// The answer to a request to start.
     Start {
         /// The name of the listener's node.

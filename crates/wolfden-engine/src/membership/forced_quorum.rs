@@ -36,10 +36,9 @@ pub(crate) struct LineageStatus {
 /// State of a node that must rejoin: its lineage was superseded, or its store was rolled back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Rejoining {
-    /// The lineage that has quorum now.
-    lineage: Lineage,
-    /// The node that reported it.
-    via: NodeId,
+    /// The lineage that has quorum now, and the node that reported it. `None` if that lineage has
+    /// evicted this node, which then stays out.
+    target: Option<(Lineage, NodeId)>,
     /// `Effect::Rejoin` has been emitted.
     is_driver_notified: bool,
 }
@@ -70,13 +69,19 @@ impl LineageStatus {
         out: &mut Outbox,
     ) {
         if self.rejoining.is_none() {
-            self.rejoining = Some(Rejoining { lineage, via, is_driver_notified: false });
+            self.rejoining =
+                Some(Rejoining { target: Some((lineage, via)), is_driver_notified: false });
             let name = cx.state().node_name(via);
             let own_lineage = cx.config().lineage;
             let detail =
                 format!("'{name}' belongs to lineage {lineage}, this node to {own_lineage}");
             out.notice(cx.event_notice::<TWO_PARTITIONS_HAVE_QUORUM>(&[&detail]));
         }
+    }
+
+    /// Gives up everything as for a rejoin, but stays out.
+    pub(super) fn on_expelled(&mut self) {
+        self.rejoining.get_or_insert(Rejoining { target: None, is_driver_notified: false });
     }
 
     /// Starts rejoining because `via` has seen this store at a later position. Returns false if
@@ -92,7 +97,7 @@ impl LineageStatus {
         }
 
         self.rejoining =
-            Some(Rejoining { lineage: cx.config().lineage, via, is_driver_notified: false });
+            Some(Rejoining { target: Some((cx.config().lineage, via)), is_driver_notified: false });
         let name = cx.state().node_name(via);
         let error = format!("'{name}' has seen it at a later log position");
         out.notice(cx.event_notice::<CS_EVENT_INCONSISTENCY_HALT>(&[&error]));
@@ -106,9 +111,9 @@ impl LineageStatus {
 
     /// Emits `Effect::Rejoin`. Nothing may be running any more.
     pub(super) fn rejoin(&mut self, out: &mut Outbox) {
-        if let Some(Rejoining { lineage, via, is_driver_notified }) = &mut self.rejoining {
+        if let Some(Rejoining { target, is_driver_notified }) = &mut self.rejoining {
             *is_driver_notified = true;
-            out.push(Effect::Rejoin { lineage: *lineage, via: *via });
+            out.extend(target.map(|(lineage, via)| Effect::Rejoin { lineage, via }));
         }
     }
 

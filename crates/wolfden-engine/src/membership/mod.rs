@@ -694,6 +694,10 @@ impl Membership {
         self.lineage.update(cx, self.local.may_run(), replicas, requests);
     }
 
+    pub(crate) fn on_expelled(&mut self) {
+        self.lineage.on_expelled();
+    }
+
     pub(crate) fn rejoin(&mut self, out: &mut Outbox) {
         self.lineage.rejoin(out);
     }
