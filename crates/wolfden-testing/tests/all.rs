@@ -4,6 +4,7 @@ mod answers_and_providers;
 mod arbitration;
 mod arbitration_checker;
 mod arbitration_search;
+mod arbitration_time_limit;
 mod c_libraries;
 mod cluster_api;
 mod forbidden_calls;

@@ -1,9 +1,11 @@
 //! How long a node may arbitrate for the quorum resource (reference 7.4, 7.5).
 
 use wolfden_api::object::Object;
-use wolfden_api::{Millis, Witness};
+use wolfden_api::rpc::Kind;
+use wolfden_api::{Millis, WindowsVersion, Witness};
 
 use crate::state::ClusterState;
+use crate::state::properties;
 use crate::state::properties::common::cluster::QUORUM_ARBITRATION_TIME_MAX;
 
 /// The value of a resource's key in which its owner stores the answer to
@@ -12,8 +14,6 @@ pub const VALUE: &str = "ArbitrationTimeout";
 
 /// The length of the death timer in the published logs of Windows.
 const DEFAULT_DEATH_TIMEOUT: Millis = Millis::seconds(90);
-/// The default of `QuorumArbitrationTimeMax`.
-const DEFAULT_TIME_MAX: Millis = Millis::seconds(20);
 /// The default of `ArbitrationDelay`, in seconds.
 const DEFAULT_DELAY_S: u32 = 6;
 
@@ -35,7 +35,14 @@ impl ArbitrationLimit {
     pub fn by_default(kind: Witness, reported_s: u32) -> ArbitrationLimit {
         let delay_s = if kind == Witness::Disk { 0 } else { DEFAULT_DELAY_S };
         let reported = (reported_s > 0).then(|| Millis::seconds(reported_s.into()));
-        ArbitrationLimit::new(reported, DEFAULT_TIME_MAX, Millis::seconds(delay_s.into()))
+        let time_max_s = properties::find(Kind::Cluster, QUORUM_ARBITRATION_TIME_MAX)
+            .and_then(|property| property.default_in(WindowsVersion::default()))
+            .expect("the table has a default");
+        ArbitrationLimit::new(
+            reported,
+            Millis::seconds(time_max_s),
+            Millis::seconds(delay_s.into()),
+        )
     }
 
     fn new(reported: Option<Millis>, time_max: Millis, delay: Millis) -> ArbitrationLimit {
