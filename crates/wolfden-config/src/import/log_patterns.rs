@@ -89,6 +89,7 @@ const WOLFDEN: Table = &[
     ("The cluster cannot be formed: ", Occurs(Occurrence::NOT_FORMED)),
     ("This node lacks the latest configuration", Occurs(Occurrence::WITNESS_NEWER)),
     ("The witness's store cannot be opened", Occurs(Occurrence::WITNESS_FAILED)),
+    ("This node cannot use the witness to form", Occurs(Occurrence::WITNESS_FAILED)),
 ];
 
 /// The Cluster service and the Resource Monitor of Windows.

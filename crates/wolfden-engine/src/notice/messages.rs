@@ -73,7 +73,7 @@ const TABLE: &[Message] = &[
     // The same sentence as for a disk, which has no event.
     row(events::RES_FSW_ARBITRATEFAILURE, Warning, Quorum, None, "{detail}"),
     row(events::SERVICE_NETFT_ROUTE_INITIAL_FAILURE, Critical, Node, NODE, "Node '{node}' failed to join the cluster: {detail}."),
-    row(events::SERVICE_FORM_WITNESS_FAILED, Error, Quorum, None, "The witness's store cannot be opened: {detail}."),
+    row(events::SERVICE_FORM_WITNESS_FAILED, Error, Quorum, None, "This node cannot use the witness to form a cluster: {detail}."),
     row(events::CLUSSVC_TCP_RECONNECT_CONNECTION_REESTABLISHED, Information, Node, PEER, "Node \
         '{node}' lost communication with '{peer}' for {detail} ms; communication has been \
         restored."),
