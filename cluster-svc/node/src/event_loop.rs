@@ -40,7 +40,7 @@ use resmon::protocol::CONTROL_AS_USER;
 use tokio::sync::{mpsc, watch};
 use wolfden_api::call::{EntryPoint, Status};
 use wolfden_api::{Guid, NodeId, Time};
-use wolfden_engine::{DeviceRecord, Effect, Engine, Event, Lineage, Notice};
+use wolfden_engine::{DeviceRecord, Effect, Engine, Event, Notice};
 
 use crate::clock::Clock;
 use crate::log::LogWriter;
@@ -58,7 +58,7 @@ use crate::net::wire::Gossip;
 use crate::security::secret_rotation::Secrets;
 use crate::security::tls::Tls;
 use crate::store::Store;
-use crate::store::identity::Identity;
+use crate::store::identity::{Identity, Membership};
 use crate::wine::session::WineEvent;
 use crate::witness::{AcquireRequest, Location, PollRequest, Witness, WitnessOutput};
 pub(super) use apply_thread::ApplyThread;
@@ -92,8 +92,8 @@ pub enum NodeExit {
     ClusterStopped(Vec<u64>),
     /// The node was asked to start again in this mode.
     Restart(StartMode),
-    /// Its store's lineage was superseded (event 5396). Everything that ran was terminated; the
-    /// node must rejoin with an empty store.
+    /// Its store was superseded (event 5396) or rolled back, and the cluster has admitted the node
+    /// again. It must restart with an empty store.
     Rejoin(Box<Rejoin>),
 }
 
@@ -121,10 +121,7 @@ pub enum NodeError {
 /// What a node needs to rejoin.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rejoin {
-    /// The lineage that has quorum now.
-    pub lineage: Lineage,
-    /// Where its nodes may listen, the most promising one first.
-    pub sponsors: Vec<String>,
+    pub membership: Membership,
     /// Links that are cut at the moment; only in a lab.
     pub links: Vec<(NodeId, LinkFaults)>,
 }
@@ -209,10 +206,10 @@ pub(super) struct Node {
     arbitrating: BTreeSet<Guid>,
     /// Resources whose library was asked for its characteristics.
     characteristics_requested: BTreeSet<Guid>,
-    /// How the task ends, unless the node rejoins or fails.
+    /// How the task ends, unless the node fails.
     exit: NodeExit,
-    /// Where to join again once everything has ended.
-    rejoin: Option<Rejoin>,
+    /// The latest task that has asked the other nodes to admit this one again.
+    rejoin_request: Option<tokio::task::AbortHandle>,
     /// The notice that this node was expelled has been emitted.
     has_reported_expulsion: bool,
     /// Why the node must abort without an orderly shutdown.
@@ -259,7 +256,7 @@ impl Node {
             arbitrating: BTreeSet::new(),
             characteristics_requested: BTreeSet::new(),
             exit: NodeExit::Stopped,
-            rejoin: None,
+            rejoin_request: None,
             has_reported_expulsion: false,
             fatal_error: None,
             stop_reason: None,
@@ -286,7 +283,7 @@ impl Node {
 
         // A node that rejoins is about to replace its store, and one that has applied nothing has
         // no registry.
-        if self.rejoin.is_none() && self.parts.engine.state().applied > 0 {
+        if self.rejoin_request.is_none() && self.parts.engine.state().applied > 0 {
             self.parts.store.export_registry(self.parts.engine.snapshot());
         }
         self.parts.store.close();
@@ -294,10 +291,7 @@ impl Node {
         if let Some(reason) = self.stop_reason {
             return Err(NodeError::StoppedByEngine { reason });
         }
-        match self.rejoin {
-            Some(rejoin) => Ok(NodeExit::Rejoin(Box::new(rejoin))),
-            None => Ok(self.exit),
-        }
+        Ok(self.exit)
     }
 
     /// Runs until shutdown is complete or a fatal error occurs. Each turn steps the engine if work
@@ -315,6 +309,14 @@ impl Node {
         let phase_timeout = tokio::time::sleep(Duration::MAX);
         let timer = tokio::time::sleep(Duration::MAX);
         tokio::pin!(phase_timeout, timer);
+
+        let mut forced_peer = self.parts.peer_table.forced_peer.subscribe();
+        // A handshake may have finished already.
+        forced_peer.mark_changed();
+        self.step(Event::Superseded {
+            lineage: self.parts.identity.reported_lineage,
+            reporter: None,
+        });
 
         let mut phase = self.phase;
         self.publish_changes();
@@ -370,6 +372,10 @@ impl Node {
                 }
                 Some(report) = reports.recv(), if self.parts.store.has_capacity() => {
                     self.handle_inputs(report, &mut reports).await;
+                }
+                Ok(()) = forced_peer.changed() => {
+                    let peer = forced_peer.borrow_and_update().clone();
+                    self.on_forced_peer(peer);
                 }
                 Some(event) = witness_events.recv() => self.on_witness_output(event),
                 () = self.parts.monitors.watchdog.exited() => {
@@ -465,6 +471,7 @@ impl Node {
                 self.update_crash_report();
             }
             Input::Address { node, address } => self.parts.peers.add_address(node, &address),
+            Input::RejoinAnswered(result) => self.on_rejoin_answered(result),
             Input::CablesChanged => self.check_cables(),
             Input::Peer { from, message } => self.step(Event::Peer { from, message }),
             Input::Storage(report) => self.on_storage_report(report),
@@ -687,7 +694,7 @@ impl Node {
                 });
             }
             Effect::WitnessEnd => self.parts.witness.release(),
-            Effect::Rejoin { lineage, via } => self.begin_rejoin(lineage, via),
+            Effect::Rejoin { lineage } => self.begin_rejoin(lineage),
             Effect::Notice(notice) => self.emit_notice(notice),
             Effect::Updated(update) => self.publish_update(&update),
             // Only simulated engines trace their states.

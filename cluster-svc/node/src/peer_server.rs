@@ -14,8 +14,8 @@ use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 use wolfden_api::codes::win32;
 use wolfden_api::{NodeId, RequestError};
-use wolfden_engine::Lineage;
-use wolfden_engine::state::{ClusterState, CommandOutput, JoinClaim, NodeCommand, NodeState};
+use wolfden_engine::replica::VoterId;
+use wolfden_engine::state::{ClusterState, CommandOutput, JoinClaim, NodeCommand};
 
 use crate::event_loop::Input;
 use crate::event_loop::node_handle::NodeHandle;
@@ -23,9 +23,9 @@ use crate::net::admission::Admitted;
 use crate::net::delay_line::DelayLine;
 use crate::net::join::{check_address, check_node_name, is_long_wait};
 use crate::net::listener::{NODES, accept_authenticated, send_response};
-use crate::net::peers::{ConnectionGuard, PeerContext};
+use crate::net::peers::{ConnectionGuard, ForcedPeer, PeerContext};
 use crate::net::start_request::{StartMode, StartOutcome, StartRequest};
-use crate::net::wire::{self, Expulsion, Frame, HandshakeRequest, HandshakeResponse, Hello};
+use crate::net::wire::{self, Frame, HandshakeRequest, HandshakeResponse, Hello};
 use crate::security::secret_rotation;
 use crate::security::tls::Connection;
 use crate::store::identity::{Identity, Membership};
@@ -66,6 +66,13 @@ async fn serve(
     }
 
     let result = match request {
+        // Node ids mean nothing across lineages, so the lineage is compared first.
+        HandshakeRequest::Hello(hello)
+            if hello.cluster == context.identity.cluster_id()
+                && hello.lineage != context.identity.lineage =>
+        {
+            answer_other_lineage(stream, hello, &context).await
+        }
         HandshakeRequest::Hello(hello) => serve_member(stream, hello, context, inbox, handle).await,
         HandshakeRequest::Join { name, address, claim, former_cluster } => {
             // A voter id from another cluster means nothing in this one.
@@ -75,7 +82,10 @@ async fn serve(
                 {
                     JoinClaim::Returning { voter: None }
                 }
-                JoinClaim::New | JoinClaim::Returning { .. } | JoinClaim::Replacing => claim,
+                JoinClaim::New
+                | JoinClaim::Returning { .. }
+                | JoinClaim::Replacing
+                | JoinClaim::Rejoining { .. } => claim,
             };
             let response = handle_join_request(&handle, &context, name, address, claim).await;
             send_response(stream, &response).await.map(drop)
@@ -98,6 +108,29 @@ async fn serve(
     }
 }
 
+/// Refuses the hello of another lineage. Whichever node has the older one learns that it was
+/// superseded.
+async fn answer_other_lineage(
+    stream: Connection,
+    hello: Hello,
+    context: &PeerContext,
+) -> io::Result<()> {
+    if context.table.is_cut(hello.from, stream.local_addr.ip()) {
+        return Ok(());
+    }
+
+    let lineage = context.table.superseded_by().unwrap_or(context.identity.newest_lineage());
+    let response = if hello.lineage < lineage {
+        HandshakeResponse::Superseded { name: context.identity.name.clone(), lineage }
+    } else {
+        let Hello { lineage, name, address, .. } = hello;
+        context.table.report_forced_peer(ForcedPeer { lineage, name, address });
+        let reason = "it has missed a forced quorum, and has to rejoin first".to_owned();
+        HandshakeResponse::Refused { reason, is_temporary: true }
+    };
+    send_response(stream, &response).await.map(drop)
+}
+
 /// Accepts or refuses a member's hello, and then forwards its messages to the node's task, applying
 /// any link faults that a lab has injected. Returns when the connection closes, its secret is
 /// revoked, or this node stops.
@@ -108,18 +141,16 @@ async fn serve_member(
     inbox: mpsc::Sender<Input>,
     handle: NodeHandle,
 ) -> io::Result<()> {
-    let from = hello.from;
+    let Hello { from, voter, .. } = hello;
     let local_ip = stream.local_addr.ip();
     let accepted = accept_hello(&hello, &context);
-    let caller = hello.clone();
-    let expelled =
-        handle.read(move |engine, _| expulsion(engine.state(), engine.config().lineage, &caller));
+    let expelled = handle.read(move |engine, _| expulsion_reason(engine.state(), from, voter));
     // A replaced machine is notified even though its successor is connected under its node id.
     if matches!(accepted, Ok(_) | Err(HelloError::OtherIncarnationConnected(_)))
-        && let Ok(Some(expulsion)) = expelled.await
+        && let Ok(Some(reason)) = expelled.await
     {
-        send_response(stream, &HandshakeResponse::Expelled(expulsion.clone())).await?;
-        return Err(io::Error::other(format!("refused node {from}: {}", expulsion.reason)));
+        send_response(stream, &HandshakeResponse::Expelled(reason.clone())).await?;
+        return Err(io::Error::other(format!("refused node {from}: {reason}")));
     }
 
     let _guard = match accepted {
@@ -139,7 +170,7 @@ async fn serve_member(
         &HandshakeResponse::Welcome { incarnation: context.identity.incarnation },
     )
     .await?;
-    if inbox.send(Input::PeerConnected { from, address: hello.address.clone() }).await.is_err() {
+    if inbox.send(Input::PeerConnected { from, address: hello.address }).await.is_err() {
         return Ok(());
     }
 
@@ -160,24 +191,6 @@ async fn serve_member(
         let Some(frame) = frame else { return Ok(()) };
         if context.table.link(from, local_ip).incoming_cut {
             continue;
-        }
-
-        // The caller may be evicted while it is connected. Until this node can tell, its engine must not
-        // invite the caller to rejoin.
-        let own_lineage = context.identity.lineage;
-        if hello.lineage < own_lineage {
-            let caller = hello.clone();
-            let standing = handle.read(move |engine, _| {
-                let state = engine.state();
-                (state.quorum.lineage == own_lineage)
-                    .then(|| expulsion(state, own_lineage, &caller))
-            });
-            match standing.await {
-                Ok(Some(None)) => {}
-                // It is told when it connects again.
-                Ok(Some(Some(Expulsion { reason, .. }))) => return Err(io::Error::other(reason)),
-                Ok(None) | Err(_) => continue,
-            }
         }
 
         let input = match frame {
@@ -225,55 +238,36 @@ fn accept_hello(hello: &Hello, context: &PeerContext) -> Result<ConnectionGuard,
 /// An unknown node may have joined a moment ago, in a log entry that this node has not seen. But
 /// voter ids only grow and are never reused: an id that was already assigned and belongs to no node
 /// is a former member's.
-///
-/// Ids mean nothing across lineages, so a node of an older one is recognised by its name. If it is
-/// still a member, the engines make it rejoin.
-fn expulsion(state: &ClusterState, own_lineage: Lineage, hello: &Hello) -> Option<Expulsion> {
-    let Hello { from, name, voter, lineage, .. } = hello;
-    let is_superseded = *lineage < own_lineage;
-    let is_certain = match is_superseded {
-        true => state.quorum.lineage == own_lineage,
-        false => *lineage == own_lineage && voter.0 < state.next_voter,
-    };
-    if !is_certain {
+fn expulsion_reason(state: &ClusterState, from: NodeId, voter: VoterId) -> Option<String> {
+    if voter.0 >= state.next_voter {
         return None;
     }
+    match state.nodes.get(&from) {
+        None => {
+            Some(format!("node {from} was evicted from this cluster; {}", how_to_rejoin(state)))
+        }
+        Some(node) if node.voter > voter => Some(format!(
+            "node {from} was replaced, or joined again with another store since; stop this one, or {}",
+            how_to_rejoin(state)
+        )),
+        Some(_) => None,
+    }
+}
 
+/// The advice for a node that was expelled.
+fn how_to_rejoin(state: &ClusterState) -> &'static str {
     let is_on_network = state.nodes.values().any(|node| {
         node.config
             .address
             .parse::<std::net::SocketAddr>()
             .is_ok_and(|address| !address.ip().is_loopback())
     });
-    let remedy = match is_on_network {
+    match is_on_network {
         true => {
             "to become a member again stop its service and run `cluster node join TOKEN --rebuild`"
         }
         false => "to become a member again start it with --rebuild --join ADDRESS of a member",
-    };
-
-    let member = match is_superseded {
-        true => state.nodes.values().find(|node| wolfden_api::names::same(&node.config.name, name)),
-        false => state.nodes.get(from),
-    };
-    let has_other_store = |node: &wolfden_engine::state::Node| match is_superseded {
-        // A force marks the other nodes as down, so one that is up has a store of this lineage.
-        true => node.id != *from || node.state == NodeState::Up,
-        false => node.voter > *voter,
-    };
-    let reason = match member {
-        None if is_superseded => format!(
-            "quorum was forced elsewhere, and that cluster has evicted '{name}' or has never had it; \
-             {remedy}"
-        ),
-        None => format!("node {from} was evicted from this cluster; {remedy}"),
-        Some(node) if has_other_store(node) => format!(
-            "node {from} was replaced, or joined again with another store since; stop this one, or \
-             {remedy}"
-        ),
-        Some(_) => return None,
-    };
-    Some(Expulsion { reason, is_superseded })
+    }
 }
 
 /// A running service's answer to a start request.
@@ -335,6 +329,14 @@ async fn handle_join_request(
         Ok(CommandOutput::Done | CommandOutput::Pending | CommandOutput::Imported(_)) => {
             return refused("the sponsor did not understand its own cluster's answer".into(), true);
         }
+        Err(RequestError::Refused(refusal))
+            if refusal.code == win32::ERROR_CLUSTER_NODE_NOT_MEMBER =>
+        {
+            return match handle.read(|engine, _| how_to_rejoin(engine.state())).await {
+                Ok(advice) => HandshakeResponse::Expelled(format!("{refusal}; {advice}")),
+                Err(stopped) => refused(stopped.to_string(), true),
+            };
+        }
         // A repeated join keeps its node id, so retrying is safe whatever the outcome was.
         Err(error) => {
             let is_temporary = match &error {
@@ -383,7 +385,7 @@ mod tests {
     use super::*;
     use crate::net::peers::tests::test_context;
     use wolfden_api::Guid;
-    use wolfden_engine::replica::VoterId;
+    use wolfden_engine::Lineage;
 
     #[test]
     fn hello_is_accepted_only_from_members_of_this_cluster() {

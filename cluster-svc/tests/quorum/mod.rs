@@ -128,7 +128,7 @@ fn one_of_three_forces_quorum_and_the_others_rejoin() {
             );
             assert!(node.old_store_path().exists(), "the old store is kept");
             let log = node.log();
-            assert!(log.contains("(event 5396)") && log.contains("joins again"), "{log}");
+            assert!(log.contains("(event 5396)") && log.contains("asks to rejoin"), "{log}");
         }
         // All nodes report the same history from before they were killed, including those that
         // rejoined with an empty store.

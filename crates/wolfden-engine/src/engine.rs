@@ -108,6 +108,11 @@ impl Engine {
     /// Handles one event and returns its effects, in order.
     pub fn step(&mut self, now: Time, event: Event) -> Vec<Effect> {
         let elapsed = self.cx.advance_to(now);
+        if self.membership.lineage().has_stood_down() {
+            self.dispatch_while_rejoining(event);
+            return self.out.take_effects();
+        }
+
         self.executor.begin_step();
         let contact = self.membership.contact(&self.cx, &self.consensus);
         if hang_detection::detect_hang(contact, elapsed, &mut self.out) {
@@ -143,6 +148,9 @@ impl Engine {
     /// The latest time at which [`Event::Tick`] is due.
     #[must_use]
     pub fn next_deadline(&self) -> Option<Time> {
+        if self.membership.lineage().has_stood_down() {
+            return None;
+        }
         let now = self.cx.now();
         let mut next = self.ticker.next_deadline(&self.cx).min(self.out.next_heartbeat());
         if !self.is_quorate(next)
@@ -279,6 +287,7 @@ impl Engine {
         self.contact().is_quorate_at(now)
             && !self.membership.grace().has_expired(now)
             && self.membership_phase() != MembershipPhase::NoQuorum
+            && !self.membership.lineage().is_rejoining()
     }
 
     /// Until when resources may keep running here. `None`: this node has never been a member.
@@ -538,7 +547,9 @@ impl Engine {
                     arbiter.on_witness_taken(env, round, epoch, *stored, previous_heartbeat)
                 });
             }
-            Event::Expelled => self.membership.on_expelled(),
+            Event::Superseded { lineage, reporter } => {
+                self.membership.on_superseded(&self.cx, reporter.as_deref(), lineage, &mut self.out)
+            }
             Event::WitnessRefused { round, reason, text } => {
                 self.with_arbiter(|arbiter, env| {
                     arbiter.on_witness_refused(env, round, reason, &text)
@@ -576,6 +587,31 @@ impl Engine {
             Event::Start => self.membership.restart_service(&self.cx, &mut self.out),
             Event::Stop => self.stop(),
             Event::StopCluster => self.membership.stop_cluster(&mut self.requests),
+        }
+    }
+
+    /// Handles an event after [`Effect::Rejoin`]. The store is obsolete, so it must not change, and
+    /// nothing else runs.
+    fn dispatch_while_rejoining(&mut self, event: Event) {
+        match event {
+            Event::Batch(events) => {
+                for event in events {
+                    self.dispatch_while_rejoining(event);
+                }
+            }
+            Event::Client { .. } | Event::Clock { .. } | Event::Superseded { .. } => {
+                self.dispatch(event)
+            }
+            Event::Read { ticket } => self.out.push(Effect::Read { ticket, is_current: false }),
+            Event::Peer { from, message } => {
+                let replicas = self.consensus.replicas();
+                self.membership.check_lineage(&self.cx, replicas, from, &message, &mut self.out);
+            }
+            Event::Stop | Event::StopCluster => self.out.push(Effect::Stopped),
+            _ => {}
+        }
+        if self.membership.lineage().is_rejoin_due() {
+            self.membership.rejoin(&mut self.out);
         }
     }
 

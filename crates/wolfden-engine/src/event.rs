@@ -35,9 +35,9 @@ pub enum WitnessRefusal {
 pub enum Event {
     /// Time has passed. The driver sends this no later than `Engine::next_deadline`.
     Tick,
-    /// A newer lineage has evicted this node. It terminates its resources and stays out, but still
-    /// answers reads.
-    Expelled,
+    /// Quorum was forced without this node. The driver has learned that in a handshake with the node
+    /// named `reporter`, or else in an earlier run. Answered by [`Effect::Rejoin`].
+    Superseded { lineage: Lineage, reporter: Option<String> },
     /// A client of this node wants a change. Answered by exactly one [`Effect::Reply`] with the
     /// same `ticket`.
     Client {
@@ -286,13 +286,12 @@ pub enum Effect {
     /// Close the witness's store that this node holds, or is about to take. Nothing is answered.
     WitnessEnd,
     /// This node's store must no longer be used: its lineage was superseded (event 5396), or it was
-    /// rolled back and lost its promises. The driver stops the engine, sets the store aside and
-    /// rejoins through `via` with an empty store. Everything that ran here has been terminated.
+    /// rolled back and lost its promises. Everything that ran here has been terminated. The driver
+    /// remembers this and asks to rejoin. Until it is admitted with an empty store, the engine only
+    /// answers reads and passes the news on.
     Rejoin {
         /// The lineage now in quorum. If this node's own, its store was rolled back.
         lineage: Lineage,
-        /// A node in that lineage.
-        via: NodeId,
     },
     /// For the cluster log and the event history.
     Notice(Arc<Notice>),

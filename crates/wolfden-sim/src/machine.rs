@@ -188,7 +188,7 @@ pub struct Machine {
     /// How much faster the machine's clock runs than world time, in parts per million. At most
     /// [`MAX_DRIFT`] either way.
     pub drift: i64,
-    /// The service stopped on request.
+    /// The service stopped on request, or in order to rejoin.
     pub stopped: bool,
     /// The cluster was healed while the service was stopping.
     pub restarts_after_stop: bool,
@@ -196,6 +196,13 @@ pub struct Machine {
     pub is_about_to_start: bool,
     /// The lineage of the store.
     pub lineage: Lineage,
+    /// The newest lineage that another node has reported. While it is newer than `lineage`, the store
+    /// is superseded.
+    pub reported_lineage: Lineage,
+    /// This node forced quorum and so began the lineage.
+    pub has_forced: bool,
+    /// It did so with the latest start of its service.
+    pub is_forced_start: bool,
     /// Maximum extra write latency, ms.
     pub extra_disk_latency_ms: u64,
     /// The time for which a check of the watchdog has been scheduled.
@@ -225,7 +232,8 @@ pub struct Machine {
     pub arbitrations: VecMap<Guid, Arbitration>,
     /// The witness's store that the service holds, or is about to take.
     pub hosted_witness: Option<HostedWitness>,
-    /// Set while it rejoins with an empty store.
+    /// Set while it asks to rejoin. Only a superseded service keeps running meanwhile; any other has
+    /// discarded its store.
     pub rejoining: Option<Rejoining>,
 }
 
@@ -243,10 +251,6 @@ pub(crate) struct Backup {
 pub struct Rejoining {
     /// Identifies this attempt.
     pub attempt: u64,
-    /// The lineage reported to it.
-    pub lineage: Lineage,
-    /// The node to join through.
-    pub via: NodeId,
     /// The pending request: its ticket, target node, incarnation and time.
     pub pending_request: Option<(u64, NodeId, u64, Time)>,
 }
@@ -292,6 +296,9 @@ impl Machine {
             restarts_after_stop: false,
             is_about_to_start: false,
             lineage: Lineage::default(),
+            reported_lineage: Lineage::default(),
+            has_forced: false,
+            is_forced_start: false,
             extra_disk_latency_ms: 0,
             next_watchdog_check: None,
             disk_fails: false,
@@ -625,7 +632,9 @@ impl Machine {
 
     /// Stops the service process, losing its unwritten data.
     pub fn end_service(&mut self) {
-        self.engine = None;
+        if self.engine.take().is_some() {
+            self.rejoining = None;
+        }
         self.restarts_after_stop = false;
         self.frozen = false;
         self.is_suspended = false;

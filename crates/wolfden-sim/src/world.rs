@@ -616,10 +616,11 @@ impl World {
         self.machines.get(&id)?.engine.as_ref().filter(|e| e.has_state()).map(Engine::state)
     }
 
-    /// The newest state that any running node knows.
+    /// The newest state that any running node knows, on the forced side if there are two.
     #[must_use]
     pub fn newest_state(&self) -> Option<&ClusterState> {
-        self.machines.keys().filter_map(|id| self.state_of(*id)).max_by_key(|s| s.applied)
+        let states = self.machines.values().filter_map(|m| Some((m.lineage, self.state_of(m.id)?)));
+        states.max_by_key(|(lineage, state)| (*lineage, state.applied)).map(|(_, state)| state)
     }
 
     fn emit_notice(&mut self, node: NodeId, notice: Arc<Notice>) {

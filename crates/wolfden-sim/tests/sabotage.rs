@@ -150,7 +150,9 @@ sabotage_tests! {
     detects_replies_duplicated: world_sabotage(|w| w.replies_twice = true), NodeMajority, ["one_reply"];
     detects_clocks_run_fast: world_sabotage(|w| w.clocks_run_fast = true), ResourceFailures, ["threshold_kept"];
     detects_timers_lost: world_sabotage(|w| w.timers_lost = true), NodeMajority, ["heals"];
-    detects_rejoining_twice: world_sabotage(|w| w.rejoins_twice = true), ForcedQuorum, ["heals"];
+    detects_rejoining_twice: world_sabotage(|w| w.rejoins_twice = true), Backups, ["heals"];
+    detects_earlier_force_winning: world_sabotage(|w| w.lineages_ignore_time = true), ForcedQuorum, ["latest_force_wins"];
+    detects_witness_serving_an_older_lineage: world_sabotage(|w| w.witness_ignores_lineage = true), ForcedQuorum, ["latest_force_wins"];
     detects_failures_dated_by_commit: world_sabotage(|w| w.failures_dated_by_commit = true), DiskOnly, ["threshold_kept"];
     // The rules of the witness (docs/internals/witness.md). Disabling R2 alone shows nothing: R3
     // and R5 come after the flush and hold.

@@ -490,8 +490,7 @@ impl ResourceHost {
         for (key, hosted) in &mut self.hosted {
             let machine = world.machines().get(&key.node);
             let Some(machine) = machine.filter(|machine| machine.engine.is_some()) else {
-                let is_orderly =
-                    machine.is_none_or(|machine| machine.stopped || machine.rejoining.is_some());
+                let is_orderly = machine.is_none_or(|machine| machine.stopped);
                 if is_orderly {
                     stopped.push(*key);
                 } else {

@@ -10,9 +10,11 @@ use wolfden_engine::{Engine, PeerMessage};
 
 use crate::monitors::process::MonitorReport;
 use crate::monitors::{ControlResult, ResourceTypeRef};
+use crate::net::join::JoinError;
 use crate::net::start_request::StartMode;
 use crate::net::wire::Gossip;
 use crate::security::cluster_secret::Secret;
+use crate::store::identity::Membership;
 use crate::wine::host_selection::MonitorHost;
 use crate::wine::session::WineEvent;
 
@@ -37,6 +39,8 @@ pub enum Input {
         index: u64,
         data: Vec<u8>,
     },
+    /// The result of a request to rejoin the cluster.
+    RejoinAnswered(Result<Membership, JoinError>),
     /// ResourceControl.
     Control {
         resource: Guid,

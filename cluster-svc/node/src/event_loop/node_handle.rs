@@ -27,7 +27,7 @@ use crate::log::notice_history::History;
 use crate::monitors::ResourceTypeRef;
 use crate::monitors::library_findings::{FindingRecord, Findings};
 use crate::monitors::traces::{StoredRecord, Traces};
-use crate::net::peers::{LinkFaults, PeerStatus, PeerTable};
+use crate::net::peers::{Absence, LinkFaults, PeerStatus, PeerTable};
 use crate::security::resource_encryption::ResourceCipher;
 use crate::security::secret_rotation::Secrets;
 
@@ -316,11 +316,13 @@ impl NodeHandle {
         self.inner.peers.statuses()
     }
 
-    /// Why this node was expelled, if a member has notified it. It keeps showing its last known
+    /// Why this node is not a member, if it knows that. It keeps showing its last known
     /// state.
     #[must_use]
     pub fn expelled(&self) -> Option<String> {
-        self.inner.peers.expelled().map(|expulsion| expulsion.reason)
+        let (Absence::Rejoining(reason) | Absence::Expelled(reason)) =
+            self.inner.peers.absence()?;
+        Some(reason)
     }
 
     /// Cuts or restores each direction of the link to a node. If `at` is given, only traffic

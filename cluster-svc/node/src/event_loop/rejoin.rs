@@ -1,80 +1,154 @@
 //! A node that is no longer a member: it was evicted, its lineage was superseded, or its store was
 //! rolled back.
 
-use wolfden_api::NodeId;
-use wolfden_engine::state::NodeState;
+use std::time::Duration;
+
+use wolfden_engine::state::{JoinClaim, NodeState};
 use wolfden_engine::{Event, Lineage, Notice};
 
-use super::{Node, Phase, Rejoin};
-use crate::net::wire::Expulsion;
+use super::{Input, Node, NodeExit, NodeParts, Phase, Rejoin};
+use crate::net::join::{self, JoinError, JoinRequest};
+use crate::net::peers::{Absence, ForcedPeer};
+use crate::store::identity::Membership;
 
 /// The id of the event that Windows logs on a node that is not a member of its cluster.
 const NM_EVENT_NODE_NOT_MEMBER: u32 = 1093;
 
+/// Pause after all sponsors have refused; an administrator may have fixed the cause by then.
+const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+
 impl Node {
-    /// Shuts down in order to rejoin with an empty store: this one belongs to a superseded lineage,
-    /// or was rolled back. The engine has already terminated everything that ran here.
-    pub(super) fn begin_rejoin(&mut self, lineage: Lineage, via: NodeId) {
-        let nodes = &self.parts.engine.state().nodes;
-        let address_of = |node: &NodeId| {
-            let committed = if *node == via {
-                None
-            } else {
-                nodes.get(node).map(|member| member.config.address.clone())
-            };
-            self.parts.peers.address(*node).or(committed).filter(|address| !address.is_empty())
-        };
-        let is_up =
-            |node: &NodeId| nodes.get(node).is_some_and(|member| member.state == NodeState::Up);
+    /// Tells the engine of a newer lineage, and remembers where one of its nodes listens.
+    pub(super) fn on_forced_peer(&mut self, peer: ForcedPeer) {
+        let ForcedPeer { lineage, name, address } = peer;
+        let identity = &mut self.parts.identity;
+        if lineage <= identity.lineage {
+            return;
+        }
+        if !identity.extra_peers.contains(&address) {
+            identity.extra_peers.insert(0, address);
+            if self.rejoin_request.is_some() {
+                self.request_rejoin(Duration::ZERO);
+            }
+        }
+        self.step(Event::Superseded { lineage, reporter: Some(name) });
+    }
 
-        // Sponsors: the reporting node first, then those that were up, then the others.
-        let mut others: Vec<NodeId> = nodes
-            .keys()
-            .copied()
-            .filter(|node| *node != via && *node != self.parts.metadata.node)
-            .collect();
-        others.sort_by_key(|node| !is_up(node));
-        let sponsors: Vec<String> =
-            std::iter::once(via).chain(others).filter_map(|node| address_of(&node)).collect();
+    /// Asks to rejoin with an empty store, because this one was superseded or rolled back. The engine
+    /// has already terminated everything that ran here. The node answers requests meanwhile.
+    pub(super) fn begin_rejoin(&mut self, lineage: Lineage) {
+        // Persist this, so that a later start does not use the store either.
+        let NodeParts { identity, store, directory, .. } = &mut self.parts;
+        identity.is_rolled_back |= lineage == identity.lineage;
+        identity.reported_lineage = lineage;
+        store.save_identity(identity.clone(), directory.clone());
 
-        let reason = if lineage == self.parts.identity.lineage {
-            // Persist this, so that a later start does not use the store either.
-            self.parts.identity.is_rolled_back = true;
-            self.parts
-                .store
-                .save_identity(self.parts.identity.clone(), self.parts.directory.clone());
-            "the store of this node was rolled back to an earlier state".to_owned()
+        // A later force may include a node that an earlier one has expelled.
+        self.has_reported_expulsion = false;
+        self.parts.peer_table.set_superseded_by(lineage);
+        self.report_rejoining("it runs nothing, and is asking to join again");
+        self.request_rejoin(Duration::ZERO);
+    }
+
+    /// Says in the log and in the node's status why it is not a member, unless that has not changed.
+    fn report_rejoining(&mut self, progress: &str) {
+        let identity = &self.parts.identity;
+        let text = if identity.is_rolled_back {
+            format!("the store of this node was rolled back to an earlier state; {progress}")
         } else {
-            format!("quorum was forced elsewhere (lineage {lineage})")
+            let lineage = identity.reported_lineage;
+            format!("quorum was forced without this node (lineage {lineage}); {progress}")
         };
-        let text = format!(
-            "{reason}; this node puts its store aside and joins again through {}",
-            sponsors.join(", ")
-        );
-        self.parts.log.warning("CS", text);
 
-        let links = self.parts.peer_table.cuts();
-        self.rejoin = Some(Rejoin { lineage, sponsors, links });
-
-        match self.phase {
-            Phase::Running | Phase::Stopping => self.phase = Phase::MonitorsEnding,
-            Phase::MonitorsEnding | Phase::MonitorsKilled => {}
+        let absence = Absence::Rejoining(text.clone());
+        if self.parts.peer_table.absence().as_ref() != Some(&absence) {
+            self.parts.log.warning("CS", text);
+            self.parts.peer_table.set_absence(absence);
+            self.notify_watchers();
         }
     }
 
-    /// Emits a notice, once, if this node has been expelled. A node that has missed a forced quorum
-    /// also stops its resources; any other has no lease.
+    /// Starts a task that asks the other nodes after `delay`, and reports their answer. It replaces any
+    /// earlier one.
+    fn request_rejoin(&mut self, delay: Duration) {
+        let sponsors = self.sponsors();
+        let identity = self.parts.identity.clone();
+        let inbox = self.parts.inbox.clone();
+        let task = tokio::spawn(async move {
+            tokio::time::sleep(delay).await;
+            // A rolled-back store may be an old image of a machine that is still running, so it must
+            // not claim that machine's voter id.
+            let voter = if identity.is_rolled_back { None } else { Some(identity.voter) };
+            let request = JoinRequest {
+                name: &identity.name,
+                address: &identity.address,
+                secrets: &identity.secrets(),
+                claim: JoinClaim::Rejoining {
+                    voter,
+                    lineage: identity.newest_lineage(),
+                    request: identity.incarnation,
+                },
+                former_cluster: Some(identity.cluster_id()),
+            };
+            // Ignored if the node has stopped.
+            let _ = inbox.send(Input::RejoinAnswered(join::join(&sponsors, request).await)).await;
+        });
+        if let Some(earlier) = self.rejoin_request.replace(task.abort_handle()) {
+            earlier.abort();
+        }
+    }
+
+    /// Where to ask: the nodes that were met in a newer lineage, then those that were up, then the
+    /// others.
+    fn sponsors(&self) -> Vec<String> {
+        let nodes = self.parts.engine.state().nodes.values();
+        let mut others: Vec<_> = nodes.filter(|node| node.id != self.parts.metadata.node).collect();
+        others.sort_by_key(|node| node.state != NodeState::Up);
+
+        let mut sponsors = self.parts.identity.extra_peers.clone();
+        let address_of = |node: &wolfden_engine::state::Node| {
+            self.parts.peers.address(node.id).unwrap_or(node.config.address.clone())
+        };
+        // A node that has only just joined has no state, but knows its peers.
+        for address in
+            others.into_iter().map(address_of).chain(self.parts.identity.peer_addresses())
+        {
+            if !address.is_empty() && !sponsors.contains(&address) {
+                sponsors.push(address);
+            }
+        }
+        sponsors
+    }
+
+    pub(super) fn on_rejoin_answered(&mut self, result: Result<Membership, JoinError>) {
+        match result {
+            // A node that is stopping asks again at its next start.
+            _ if self.phase != Phase::Running => {}
+            // This node has learned of a later force in the meantime.
+            Ok(membership) if membership.lineage < self.parts.identity.newest_lineage() => {}
+            Ok(membership) => {
+                let links = self.parts.peer_table.cuts();
+                self.exit = NodeExit::Rejoin(Box::new(Rejoin { membership, links }));
+                self.phase = Phase::MonitorsEnding;
+            }
+            Err(JoinError::Expelled(reason)) => {
+                self.parts.peer_table.set_absence(Absence::Expelled(reason));
+                self.report_expulsion();
+            }
+            Err(error) => {
+                self.report_rejoining(&format!("it could not join again yet: {error}"));
+                self.request_rejoin(RETRY_INTERVAL);
+            }
+        }
+    }
+
+    /// Emits a notice, once, if this node has been expelled.
     pub(super) fn report_expulsion(&mut self) {
         if self.has_reported_expulsion {
             return;
         }
-        let Some(Expulsion { reason, is_superseded }) = self.parts.peer_table.expelled() else {
-            return;
-        };
+        let Some(Absence::Expelled(reason)) = self.parts.peer_table.absence() else { return };
         self.has_reported_expulsion = true;
-        if is_superseded {
-            self.step(Event::Expelled);
-        }
 
         let name = self.parts.metadata.name.clone();
         let cluster = self.parts.engine.state().config.name.clone();

@@ -14,7 +14,7 @@ use wolfden_api::NodeId;
 
 use super::handshake;
 use super::peer_addresses::PeerAddresses;
-use super::peers::{MAX_QUEUED_BYTES, PeerContext};
+use super::peers::{Absence, ForcedPeer, MAX_QUEUED_BYTES, PeerContext};
 use super::wire::{HANDSHAKE_TIMEOUT, HandshakeRequest, HandshakeResponse, Hello};
 use crate::security::secret_rotation;
 use crate::security::tls::{self, Connection};
@@ -226,9 +226,16 @@ pub(super) async fn connect(
         HandshakeResponse::Refused { reason, .. } => {
             Err(io::Error::other(format!("it refused: {reason}")))
         }
-        HandshakeResponse::Expelled(expulsion) => {
-            context.table.set_expelled(expulsion.clone());
-            Err(io::Error::other(format!("it refused: {}", expulsion.reason)))
+        HandshakeResponse::Expelled(reason) => {
+            context.table.set_absence(Absence::Expelled(reason.clone()));
+            Err(io::Error::other(format!("it refused: {reason}")))
+        }
+        HandshakeResponse::Superseded { name, lineage } => {
+            if !context.table.is_cut(to, connection.local_addr.ip()) {
+                let address = address.to_owned();
+                context.table.report_forced_peer(ForcedPeer { lineage, name, address });
+            }
+            Err(io::Error::other("it belongs to a cluster in which quorum was forced later"))
         }
         HandshakeResponse::ClusterStopped => {
             context.table.set_cluster_stopped();

@@ -53,6 +53,9 @@ pub enum JoinError {
     /// A sponsor refused permanently.
     #[error("{sponsor} refused: {reason}")]
     Refused { sponsor: String, reason: String },
+    /// The node tried to rejoin, but is no longer a member. The text says what to do.
+    #[error("{0}")]
+    Expelled(String),
     /// Every address has a listener, but none knows the secret.
     #[error(
         "no node at {} accepts this node's secret; use the addresses and the secret of the same \
@@ -134,12 +137,13 @@ pub async fn join(sponsors: &[String], request: JoinRequest<'_>) -> Result<Membe
                     Ok(HandshakeResponse::Refused { reason, is_temporary: false }) => {
                         return Err(JoinError::Refused { sponsor: sponsor.clone(), reason });
                     }
-                    Ok(
-                        HandshakeResponse::Refused { reason, is_temporary: true }
-                        | HandshakeResponse::Expelled(super::wire::Expulsion { reason, .. }),
-                    ) => reason,
+                    Ok(HandshakeResponse::Expelled(reason)) => {
+                        return Err(JoinError::Expelled(reason));
+                    }
+                    Ok(HandshakeResponse::Refused { reason, is_temporary: true }) => reason,
                     Ok(
                         HandshakeResponse::Welcome { .. }
+                        | HandshakeResponse::Superseded { .. }
                         | HandshakeResponse::Start { .. }
                         | HandshakeResponse::ClusterStopped,
                     ) => "it sent an unexpected answer".to_owned(),

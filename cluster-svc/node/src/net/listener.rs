@@ -77,7 +77,7 @@ async fn authenticate(
     let (mut connection, is_node) = Connection::accept(stream, &context.tls).await?;
     if !is_node {
         // This node's secret may be outdated; the joining node tries the next member.
-        if context.table.expelled().is_some() {
+        if context.table.absence().is_some() {
             return Err(io::Error::other("it wants to join, and this node is no longer a member"));
         }
         return join_token::admit(connection, &secrets.current, Clock::start().wall_time())

@@ -19,12 +19,11 @@ use tokio::sync::{Notify, mpsc, watch};
 use wolfden_api::call::MonitorKey;
 use wolfden_api::link::LinkQuality;
 use wolfden_api::{Guid, NodeId};
-use wolfden_engine::PeerMessage;
 use wolfden_engine::state::{ClusterState, Network};
+use wolfden_engine::{Lineage, PeerMessage};
 
 use super::dialer::Dialer;
 use super::peer_addresses::PeerAddresses;
-use super::wire::Expulsion;
 use super::wire::{self, Frame, Gossip};
 use crate::log::LogWriter;
 use crate::security::secret_rotation::Secrets;
@@ -63,12 +62,32 @@ pub struct LinkFaults {
     pub outgoing_cut: bool,
 }
 
+/// Why a running node is not a member. Both texts are for users.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Absence {
+    /// Its store was superseded or rolled back, and it has not been admitted again yet.
+    Rejoining(String),
+    /// It was evicted or replaced, and stays out.
+    Expelled(String),
+}
+
+/// A node of a newer lineage, which this node has met in a handshake.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ForcedPeer {
+    pub(crate) lineage: Lineage,
+    pub(crate) name: String,
+    pub(crate) address: String,
+}
+
 /// What is known of the other nodes' services, shared with clients. No lock is held across a wait.
 #[derive(Default)]
 pub struct PeerTable {
     entries: Mutex<BTreeMap<NodeId, Entry>>,
-    /// The reason that a member gave for expelling this node.
-    expelled: Mutex<Option<Expulsion>>,
+    absence: Mutex<Option<Absence>>,
+    /// The last node that has reported the newest lineage.
+    pub(crate) forced_peer: watch::Sender<ForcedPeer>,
+    /// The newest lineage that this node's engine knows, if that is not its own.
+    superseded_by: Mutex<Option<Lineage>>,
     /// This node's addresses whose cables a lab has pulled.
     unplugged: Mutex<BTreeSet<IpAddr>>,
     /// A member has reported that this incarnation stopped with the cluster.
@@ -155,9 +174,9 @@ impl PeerTable {
         self.apply_gossip(node, gossip)
     }
 
-    /// Why this node is no member any more, when a member has said so.
-    pub(crate) fn expelled(&self) -> Option<Expulsion> {
-        self.expelled.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    /// Why this node is not a member, if it knows that.
+    pub(crate) fn absence(&self) -> Option<Absence> {
+        self.absence.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Whether a member has reported that this incarnation stopped with the cluster.
@@ -176,8 +195,32 @@ impl PeerTable {
         cut.map(|(node, entry)| (*node, entry.link)).collect()
     }
 
-    pub(super) fn set_expelled(&self, expulsion: Expulsion) {
-        self.expelled.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert(expulsion);
+    pub(crate) fn set_absence(&self, absence: Absence) {
+        *self.absence.lock().unwrap_or_else(PoisonError::into_inner) = Some(absence);
+    }
+
+    pub(crate) fn superseded_by(&self) -> Option<Lineage> {
+        *self.superseded_by.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(crate) fn set_superseded_by(&self, lineage: Lineage) {
+        *self.superseded_by.lock().unwrap_or_else(PoisonError::into_inner) = Some(lineage);
+    }
+
+    pub(crate) fn report_forced_peer(&self, peer: ForcedPeer) {
+        self.forced_peer.send_if_modified(|newest| {
+            let is_newest = peer.lineage >= newest.lineage;
+            if is_newest {
+                *newest = peer;
+            }
+            is_newest
+        });
+    }
+
+    /// Whether a lab has cut the link to a node in either direction. Such a link still opens
+    /// connections, so a handshake must not pass news over it.
+    pub(crate) fn is_cut(&self, node: NodeId, local_ip: IpAddr) -> bool {
+        self.link(node, local_ip) != LinkFaults::default()
     }
 
     /// The faults that apply to traffic with a node through this local address.

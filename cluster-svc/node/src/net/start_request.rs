@@ -155,6 +155,13 @@ fn answer_in_standby(
             (response(StartOutcome::Started), Some(start.mode))
         }
         HandshakeRequest::Start(_) => (response(StartOutcome::OtherNode), None),
+        HandshakeRequest::Hello(hello)
+            if hello.cluster == identity.cluster_id()
+                && hello.lineage < identity.newest_lineage() =>
+        {
+            let name = identity.name.clone();
+            (HandshakeResponse::Superseded { name, lineage: identity.newest_lineage() }, None)
+        }
         HandshakeRequest::Hello(hello) if stopped.contains(&hello.incarnation) => {
             (HandshakeResponse::ClusterStopped, None)
         }

@@ -74,15 +74,6 @@ pub struct Hello {
     pub lineage: Lineage,
 }
 
-/// Why a node is no longer a member.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Expulsion {
-    /// Also says what to do.
-    pub reason: String,
-    /// The node has missed a forced quorum, so it may have a quorum of its own.
-    pub is_superseded: bool,
-}
-
 /// The answer to the first message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum HandshakeResponse {
@@ -100,8 +91,14 @@ pub enum HandshakeResponse {
     },
     /// The join was accepted.
     Joined(Membership),
-    /// The caller is no longer a member; retrying does not help.
-    Expelled(Expulsion),
+    /// The caller is no longer a member; retrying does not help. The text says what to do.
+    Expelled(String),
+    /// Quorum was forced without the caller.
+    Superseded {
+        /// The name of the listener's node.
+        name: String,
+        lineage: Lineage,
+    },
     /// The answer to a request to start.
     Start {
         /// The name of the listener's node.

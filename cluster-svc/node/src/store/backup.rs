@@ -97,9 +97,11 @@ pub fn restore(backup: &Path, folders: &NodeDirs) -> Result<Identity, BackupErro
     let stored = copy_store(backup, staging.path(), &identity)?;
 
     // Quorum may have been forced since the backup, and a witness remembers that.
-    let replaced = Identity::load(&folders.directory).ok().flatten().map(|old| old.lineage);
-    let lineage =
-        super::force_quorum::next_lineage(identity.lineage.max(replaced.unwrap_or_default()));
+    let replaced =
+        Identity::load(&folders.directory).ok().flatten().map(|old| old.newest_lineage());
+    let lineage = super::force_quorum::next_lineage(
+        identity.newest_lineage().max(replaced.unwrap_or_default()),
+    );
     let cluster = ClusterCopy {
         id: None,
         lineage,

@@ -50,6 +50,9 @@ pub struct Identity {
     pub seed: u64,
     /// The lineage of its store (reference 07.6, force quorum).
     pub lineage: Lineage,
+    /// The newest lineage that another node has reported. While it is newer than `lineage`, the store
+    /// is superseded: the node runs nothing and asks to rejoin, also after a restart.
+    pub reported_lineage: Lineage,
     /// This node forced quorum and so began the lineage.
     pub forced: bool,
     /// This identity's store has been created but not yet moved into place (see
@@ -140,6 +143,7 @@ impl Identity {
             former_secrets: membership.former_secrets.clone(),
             seed: membership.seed,
             lineage: membership.lineage,
+            reported_lineage: membership.lineage,
             forced: false,
             is_replacing_store: false,
             is_rolled_back: false,
@@ -210,6 +214,12 @@ impl Identity {
             next: self.next_secret.clone(),
             previous: self.former_secrets.clone(),
         }
+    }
+
+    /// The newest lineage that this node knows.
+    #[must_use]
+    pub fn newest_lineage(&self) -> Lineage {
+        self.lineage.max(self.reported_lineage)
     }
 
     /// Every address at which another member may listen, the most recently reported first.

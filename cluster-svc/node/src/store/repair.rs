@@ -161,7 +161,9 @@ impl Salvage {
         // since this one ran.
         let other_identities =
             others.iter().filter_map(|other| Identity::load(other).ok().flatten());
-        let highest = other_identities.map(|other| other.lineage).fold(identity.lineage, Ord::max);
+        let highest = other_identities
+            .map(|other| other.newest_lineage())
+            .fold(identity.newest_lineage(), Ord::max);
         let lineage = super::force_quorum::next_lineage(highest);
 
         let cluster = ClusterCopy {

@@ -21,8 +21,8 @@ use wolfden_node::store::identity::{self, Identity, Membership, new_guid};
 use wolfden_node::store::node_dirs::NodeDirs;
 use wolfden_node::store::{backup, fork_cluster};
 
+use super::RunOptions;
 use super::error::{BootstrapError, RestoredFolder, SecretError, ServiceError};
-use super::{RunOptions, rejoin};
 
 /// The part of a message that explains the effect of a restore on the cluster's credentials.
 pub(super) const CREDENTIALS_REVOKED: &str =
@@ -52,12 +52,6 @@ pub(super) async fn establish_identity(
     }
     if options.as_copy {
         return detach_copy(folders, log);
-    }
-    if let Some(stored_identity) = &stored_identity
-        && !options.rejoin.is_empty()
-    {
-        let membership = rejoin::rejoin(&options.rejoin, stored_identity, address, log).await;
-        return init_member(folders, options, address, &membership, stored_identity.secrets());
     }
     if options.rebuild || options.replace {
         return rebuild(options, stored_identity.as_ref(), folders, address).await;
@@ -202,6 +196,20 @@ fn init_member(
     Ok(start::install_store(folders, identity, &StoredState::empty())?)
 }
 
+/// Gives a node that has rejoined its new identity and an empty store. It keeps its addresses.
+pub(super) fn replace_store(directory: &Path, membership: &Membership) -> Result<(), ServiceError> {
+    let folders = NodeDirs::create(directory).map_err(ServiceError::at_path(directory))?;
+    let old = Identity::load(directory)?
+        .ok_or_else(|| ServiceError::MissingIdentity { directory: directory.to_owned() })?;
+
+    let secrets = old.secrets();
+    let mut identity = Identity::for_member(old.name, old.address, membership, secrets);
+    identity.interfaces = old.interfaces;
+    identity.api_address = old.api_address;
+    start::install_store(&folders, identity, &StoredState::empty())?;
+    Ok(())
+}
+
 /// Resumes from the folder, unless it is a copy (an error) or was rolled back (rejoins).
 async fn resume(
     options: &RunOptions,
@@ -264,7 +272,11 @@ async fn rejoin_after_rollback(
 
     log.warning("CS", format!("{folder}; it joins again through {}", sponsors.join(", ")));
     let secrets = identity.secrets();
-    let claim = JoinClaim::Returning { voter: None };
+    let claim = JoinClaim::Rejoining {
+        voter: None,
+        lineage: identity.newest_lineage(),
+        request: identity::next_incarnation(identity.incarnation),
+    };
     let applicant = JoinRequest {
         name: &identity.name,
         address,

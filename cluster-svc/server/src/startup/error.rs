@@ -259,7 +259,7 @@ impl ServiceError {
             },
             ServiceError::MissingIdentity { .. } => Some(events::CS_EVENT_REG_OPERATION_FAILED),
             ServiceError::Bind(_) => Some(events::CS_EVENT_RPC_INIT_FAILED),
-            ServiceError::Join(JoinError::Refused { .. }) => {
+            ServiceError::Join(JoinError::Refused { .. } | JoinError::Expelled(_)) => {
                 Some(events::NM_EVENT_BEGIN_JOIN_FAILED)
             }
             ServiceError::Join(JoinError::WrongSecret { .. }) => {

@@ -15,7 +15,7 @@ mod cmrp_options;
 mod error;
 mod listen_addresses;
 mod public_endpoint;
-mod rejoin;
+mod restart;
 mod shutdown;
 mod standby;
 
@@ -43,7 +43,7 @@ use public_endpoint::PublicEndpoint;
 pub use public_endpoint::{
     ClusterAddress, JOIN_TOKEN_LIFETIME, ParseClusterAddressError, join_token,
 };
-use rejoin::RestartArgs;
+use restart::RestartArgs;
 use shutdown::{ShutdownRequest, watch_shutdown};
 use wolfden_node::clock::Clock;
 use wolfden_node::event_loop::NodeExit;
@@ -102,14 +102,14 @@ pub struct RunOptions {
     #[arg(
         long,
         visible_alias = "fq",
-        conflicts_with_all = ["form", "join", "rebuild", "rejoin", "prevent_quorum"]
+        conflicts_with_all = ["form", "join", "rebuild", "prevent_quorum"]
     )]
     pub force_quorum: bool,
     /// Join a running cluster, but never form one (/PQ).
-    #[arg(long, visible_alias = "pq", conflicts_with_all = ["form", "join", "rebuild", "rejoin"])]
+    #[arg(long, visible_alias = "pq", conflicts_with_all = ["form", "join", "rebuild"])]
     pub prevent_quorum: bool,
     /// Turn a copied or restored folder into a separate single-node cluster.
-    #[arg(long, conflicts_with_all = ["form", "join", "rejoin", "force_quorum", "prevent_quorum"])]
+    #[arg(long, conflicts_with_all = ["form", "join", "force_quorum", "prevent_quorum"])]
     pub as_copy: bool,
     /// Restore this backup (from `cluster node backup`) as a single-node cluster with a new secret.
     /// Any existing store is set aside.
@@ -117,7 +117,7 @@ pub struct RunOptions {
         long,
         value_name = "FOLDER",
         conflicts_with_all = [
-            "form", "join", "rebuild", "rejoin", "as_copy", "force_quorum", "prevent_quorum"
+            "form", "join", "rebuild", "as_copy", "force_quorum", "prevent_quorum"
         ]
     )]
     pub restore: Option<PathBuf>,
@@ -130,10 +130,6 @@ pub struct RunOptions {
     /// The incarnations that stopped with the cluster.
     #[arg(long, hide = true, requires = "standby")]
     pub stopped_incarnation: Vec<u64>,
-    /// Rejoin through one of these addresses after quorum was forced without this node. There is no
-    /// timeout.
-    #[arg(long, num_args = 1.., hide = true, conflicts_with_all = ["form", "join"])]
-    pub rejoin: Vec<String>,
     /// The address to listen on for other nodes. Port 0 selects the previous port or any free port.
     /// If other machines can reach this address, nodes use TLS and the REST API is also served
     /// there, on the --api port.
@@ -607,7 +603,10 @@ async fn serve(
     .await;
 
     let restart = match result?? {
-        NodeExit::Rejoin(rejoin) => Some(RestartArgs::rejoin(options, &rejoin)),
+        NodeExit::Rejoin(rejoin) => {
+            bootstrap::replace_store(&options.dir, &rejoin.membership)?;
+            Some(RestartArgs::rejoin(options, &rejoin.links))
+        }
         NodeExit::Restart(mode) => Some(RestartArgs::start(options, mode)),
         // A networked node waits in standby for `cluster start`. In a cluster on one machine, the
         // process exits, because whoever started the services can start them again.

@@ -371,10 +371,7 @@ fn node(world: &World, machine: &Machine, state: &ClusterState, lineage: Option<
             Some(_) => Service::Running,
         },
         incarnation: machine.incarnation,
-        is_leaving: machine
-            .engine
-            .as_ref()
-            .map_or(machine.stopped || machine.rejoining.is_some(), |e| e.is_leaving()),
+        is_leaving: machine.engine.as_ref().map_or(machine.stopped, |e| e.is_leaving()),
         has_lease: has_lease(world, machine),
         has_lease_or_grace: has_lease_or_grace(world, machine),
         has_joined: own_view.is_some_and(|node| {

@@ -36,11 +36,10 @@ pub(crate) struct LineageStatus {
 /// State of a node that must rejoin: its lineage was superseded, or its store was rolled back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Rejoining {
-    /// The lineage that has quorum now, and the node that reported it. `None` if that lineage has
-    /// evicted this node, which then stays out.
-    target: Option<(Lineage, NodeId)>,
-    /// `Effect::Rejoin` has been emitted.
-    is_driver_notified: bool,
+    /// The newest lineage that this node knows.
+    lineage: Lineage,
+    /// The lineage of the last `Effect::Rejoin`, if one has been emitted.
+    announced: Option<Lineage>,
 }
 
 impl LineageStatus {
@@ -60,28 +59,29 @@ impl LineageStatus {
         self.is_quorum_prevented
     }
 
-    /// Starts rejoining because `via` belongs to a newer lineage.
+    /// The newest lineage that this node knows: its own, unless it was superseded.
+    pub(super) fn newest(&self, cx: &Context) -> Lineage {
+        self.rejoining.map_or(cx.config().lineage, |rejoining| rejoining.lineage)
+    }
+
+    /// Starts rejoining if `lineage` is newer than any that this node knows.
     pub(super) fn on_superseded(
         &mut self,
         cx: &Context,
-        via: NodeId,
+        reporter: Option<&str>,
         lineage: Lineage,
         out: &mut Outbox,
     ) {
-        if self.rejoining.is_none() {
-            self.rejoining =
-                Some(Rejoining { target: Some((lineage, via)), is_driver_notified: false });
-            let name = cx.state().node_name(via);
-            let own_lineage = cx.config().lineage;
-            let detail =
-                format!("'{name}' belongs to lineage {lineage}, this node to {own_lineage}");
-            out.notice(cx.event_notice::<TWO_PARTITIONS_HAVE_QUORUM>(&[&detail]));
+        if lineage <= self.newest(cx) {
+            return;
         }
-    }
+        self.rejoining.get_or_insert(Rejoining { lineage, announced: None }).lineage = lineage;
 
-    /// Gives up everything as for a rejoin, but stays out.
-    pub(super) fn on_expelled(&mut self) {
-        self.rejoining.get_or_insert(Rejoining { target: None, is_driver_notified: false });
+        let reporter = reporter.map_or("another node".to_owned(), |name| format!("'{name}'"));
+        let own_lineage = cx.config().lineage;
+        let detail =
+            format!("{reporter} reports lineage {lineage}, and this node has {own_lineage}");
+        out.notice(cx.event_notice::<TWO_PARTITIONS_HAVE_QUORUM>(&[&detail]));
     }
 
     /// Starts rejoining because `via` has seen this store at a later position. Returns false if
@@ -96,8 +96,7 @@ impl LineageStatus {
             return false;
         }
 
-        self.rejoining =
-            Some(Rejoining { target: Some((cx.config().lineage, via)), is_driver_notified: false });
+        self.rejoining = Some(Rejoining { lineage: cx.config().lineage, announced: None });
         let name = cx.state().node_name(via);
         let error = format!("'{name}' has seen it at a later log position");
         out.notice(cx.event_notice::<CS_EVENT_INCONSISTENCY_HALT>(&[&error]));
@@ -106,14 +105,19 @@ impl LineageStatus {
 
     /// Whether this node has to rejoin, and the driver has not been notified yet.
     pub(crate) fn is_rejoin_due(&self) -> bool {
-        self.rejoining.is_some_and(|rejoining| !rejoining.is_driver_notified)
+        self.rejoining.is_some_and(|rejoining| rejoining.announced != Some(rejoining.lineage))
+    }
+
+    /// Whether this node has terminated everything, and only waits for the driver to rejoin.
+    pub(crate) fn has_stood_down(&self) -> bool {
+        self.rejoining.is_some_and(|rejoining| rejoining.announced.is_some())
     }
 
     /// Emits `Effect::Rejoin`. Nothing may be running any more.
     pub(super) fn rejoin(&mut self, out: &mut Outbox) {
-        if let Some(Rejoining { target, is_driver_notified }) = &mut self.rejoining {
-            *is_driver_notified = true;
-            out.extend(target.map(|(lineage, via)| Effect::Rejoin { lineage, via }));
+        if let Some(Rejoining { lineage, announced }) = &mut self.rejoining {
+            *announced = Some(*lineage);
+            out.push(Effect::Rejoin { lineage: *lineage });
         }
     }
 

@@ -21,6 +21,7 @@ use crate::consensus::proposals::PendingRequests;
 use crate::context::Context;
 use crate::executor::{Executor, RunPermit};
 use crate::membership::connectivity::StopReport;
+use crate::membership::forced_quorum::LineageStatus;
 use crate::membership::grace_period::Grace;
 use crate::membership::lease::Contact;
 use crate::membership::network_links::Links;
@@ -212,6 +213,7 @@ impl LocalMembership {
         &mut self,
         contact: Contact<'_>,
         grace: &Grace,
+        lineage: &LineageStatus,
         executor: &mut Executor,
         out: &mut Outbox,
     ) {
@@ -224,7 +226,7 @@ impl LocalMembership {
         }
 
         let spared = executor.resources_kept_running(cx.state(), &self.run_permit(cx));
-        let detail = if spared.is_empty() {
+        let detail = if spared.is_empty() || lineage.is_rejoining() {
             "Every resource on this node is terminated"
         } else {
             "Resources that may not run in isolation are terminated on this node"
@@ -233,7 +235,9 @@ impl LocalMembership {
         notice.change = Some(Change::Quorum(false));
         let heartbeats = grace.current_heartbeats(cx);
         let span = heartbeats.span;
-        let reason = if contact.connectivity.is_pruned(cx.node()) {
+        let reason = if lineage.is_rejoining() {
+            "this node's database may no longer be used".to_owned()
+        } else if contact.connectivity.is_pruned(cx.node()) {
             "members must all reach each other, and this node was excluded".to_owned()
         } else {
             format!(

@@ -63,6 +63,7 @@ use self::network_links::Links;
 use self::peers::Peers;
 pub use self::peers::{Heartbeat, WitnessHeartbeat};
 use self::store_rollback::PeerPositions;
+use crate::Lineage;
 use crate::config::EngineConfig;
 use crate::consensus::Consensus;
 use crate::consensus::proposals::PendingRequests;
@@ -240,7 +241,7 @@ impl Membership {
         message: &PeerMessage,
         out: &mut Outbox,
     ) -> Admission {
-        if self.is_stopped() || !self.check_lineage(cx, replicas, from, message, out) {
+        if !self.check_lineage(cx, replicas, from, message, out) || self.is_stopped() {
             return Admission::Dropped;
         }
 
@@ -273,9 +274,11 @@ impl Membership {
         Admission::Accepted { has_duplicate_heartbeat }
     }
 
-    /// Whether the message is of this node's lineage. An older lineage gets an empty reply that
-    /// carries this one; a newer lineage makes this node rejoin.
-    fn check_lineage(
+    /// Whether the message is of this node's lineage, and that is the newest that it knows. An older
+    /// lineage gets an empty reply that carries the newest; a newer lineage makes this node rejoin.
+    ///
+    /// A superseded node replies too, so one link between two sides stops all of the older side.
+    pub(crate) fn check_lineage(
         &mut self,
         cx: &Context,
         replicas: &Replicas,
@@ -283,19 +286,15 @@ impl Membership {
         message: &PeerMessage,
         out: &mut Outbox,
     ) -> bool {
-        let own_lineage = cx.config().lineage;
-        if message.lineage == own_lineage {
-            return true;
+        let lineage = self.lineage.newest(cx);
+        if message.lineage > lineage {
+            self.on_superseded(cx, Some(&cx.state().node_name(from)), message.lineage, out);
+        } else if message.lineage < lineage && from != cx.node() && !message.bodies.is_empty() {
+            let reply = self.new_message(cx, replicas, from, Vec::new());
+            out.push(Effect::Send { to: from, message: PeerMessage { lineage, ..reply } });
         }
-        if message.lineage > own_lineage {
-            self.lineage.on_superseded(cx, from, message.lineage, out);
-        } else if !message.bodies.is_empty() {
-            out.push(Effect::Send {
-                to: from,
-                message: self.new_message(cx, replicas, from, Vec::new()),
-            });
-        }
-        false
+        // An empty reply may come from a superseded store, so it says nothing about its sender.
+        message.lineage == lineage && lineage == cx.config().lineage && !message.bodies.is_empty()
     }
 
     /// Whether the sender's store is trusted. If not, the sender is notified.
@@ -605,7 +604,7 @@ impl Membership {
         }
 
         let contact = Contact::new(cx, consensus, &self.peers, &self.connectivity);
-        self.local.lose_lease(contact, &self.grace, executor, out);
+        self.local.lose_lease(contact, &self.grace, &self.lineage, executor, out);
         let was_admitted = self.grace.has_begun();
         self.grace.end(cx.now());
         self.peers.revoke_lease(cx.now());
@@ -694,8 +693,14 @@ impl Membership {
         self.lineage.update(cx, self.local.may_run(), replicas, requests);
     }
 
-    pub(crate) fn on_expelled(&mut self) {
-        self.lineage.on_expelled();
+    pub(crate) fn on_superseded(
+        &mut self,
+        cx: &Context,
+        reporter: Option<&str>,
+        lineage: Lineage,
+        out: &mut Outbox,
+    ) {
+        self.lineage.on_superseded(cx, reporter, lineage, out);
     }
 
     pub(crate) fn rejoin(&mut self, out: &mut Outbox) {

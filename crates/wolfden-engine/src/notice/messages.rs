@@ -92,7 +92,7 @@ const TABLE: &[Message] = &[
     row(events::CLUSTER_GROUPS_UNMONITORED_ON_NODE, Warning, Rcm, NODE, "Groups on node '{node}' are unmonitored: {VM list}."),
     row(events::CLUSTER_GROUP_MOVED_NO_LONGER_UNMONITORED, Information, Rcm, NODE, "Node '{node}' is back, and these groups are monitored again: {VM(s)}."),
     row(events::OPERATION_EXCEEDED_TIMEOUT, Error, Cs, None, "The Cluster service was unresponsive for {seconds} s. It {detail}."),
-    row(events::TWO_PARTITIONS_HAVE_QUORUM, Critical, Quorum, None, "Quorum was forced elsewhere: {detail}. It stops and joins again."),
+    row(events::TWO_PARTITIONS_HAVE_QUORUM, Critical, Quorum, None, "Quorum was forced elsewhere: {detail}. It stops its resources and asks to rejoin."),
     row(events::NM_EVENT_CLUSTER_FAILED_TO_FORM, Error, Quorum, None, "The cluster cannot be \
         formed: none of the available nodes has the latest database. Votes required: {votes \
         required}; available: {votes available}; voters: {nodes with votes}."),

@@ -86,6 +86,7 @@ fn correct_node(node: &mut Node, ahead: Millis) {
         down_at: _,
         removal_cause: _,
         admitted_at: _,
+        join_request: _,
         leaving: _,
         evicting: _,
         drained: _,

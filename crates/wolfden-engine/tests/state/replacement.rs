@@ -2,10 +2,11 @@
 
 use wolfden_api::codes::win32::{
     ERROR_CLUSTER_NODE_ALREADY_MEMBER, ERROR_CLUSTER_NODE_EXISTS, ERROR_CLUSTER_NODE_NOT_FOUND,
-    ERROR_CLUSTER_NODE_NOT_READY,
+    ERROR_CLUSTER_NODE_NOT_MEMBER, ERROR_CLUSTER_NODE_NOT_READY,
 };
 use wolfden_api::object::Object;
 use wolfden_api::{Millis, NodeId, Operation};
+use wolfden_engine::Lineage;
 use wolfden_engine::replica::VoterId;
 use wolfden_engine::state::{CommandOutput, JoinClaim, NodeCommand, Removal};
 
@@ -80,6 +81,33 @@ fn join_whose_answer_was_lost_is_repeated_only_from_the_same_address() {
     let results = [OTHER_HOST, OTHER_HOST, "10.0.0.8:3343"]
         .map(|at| join(&mut cluster, "n3", at, JoinClaim::New));
     assert_eq!(results, [Ok(3), Ok(3), Err(ERROR_CLUSTER_NODE_ALREADY_MEMBER)]);
+}
+
+#[test]
+fn node_rejoins_by_itself_only_as_a_member_of_the_newest_lineage() {
+    let (mut cluster, voter) = cluster();
+    let lineage = Lineage { number: 5, tie_breaker: 0 };
+    let request = |request| JoinClaim::Rejoining { voter: Some(voter), lineage, request };
+    let claim = request(1);
+    assert_eq!(join(&mut cluster, "n2", OWN_HOST, claim), Err(ERROR_CLUSTER_NODE_NOT_READY));
+
+    let incarnation = cluster.state.nodes[&NodeId(1)].incarnation;
+    cluster.apply(NodeCommand::QuorumForced { node: NodeId(1), incarnation, lineage });
+    assert_eq!(join(&mut cluster, "n3", OTHER_HOST, claim), Err(ERROR_CLUSTER_NODE_NOT_MEMBER));
+
+    // The first answer is lost.
+    assert_eq!(join(&mut cluster, "n2", OWN_HOST, claim), Ok(2));
+    assert!(cluster.state.nodes[&NodeId(2)].fenced, "its groups do not wait for it");
+    let new_voter = cluster.state.nodes[&NodeId(2)].voter;
+    assert_eq!(join(&mut cluster, "n2", OWN_HOST, claim), Ok(2));
+    assert_eq!(cluster.state.nodes[&NodeId(2)].voter, new_voter, "either answer may be used");
+
+    assert_eq!(join(&mut cluster, "n2", "10.0.0.2:3344", request(2)), Ok(2), "after a restart");
+
+    // Another machine got the same voter id in the part of the log that the force has dropped.
+    let voter = Some(cluster.state.nodes[&NodeId(2)].voter);
+    let other = JoinClaim::Rejoining { voter, lineage, request: 3 };
+    assert_eq!(join(&mut cluster, "n2", OTHER_HOST, other), Err(ERROR_CLUSTER_NODE_NOT_MEMBER));
 }
 
 #[test]

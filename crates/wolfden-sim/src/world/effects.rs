@@ -190,7 +190,7 @@ impl World {
                 self.witness_poll(id, resource, voter, stamp, requests_grace);
             }
             Effect::WitnessEnd => self.witness_end(id),
-            Effect::Rejoin { lineage, via } => self.rejoin(id, lineage, via),
+            Effect::Rejoin { lineage } => self.rejoin(id, lineage),
             Effect::Notice(notice) => {
                 assert!(notice.is_well_formed(), "{notice:?}");
                 self.count_false_removal(&notice);

@@ -58,7 +58,7 @@ impl World {
                 Some(_) if machine.is_suspended => Process::Frozen,
                 Some(_) if machine.frozen => Process::ServiceFrozen,
                 Some(_) => continue,
-                None if machine.stopped || machine.rejoining.is_some() => Process::Stopped,
+                None if machine.stopped => Process::Stopped,
                 None => Process::ServiceKilled,
             };
             recorder.add_process(self, machine, process);
@@ -168,7 +168,7 @@ impl HistoryRecorder {
     fn observe_node(&mut self, at: Time, machine: &Machine, effects: &[Effect]) {
         let Some(engine) = &machine.engine else { return };
         let new_service = || Service {
-            observer: NodeObserver::new(&machine.name, engine.config().forced),
+            observer: NodeObserver::new(&machine.name, machine.is_forced_start),
             active: BTreeSet::new(),
             has_failed: false,
         };

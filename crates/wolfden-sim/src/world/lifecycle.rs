@@ -4,9 +4,10 @@
 //! forcing quorum starts a new lineage. A *sabotage* breaks a rule on purpose, to test the
 //! invariants.
 
+use wolfden_api::codes::win32::ERROR_CLUSTER_NODE_NOT_MEMBER;
 use wolfden_api::{Millis, NodeId, RequestError, Time};
 use wolfden_engine::replica::{StoredState, VoterId};
-use wolfden_engine::state::{ClusterState, CommandOutput, NodeCommand};
+use wolfden_engine::state::{ClusterState, CommandOutput, JoinClaim, NodeCommand};
 use wolfden_engine::{Engine, EngineConfig, Event, Lineage, PeerMessage, next_incarnation};
 use wolfden_view::history::Process;
 
@@ -82,7 +83,9 @@ impl World {
             Ok(()) => {
                 // Raise the lineage first: a forced store that kept its old lineage would form a
                 // second majority.
-                machine.lineage = machine.lineage.next(machine.clock(self.now), tie_breaker);
+                let newest = machine.lineage.max(machine.reported_lineage);
+                machine.lineage = newest.next(machine.clock(self.now), tie_breaker);
+                machine.has_forced = true;
                 machine.rejoining = None;
                 machine.stored = stored;
                 machine.reset_recorded_progress();
@@ -143,6 +146,7 @@ impl World {
         machine.crash_report = None;
         machine.replay_end = machine.stored.last_index();
         machine.stopped = false;
+        machine.is_forced_start = mode == StartMode::ForceQuorum;
 
         let config = EngineConfig {
             node: id,
@@ -153,7 +157,7 @@ impl World {
             version: String::new(),
             seed,
             lineage: machine.lineage,
-            forced: mode == StartMode::ForceQuorum,
+            forced: machine.has_forced,
             prevent_quorum: mode == StartMode::PreventQuorum,
             sabotage,
         };
@@ -163,6 +167,10 @@ impl World {
         machine.engine = Some(engine.expect("a store that the engine wrote is valid"));
 
         let minutes = machine.utc_offset_minutes;
+        if machine.reported_lineage > machine.lineage {
+            let lineage = machine.reported_lineage;
+            self.step(id, Event::Superseded { lineage, reporter: None });
+        }
         self.step(id, self.media_sense(id));
         self.step(id, Event::UtcOffset { minutes });
     }
@@ -394,8 +402,8 @@ impl World {
             machine.reset_recorded_progress();
             self.start(id);
         } else {
-            let via = self.machines.keys().copied().find(|other| *other != id).unwrap_or(id);
-            self.rejoin(id, lineage, via);
+            self.discard_store(id);
+            self.request_rejoin(id);
         }
     }
 
@@ -403,7 +411,8 @@ impl World {
 
     /// The evicted machine that would get its old id back if it were added now.
     pub(crate) fn next_evicted_machine(&self) -> Option<NodeId> {
-        let state = self.quorate_state()?;
+        let lineage = self.newest_lineage();
+        let state = self.quorate_state().filter(|state| state.quorum.lineage == lineage)?;
         let is_changing = state.nodes.values().any(|node| node.evicting)
             || self.machines.values().any(|machine| machine.rejoining.is_some());
         if is_changing {
@@ -416,41 +425,74 @@ impl World {
     /// [next evicted machine](World::next_evicted_machine).
     pub(crate) fn add_again(&mut self, id: NodeId) {
         if self.next_evicted_machine() == Some(id) {
-            self.rejoin(id, self.newest_lineage(), id);
+            self.discard_store(id);
+            let lineage = self.newest_lineage();
+            self.change_machine(id, |machine| machine.reported_lineage = lineage);
+            self.request_rejoin(id);
         }
     }
 
-    /// `Effect::Rejoin`: the store belongs to a lineage that forced quorum has superseded. The
-    /// service exits, the store is discarded, and the node joins with an empty one.
-    pub(super) fn rejoin(&mut self, id: NodeId, lineage: Lineage, via: NodeId) {
-        self.notify_observer(ObservationPoint::Step);
-        self.counters.rejoins += 1;
-        let attempt = self.counters.rejoins;
+    /// `Effect::Rejoin`. A superseded service keeps its store until it is admitted, so quorum can still
+    /// be forced on it.
+    pub(super) fn rejoin(&mut self, id: NodeId, lineage: Lineage) {
         let Some(machine) = self.machines.get_mut(&id) else { return };
+        machine.reported_lineage = lineage;
+        if lineage == machine.lineage {
+            self.discard_store(id);
+        }
+        self.request_rejoin(id);
+    }
 
+    /// Stops a machine's service and resources, and empties its store.
+    fn discard_store(&mut self, id: NodeId) {
+        self.notify_observer(ObservationPoint::Step);
+        let Some(machine) = self.machines.get_mut(&id) else { return };
         machine.end_service();
         machine.end_resources();
+        machine.stopped = true;
         machine.is_rolled_back = false;
+        machine.has_forced = false;
         machine.stored_incarnation = 0;
         machine.stored = StoredState::empty();
         machine.reset_recorded_progress();
-        machine.rejoining = Some(Rejoining { attempt, lineage, via, pending_request: None });
 
         self.wakeups.remove(&id);
         self.output.running_version += 1;
         self.record_process(id, Process::Stopped);
+    }
+
+    /// Starts asking to rejoin, unless the machine is already doing so.
+    fn request_rejoin(&mut self, id: NodeId) {
+        let Some(machine) = self.machines.get_mut(&id).filter(|m| m.rejoining.is_none()) else {
+            return;
+        };
+        self.counters.rejoins += 1;
+        let attempt = self.counters.rejoins;
+        machine.rejoining = Some(Rejoining { attempt, pending_request: None });
         self.schedule(self.now + Millis(1), SimEvent::Rejoin { node: id, attempt });
     }
 
     /// Sends a join request to a reachable node of the new lineage, and schedules the next attempt.
     pub(super) fn rejoin_step(&mut self, id: NodeId, attempt: u64) {
         let Some(machine) = self.machines.get(&id) else { return };
-        let Some(Rejoining { lineage, via, pending_request, .. }) =
+        let Some(Rejoining { pending_request, .. }) =
             machine.rejoining.filter(|r| r.attempt == attempt)
         else {
             return;
         };
+        let lineage = machine.lineage.max(machine.reported_lineage);
         let name = machine.name.clone();
+        let address = name.clone();
+        let command = if machine.engine.is_some() {
+            let claim = JoinClaim::Rejoining {
+                voter: Some(machine.voter),
+                lineage,
+                request: machine.incarnation,
+            };
+            NodeCommand::JoinNode { name, address, claim }
+        } else {
+            NodeCommand::AddNode { name, address }
+        };
 
         let is_waiting = pending_request.is_some_and(|(_, contact, incarnation, at)| {
             let is_running = self
@@ -469,9 +511,9 @@ impl World {
             .machines
             .values()
             .filter(is_candidate)
-            .max_by_key(|m| (m.lineage, m.is_quorate(self.now), m.id == via, m.id));
+            .max_by_key(|m| (m.lineage, m.is_quorate(self.now), m.id));
 
-        let may_ask = !is_waiting || self.sabotage.rejoins_twice;
+        let may_ask = !machine.frozen && (!is_waiting || self.sabotage.rejoins_twice);
         if may_ask && let Some((contact, incarnation)) = contact.map(|m| (m.id, m.incarnation)) {
             // Record the ticket before submitting, because the reply can arrive within `submit`.
             let ticket = self.counters.next_ticket;
@@ -483,7 +525,6 @@ impl World {
                 rejoining.pending_request = pending_request;
             }
 
-            let command = NodeCommand::AddNode { name: name.clone(), address: name };
             let assigned = self.submit(contact, command);
             assert_eq!(assigned, ticket, "tickets are sequential");
         }
@@ -503,25 +544,33 @@ impl World {
         };
         let Some(id) = self.machines.values().find(is_requester).map(|m| m.id) else { return };
 
-        let lineage = self.machines.get(&contact).map(|m| m.lineage);
-        let (Ok(CommandOutput::Node { node, voter }), Some(lineage)) = (result, lineage) else {
-            // Refused: the next attempt retries.
-            if let Some(rejoining) = self.machines.get_mut(&id).and_then(|m| m.rejoining.as_mut()) {
-                rejoining.pending_request = None;
+        let Some(lineage) = self.machines.get(&contact).map(|m| m.lineage) else { return };
+        let Some(machine) = self.machines.get_mut(&id) else { return };
+        let (node, voter) = match result {
+            Ok(CommandOutput::Node { node, voter }) if !machine.frozen => (node, voter),
+            // It was evicted, and stays out.
+            Err(error) if error.code() == ERROR_CLUSTER_NODE_NOT_MEMBER => {
+                machine.rejoining = None;
+                return;
             }
-            return;
+            // The next attempt retries.
+            Ok(_) | Err(_) => {
+                if let Some(rejoining) = &mut machine.rejoining {
+                    rejoining.pending_request = None;
+                }
+                return;
+            }
         };
         if *node != id && self.machines.contains_key(node) {
             return;
         }
 
+        self.discard_store(id);
         let Some(mut machine) = self.machines.remove(&id) else { return };
         machine.rejoining = None;
         machine.id = *node;
         machine.voter = *voter;
         machine.lineage = lineage;
-        machine.stored = StoredState::empty();
-        machine.reset_recorded_progress();
         self.machines.insert(*node, machine);
         self.start_soon(*node);
     }

@@ -77,3 +77,68 @@ fn evicted_node_does_not_supersede_the_members() {
          expect G offline",
     );
 }
+
+/// n1 and n2 have a majority of the old votes, and only n1 ever reaches the forced node.
+#[test]
+fn evicted_nodes_stay_out_even_after_a_restart() {
+    assert_passes(
+        "nodes 3
+         group G on n1
+         resource R in G
+         online G
+         begin
+         kill n1 n2 n3
+         force n3
+         until settled
+         evict n1
+         evict n2
+         until settled
+         cut n2 n3
+         start n1 n2
+         after 10s
+         expect event 5396 at n2
+         cut n1 n3
+         kill n1 n2
+         start n1 n2
+         after 1min
+         expect quorum lost at n1
+         expect n1 runs nothing
+         expect n2 runs nothing
+         expect votes n3",
+    );
+}
+
+/// Three of the four nodes on the older side would keep a majority without n1.
+#[test]
+fn one_link_stops_the_whole_older_side() {
+    assert_passes(
+        "nodes 5
+         begin
+         partition n1 n2 n3 n4 | n5
+         after 10s
+         force n5
+         until settled
+         evict n1 from n5
+         after 10s
+         restore n1 n5
+         after 1s
+         expect quorum lost at n2
+         expect quorum lost at n3
+         expect quorum lost at n4",
+    );
+}
+
+/// The force has not reached the log when the service dies.
+#[test]
+fn interrupted_force_is_completed_at_the_next_start() {
+    assert_passes(
+        "nodes 3
+         begin
+         kill n1 n2 n3
+         force n3
+         kill n3
+         start n1 n2 n3
+         after 1min
+         expect votes n1 n2 n3",
+    );
+}

@@ -126,6 +126,8 @@ pub struct Node {
     /// The log index of its last *admission*: the report that it has started, has returned or has
     /// lost its resources. A node that has stopped its resources starts none before the next one.
     pub admitted_at: u64,
+    /// The request by which its store has rejoined, if it has.
+    pub join_request: Option<u64>,
     /// Its service is stopping in an orderly way.
     pub leaving: bool,
     /// While it stops: when whatever still runs there is terminated (ShutdownTimeoutInMinutes).

@@ -116,6 +116,11 @@ impl ClusterState {
         }
         self.try_write_hive(&batch, effects)?;
 
+        // The member's machine runs nothing, and nothing else would fence it if it never started.
+        if let Some(&Node { incarnation, down_at, .. }) = self.nodes.get(&id) {
+            self.on_node_fenced(id, incarnation, down_at, Millis(0), effects)?;
+        }
+
         self.next_voter += 1;
         let config = NodeConfig::read(&self.hive, id);
         match self.nodes.get_mut(&id) {
@@ -544,6 +549,7 @@ impl Node {
             fenced: true,
             down_at: 0,
             admitted_at: 0,
+            join_request: None,
             removal_cause: None,
             leaving: false,
             leaving_until: None,

@@ -33,6 +33,8 @@ pub struct Quorum {
     pub voters: Voters,
     /// The lineage of this state; raised by force quorum.
     pub lineage: Lineage,
+    /// The first voter id that this lineage has given out.
+    pub first_voter: VoterId,
     /// FixQuorum: this node forced quorum. Quorum settings are ignored until the normal vote count
     /// is restored.
     pub forced_by: Option<NodeId>,
@@ -74,7 +76,15 @@ impl Quorum {
     pub fn new(voters: Voters) -> Quorum {
         let model = Model::NodeMajority;
         let lineage = Lineage::default();
-        Quorum { model, voters, lineage, forced_by: None, witness: None, successor: None }
+        Quorum {
+            model,
+            voters,
+            lineage,
+            first_voter: VoterId(0),
+            forced_by: None,
+            witness: None,
+            successor: None,
+        }
     }
 }
 
@@ -472,6 +482,7 @@ impl ClusterState {
         }
 
         self.quorum.lineage = lineage;
+        self.quorum.first_voter = VoterId(self.next_voter);
         self.quorum.forced_by = Some(node);
         // Forcing has made this node the only voter without a log entry, so the state may not know.
         if let Some(voter) = self.nodes.get(&node).map(|node| node.voter)

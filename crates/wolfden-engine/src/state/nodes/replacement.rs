@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use wolfden_api::codes::win32;
 use wolfden_api::{NodeId, Refusal, names};
 
+use crate::Lineage;
 use crate::replica::VoterId;
 use crate::state::command::CommandOutput;
 use crate::state::effects::Effects;
@@ -36,6 +37,15 @@ pub enum JoinClaim {
     },
     /// An administrator says that it takes the place of the member with this name.
     Replacing,
+    /// Like `Returning`, but no administrator has asked for it: its store was superseded or rolled
+    /// back. It stays out if it was evicted.
+    Rejoining {
+        voter: Option<VoterId>,
+        /// The newest lineage that it knows. An older one cannot admit it.
+        lineage: Lineage,
+        /// Identifies the request and its repetitions.
+        request: u64,
+    },
 }
 
 impl ClusterState {
@@ -47,8 +57,32 @@ impl ClusterState {
         claim: JoinClaim,
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
+        if matches!(claim, JoinClaim::Rejoining { lineage, .. } if lineage > self.quorum.lineage) {
+            let text =
+                "The sponsor does not belong to the cluster in which quorum was forced last.";
+            return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_READY, text));
+        }
+
+        let request =
+            if let JoinClaim::Rejoining { request, .. } = claim { Some(request) } else { None };
         match self.member_named(name)? {
+            // A request that the node has given up on may be applied after its repetition. A second
+            // voter id would then lock out the store that has the first.
+            Some(member)
+                if member.incarnation == 0
+                    && request.is_some()
+                    && member.join_request == request =>
+            {
+                return Ok(CommandOutput::Node { node: member.id, voter: member.voter });
+            }
             Some(member) => self.check_claim(member, address, claim)?,
+            None if request.is_some() => {
+                let text = format!(
+                    "the cluster has evicted '{name}', or was forced from a state before it joined"
+                );
+                return Err(Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_MEMBER, text)
+                    .with_fact("Node", name));
+            }
             None if claim == JoinClaim::Replacing => {
                 let text = format!(
                     "There is no node '{name}' to replace. Name the member with --name, or leave \
@@ -60,7 +94,13 @@ impl ClusterState {
             }
             None => {}
         }
-        self.add_node(name, address, effects)
+        let output = self.add_node(name, address, effects)?;
+        if let CommandOutput::Node { node, .. } = output
+            && let Some(node) = self.nodes.get_mut(&node)
+        {
+            node.join_request = request;
+        }
+        Ok(output)
     }
 
     /// The member that has the name of a joining node.
@@ -86,10 +126,18 @@ impl ClusterState {
         let is_entitled = match claim {
             // Its first request was granted, and the answer was lost.
             JoinClaim::New => member.incarnation == 0 && member.config.address == address,
-            JoinClaim::Returning { voter: Some(voter) } if voter == member.voter => return Ok(()),
+            // An id that was given out since the force cannot be compared with one from before it.
+            JoinClaim::Rejoining { .. } if member.voter >= self.quorum.first_voter => {
+                is_same_host(&member.config.address, address)
+            }
+            JoinClaim::Returning { voter } | JoinClaim::Rejoining { voter, .. }
+                if voter == Some(member.voter) =>
+            {
+                return Ok(());
+            }
             // Voter ids only grow: a later one is from a part of the log that a forced quorum has
             // dropped, an earlier one may be that of a machine that was replaced.
-            JoinClaim::Returning { voter } => {
+            JoinClaim::Returning { voter } | JoinClaim::Rejoining { voter, .. } => {
                 voter.is_some_and(|voter| voter > member.voter)
                     || is_same_host(&member.config.address, address)
             }
@@ -101,6 +149,12 @@ impl ClusterState {
 
         let name = &member.config.name;
         let address = &member.config.address;
+        if matches!(claim, JoinClaim::Rejoining { .. }) {
+            let text = format!("another machine, at {address}, has taken the place of '{name}'");
+            return Err(
+                Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_MEMBER, text).with_fact("Node", name)
+            );
+        }
         let text = format!(
             "Node '{name}' is already a member, at {address}. Choose another name with --name; or, \
              if this machine is to take its place, add --replace."
@@ -146,6 +200,9 @@ impl ClusterState {
 
 /// Whether two addresses of nodes belong to one machine.
 fn is_same_host(one: &str, other: &str) -> bool {
+    if one == other {
+        return true;
+    }
     let Ok(one) = one.parse::<SocketAddr>() else { return false };
     let Ok(other) = other.parse::<SocketAddr>() else { return false };
     one.ip() == other.ip() || (one.ip().is_loopback() && other.ip().is_loopback())

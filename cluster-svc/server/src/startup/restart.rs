@@ -1,31 +1,18 @@
 //! Restarts the service to enter standby, to leave standby, or to rejoin the cluster.
 //!
-//! A node rejoins automatically if its store has lost acknowledged writes, or if quorum was forced
-//! without it (event 5396). Forcing quorum starts a new *lineage*: a branch of the cluster's
-//! history that supersedes the old one. A *sponsor* is a member through which a node joins.
-//!
-//! The process re-executes itself with `--rejoin`. It keeps its PID, parent and output streams, so
-//! a supervisor sees one continuous service, but nothing of the previous incarnation remains. It
-//! asks the nodes of the new lineage until one admits it, and only then gives up its old store.
+//! The process re-executes itself. It keeps its PID, parent and output streams, so a supervisor sees
+//! one continuous service, but nothing of the previous incarnation remains.
 
 use std::ffi::OsString;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
-use std::time::Duration;
 
-use wolfden_engine::state::JoinClaim;
+use wolfden_api::NodeId;
 use wolfden_node::LinkFaults;
-use wolfden_node::event_loop::Rejoin;
-use wolfden_node::log::LogWriter;
-use wolfden_node::net::join::{self, JoinRequest};
 use wolfden_node::net::start_request::StartMode;
 use wolfden_node::security::umask;
-use wolfden_node::store::identity::{Identity, Membership};
 
 use super::RunOptions;
-
-/// Pause after all sponsors have refused; an administrator may have fixed the cause by then.
-const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The arguments with which the service re-executes itself.
 #[derive(Debug)]
@@ -74,9 +61,9 @@ impl RestartArgs {
     }
 
     /// The arguments for a rejoin. Links that a lab has cut stay cut.
-    pub(super) fn rejoin(options: &RunOptions, rejoin: &Rejoin) -> RestartArgs {
+    pub(super) fn rejoin(options: &RunOptions, links: &[(NodeId, LinkFaults)]) -> RestartArgs {
         let RestartArgs { mut args } = RestartArgs::start(options, StartMode::Normal);
-        for (node, link) in &rejoin.links {
+        for (node, link) in links {
             let direction = match link {
                 LinkFaults { incoming_cut: true, outgoing_cut: true } => "",
                 LinkFaults { incoming_cut: true, outgoing_cut: false } => ":in",
@@ -85,9 +72,6 @@ impl RestartArgs {
             };
             args.extend(["--lab-cut".into(), format!("{node}{direction}").into()]);
         }
-
-        args.push("--rejoin".into());
-        args.extend(rejoin.sponsors.iter().map(OsString::from));
         RestartArgs { args }
     }
 
@@ -104,73 +88,27 @@ impl RestartArgs {
     }
 }
 
-/// Retries the sponsors indefinitely until one admits this node to the lineage that now has quorum.
-/// That must be a newer lineage, unless this node's own store has lost acknowledged writes.
-pub(super) async fn rejoin(
-    sponsors: &[String],
-    identity: &Identity,
-    address: &str,
-    log: &LogWriter,
-) -> Membership {
-    let mut last_warning = String::new();
-    let secrets = identity.secrets();
-    // A rolled-back store may be an old image of a machine that is still running, so it must not
-    // claim that machine's voter id.
-    let voter = if identity.is_rolled_back { None } else { Some(identity.voter) };
-    let claim = JoinClaim::Returning { voter };
-    let former_cluster = Some(identity.cluster_id());
-    let applicant =
-        JoinRequest { name: &identity.name, address, secrets: &secrets, claim, former_cluster };
-
-    loop {
-        let reason = match join::join(sponsors, applicant).await {
-            Ok(membership) if membership.lineage > identity.lineage => return membership,
-            Ok(membership) if membership.lineage == identity.lineage && identity.is_rolled_back => {
-                return membership;
-            }
-            Ok(_) => {
-                "the sponsor belongs to the lineage that a forced quorum has replaced".to_owned()
-            }
-            Err(error) => error.to_string(),
-        };
-
-        // Log a repeated reason only once.
-        if reason != last_warning {
-            log.warning("NODE", format!("this node could not join again yet: {reason}"));
-            last_warning = reason;
-        }
-        tokio::time::sleep(RETRY_INTERVAL).await;
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
     use clap::Parser;
-    use wolfden_api::NodeId;
-    use wolfden_engine::Lineage;
 
     #[test]
-    fn restart_keeps_the_options_and_adds_rejoin() {
+    fn restart_keeps_the_options_and_the_cut_links() {
         let args = "run --node n1 --dir /d --api 127.0.0.1:8 --shared /s --parent-pipe --lab \
             --lab-cut 9 --force-quorum";
         let options = RunOptions::try_parse_from(args.split(' ')).expect("good options");
         let link = |incoming_cut, outgoing_cut| LinkFaults { incoming_cut, outgoing_cut };
-        let rejoin = Rejoin {
-            lineage: Lineage { number: 1, tie_breaker: 5 },
-            sponsors: vec!["127.0.0.1:2".into(), "127.0.0.1:3".into()],
-            links: vec![
-                (NodeId(2), link(true, true)),
-                (NodeId(3), link(true, false)),
-                (NodeId(4), link(false, true)),
-            ],
-        };
-        let restart = RestartArgs::rejoin(&options, &rejoin);
+        let links = [
+            (NodeId(2), link(true, true)),
+            (NodeId(3), link(true, false)),
+            (NodeId(4), link(false, true)),
+        ];
+        let restart = RestartArgs::rejoin(&options, &links);
         let text: Vec<String> =
             restart.args.iter().map(|arg| arg.to_string_lossy().into_owned()).collect();
         let expected = "--node n1 --dir /d --listen 127.0.0.1:0 --api 127.0.0.1:8 --shared /s \
-            --parent-pipe --lab --lab-cut 2 --lab-cut 3:in --lab-cut 4:out --rejoin 127.0.0.1:2 \
-            127.0.0.1:3";
+            --parent-pipe --lab --lab-cut 2 --lab-cut 3:in --lab-cut 4:out";
         assert_eq!(text.join(" "), expected);
         RunOptions::try_parse_from(std::iter::once("run".into()).chain(restart.args))
             .expect("good options");
