@@ -211,6 +211,8 @@ pub(super) struct Claim {
     /// The node that made the claim.
     host: NodeId,
     owner: Owner,
+    /// The last owner from each other cluster that has used this folder, as a copy of a cluster may.
+    other_owners: Vec<Owner>,
     /// Differs for every claim.
     key: String,
 }
@@ -253,9 +255,9 @@ impl Device {
 
             // A newer lineage that gets in after this check takes the same epoch or a greater one.
             let newest = self.newest_owner_epoch()?.unwrap_or(0).max(self.newest_store_epoch()?);
-            self.check_lineage()?;
+            let other_owners = self.check_lineage()?;
             let key = wolfden_os::random::token();
-            let claim = Claim { epoch: newest + 1, host, owner: self.owner, key };
+            let claim = Claim { epoch: newest + 1, host, owner: self.owner, other_owners, key };
             let path = self.owner_path(claim.epoch);
             let text = to_json(&claim);
             if publish_new(&path, &text).map_err(io_error_at(&path))?
@@ -275,17 +277,23 @@ impl Device {
         Err(DeviceError::Contested(self.folder.clone()))
     }
 
-    /// Fails if the latest host belongs to a newer lineage. A record that is gone or damaged names no
-    /// lineage, and must not block the device for ever.
-    fn check_lineage(&self) -> Result<(), DeviceError> {
-        let Some(epoch) = self.newest_owner_epoch()? else { return Ok(()) };
+    /// Fails if this cluster's latest host belongs to a newer lineage, and returns the last owners from
+    /// other clusters. A record that is gone or damaged names no lineage, and must not block the device
+    /// for ever.
+    fn check_lineage(&self) -> Result<Vec<Owner>, DeviceError> {
+        let Some(epoch) = self.newest_owner_epoch()? else { return Ok(Vec::new()) };
         let path = self.owner_path(epoch);
         match read_json::<Claim>(&path) {
-            Ok(latest) => self.owner.check_may_follow(latest.owner),
+            Ok(Claim { owner, other_owners: mut owners, .. }) => {
+                owners.push(owner);
+                owners.iter().try_for_each(|owner| self.owner.check_may_follow(*owner))?;
+                owners.retain(|owner| owner.cluster != self.owner.cluster);
+                Ok(owners)
+            }
             Err(error)
                 if matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::InvalidData) =>
             {
-                Ok(())
+                Ok(Vec::new())
             }
             Err(error) => Err(DeviceError::Io { path, error }),
         }

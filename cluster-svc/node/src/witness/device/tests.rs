@@ -294,4 +294,7 @@ fn older_lineage_neither_claims_the_device_nor_gets_grace() {
         assert_eq!(stale.poll(voter, Some(request)).expect("readable").grace_requests, []);
     }
     forced.check_ownership(&claim).expect("the attempts have not fenced the host");
+
+    host(&of_lineage(7, 9)).expect("another cluster");
+    assert!(matches!(host(&old), Err(DeviceError::Superseded(_))), "the force is remembered");
 }
