@@ -11,6 +11,11 @@ up --dir lab --nodes $NODES
 cluster group create G
 cluster resource create R --group G --type 'Generic Application' --param 'CommandLine=sleep 3600'
 cluster group online G --node n1 --wait
+# The name of an evicted node is not that of a cluster any more, so this uses its address.
+at_node() {
+    local address=$(sed -n 's/.*"api_address": "\(.*\)".*/\1/p' lab/$1/identity.json)
+    CLUSTER_TOKEN=$(cluster token) cluster --cluster http://$address "${@:2}"
+}
 copies() { test "$(pgrep -c -x -f 'sleep 3600')" = "$1"; }
 "#;
 
@@ -32,6 +37,15 @@ fn evicted_nodes_stay_out_although_their_ids_were_reused() {
         for node in n1 n2; do eventually grep "has evicted '$node'" lab/$node/log/cluster.log; done
         eventually copies 1
         test "$(cluster --cluster n3 node list | grep -c ' Up')" = 3
+        shows "n1 IS NOT A MEMBER: the cluster has evicted 'n1'" at_node n1 status
+
+        # They remember it, although they have a majority of their own and reach nobody else.
+        cluster lab kill n1 n2 n3 n4 n5
+        cluster lab start n1 n2
+        for node in n1 n2; do
+            eventually shows 'NOT A MEMBER: quorum was forced without' at_node $node status
+        done
+        copies 0
         cluster down"#,
     ]);
 }
@@ -50,6 +64,61 @@ fn copied_share_gives_one_side_quorum() {
         cluster resource params 'File Share Witness' "SharePath=$PWD/new" --wait
         cluster lab cut n1 n2 --wait
         copies 1
+        cluster down"#,
+    ]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
+fn split_brain_is_named_until_the_older_side_gives_way() {
+    run(&[
+        HELPERS,
+        "NODES=3",
+        LAB_WITH_ROLE,
+        r#"
+        cluster lab partition n1 n2 '|' n3 --wait
+        cluster node start n3 --force-quorum --wait
+        eventually copies 2
+
+        # This ends the forced state, so the status of n3 alone looks healthy.
+        for node in n1 n2; do cluster node evict $node --wait; done
+        cluster status >status
+        head -n 1 status | grep 'another side has quorum too'
+        grep 'Answered by n3' status
+        fails cluster validate | grep 'Split brain'
+
+        cluster lab heal
+        eventually copies 1
+        eventually shows 'IS NOT A MEMBER' at_node n2 status
+        cluster status >status
+        fails grep 'another side' status
+
+        # The latest force wins, and its database still has n1.
+        cluster lab kill n3
+        cluster node start n2 --force-quorum
+        eventually shows '^n1 +1 +Up' at_node n2 node list
+        cluster down"#,
+    ]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
+fn cloud_witness_does_not_serve_an_older_lineage() {
+    run(&[
+        HELPERS,
+        "NODES=2",
+        LAB_WITH_ROLE,
+        r#"
+        cluster quorum set -CloudWitness -AccountName example -AccessKey none --wait
+        cluster lab kill n1 n2 --wait
+        cluster node start n2 --force-quorum --wait
+        eventually shows '"HostNode": "n2"' cluster quorum show --json
+        cluster lab kill n2 --wait
+
+        cluster lab start n1
+        eventually grep 'quorum was forced later' lab/n1/log/cluster.log
+        shows 'NO QUORUM' cluster status
+        copies 0
         cluster down"#,
     ]);
 }

@@ -107,6 +107,8 @@ pub struct Report {
 #[serde(rename_all = "PascalCase")]
 pub struct Status {
     pub has_quorum: bool,
+    /// Quorum was forced, and another side has quorum too.
+    pub has_split_brain: bool,
     pub nodes: Vec<(String, NodeState)>,
     pub resources: Vec<(String, ResourceState)>,
 }
@@ -366,7 +368,12 @@ fn judge_case(case: &Case, severity: Outcome) -> Finding {
         .filter(|outage| outage.total_ms > 0)
         .max_by_key(|outage| outage.total_ms);
 
-    let (outcome, text) = if !case.after.quorum {
+    let doubled =
+        case.outages.iter().find(|outage| outage.has_two_owners || outage.two_owners_ms > 0);
+
+    let (outcome, text) = if let Some(group) = doubled {
+        (Outcome::Failed, format!("split brain, in which '{}' runs on two nodes", group.name))
+    } else if !case.after.quorum {
         (severity, "the cluster loses quorum".to_owned())
     } else if let Some(pending) = &case.pending {
         (Outcome::Warning, format!("the cluster has not settled after 10 minutes; {pending}"))
@@ -384,7 +391,12 @@ fn judge_case(case: &Case, severity: Outcome) -> Finding {
 fn status_of(state: &ClusterState) -> Status {
     let nodes = state.nodes.values().map(|node| (node.config.name.clone(), node.into()));
     let resources = state.resources.values().map(|r| (r.config.name.clone(), r.state.into()));
-    Status { has_quorum: true, nodes: nodes.collect(), resources: resources.collect() }
+    Status {
+        has_quorum: true,
+        has_split_brain: false,
+        nodes: nodes.collect(),
+        resources: resources.collect(),
+    }
 }
 
 fn inventory(layout: &Layout) -> Vec<Finding> {
@@ -447,8 +459,13 @@ fn shared_volumes(state: &ClusterState) -> Vec<Finding> {
 }
 
 fn quorum(layout: &Layout, status: &Status, advice: &Advice) -> Vec<Finding> {
-    let mut findings =
-        vec![finding(Outcome::Success, format!("The quorum model is {}.", layout.model))];
+    let mut findings = Vec::new();
+    if status.has_split_brain {
+        let text = "Split brain: quorum was forced, and another side has quorum too. Stop that \
+            side, or reconnect it so that it gives way.";
+        findings.push(finding(Outcome::Failed, text.into()));
+    }
+    findings.push(finding(Outcome::Success, format!("The quorum model is {}.", layout.model)));
     if !status.has_quorum {
         findings.push(finding(
             Outcome::Failed,

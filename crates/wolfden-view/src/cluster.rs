@@ -40,11 +40,14 @@ pub struct ClusterView {
     /// The node on which quorum was forced. Absent under normal quorum.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub forced_by: Option<String>,
-    /// Why this node is no longer a member, and how it can join again. Absent for a member.
+    /// Why this node is not a member, and how it can join again. Absent for a member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expulsion: Option<String>,
     /// The response may be out of date, because this node is not in contact with a majority.
     pub stale: bool,
+    /// The number of this node's lineage, which each forced quorum raises; 0 if quorum was never
+    /// forced. A state is newer if its `LineageNumber` is greater, or else its `Applied`.
+    pub lineage_number: u64,
     /// Index of the last change that this node has applied.
     pub applied: u64,
     /// Current time on this node.
@@ -90,6 +93,7 @@ impl ClusterView {
             forced_by: state.quorum.forced_by.map(|id| lookup::node_name(state, id)),
             expulsion: node_info.expulsion.clone(),
             stale: !local.quorate,
+            lineage_number: state.quorum.lineage.number,
             applied: state.applied,
             time: rfc3339(local.cluster_time),
             incarnation: state.nodes.get(&node_info.node).map_or(0, |n| n.incarnation),

@@ -24,7 +24,9 @@ pub(crate) async fn show(session: &Session) -> Result<()> {
     // The history's headline adds what the tables lack when they are out of date, or when another
     // side may have quorum too. The status is still printed if the history cannot be fetched.
     let is_complete = is_current(&cluster) && cluster.forced_by.is_none();
-    let history = if is_complete || session.json { None } else { client.history().await.ok() };
+    let needs_history = !session.json && (!is_complete || cluster.lineage_number > 0);
+    let history = if needs_history { client.history().await.ok() } else { None };
+    let history = history.filter(|history| !is_complete || history.has_split_brain());
     let headline =
         history.as_ref().map(super::incidents::format_headline).filter(|text| !text.is_empty());
     let headline = headline.map(|text| text + "\n").unwrap_or_default();

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use crate::state::LabState;
-use crate::state::node::Health;
+use crate::state::node::{Health, LogVersion};
 
 /// The interval while a node starts, so that the others find it soon.
 pub(crate) const FAST_INTERVAL: Duration = Duration::from_millis(100);
@@ -37,13 +37,16 @@ pub(crate) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
     });
     let results = join_all(polls).await;
 
-    // The newest state is that of a node with quorum, and among those the one with the most
-    // entries.
+    let version_of = |cluster: &serde_json::Value| {
+        let lineage = cluster["LineageNumber"].as_u64()?;
+        Some(LogVersion { lineage, applied: cluster["Applied"].as_u64()? })
+    };
+
+    // A node with quorum comes before one with a newer state.
     let states = results.iter().filter_map(|(_, health, cluster, api)| {
         let cluster = cluster.as_ref()?;
-        let applied = cluster["Applied"].as_u64()?;
         let cluster_name = cluster["Name"].as_str()?.to_owned();
-        Some((health.is_quorate, applied, api.clone(), cluster_name))
+        Some((health.is_quorate, version_of(cluster)?, api.clone(), cluster_name))
     });
     let newest = states.max();
 
@@ -62,12 +65,13 @@ pub(crate) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
             state.cluster_name.clone_from(cluster_name);
         }
 
-        for (name, health, ..) in results {
+        for (name, health, cluster, _) in results {
             if let Some(member) =
                 state.members.get_mut(&name).filter(|member| member.api().is_some())
             {
                 has_changed |= member.health != health;
                 member.health = health;
+                member.version = cluster.as_ref().and_then(version_of).unwrap_or(member.version);
             }
         }
     }
@@ -75,7 +79,7 @@ pub(crate) async fn poll_health(lab: &LabState) -> Option<NewestNode> {
     if has_changed {
         lab.notify_watchers();
     }
-    let (is_quorate, applied, api, _) = newest?;
+    let (is_quorate, LogVersion { applied, .. }, api, _) = newest?;
     is_quorate.then_some(NewestNode { api, applied })
 }
 

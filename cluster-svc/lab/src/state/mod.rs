@@ -5,6 +5,7 @@
 
 pub(crate) mod node;
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ffi::OsString;
 use std::net::IpAddr;
@@ -42,7 +43,9 @@ use crate::folder::node_list::NodeRecord;
 use crate::folder::source_file::SourceFile;
 use crate::folder::{layout, node_list, spare_disks, starting_document};
 use crate::options::LabOptions;
-use crate::state::node::{Device, Health, LabNode, LinkDelivery, ServiceProcess, to_pid};
+use crate::state::node::{
+    Device, Health, LabNode, LinkDelivery, LogVersion, ServiceProcess, to_pid,
+};
 
 /// How many events of the lab are remembered.
 const MAX_EVENTS: usize = 1000;
@@ -604,7 +607,8 @@ impl LabState {
     }
 
     /// The API addresses of the running nodes, in the order in which to try them: nodes with
-    /// quorum, then other responsive nodes, then the rest.
+    /// quorum, then other responsive nodes, then the rest. Within each of these, the side that was
+    /// forced last comes first. Without quorum, so does the newest state.
     pub(crate) fn ranked_apis(&self) -> Vec<String> {
         self.ranked_apis_avoiding(None)
     }
@@ -626,7 +630,10 @@ impl LabState {
             // A node that was asked to stop looks healthy until the next status poll, but may exit
             // before it responds.
             let is_leaving = is_avoided || member.is_evicted || member.is_down_on_purpose;
-            let sort_key = (rank, is_leaving);
+            // A node with quorum catches up before it answers.
+            let LogVersion { lineage, applied } = member.version;
+            let applied = (!member.health.is_quorate).then_some(applied);
+            let sort_key = (rank, Reverse(lineage), is_leaving, Reverse(applied));
             ranked.push((sort_key, api.to_owned()));
         }
 

@@ -52,6 +52,8 @@ pub(crate) struct LabNode {
     pub(crate) switches: StartSwitches,
     /// The result of the last status poll.
     pub(crate) health: Health,
+    /// How new its state was at the last poll that it answered.
+    pub(crate) version: LogVersion,
 }
 
 /// The state of a node's Cluster service process, with its process id.
@@ -70,6 +72,13 @@ pub(crate) struct Health {
     pub(crate) is_responsive: bool,
     /// It has quorum.
     pub(crate) is_quorate: bool,
+}
+
+/// Orders the states of nodes from the oldest to the newest.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct LogVersion {
+    pub(crate) lineage: u64,
+    pub(crate) applied: u64,
 }
 
 /// Whether a node knows which of its links are cut, and which of its cables are pulled.
@@ -122,6 +131,7 @@ impl LabNode {
             failure: None,
             switches: StartSwitches::default(),
             health: Health::default(),
+            version: LogVersion::default(),
         }
     }
 

@@ -31,7 +31,8 @@ pub(super) struct HeadlineContent {
 impl HeadlineContent {
     pub(super) fn at(&self, from: u64) -> Headline {
         let HeadlineContent { severity, title, text, claims } = self.clone();
-        Headline { from, severity, title, text, claims }
+        let split_brain = claims.contains(&Claim::SplitBrain);
+        Headline { from, severity, title, text, split_brain, claims }
     }
 }
 

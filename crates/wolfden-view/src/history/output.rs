@@ -40,6 +40,12 @@ pub struct History {
 }
 
 impl History {
+    /// Whether two sides have quorum now.
+    #[must_use]
+    pub fn has_split_brain(&self) -> bool {
+        self.headlines.last().is_some_and(|headline| headline.split_brain)
+    }
+
     /// The headline that held at a time; `None` before the first one that is kept.
     #[must_use]
     pub fn headline_at(&self, at: u64) -> Option<&Headline> {
@@ -410,6 +416,9 @@ pub struct Headline {
     pub title: String,
     /// Further problems and context.
     pub text: Text,
+    /// Quorum was forced, and another side has quorum too. `title` begins with that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub split_brain: bool,
     /// What `title` and `text` were rendered from. It is not sent to clients.
     #[serde(skip)]
     pub claims: Vec<Claim>,

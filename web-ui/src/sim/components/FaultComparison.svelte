@@ -55,7 +55,8 @@
     <ul>
       {#each forecasts as forecast (forecast.Lines.join())}
         {@const lost = forecast.Quorum === 'Lost'}
-        {@const isAtRisk = lost || forecast.Quorum === 'Uncertain'}
+        {@const isSplit = forecast.SplitBrain.length > 0}
+        {@const isAtRisk = isSplit || lost || forecast.Quorum === 'Uncertain'}
         {@const durations = outages(forecast)}
         <li class:here={forecast.Lines.join() === current.Lines.join()} data-testid="fault">
           <button
@@ -68,7 +69,9 @@
             {meanings.describeFault(forecast.Lines)}
           </button>
           <span class="status-label" class:bad={isAtRisk}>
-            <Icon name={isAtRisk ? 'cross' : 'check'} size={13} />{QUORUM_LABELS[forecast.Quorum]}
+            <Icon name={isAtRisk ? 'cross' : 'check'} size={13} />{isSplit
+              ? 'Split brain'
+              : QUORUM_LABELS[forecast.Quorum]}
           </span>
           <span class="soft moves" title={describeMoves(forecast)}>
             {lost ? 'all roles stop' : describeMoves(forecast)}

@@ -104,6 +104,7 @@ async fn read_status(session: &Session, copy: &mut ClusterCopy) -> Result<Status
 
     Ok(Status {
         has_quorum: !copy.conditions.lacks_quorum,
+        has_split_brain: client.history().await?.has_split_brain(),
         nodes: client.nodes().await?.into_iter().map(|node| (node.name, node.state)).collect(),
         resources: client
             .resources()
