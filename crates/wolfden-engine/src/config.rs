@@ -117,4 +117,6 @@ pub struct EngineSabotage {
     pub stale_cache_at: Option<u64>,
     /// A node keeps its shared volumes when its lease and its grace have ended.
     pub volumes_ignore_lease: bool,
+    /// A witness whose location has changed keeps its voter id.
+    pub moved_witness_keeps_vote: bool,
 }

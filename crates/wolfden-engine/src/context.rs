@@ -204,6 +204,9 @@ impl Context {
         if self.config.sabotage.stale_cache_at == Some(index) {
             Arc::make_mut(&mut Arc::make_mut(state).config).log_controls ^= true;
         }
+        if self.config.sabotage.moved_witness_keeps_vote {
+            Arc::make_mut(state).undo_witness_replacement();
+        }
 
         let Some(applied) = applied else {
             self.state = None;

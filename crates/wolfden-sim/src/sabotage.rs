@@ -49,6 +49,10 @@ pub struct Sabotage {
     pub rejoins_twice: bool,
     /// The checker of restart thresholds dates a failure by its commit, which raises false alarms.
     pub failures_dated_by_commit: bool,
+    /// A forced quorum numbers its lineage without the time, so an earlier force can win.
+    pub lineages_ignore_time: bool,
+    /// An older lineage may take a witness that a newer one has owned.
+    pub witness_ignores_lineage: bool,
     /// R1: the new owner opens the previous owner's witness store instead of a copy.
     pub witness_shares_store: bool,
     /// R1: the new owner copies the store of the witness before it raises the epoch.

@@ -133,6 +133,8 @@ sabotage_tests! {
     detects_nondeterministic_apply: engine_sabotage(|e| e.diverge_at = Some(40)), NodeMajority, ["same_state"];
     detects_stale_config_cache: engine_sabotage(|e| e.stale_cache_at = Some(40)), NodeMajority, ["valid_state"];
     detects_volumes_used_without_a_lease: engine_sabotage(|e| e.volumes_ignore_lease = true), SharedVolumes, ["no_fenced_access"];
+    detects_moved_witness_keeping_its_vote: engine_sabotage(|e| e.moved_witness_keeps_vote = true), Reconfiguring,
+        ["acknowledged_is_kept", "one_quorum", "one_host"];
     detects_a_second_coordinator: world_sabotage(|w| w.terminate_ignored = true), SharedVolumes, ["one_coordinator"];
     // Rules of the simulated world.
     detects_deltas_lost: world_sabotage(|w| w.deltas_lost = true), NodeMajority, ["changes_notified"];

@@ -27,6 +27,7 @@ enum RecordedAction {
     Faults(Vec<String>),
     Client(NodeId, Command),
     AddAgain(NodeId),
+    CopyWitness,
     Write(NodeId, u64),
     Read(NodeId, u64),
 }
@@ -52,6 +53,7 @@ impl Schedule {
                 ),
                 RecordedAction::Client(node, command) => Action::Client(node, command),
                 RecordedAction::AddAgain(node) => Action::AddAgain(node),
+                RecordedAction::CopyWitness => Action::CopyWitness,
                 RecordedAction::Write(node, count) => Action::Write(node, count),
                 RecordedAction::Read(node, count) => Action::Read(node, count),
             };
@@ -69,6 +71,7 @@ impl Schedule {
                 }
                 Action::Client(node, command) => RecordedAction::Client(node, command),
                 Action::AddAgain(node) => RecordedAction::AddAgain(node),
+                Action::CopyWitness => RecordedAction::CopyWitness,
                 Action::Write(node, count) => RecordedAction::Write(node, count),
                 Action::Read(node, count) => RecordedAction::Read(node, count),
             };

@@ -174,7 +174,10 @@ impl EventCheck<'_> {
     fn has_hosted(&self, node: &String, roles: &[String]) -> bool {
         let stated: BTreeSet<&String> = roles.iter().collect();
         self.was_then(|moment| {
-            let hosted = moment.roles.iter().filter(|role| role.up_on.contains(node));
+            // In a split brain, the history follows one of a role's two hosts.
+            let hosted = moment.roles.iter().filter(|role| {
+                role.up_on.contains(node) && (role.up_on.len() == 1 || stated.contains(&role.name))
+            });
             hosted.map(|role| &role.name).collect::<BTreeSet<_>>() == stated
         })
     }

@@ -1,10 +1,11 @@
 //! The one exception to `one_host`, the invariant that a group runs on at most one node: quorum was
 //! forced, and the forced side had no way to wait for the old side to stop.
 //!
-//! This happens if the old side still has quorum, or if the forced side cannot reach the quorum
-//! device, where the old side asks for grace. In every other case the forced side waits, and
-//! `one_host` holds. The invariant always holds within one side. Only scenarios allow this
-//! exception, because storms force quorum only when it is safe.
+//! This happens if the old side still has quorum, if it runs a group in isolation or one of which the
+//! forced node's log does not know, or if the forced side cannot reach the quorum device, where the old
+//! side asks for grace. In every other case the forced side waits, and `one_host` holds. The invariant
+//! always holds within one side. The exception ends when the old side has stopped;
+//! [`latest_force_wins`](super::latest_force_wins) says when it must.
 //!
 //! A *lineage* is one branch of the replicated state. Forcing quorum starts a new lineage, and a
 //! *side* is the set of nodes in one lineage.
@@ -12,9 +13,12 @@
 use clusreg::{VecMap, VecSet};
 use wolfden_api::Time;
 use wolfden_engine::Lineage;
+use wolfden_engine::state::ClusterState;
 
+use crate::machine::Machine;
 use crate::scenario::split_brain::SplitGroups;
 use crate::world::World;
+use crate::world::invariant_facts::Fact;
 
 /// Tracks the old lineages that keep running alongside a forced one, and the groups that run in
 /// both.
@@ -30,7 +34,7 @@ pub struct ForcedSides {
 impl ForcedSides {
     /// Marks the old lineages for which the forced side cannot wait. Once there is such a lineage,
     /// also records every change in the set of groups that run on several machines.
-    pub(super) fn observe(&mut self, world: &World) {
+    pub(super) fn observe(&mut self, world: &World, facts: &[Fact]) {
         if world.output().force_count == 0 {
             return;
         }
@@ -47,13 +51,23 @@ impl ForcedSides {
             world.devices().keys().any(|device| !world.can_reach_device(machine.id, *device))
         });
 
-        for machine in world.machines().values().filter(|machine| machine.lineage < newest) {
-            if misses_device || machine.holds_lease(world.now()) {
+        let old = || world.machines().values().filter(|machine| machine.lineage < newest);
+        let runs = |machine: &Machine| machine.instances.values().any(|each| each.is_running);
+        self.independent
+            .retain(|lineage| old().any(|machine| machine.lineage == *lineage && runs(machine)));
+        for fact in facts {
+            let Fact::Forced { state, .. } = fact else { continue };
+            let unknown = old().filter(|machine| runs_unknown_resource(machine, state));
+            self.independent.extend(unknown.map(|machine| machine.lineage));
+        }
+        for machine in old() {
+            if misses_device || machine.holds_lease(world.now()) || is_isolated(machine) {
                 self.independent.insert(machine.lineage);
             }
         }
 
-        if self.independent.is_empty() || self.checked_version == world.output().running_version {
+        let may_have_changed = !self.independent.is_empty() || !self.groups.is_empty();
+        if !may_have_changed || self.checked_version == world.output().running_version {
             return;
         }
         self.checked_version = world.output().running_version;
@@ -69,6 +83,20 @@ impl ForcedSides {
     pub fn take_changes(&mut self) -> Vec<(Time, SplitGroups)> {
         std::mem::take(&mut self.changes)
     }
+}
+
+/// Whether a machine runs something that `state` does not expect there.
+fn runs_unknown_resource(machine: &Machine, state: &ClusterState) -> bool {
+    let is_known = state.nodes.get(&machine.id).is_some_and(|node| !node.fenced);
+    let owner = |id| Some(state.groups.get(&state.resources.get(id)?.group)?.owner);
+    let mut running = machine.instances.iter().filter(|(_, instance)| instance.is_running);
+    running.any(|(id, _)| !is_known || owner(id) != Some(machine.id))
+}
+
+/// Whether a machine may keep a group running without a lease, for its `ResiliencyPeriod`. A forced
+/// node with an old log cannot know of that.
+fn is_isolated(machine: &Machine) -> bool {
+    !machine.isolated_until.is_empty() || machine.isolation_deadlines().next().is_some()
 }
 
 /// The groups that run on several machines.

@@ -10,6 +10,7 @@ pub mod dependency_order;
 pub mod durable_ownership;
 pub mod fenced_node_stops;
 pub mod forced_sides;
+pub mod latest_force_wins;
 pub mod liveness;
 pub mod majority_keeps_quorum;
 pub mod monotonicity;
@@ -77,8 +78,8 @@ pub struct Invariants {
     pub pending_bounded: pending_timeout::PendingBounded,
     pub thresholds: restart_thresholds::RestartThresholds,
     pub majority_keeps_quorum: majority_keeps_quorum::MajorityKeepsQuorum,
-    /// If `None`, not even a forced quorum excuses a group that runs twice.
-    pub forced_sides: Option<forced_sides::ForcedSides>,
+    pub latest_force_wins: latest_force_wins::LatestForceWins,
+    pub forced_sides: forced_sides::ForcedSides,
     /// If `Some`, violations are not returned as errors. Instead, the first violation of each
     /// invariant is collected here.
     pub tolerated: Option<Vec<Violation>>,
@@ -130,9 +131,7 @@ impl Invariants {
         self.facts_checked = output.facts_taken + output.facts.len();
         self.steps = output.steps;
 
-        if let Some(sides) = &mut self.forced_sides {
-            sides.observe(world);
-        }
+        self.forced_sides.observe(world, facts);
         if is_unchanged || self.is_disabled {
             return Vec::new();
         }
@@ -147,15 +146,14 @@ impl Invariants {
             },
         };
 
-        let independent =
-            self.forced_sides.as_ref().map_or(&[][..], |sides| &sides.independent[..]);
         let must_keep_quorum =
             world.storm().rolling_crashes || world.storm().is_slowness_the_only_fault;
         self.refusals.check_replies(cx);
         let results = [
             no_panic::check(cx),
             shared_volumes::check(cx),
-            self.single_host.check(cx, independent),
+            self.single_host.check(cx, &self.forced_sides.independent),
+            self.latest_force_wins.check(cx),
             fenced_node_stops::check(cx),
             self.same_state.check(cx),
             changes_notified::check(cx),

@@ -45,7 +45,9 @@ impl Monotonicity {
         }
 
         for (id, device) in cx.world.devices() {
-            let epoch = device.epoch.map_or(0, |e| e.number);
+            // No folder's epoch may fall, so neither may their sum.
+            let epochs = device.folders.iter().filter_map(|(_, folder)| folder.epoch);
+            let epoch = epochs.map(|epoch| epoch.number).sum();
             let (old_wipe_count, old_epoch) =
                 self.epochs.insert(*id, (device.wipe_count, epoch)).unwrap_or_default();
             if (device.wipe_count, epoch) < (old_wipe_count, old_epoch) {

@@ -58,6 +58,8 @@ impl SingleQuorum {
                 Fact::Requested { .. }
                 | Fact::Called(_)
                 | Fact::FenceDelayPassed { .. }
+                | Fact::Forced { .. }
+                | Fact::TookWitness { .. }
                 | Fact::Applied { .. }
                 | Fact::Updated { .. }
                 | Fact::Panicked { .. } => {}

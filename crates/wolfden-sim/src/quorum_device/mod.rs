@@ -1,10 +1,9 @@
 //! A quorum device: a disk or a share that every machine can reach, as long as its storage path is
 //! not cut.
 //!
-//! It holds, each updated atomically: the reservation [`Reservation`], the witness's ownership
-//! [`Epoch`], host heartbeats and grace requests, and the witness's stores, one per lineage, voter
-//! id and epoch. The reservation rules are in [`wolfden_api::reservation`]; the world decides how
-//! and when a machine uses the device.
+//! It holds the [`Reservation`], and a [`Folder`] for each location that the witness has had. Each
+//! record is updated atomically. The reservation rules are in [`wolfden_api::reservation`]; the world
+//! decides how and when a machine uses the device.
 
 use clusreg::VecMap;
 use wolfden_api::built_in_types::{self, Class};
@@ -16,8 +15,8 @@ use wolfden_api::object::Object;
 use wolfden_api::reservation::Reservation;
 use wolfden_api::{Guid, NodeId, Witness};
 use wolfden_engine::replica::{StoredState, VoterId};
-use wolfden_engine::state::ClusterState;
 use wolfden_engine::state::properties::LAB_HEARTBEAT_DELAY_MS;
+use wolfden_engine::state::{ClusterState, WitnessLocation};
 use wolfden_engine::{DeviceRecord, Lineage};
 
 pub use wolfden_api::reservation::ArbitrationTiming;
@@ -38,15 +37,9 @@ pub struct Epoch {
     pub incarnation: u64,
 }
 
-/// The device.
-#[derive(Clone, Debug)]
-pub struct Device {
-    /// Disk or share.
-    pub kind: Witness,
-    /// Who has reserved it.
-    pub record: Reservation<NodeId>,
-    /// The version of `record`, for compare-and-swap. Every write increments it.
-    pub record_serial: u64,
+/// The witness's files at one location.
+#[derive(Clone, Debug, Default)]
+pub struct Folder {
     /// Who hosts the witness.
     pub epoch: Option<Epoch>,
     /// The lineage of the latest host. An older one may neither host the witness nor get grace.
@@ -58,6 +51,30 @@ pub struct Device {
     pub host_heartbeats: VecMap<u64, DeviceRecord>,
     /// The latest request of each node.
     pub grace_requests: VecMap<NodeId, DeviceRecord>,
+}
+
+/// A folder of one of a world's devices.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct FolderId {
+    /// The quorum resource.
+    pub device: Guid,
+    /// The position in [`Device::folders`].
+    pub index: usize,
+}
+
+/// The device.
+#[derive(Clone, Debug)]
+pub struct Device {
+    /// Disk or share.
+    pub kind: Witness,
+    /// Who has reserved it.
+    pub record: Reservation<NodeId>,
+    /// The version of `record`, for compare-and-swap. Every write increments it.
+    pub record_serial: u64,
+    /// The witness's files at each of its locations. Entries are never removed.
+    pub folders: Vec<(WitnessLocation, Folder)>,
+    /// What an administrator has copied to the next new location. Without it, that one starts empty.
+    pub(crate) copied_folder: Option<Folder>,
     /// How the reservation is defended and challenged.
     pub timing: ArbitrationTiming,
     /// Maximum access latency, ms; 0 is a healthy device.
@@ -76,11 +93,8 @@ impl Device {
             kind,
             record: Reservation::default(),
             record_serial: 0,
-            epoch: None,
-            lineage: Lineage::default(),
-            stores: VecMap::new(),
-            host_heartbeats: VecMap::new(),
-            grace_requests: VecMap::new(),
+            folders: Vec::new(),
+            copied_folder: None,
             timing,
             max_latency_ms: 0,
             wipe_count: 0,
@@ -146,14 +160,24 @@ impl Device {
     /// Erases the device, as if it had been replaced by a new one.
     pub fn wipe(&mut self) {
         self.clear_reservation();
-        self.epoch = None;
-        self.lineage = Lineage::default();
-        self.stores.clear();
-        self.host_heartbeats.clear();
-        self.grace_requests.clear();
+        for (_, folder) in &mut self.folders {
+            *folder = Folder::default();
+        }
+        self.copied_folder = None;
         self.wipe_count += 1;
     }
 
+    /// The position of the folder at this location, which is created on first use.
+    pub fn folder_index(&mut self, location: &WitnessLocation) -> usize {
+        if let Some(index) = self.folders.iter().position(|(known, _)| known == location) {
+            return index;
+        }
+        self.folders.push((location.clone(), self.copied_folder.take().unwrap_or_default()));
+        self.folders.len() - 1
+    }
+}
+
+impl Folder {
     /// Raises the ownership epoch, which fences the previous host of the witness.
     pub fn raise_epoch(&mut self, node: NodeId, incarnation: u64, lineage: Lineage) -> u64 {
         self.lineage = lineage;

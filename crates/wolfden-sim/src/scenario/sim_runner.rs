@@ -32,7 +32,7 @@ use super::runner::Runner;
 use super::script::{
     AdminRequest, Condition, DEFAULT_SEED, Moment, Setup, WriteOutcome, default_device_interval,
 };
-use crate::fault::{Fault, ServiceFault, SiteFault};
+use crate::fault::{Fault, SiteFault};
 use crate::invariants::{Invariants, Violation, acknowledged_writes};
 use crate::machine::Machine;
 use crate::quorum_device::ArbitrationTiming;
@@ -196,9 +196,6 @@ impl Runner for SimRunner {
         self.record_action(now, text);
 
         let mut fault = fault.clone();
-        if let Fault::Service { kind: ServiceFault::ForceQuorum, .. } = fault {
-            self.invariants.forced_sides.get_or_insert_default();
-        }
         if let Fault::Site { site, fault: SiteFault::Distance { other, quality } } = &mut fault
             && self.started_at().is_none()
         {
@@ -828,10 +825,8 @@ impl SimRunner {
             }
         }
 
-        if let Some(sides) = &mut self.invariants.forced_sides {
-            for (at, groups) in sides.take_changes() {
-                self.transcript.record_split_groups(at, &groups);
-            }
+        for (at, groups) in self.invariants.forced_sides.take_changes() {
+            self.transcript.record_split_groups(at, &groups);
         }
     }
 

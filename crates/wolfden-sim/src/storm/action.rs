@@ -24,6 +24,8 @@ pub enum Action {
     Client(NodeId, Command),
     /// The machine of an evicted node joins again, with an empty store.
     AddAgain(NodeId),
+    /// An administrator copies the witness's files, which the witness finds at its next new location.
+    CopyWitness,
     /// A number of client writes at a node.
     Write(NodeId, u64),
     /// A number of up-to-date client reads at a node.
@@ -44,6 +46,7 @@ impl fmt::Display for Action {
             }
             Action::Client(node, command) => write!(f, "client of node {node}: {command:?}"),
             Action::AddAgain(node) => write!(f, "join n{node}"),
+            Action::CopyWitness => f.write_str("the witness's files are copied"),
             Action::Write(node, count) => write!(f, "clients of node {node} write {count} values"),
             Action::Read(node, count) => write!(f, "clients of node {node} read {count} times"),
         }

@@ -54,7 +54,8 @@ pub(super) struct ActionGenerator {
     owner_fault_next: bool,
     /// The configuration has just been changed: the next action is a fault.
     fault_next: bool,
-    has_forced: bool,
+    /// The witness's files have just been copied: the next action moves the witness.
+    witness_move_next: bool,
     /// Faults remaining in the current episode of [`Kind::SplitBrain`].
     faults_left: u64,
     /// The next action of that episode follows at once.
@@ -68,7 +69,7 @@ impl ActionGenerator {
             rng,
             owner_fault_next: false,
             fault_next: false,
-            has_forced: false,
+            witness_move_next: false,
             faults_left: 0,
             is_burst: false,
         }
@@ -127,6 +128,10 @@ impl ActionGenerator {
         let group = self.rng.pick(&targets.groups).copied()?;
         let (resource, resource_name) = self.rng.pick(&targets.resources).cloned()?;
 
+        if std::mem::take(&mut self.witness_move_next) {
+            self.owner_fault_next = true;
+            return Some(Action::Client(other, self.random_witness_move(world)?.into()));
+        }
         if let Some(evicted) = world.next_evicted_machine()
             && self.rng.chance_permille(200)
         {
@@ -200,14 +205,13 @@ impl ActionGenerator {
         }
 
         let is_running = world.machines().get(&node).is_some_and(|m| m.engine.is_some());
-        // After forced quorum, the other nodes start with prevent quorum, and no links are cut.
-        let may_cut = settings.cuts && !self.has_forced && node != other;
+        let may_cut = settings.cuts && node != other;
 
         // The width of each range is its weight. A choice that does not apply to this storm falls
         // through to client reads or writes.
         match self.rng.between(0, 119) {
             0..=9 if settings.kills && is_running => Some(node_fault(world, KillService, node)),
-            10..=24 if !is_running && self.has_forced => {
+            10..=14 if !is_running && world.output().force_count > 0 => {
                 Some(node_fault(world, PreventQuorum, node))
             }
             10..=24 if !is_running => Some(node_fault(world, Start, node)),
@@ -263,14 +267,19 @@ impl ActionGenerator {
                 }
                 .into(),
             ),
-            94..=97 if settings.forced_quorum && may_force_quorum(world) => {
-                self.has_forced = true;
+            // Forcing beside a side that has quorum is a mistake, which is made less often.
+            choice @ 94..=97
+                if settings.forced_quorum && (choice >= 96 || world.quorate_state().is_none()) =>
+            {
                 let node = node_name(world, node);
                 Some(Action::Faults(vec![
                     Fault::of_node(KillService, &node),
-                    Fault::RepairLinks,
                     Fault::of_node(ForceQuorum, &node),
                 ]))
+            }
+            108..=110 if settings.quorum_changes => {
+                self.witness_move_next = true;
+                Some(Action::CopyWitness)
             }
             100..=104 if settings.kind == Kind::ClusterStops => {
                 Some(Action::Client(other, Operation::StopCluster.into()))
@@ -539,6 +548,22 @@ impl ActionGenerator {
         }
     }
 
+    /// Gives the witness another folder, or another share or disk. It may have been there before.
+    fn random_witness_move(&mut self, world: &World) -> Option<Operation> {
+        let quorum = &world.newest_state()?.quorum;
+        let witness = quorum.witness.as_ref()?;
+        let path = format!("Place{}", self.rng.between(1, 4));
+        if self.rng.chance_permille(500) {
+            let size = if quorum.model == Model::DiskOnly { LEGACY_SIZE } else { HYBRID_SIZE };
+            let resource = Some(witness.resource.into());
+            return Some(Operation::SetQuorum { resource, kind: Some(witness.kind), size, path });
+        }
+
+        let name = if witness.kind == Witness::Disk { "DiskPath" } else { "SharePath" };
+        let values = vec![(name.to_owned(), Some(Value::sz(&path)))];
+        Some(Operation::SetPrivate { object: Object::Resource(witness.resource), values })
+    }
+
     fn random_behaviours(&mut self, settings: &Settings) -> Vec<Behaviour> {
         vec![match self.rng.between(0, if settings.false_reports { 11 } else { 7 }) {
             0 => Behaviour::Fails(Call::Online, 2),
@@ -598,18 +623,6 @@ impl ActionGenerator {
 /// Whether no machine has been evicted without being added again.
 fn is_complete(world: &World) -> bool {
     world.quorate_state().is_some_and(|state| state.nodes.len() == world.machines().len())
-}
-
-/// Quorum may be forced only if no node has quorum and no frozen node could resume with quorum. No
-/// resource may be running in isolation either, because a forced node with an old log cannot know
-/// of that resource.
-fn may_force_quorum(world: &World) -> bool {
-    let is_active = |m: &crate::machine::Machine| {
-        m.engine.as_ref().is_some_and(|e| {
-            e.is_quorate(m.clock(world.now())) || e.is_in_grace(m.clock(world.now()))
-        })
-    };
-    !world.machines().values().any(|m| is_active(m) || m.frozen || !m.isolated_until.is_empty())
 }
 
 /// The node's name, or an empty string if the node no longer has a machine.

@@ -33,7 +33,7 @@ pub enum Kind {
     FalseReports,
     /// Clients that read much more than they write.
     ReadHeavy,
-    /// Nodes are lost until quorum must be forced.
+    /// Quorum is forced on different nodes in turn, and stale or evicted nodes are started normally.
     ForcedQuorum,
     /// Services that die and come back with a clock that is years off.
     WrongClocks,
@@ -417,6 +417,7 @@ impl Settings {
             kills: true,
             cuts: true,
             forced_quorum: true,
+            evictions: self.seed.is_multiple_of(2),
             wipes: false,
             action_interval_ms: 400,
             ..self

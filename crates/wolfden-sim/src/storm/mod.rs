@@ -607,6 +607,10 @@ impl Storm {
                 self.world.record_action(action.to_string());
                 self.world.add_again(*node);
             }
+            Action::CopyWitness => {
+                self.world.record_action(action.to_string());
+                self.world.copy_witness_folder();
+            }
             Action::Write(node, count) => {
                 for _ in 0..*count {
                     self.write(*node);

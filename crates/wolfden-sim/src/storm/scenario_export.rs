@@ -154,7 +154,7 @@ fn action_line(action: &Action, names: &VecMap<Guid, String>) -> Option<String> 
         Action::Write(node, count) => {
             Some(vec![format!("write at n{node}"); usize::try_from(*count).unwrap_or(1)].join("\n"))
         }
-        Action::Read(..) => None,
+        Action::Read(..) | Action::CopyWitness => None,
     }
 }
 
@@ -200,6 +200,7 @@ fn request_line(node: &NodeId, command: &Command, names: &VecMap<Guid, String>) 
             format!("resume n{node} failback")
         }
         Operation::EvictNode { node: NodeRef::Id(node) } => format!("evict n{node}"),
+        Operation::SetQuorum { path, .. } if !path.is_empty() => return None,
         Operation::SetQuorum { resource: None, .. } => "quorum node majority".to_owned(),
         Operation::SetQuorum { kind: Some(Witness::Disk), size: LEGACY_SIZE, .. } => {
             "quorum disk only Witness".to_owned()

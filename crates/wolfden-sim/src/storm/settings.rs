@@ -61,7 +61,7 @@ pub struct Settings {
     pub disk_faults: bool,
     /// The quorum model changes, and a fault hits its owner while it does.
     pub quorum_changes: bool,
-    /// Quorum is forced when there is none.
+    /// Quorum is forced on any node, even while another side has it.
     pub forced_quorum: bool,
     /// The only fault is nodes dying and returning one by one. All start in the same millisecond,
     /// or whole ticks apart, so they tick in step.

@@ -13,7 +13,7 @@ use super::behaviours::Behaviours;
 use super::events::SimEvent;
 use super::sites::{Sites, follow_configuration};
 use super::{START, World};
-use crate::quorum_device::{ArbitrationTiming, Device};
+use crate::quorum_device::{ArbitrationTiming, Device, Folder};
 use crate::sabotage::Sabotage;
 
 /// Members of the copy start within this time. Started at once, they would tick in step and split
@@ -61,15 +61,17 @@ impl World {
             let mut device = Device::for_resource(state, witness.resource, witness.kind);
             let data = if witness.kind == Witness::Disk { data.clone() } else { Bytes::new() };
             let epoch = witness.host.map_or(1, |host| host.epoch);
-            device.stores.insert(
+            let mut folder = Folder::default();
+            folder.stores.insert(
                 (state.quorum.lineage, witness.voter),
                 VecMap::from([(epoch, stored(data, voters))]),
             );
             for _ in 0..epoch {
                 // Raise the device's epoch to the one that the cluster has agreed on; no
                 // incarnation owns that epoch.
-                device.raise_epoch(NodeId(0), 0, state.quorum.lineage);
+                folder.raise_epoch(NodeId(0), 0, state.quorum.lineage);
             }
+            device.folders.push((witness.location.clone(), folder));
             world.devices.insert(witness.resource, device);
         }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use wolfden_api::call::EntryPoint;
 use wolfden_api::object::Object;
-use wolfden_api::{Guid, Millis, NodeId};
+use wolfden_api::{Guid, Millis, NodeId, Time};
 use wolfden_engine::Lineage;
 use wolfden_engine::replica::{EntryBody, VoterId, Write};
 use wolfden_engine::state::{
@@ -17,6 +17,7 @@ use wolfden_engine::state::{
 
 use super::World;
 use crate::machine::Machine;
+use crate::quorum_device::FolderId;
 use crate::raft_log;
 
 /// Something that happened during a step.
@@ -46,6 +47,10 @@ pub enum Fact {
     /// A leader has proposed to fence an incarnation because its fence delay has passed. `down_at`
     /// is the log index of the node's removal.
     FenceDelayPassed { node: NodeId, incarnation: u64, down_at: u64, lineage: Lineage },
+    /// Quorum was forced on a node with this clock and state.
+    Forced { node: NodeId, lineage: Lineage, clock: Time, state: Arc<ClusterState> },
+    /// A node has raised the ownership epoch of a witness, whose device was wiped this often before.
+    TookWitness { node: NodeId, folder: FolderId, wipe_count: u64, lineage: Lineage },
     /// A node leads in a new term.
     BecameLeader { voter: VoterId, lineage: Lineage, term: u64 },
     /// A node has this state after an entry or a snapshot.

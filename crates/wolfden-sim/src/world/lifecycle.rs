@@ -4,6 +4,8 @@
 //! forcing quorum starts a new lineage. A *sabotage* breaks a rule on purpose, to test the
 //! invariants.
 
+use std::sync::Arc;
+
 use wolfden_api::codes::win32::ERROR_CLUSTER_NODE_NOT_MEMBER;
 use wolfden_api::{Millis, NodeId, RequestError, Time};
 use wolfden_engine::replica::{StoredState, VoterId};
@@ -12,6 +14,7 @@ use wolfden_engine::{Engine, EngineConfig, Event, Lineage, PeerMessage, next_inc
 use wolfden_view::history::Process;
 
 use super::events::SimEvent;
+use super::invariant_facts::Fact;
 use super::{Observation, ObservationPoint, TRANSFER_TIME, World};
 use crate::machine::{Backup, Machine, Rejoining};
 use crate::rng::Rng;
@@ -78,13 +81,21 @@ impl World {
 
         let mut stored = machine.stored.clone();
         let forced = ClusterState::authoritative(&stored, id)
-            .and_then(|_| stored.force_sole_voter(machine.voter));
+            .and_then(|state| stored.force_sole_voter(machine.voter).map(|()| Arc::new(state)));
         match forced {
-            Ok(()) => {
+            Ok(state) => {
                 // Raise the lineage first: a forced store that kept its old lineage would form a
                 // second majority.
                 let newest = machine.lineage.max(machine.reported_lineage);
-                machine.lineage = newest.next(machine.clock(self.now), tie_breaker);
+                let clock = machine.clock(self.now);
+                let time = if self.sabotage.lineages_ignore_time { Time(0) } else { clock };
+                machine.lineage = newest.next(time, tie_breaker);
+                self.output.facts.push(Fact::Forced {
+                    node: id,
+                    lineage: machine.lineage,
+                    clock,
+                    state,
+                });
                 machine.has_forced = true;
                 machine.rejoining = None;
                 machine.stored = stored;

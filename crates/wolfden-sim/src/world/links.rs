@@ -103,6 +103,11 @@ impl World {
         }
     }
 
+    /// Whether any link that is not cut may drop a message, or delay it as over a distance.
+    pub(crate) fn has_unreliable_links(&self) -> bool {
+        self.storm.fault_rates.loss > 0 || self.sites.links().any(|(_, _, link)| !link.is_ideal())
+    }
+
     /// Whether all machines can exchange messages.
     #[must_use]
     pub fn is_fully_connected(&self) -> bool {

@@ -16,7 +16,7 @@ use super::World;
 use super::events::SimEvent;
 use super::invariant_facts::Fact;
 use crate::machine::Machine;
-use crate::quorum_device::{Device, Epoch};
+use crate::quorum_device::{Epoch, Folder, FolderId};
 use crate::raft_log;
 use crate::sabotage::Sabotage;
 
@@ -30,8 +30,7 @@ const COPY_ACCESSES: u64 = 4;
 pub struct HostedWitness {
     /// Identifies this instance.
     pub number: u64,
-    /// The quorum resource.
-    pub device: Guid,
+    pub folder: FolderId,
     /// The witness's voter id.
     pub voter: VoterId,
     /// The ownership that was taken; `None` before that.
@@ -74,7 +73,7 @@ enum Task {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct DevicePoll {
     request: DeviceRecord,
-    resource: Guid,
+    folder: FolderId,
     voter: VoterId,
     requests_grace: bool,
 }
@@ -110,11 +109,11 @@ impl World {
         voter: VoterId,
         may_create: bool,
     ) {
-        self.ensure_device(node, device);
+        let Some(folder) = self.witness_folder(node, device, voter) else { return };
         self.counters.hosted_witnesses += 1;
         let witness = HostedWitness {
             number: self.counters.hosted_witnesses,
-            device,
+            folder,
             voter,
             epoch: None,
             store_epoch: 0,
@@ -160,7 +159,7 @@ impl World {
         stamp: Time,
         requests_grace: bool,
     ) {
-        self.ensure_device(node, resource);
+        let Some(folder) = self.witness_folder(node, resource, voter) else { return };
         let Some(machine) = self.machines.get(&node) else { return };
         let request = DeviceRecord {
             node,
@@ -170,13 +169,14 @@ impl World {
             lacks_majority: false,
         };
         let at = self.now + self.access_time(node, resource);
-        self.schedule(at, SimEvent::Poll(DevicePoll { request, resource, voter, requests_grace }));
+        self.schedule(at, SimEvent::Poll(DevicePoll { request, folder, voter, requests_grace }));
     }
 
     /// Executes a poll on the device, and delivers the result after another access time.
     pub(super) fn poll_device(&mut self, poll: DevicePoll) {
-        let DevicePoll { request, resource, voter, requests_grace } = poll;
+        let DevicePoll { request, folder, voter, requests_grace } = poll;
         let DeviceRecord { node, incarnation, stamp, .. } = request;
+        let resource = folder.device;
         let Some(machine) = self.machines.get(&node) else { return };
 
         // Half of the time, the process was frozen just before it wrote.
@@ -186,19 +186,19 @@ impl World {
         }
 
         let lineage = machine.lineage;
-        let records = self.reachable_device_mut(node, resource).map(|device| {
-            let has_store = device.stores.contains_key(&(lineage, voter));
-            if requests_grace && has_store && lineage >= device.lineage {
-                let latest = device.grace_requests.entry(node).or_insert(request);
+        let records = self.reachable_folder_mut(node, folder).map(|folder| {
+            let has_store = folder.stores.contains_key(&(lineage, voter));
+            if requests_grace && has_store && lineage >= folder.lineage {
+                let latest = folder.grace_requests.entry(node).or_insert(request);
                 *latest = std::cmp::max_by_key(*latest, request, |record| {
                     (record.incarnation, record.stamp)
                 });
             }
             let host_heartbeat =
-                if has_store { device.host_heartbeats.values().next_back().copied() } else { None };
+                if has_store { folder.host_heartbeats.values().next_back().copied() } else { None };
             DeviceRecords {
                 host_heartbeat,
-                grace_requests: device.grace_requests.values().copied().collect(),
+                grace_requests: folder.grace_requests.values().copied().collect(),
             }
         });
 
@@ -216,9 +216,9 @@ impl World {
         // A write in flight is not cancelled: the writer thread learns of the end afterwards.
         let in_flight = witness.batch.filter(|batch| witness.is_busy && !batch.is_written);
         if let Some(batch) = in_flight
-            && let Some(device) = self.reachable_device_mut(node, witness.device)
-            && !device.is_full
-            && let Some(stores) = device.stores.get_mut(&(lineage, witness.voter))
+            && !self.devices[&witness.folder.device].is_full
+            && let Some(folder) = self.reachable_folder_mut(node, witness.folder)
+            && let Some(stores) = folder.stores.get_mut(&(lineage, witness.voter))
             && let Some(stored) = stores.get_mut(&witness.store_epoch)
         {
             write_all(stored, &batch.tasks);
@@ -256,19 +256,19 @@ impl World {
                 let tasks = Vec::from(std::mem::take(&mut witness.queue));
                 let is_written = !tasks.iter().any(Task::is_flush);
                 let heartbeat = tasks.iter().rev().find_map(Task::heartbeat);
-                let device = witness.device;
+                let folder = witness.folder;
                 witness.batch = Some(Batch { tasks, is_written });
                 if let Some(heartbeat) = heartbeat
                     && let Some(epoch) = witness.epoch
                 {
                     // The host heartbeat is written first; the ownership is read some time later.
-                    let Some(device) = self.reachable_device_mut(node, device) else {
+                    let Some(folder) = self.reachable_folder_mut(node, folder) else {
                         self.lose_witness(node, "the quorum device cannot be reached");
                         return;
                     };
-                    device.host_heartbeats.insert(epoch.number, heartbeat);
+                    folder.host_heartbeats.insert(epoch.number, heartbeat);
                     // Keep the previous epoch's heartbeat, and drop older ones.
-                    device.host_heartbeats.retain(|number, _| number + 1 >= epoch.number);
+                    folder.host_heartbeats.retain(|number, _| number + 1 >= epoch.number);
                     continue;
                 }
             }
@@ -276,7 +276,7 @@ impl World {
                 return;
             }
 
-            let device = witness.device;
+            let device = witness.folder.device;
             let number = witness.number;
             let batch = witness.batch.as_ref();
             let is_flush_pending = batch.is_some_and(|b| !b.is_written);
@@ -352,11 +352,11 @@ impl World {
         let lineage = machine.lineage;
         let Some(witness) = machine.hosted_witness.as_mut() else { return };
         let Some(task) = witness.queue.pop_front() else { return };
-        let id = witness.device;
+        let id = witness.folder;
         let epoch = witness.epoch;
         let voter = (lineage, witness.voter);
 
-        match (task, self.reachable_device_mut(node, id)) {
+        match (task, self.reachable_folder_mut(node, id)) {
             (Task::RaiseEpoch { round, .. } | Task::CopyStore { round, .. }, None) => {
                 self.refuse_witness_takeover(
                     node,
@@ -365,7 +365,9 @@ impl World {
                     "the quorum device cannot be reached".to_owned(),
                 );
             }
-            (Task::RaiseEpoch { round, .. }, Some(device)) if lineage < device.lineage => {
+            (Task::RaiseEpoch { round, .. }, Some(folder))
+                if lineage < folder.lineage && !sabotage.witness_ignores_lineage =>
+            {
                 let text = "a cluster in which quorum was forced later has used the witness";
                 self.refuse_witness_takeover(
                     node,
@@ -374,29 +376,31 @@ impl World {
                     text.to_owned(),
                 );
             }
-            (Task::RaiseEpoch { round, may_create, copied: None }, Some(device))
+            (Task::RaiseEpoch { round, may_create, copied: None }, Some(folder))
                 if sabotage.witness_copies_first =>
             {
                 let copied =
-                    Some(device.newest_store(voter, u64::MAX).map(|(_, stored)| stored.clone()));
+                    Some(folder.newest_store(voter, u64::MAX).map(|(_, stored)| stored.clone()));
                 if let Some(witness) = self.hosted_witness_mut(node) {
                     witness.queue.push_front(Task::RaiseEpoch { round, may_create, copied });
                 }
             }
-            (Task::RaiseEpoch { round, may_create, copied }, Some(device)) => {
-                let number = device.raise_epoch(node, incarnation, lineage);
+            (Task::RaiseEpoch { round, may_create, copied }, Some(folder)) => {
+                let number = folder.raise_epoch(node, incarnation, lineage);
                 // The copy starts now; writes that a previous host still has in flight are not in
                 // it.
                 let copied = copied.or_else(|| {
-                    Some(device.newest_store(voter, number).map(|(_, stored)| stored.clone()))
+                    Some(folder.newest_store(voter, number).map(|(_, stored)| stored.clone()))
                 });
+                let wipe_count = self.devices[&id.device].wipe_count;
+                self.output.facts.push(Fact::TookWitness { node, folder: id, wipe_count, lineage });
                 if let Some(witness) = self.hosted_witness_mut(node) {
                     witness.epoch = Some(Epoch { number, node, incarnation });
                     witness.queue.push_front(Task::CopyStore { round, may_create, copied });
                 }
             }
-            (Task::CopyStore { round, may_create, copied }, Some(device)) => {
-                let Some(Epoch { number, .. }) = epoch.filter(|epoch| device.is_owned(*epoch))
+            (Task::CopyStore { round, may_create, copied }, Some(folder)) => {
+                let Some(Epoch { number, .. }) = epoch.filter(|epoch| folder.is_owned(*epoch))
                 else {
                     let text = "another node has taken the quorum device meanwhile";
                     self.refuse_witness_takeover(
@@ -408,7 +412,7 @@ impl World {
                     return;
                 };
 
-                let newest = device.newest_store(voter, number).map(|(key, _)| key);
+                let newest = folder.newest_store(voter, number).map(|(key, _)| key);
                 let shared_store = if sabotage.witness_shares_store { newest } else { None };
                 let stored = match copied.flatten() {
                     Some(stored) => stored,
@@ -420,9 +424,9 @@ impl World {
                     }
                 };
 
-                let previous_heartbeat = device.host_heartbeats.get(&(number - 1)).copied();
+                let previous_heartbeat = folder.host_heartbeats.get(&(number - 1)).copied();
                 if shared_store.is_none() {
-                    device.add_store(voter, number, stored.clone());
+                    folder.add_store(voter, number, stored.clone());
                 }
                 if let Some(witness) = self.hosted_witness_mut(node) {
                     witness.store_epoch = shared_store.unwrap_or(number);
@@ -449,24 +453,26 @@ impl World {
         let Some(machine) = self.machines.get(&node) else { return };
         let lineage = machine.lineage;
         let Some(witness) = machine.hosted_witness.as_ref() else { return };
-        let id = witness.device;
+        let id = witness.folder;
         let voter = (lineage, witness.voter);
         let key = witness.store_epoch;
         let recorded_commit = witness.recorded_commit;
+        let device = &self.devices[&id.device];
+        let is_full = device.is_full;
+        // A share stores only log positions, so there are no payloads to compare.
+        let has_data = device.kind == wolfden_api::Witness::Disk;
 
-        let Some(device) = self.reachable_device_mut(node, id) else {
+        let Some(folder) = self.reachable_folder_mut(node, id) else {
             self.lose_witness(node, "the quorum device cannot be reached");
             return;
         };
 
-        if device.is_full {
+        if is_full {
             self.lose_witness(node, "the quorum device is full");
             return;
         }
 
-        // A share stores only log positions, so there are no payloads to compare.
-        let has_data = device.kind == wolfden_api::Witness::Disk;
-        let stored = device.stores.get_mut(&voter).and_then(|stores| stores.get_mut(&key));
+        let stored = folder.stores.get_mut(&voter).and_then(|stores| stores.get_mut(&key));
         let Some(stored) = stored else {
             self.lose_witness(node, "the store is gone from the device");
             return;
@@ -493,21 +499,21 @@ impl World {
     fn complete_witness_batch(&mut self, node: NodeId, tasks: Vec<Task>) {
         let sabotage = self.sabotage;
         let Some(witness) = self.hosted_witness_mut(node) else { return };
-        let id = witness.device;
+        let id = witness.folder;
         let epoch = witness.epoch;
 
-        let Some(device) = self.reachable_device_mut(node, id) else {
+        let Some(folder) = self.reachable_folder_mut(node, id) else {
             self.lose_witness(node, "the quorum device cannot be reached");
             return;
         };
-        let is_owned = epoch.is_some_and(|epoch| device.is_owned(epoch));
+        let is_owned = epoch.is_some_and(|epoch| folder.is_owned(epoch));
         if !is_owned && !tasks.iter().all(|task| task.is_unchecked(sabotage)) {
             self.lose_witness(node, "another node owns the quorum device");
             return;
         }
 
         let epoch = epoch.map_or(0, |e| e.number);
-        let requests: Vec<DeviceRecord> = device.grace_requests.values().copied().collect();
+        let requests: Vec<DeviceRecord> = folder.grace_requests.values().copied().collect();
         for task in tasks {
             match task {
                 Task::RaiseEpoch { .. } | Task::CopyStore { .. } => {
@@ -556,8 +562,32 @@ impl World {
         self.deliver_event(node, Event::WitnessLost { epoch, text: text.to_owned() });
     }
 
-    fn reachable_device_mut(&mut self, node: NodeId, resource: Guid) -> Option<&mut Device> {
-        if self.can_reach_device(node, resource) { self.devices.get_mut(&resource) } else { None }
+    /// Where a node's state says that the store of a witness is. `None` if the voter was replaced
+    /// since, in which case the engine no longer waits for an answer.
+    fn witness_folder(&mut self, node: NodeId, device: Guid, voter: VoterId) -> Option<FolderId> {
+        self.ensure_device(node, device);
+        let witness = self.machines.get(&node)?.engine.as_ref()?.state().quorum.witness.as_ref();
+        let location = &witness.filter(|witness| witness.voter == voter)?.location;
+        Some(FolderId { device, index: self.devices.get_mut(&device)?.folder_index(location) })
+    }
+
+    /// Copies the witness's files, as an administrator may do before moving it.
+    pub(crate) fn copy_witness_folder(&mut self) {
+        let Some(witness) = self.newest_state().and_then(|state| state.quorum.witness.clone())
+        else {
+            return;
+        };
+        if let Some(device) = self.devices.get_mut(&witness.resource) {
+            let index = device.folder_index(&witness.location);
+            device.copied_folder = Some(device.folders[index].1.clone());
+        }
+    }
+
+    fn reachable_folder_mut(&mut self, node: NodeId, id: FolderId) -> Option<&mut Folder> {
+        if !self.can_reach_device(node, id.device) {
+            return None;
+        }
+        Some(&mut self.devices.get_mut(&id.device)?.folders.get_mut(id.index)?.1)
     }
 
     fn hosted_witness_mut(&mut self, node: NodeId) -> Option<&mut HostedWitness> {

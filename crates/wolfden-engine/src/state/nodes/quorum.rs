@@ -264,6 +264,16 @@ impl ClusterState {
         self.replace_witness(Some((resource, kind)), effects);
     }
 
+    /// For a sabotage: keeps the voter of a witness that was about to be replaced at a new location.
+    pub(crate) fn undo_witness_replacement(&mut self) {
+        if let Some(witness) = &mut self.quorum.witness
+            && self.quorum.successor.take_if(|(id, _)| *id == witness.resource).is_some()
+        {
+            witness.is_leaving = false;
+            witness.location = WitnessLocation::read(&self.hive, witness.resource);
+        }
+    }
+
     /// Marks the current witness as leaving, to be replaced by `successor`.
     fn replace_witness(&mut self, successor: Option<(Guid, Witness)>, effects: &mut Effects) {
         self.quorum.successor = successor;
