@@ -407,11 +407,12 @@ impl Engine {
     /// never had that right.
     #[must_use]
     pub fn fence_deadline(&self, monitor: MonitorKey) -> Time {
+        // A lease that lapses before the node is admitted gives no such right.
+        let Some(runs_until) = self.runs_until() else { return Time(0) };
         // A new lease does not postpone the deadline until the resources of the old one have
         // stopped.
-        let right_ends_at = self.membership.local().lapsed_at().or_else(|| self.runs_until());
-        right_ends_at
-            .map_or(Time(0), |at| at + self.isolation_period(monitor) + self.terminate_timeout())
+        let right_ends_at = self.membership.local().lapsed_at().unwrap_or(runs_until);
+        right_ends_at + self.isolation_period(monitor) + self.terminate_timeout()
     }
 
     /// The monitors that may still run a resource although this node has lost its lease and its
