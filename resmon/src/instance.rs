@@ -19,6 +19,9 @@ use wolfden_api::codes::win32::{
     ERROR_BUSY, ERROR_INVALID_FUNCTION, ERROR_RESMON_INVALID_STATE, ERROR_RESOURCE_NOT_AVAILABLE,
     ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS,
 };
+use wolfden_api::monitor::poller::{self, Poll, PollClock};
+use wolfden_api::monitor::state_machine::{Attempt, InstanceState, Phase, Step, format_win32_code};
+use wolfden_api::monitor::status_report::{ExitState, StatusReport};
 use wolfden_api::{EntryPointKind, Guid, Level};
 
 use crate::log_line;
@@ -27,18 +30,13 @@ use crate::watchdog::{CallId, CallInfo, CallTable, SLOW_CALL_MS};
 
 pub(crate) mod default_controls;
 mod last_error;
-pub(crate) mod poller;
 mod quorum_device;
-pub(crate) mod state_machine;
 pub(crate) mod status_details;
 pub(crate) mod status_report;
 
 use last_error::{LastError, decline_message, refusal_reason};
-use poller::{Poll, PollClock};
 use quorum_device::DeviceState;
-use state_machine::{Attempt, InstanceState, Phase, Step, format_win32_code};
 use status_details::DetailsReporter;
-use status_report::{ExitState, StatusReport};
 
 /// Maximum queue length at which control calls of one resource are still accepted.
 const MAX_QUEUED_JOBS: usize = 64;

@@ -16,12 +16,12 @@ use std::sync::{Mutex, OnceLock};
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use wolfden_api::call::Status;
+use wolfden_api::monitor::state_machine::format_win32_code;
+use wolfden_api::monitor::status_report::{ReportedState, StatusReport};
 use wolfden_api::{Guid, Level, Refusal};
 
 use self::results::CallResult;
 pub(crate) use self::results::{EntryPointResult, control_name, describe_arguments};
-use crate::instance::state_machine::format_win32_code;
-use crate::instance::status_report::{ReportedState, StatusReport};
 use crate::log_line::sanitize;
 use crate::mutex::lock;
 use crate::platform;

@@ -52,6 +52,8 @@ pub mod link;
 #[cfg(feature = "messages")]
 mod log_level;
 #[cfg(feature = "messages")]
+pub mod monitor;
+#[cfg(feature = "messages")]
 pub mod object;
 #[cfg(feature = "messages")]
 mod operation;

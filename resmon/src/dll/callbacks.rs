@@ -19,13 +19,14 @@ use resapi_sys_mock::export::pointers::read_bytes;
 use resapi_sys_mock::{log_event, wide};
 use wolfden_api::Level;
 use wolfden_api::codes::win32::{ERROR_INVALID_HANDLE, ERROR_INVALID_PARAMETER, ERROR_SUCCESS};
+use wolfden_api::monitor::status_report::{ExitState, ReportedState, StatusReport};
 
 use super::handles::{FIRST_RESOURCE, HandleError, find_resource};
 use super::{
     ResourceCallbacks, async_controls, dump_callbacks, host_table, last_error, log_diagnostic,
     monitor,
 };
-use crate::instance::status_report::{ExitState, ReportedState, StatusReport};
+use crate::instance::status_report;
 use crate::log_line;
 
 /// The largest payload of RaiseResTypeNotification, and the largest list of in-memory properties.
@@ -86,12 +87,7 @@ pub(crate) unsafe extern "system" fn set_resource_status(
     // SAFETY: not NULL; the library promised a readable RESOURCE_STATUS by calling. Unaligned,
     // because packed C code exists.
     let status = unsafe { status.read_unaligned() };
-    let report = StatusReport {
-        state: ReportedState::from_number(status.ResourceState),
-        checkpoint: status.CheckPoint,
-        code: 0,
-        flags: 0,
-    };
+    let report = status_report::decode(status.ResourceState, status.CheckPoint, 0, 0);
     report_status(handle, report, status.EventHandle as usize)
 }
 
@@ -106,12 +102,12 @@ unsafe extern "system" fn set_resource_status_ex(
 
     // SAFETY: not NULL; the library promised a readable RESOURCE_STATUS_EX by calling.
     let status = unsafe { status.read_unaligned() };
-    let report = StatusReport {
-        state: ReportedState::from_number(status.ResourceState),
-        checkpoint: status.CheckPoint,
-        code: status.ApplicationSpecificErrorCode,
-        flags: status.Flags,
-    };
+    let report = status_report::decode(
+        status.ResourceState,
+        status.CheckPoint,
+        status.ApplicationSpecificErrorCode,
+        status.Flags,
+    );
     report_status(handle, report, status.EventHandle as usize)
 }
 

@@ -10,8 +10,7 @@ use wolfden_api::codes::win32::{
     ERROR_BAD_EXE_FORMAT, ERROR_CLUSTER_RESNAME_NOT_FOUND, ERROR_DLL_INIT_FAILED,
     ERROR_MOD_NOT_FOUND, ERROR_PROC_NOT_FOUND, ERROR_REVISION_MISMATCH,
 };
-
-use crate::instance::state_machine::format_win32_code;
+use wolfden_api::monitor::state_machine::format_win32_code;
 
 /// Why a resource type cannot be loaded.
 #[derive(Debug, thiserror::Error)]

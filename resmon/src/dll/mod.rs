@@ -13,10 +13,10 @@
 
 use std::sync::{Arc, OnceLock};
 
+use wolfden_api::monitor::status_report::{ExitState, StatusReport};
 use wolfden_api::{EntryPointKind, Guid, Level, Refusal};
 
 use crate::instance::status_details::DetailsError;
-use crate::instance::status_report::{ExitState, StatusReport};
 use crate::protocol::{Finding, RegistryCall, RegistryResponse};
 
 mod async_controls;

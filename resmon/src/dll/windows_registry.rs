@@ -28,9 +28,8 @@ use windows_sys::Win32::System::Registry::{
 use windows_sys::Win32::System::Threading::{
     CreateEventW, GetCurrentProcess, INFINITE, OpenProcessToken, WaitForSingleObject,
 };
+use wolfden_api::monitor::state_machine::format_win32_code;
 use wolfden_api::registry::{Value, ValueType};
-
-use crate::instance::state_machine::format_win32_code;
 
 /// The longest names of a key and of a value, in UTF-16 units with the NUL.
 const KEY_NAME_UNITS: usize = clusreg::limits::MAX_KEY_NAME_CHARS + 2;

@@ -13,8 +13,8 @@
 use wolfden_api::Level;
 use wolfden_api::call::{Cause, Status};
 use wolfden_api::codes::win32::{ERROR_OPERATION_ABORTED, ERROR_SUCCESS};
+use wolfden_api::monitor::state_machine::InstanceState;
 
-use super::state_machine::InstanceState;
 use super::{ConcurrentCall, Instance, Job};
 use crate::protocol::FromMonitor;
 

@@ -1,101 +1,68 @@
-//! Status reports: the arguments and results of SetResourceStatus (reference 1.4, 2.1).
+//! Decodes the arguments of SetResourceStatus (reference 1.4, 2.1).
 //!
-//! The numbers of the C interface become these types at the boundary; an invalid resource state is
-//! preserved as [`ReportedState::Invalid`], so that the library can be blamed for it.
+//! An invalid resource state is preserved as [`ReportedState::Invalid`], so that the library can be
+//! blamed for it.
 #![forbid(unsafe_code)]
 
 use resapi_sys_mock::abi;
 use wolfden_api::call::{Decline, Shortage};
+use wolfden_api::monitor::status_report::{ReportedState, StatusReport};
 
 // States that resapi.h adds to CLUSTER_RESOURCE_STATE.
 const CANNOT_COME_ONLINE_ON_ANY_NODE: i32 = 126;
 const CANNOT_COME_ONLINE_ON_THIS_NODE: i32 = 127;
 
-/// The state in a status report, decoded from CLUSTER_RESOURCE_STATE.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ReportedState {
-    Online,
-    Offline,
-    Failed,
-    OnlinePending,
-    OfflinePending,
-    /// ClusterResourceStateUnknown, -1: the library does not know, which counts as a failure.
-    Unknown,
-    /// ClusterResourceCannotComeOnlineOnThisNode, 127, or
-    /// ClusterResourceCannotComeOnlineOnAnyNode, 126.
-    CannotComeOnline {
-        on_any_node: bool,
-    },
-    /// A number that is not a state that a resource can report.
-    Invalid(i32),
-}
-
-impl ReportedState {
-    /// From the number in the structure (reference 2.1).
-    pub(crate) fn from_number(state: i32) -> Self {
-        match state {
-            abi::ClusterResourceStateUnknown => Self::Unknown,
-            abi::ClusterResourceOnline => Self::Online,
-            abi::ClusterResourceOffline => Self::Offline,
-            abi::ClusterResourceFailed => Self::Failed,
-            abi::ClusterResourceOnlinePending => Self::OnlinePending,
-            abi::ClusterResourceOfflinePending => Self::OfflinePending,
-            CANNOT_COME_ONLINE_ON_THIS_NODE => Self::CannotComeOnline { on_any_node: false },
-            CANNOT_COME_ONLINE_ON_ANY_NODE => Self::CannotComeOnline { on_any_node: true },
-            other => Self::Invalid(other),
-        }
+/// The state with this number in CLUSTER_RESOURCE_STATE (reference 2.1).
+pub(crate) fn decode_state(number: i32) -> ReportedState {
+    match number {
+        abi::ClusterResourceStateUnknown => ReportedState::Unknown,
+        abi::ClusterResourceOnline => ReportedState::Online,
+        abi::ClusterResourceOffline => ReportedState::Offline,
+        abi::ClusterResourceFailed => ReportedState::Failed,
+        abi::ClusterResourceOnlinePending => ReportedState::OnlinePending,
+        abi::ClusterResourceOfflinePending => ReportedState::OfflinePending,
+        CANNOT_COME_ONLINE_ON_THIS_NODE => ReportedState::CannotComeOnline { on_any_node: false },
+        CANNOT_COME_ONLINE_ON_ANY_NODE => ReportedState::CannotComeOnline { on_any_node: true },
+        other => ReportedState::Invalid(other),
     }
 }
 
-/// A call of SetResourceStatus.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct StatusReport {
-    pub(crate) state: ReportedState,
-    pub(crate) checkpoint: u32,
-    /// ApplicationSpecificErrorCode of the extended form, or zero.
-    pub(crate) code: u32,
-    /// `CLUSRESDLL_STATUS_*` of the extended form, or zero.
-    pub(crate) flags: u32,
-}
-
-impl StatusReport {
-    /// Why this report declines a pending Offline, if it does. The resource is then taken to be
-    /// online, even if the library reports Failed; the next poll checks whether it really is.
-    pub(crate) fn decline(&self) -> Option<Decline> {
-        const BUSY: u32 = abi::CLUSRESDLL_STATUS_OFFLINE_BUSY
-            | abi::CLUSRESDLL_STATUS_OFFLINE_SOURCE_THROTTLED
-            | abi::CLUSRESDLL_STATUS_OFFLINE_DESTINATION_THROTTLED;
-
-        if !matches!(self.state, ReportedState::Online | ReportedState::Failed) {
-            None
-        } else if self.flags & abi::CLUSRESDLL_STATUS_OFFLINE_DESTINATION_REJECTED != 0 {
-            Some(Decline::DestinationRejected)
-        } else if self.flags & BUSY != 0 {
-            Some(Decline::Busy)
-        } else {
-            None
-        }
-    }
-
-    /// What the node lacks, according to a report of failure.
-    pub(crate) fn shortage(&self) -> Option<Shortage> {
-        let flags = [
-            (abi::CLUSRESDLL_STATUS_INSUFFICIENT_MEMORY, Shortage::Memory),
-            (abi::CLUSRESDLL_STATUS_INSUFFICIENT_PROCESSOR, Shortage::Processor),
-            (abi::CLUSRESDLL_STATUS_NETWORK_NOT_AVAILABLE, Shortage::Network),
-            (abi::CLUSRESDLL_STATUS_INSUFFICIENT_OTHER_RESOURCES, Shortage::Other),
-        ];
-        flags.into_iter().find(|(flag, _)| self.flags & flag != 0).map(|(_, shortage)| shortage)
+/// `code` and the `CLUSRESDLL_STATUS_*` bits in `flags` are zero unless the extended form was used.
+pub(crate) fn decode(state: i32, checkpoint: u32, code: u32, flags: u32) -> StatusReport {
+    let state = decode_state(state);
+    StatusReport {
+        state,
+        checkpoint,
+        code,
+        decline: decline(state, flags),
+        shortage: shortage(flags),
     }
 }
 
-/// What SetResourceStatus returns (RESOURCE_EXIT_STATE).
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ExitState {
-    /// Keep working.
-    Continue,
-    /// The resource was terminated, or is done: the worker should stop now.
-    Terminate,
+fn decline(state: ReportedState, flags: u32) -> Option<Decline> {
+    const BUSY: u32 = abi::CLUSRESDLL_STATUS_OFFLINE_BUSY
+        | abi::CLUSRESDLL_STATUS_OFFLINE_SOURCE_THROTTLED
+        | abi::CLUSRESDLL_STATUS_OFFLINE_DESTINATION_THROTTLED;
+
+    if !matches!(state, ReportedState::Online | ReportedState::Failed) {
+        None
+    } else if flags & abi::CLUSRESDLL_STATUS_OFFLINE_DESTINATION_REJECTED != 0 {
+        Some(Decline::DestinationRejected)
+    } else if flags & BUSY != 0 {
+        Some(Decline::Busy)
+    } else {
+        None
+    }
+}
+
+fn shortage(flags: u32) -> Option<Shortage> {
+    let shortages = [
+        (abi::CLUSRESDLL_STATUS_INSUFFICIENT_MEMORY, Shortage::Memory),
+        (abi::CLUSRESDLL_STATUS_INSUFFICIENT_PROCESSOR, Shortage::Processor),
+        (abi::CLUSRESDLL_STATUS_NETWORK_NOT_AVAILABLE, Shortage::Network),
+        (abi::CLUSRESDLL_STATUS_INSUFFICIENT_OTHER_RESOURCES, Shortage::Other),
+    ];
+    shortages.into_iter().find(|(flag, _)| flags & flag != 0).map(|(_, shortage)| shortage)
 }
 
 #[cfg(test)]
@@ -114,9 +81,8 @@ mod tests {
             (0x40, None, Some(Shortage::Other)),
             (0x100, None, Some(Shortage::Network)),
         ] {
-            let report =
-                StatusReport { state: ReportedState::Failed, checkpoint: 1, code: 0, flags };
-            assert_eq!((report.decline(), report.shortage()), (decline, shortage), "{flags:#x}");
+            let report = decode(abi::ClusterResourceFailed, 1, 0, flags);
+            assert_eq!((report.decline, report.shortage), (decline, shortage), "{flags:#x}");
         }
     }
 
@@ -133,8 +99,8 @@ mod tests {
                 "OfflinePending" => ReportedState::OfflinePending,
                 _ => ReportedState::Invalid(number),
             };
-            assert_eq!(ReportedState::from_number(number), expected, "{name}");
+            assert_eq!(decode_state(number), expected, "{name}");
         }
-        assert_eq!(ReportedState::from_number(77), ReportedState::Invalid(77));
+        assert_eq!(decode_state(77), ReportedState::Invalid(77));
     }
 }

@@ -1,8 +1,8 @@
 //! Rules of an instance that real threads can show only by chance, and helpers to test them.
 
 use wolfden_api::Millis;
+use wolfden_api::monitor::status_report::ReportedState;
 
-use super::status_report::ReportedState;
 use super::*;
 
 mod explanations;

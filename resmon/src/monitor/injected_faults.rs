@@ -6,10 +6,10 @@ use std::sync::{Condvar, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use wolfden_api::codes::win32::ERROR_OPERATION_ABORTED;
+use wolfden_api::monitor::state_machine::format_win32_code;
 use wolfden_api::{EntryPointKind, Guid, Level};
 
 use super::Monitor;
-use crate::instance::state_machine::format_win32_code;
 use crate::mutex::lock;
 use crate::protocol::{Fault, FaultChange, FromMonitor, InjectedFault, TraceKind};
 use crate::trace;

@@ -1,13 +1,13 @@
 //! Callbacks from a resource's library, which may arrive on any thread at any time.
 
 use wolfden_api::Level;
+use wolfden_api::monitor::state_machine::format_win32_code;
+use wolfden_api::monitor::status_report::{ExitState, ReportedState, StatusReport};
 
 use super::Resource;
 use crate::dll::ResourceCallbacks;
 use crate::instance::Instance;
-use crate::instance::state_machine::format_win32_code;
 use crate::instance::status_details::DetailsError;
-use crate::instance::status_report::{ExitState, ReportedState, StatusReport};
 use crate::trace;
 
 impl ResourceCallbacks for Resource {

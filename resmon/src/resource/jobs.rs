@@ -27,6 +27,8 @@ use wolfden_api::codes::win32::{
     ERROR_DEPENDENCY_NOT_FOUND, ERROR_INVALID_FUNCTION, ERROR_IO_PENDING, ERROR_NOT_ENOUGH_MEMORY,
     ERROR_OPERATION_ABORTED, ERROR_RESOURCE_NOT_ONLINE, ERROR_SUCCESS,
 };
+use wolfden_api::monitor::poller::Poll;
+use wolfden_api::monitor::state_machine::{Phase, format_win32_code};
 use wolfden_api::{EntryPointKind, Level};
 
 use super::library_call::{Caller, enter_library, load_type};
@@ -36,8 +38,6 @@ use crate::dll::entry_points::ProbeResult;
 use crate::dll::load_error::LoadError;
 use crate::dll::{ResourceCallbacks, callbacks, handles, host_table, last_error};
 use crate::instance::default_controls::{self, Target};
-use crate::instance::poller::Poll;
-use crate::instance::state_machine::{Phase, format_win32_code};
 use crate::instance::{ConcurrentCall, Instance, Job};
 use crate::local_registry::LocalRegistry;
 use crate::mutex::lock;

@@ -6,9 +6,10 @@ use wolfden_api::codes::win32::{
     ERROR_INVALID_FUNCTION, ERROR_IO_PENDING, ERROR_MORE_DATA, ERROR_NO_MORE_ITEMS,
     ERROR_RESOURCE_PROPERTIES_STORED, ERROR_SUCCESS,
 };
+use wolfden_api::monitor::state_machine::format_win32_code;
+use wolfden_api::monitor::status_report::ReportedState;
 
-use crate::instance::state_machine::format_win32_code;
-use crate::instance::status_report::ReportedState;
+use crate::instance::status_report::decode_state;
 use crate::log_line::sanitize;
 use crate::protocol::CONTROL_AS_USER;
 
@@ -34,7 +35,7 @@ impl CallResult {
         }
 
         let state = if function == "GetClusterResourceState" { value.parse().ok() } else { None };
-        let text = match state.map(ReportedState::from_number) {
+        let text = match state.map(decode_state) {
             Some(ReportedState::Invalid(_)) | None => sanitize(value),
             Some(state) => format!("{state:?}"),
         };

@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 
 use resapi::clock::Clock;
 use wolfden_api::codes::win32::{ERROR_OPERATION_ABORTED, RPC_S_SERVER_UNAVAILABLE};
+use wolfden_api::monitor::state_machine::Phase;
 use wolfden_api::{EntryPointKind, Guid, Level, Refusal};
 
 use super::activity_and_call_routing::{self, ActivitySignal};
@@ -21,7 +22,6 @@ use super::{Fault, MonitorEvent, Options};
 use crate::call_record::CallRecord;
 use crate::dll::type_loader::TypeLoader;
 use crate::instance::Instance;
-use crate::instance::state_machine::Phase;
 use crate::local_registry::LocalRegistry;
 use crate::log_line;
 use crate::mutex::lock;

@@ -14,7 +14,13 @@ fn polled() -> Instance {
 }
 
 fn supply_event(instance: &mut Instance) {
-    let report = StatusReport { state: ReportedState::Online, checkpoint: 0, code: 0, flags: 0 };
+    let report = StatusReport {
+        state: ReportedState::Online,
+        checkpoint: 0,
+        code: 0,
+        decline: None,
+        shortage: None,
+    };
     instance.on_status(report, Some(1));
 }
 

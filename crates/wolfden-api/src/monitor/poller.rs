@@ -5,21 +5,20 @@
 //! counts from the *end* of the last poll, so that a slow resource is never polled twice at once.
 //! With an event handle LooksAlive is not polled at all. Times are milliseconds; this module reads
 //! no clock.
-#![forbid(unsafe_code)]
 
-use wolfden_api::built_in_types;
-use wolfden_api::call::{Timing, TypeSpec};
-use wolfden_api::names;
+use crate::built_in_types;
+use crate::call::{Timing, TypeSpec};
+use crate::{EntryPointKind, names};
 
 /// The shortest interval that is honoured. Zero would poll without a pause and is invalid
 /// (reference 01.3).
-pub(crate) const MIN_POLL_INTERVAL_MS: u32 = 10;
+pub const MIN_POLL_INTERVAL_MS: u32 = 10;
 
 /// Whether an event handle from this type takes the place of LooksAlive. Of the built-in types,
 /// only Generic Application has an event handle on Windows (reference 09.2). Wolfden's disks,
 /// witnesses and services use one to report a failure at once, but are polled as they are on
 /// Windows.
-pub(crate) fn event_replaces_looks_alive(spec: &TypeSpec) -> bool {
+pub fn event_replaces_looks_alive(spec: &TypeSpec) -> bool {
     let is_built_in =
         ["clusres.dll", "clusres2.dll"].iter().any(|name| names::same(name, &spec.dll_name));
     !is_built_in || names::same(&spec.name, built_in_types::GENERIC_APPLICATION)
@@ -27,16 +26,27 @@ pub(crate) fn event_replaces_looks_alive(spec: &TypeSpec) -> bool {
 
 /// Which poll is due.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Poll {
+pub enum Poll {
     /// The quick health check.
     LooksAlive,
     /// The thorough health check, which also counts as LooksAlive.
     IsAlive,
 }
 
+impl Poll {
+    /// The entry point that it calls.
+    #[must_use]
+    pub fn entry_point(self) -> EntryPointKind {
+        match self {
+            Poll::LooksAlive => EntryPointKind::LooksAlive,
+            Poll::IsAlive => EntryPointKind::IsAlive,
+        }
+    }
+}
+
 /// Schedules the health checks of an online resource.
 #[derive(Debug)]
-pub(crate) struct PollClock {
+pub struct PollClock {
     looks_alive_ms: u32,
     is_alive_ms: u32,
     /// The resource gave an event handle: LooksAlive is never polled.
@@ -49,7 +59,7 @@ pub(crate) struct PollClock {
 
 impl PollClock {
     /// The resource came online at `now`.
-    pub(crate) fn start(now: u64, timing: Timing, has_event: bool) -> Self {
+    pub fn start(now: u64, timing: Timing, has_event: bool) -> Self {
         let mut clock = Self {
             looks_alive_ms: 0,
             is_alive_ms: 0,
@@ -63,18 +73,18 @@ impl PollClock {
     }
 
     /// Sets new intervals, counted from the last completed polls.
-    pub(crate) fn configure(&mut self, timing: Timing) {
+    pub fn configure(&mut self, timing: Timing) {
         self.looks_alive_ms = timing.looks_alive.to_u32().max(MIN_POLL_INTERVAL_MS);
         self.is_alive_ms = timing.is_alive.to_u32().max(MIN_POLL_INTERVAL_MS);
     }
 
     /// The resource supplied an event handle after it came online.
-    pub(crate) fn on_event_supplied(&mut self) {
+    pub fn on_event_supplied(&mut self) {
         self.has_event = true;
     }
 
     /// Takes the poll that is due at `now`, once; the next comes after [`PollClock::on_completed`].
-    pub(crate) fn take_due(&mut self, now: u64) -> Option<Poll> {
+    pub fn take_due(&mut self, now: u64) -> Option<Poll> {
         if self.is_polling {
             return None;
         }
@@ -91,7 +101,7 @@ impl PollClock {
     }
 
     /// Records that a poll completed at `now`. IsAlive counts as both.
-    pub(crate) fn on_completed(&mut self, now: u64, poll: Poll) {
+    pub fn on_completed(&mut self, now: u64, poll: Poll) {
         self.is_polling = false;
         self.last_looks_alive = now;
         match poll {
@@ -101,7 +111,7 @@ impl PollClock {
     }
 
     /// When the next poll is due; `None` while one is under way.
-    pub(crate) fn next_deadline(&self) -> Option<u64> {
+    pub fn next_deadline(&self) -> Option<u64> {
         if self.is_polling {
             return None;
         }
@@ -122,7 +132,7 @@ impl PollClock {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use wolfden_api::Millis;
+    use crate::Millis;
 
     const LOOKS_ALIVE: Option<Poll> = Some(Poll::LooksAlive);
     const IS_ALIVE: Option<Poll> = Some(Poll::IsAlive);

@@ -2,7 +2,7 @@
 //!
 //! It receives the results of entry points and the status reports of the library, in any order, and
 //! decides: online, pending, failed, or invalid (dropped and logged) (reference 2.2 and 1.4). It
-//! calls nothing itself; the [`Step`]s it returns say what the [`instance`](crate::instance) has to
+//! calls nothing itself; the [`Step`]s it returns say what the monitor has to
 //! do. Deliberately absent: polling intervals (the poller), per-call timeouts (the watchdog), and
 //! all policy, which belongs to the Cluster service.
 //!
@@ -12,18 +12,15 @@
 //!
 //! A generation is the number that the Cluster service attaches to a request; statuses echo it, so
 //! that the service can recognize stale ones.
-#![forbid(unsafe_code)]
 
 mod step_builders;
 
-use wolfden_api::Level;
-use wolfden_api::call::{Cause, Status};
-use wolfden_api::codes::win32::{
-    ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_IO_PENDING, ERROR_SUCCESS,
-};
+use crate::Level;
+use crate::call::{Cause, Status};
+use crate::codes::win32::{ERROR_EXCEPTION_IN_RESOURCE_CALL, ERROR_IO_PENDING, ERROR_SUCCESS};
 
-use crate::instance::status_report::{ExitState, ReportedState, StatusReport};
-pub(crate) use step_builders::format_win32_code;
+use crate::monitor::status_report::{ExitState, ReportedState, StatusReport};
+pub use step_builders::format_win32_code;
 use step_builders::{
     failure_code, invalid_state_cause, log_late_result, log_step, not_open_step, reported_cause,
 };
@@ -31,23 +28,19 @@ use step_builders::{
 /// What a signalled event handle leads to. Two pages of the reference disagree (reference README,
 /// disagreement 1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum EventPolicy {
+pub enum EventPolicy {
     /// IsAlive is called at once, and FALSE means failed.
     CallIsAlive,
     /// The resource fails immediately, without a call of IsAlive.
-    #[cfg_attr(
-        not(test),
-        expect(dead_code, reason = "the other reading of the reference, chosen by EVENT_POLICY")
-    )]
     Fail,
 }
 
 /// The interpretation that this monitor follows.
-pub(crate) const EVENT_POLICY: EventPolicy = EventPolicy::CallIsAlive;
+pub const EVENT_POLICY: EventPolicy = EventPolicy::CallIsAlive;
 
 /// The lifecycle phase of the resource.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Phase {
+pub enum Phase {
     /// Open has not succeeded yet.
     NotOpen,
     Offline,
@@ -68,7 +61,7 @@ pub(crate) enum Phase {
 
 /// What the instance has to do, in order.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Step {
+pub enum Step {
     /// Send a status to the Cluster service.
     SendStatus { generation: u64, status: Status },
     /// Call Terminate on another thread at once; then [`InstanceState::on_terminate_returned`].
@@ -81,11 +74,11 @@ pub(crate) enum Step {
 
 /// Identifies one call of Online or Offline, to distinguish its result from that of a later one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Attempt(u64);
+pub struct Attempt(u64);
 
 /// The state of one instance.
 #[derive(Debug)]
-pub(crate) struct InstanceState {
+pub struct InstanceState {
     phase: Phase,
     /// The generation of the request that the phase belongs to.
     generation: u64,
@@ -113,7 +106,7 @@ pub(crate) struct InstanceState {
 
 impl InstanceState {
     /// An instance on which Open is about to be called.
-    pub(crate) fn new(generation: u64, pending_timeout_ms: u32) -> Self {
+    pub fn new(generation: u64, pending_timeout_ms: u32) -> Self {
         Self {
             phase: Phase::NotOpen,
             generation,
@@ -132,26 +125,26 @@ impl InstanceState {
     }
 
     /// The generation of the request that the phase belongs to.
-    pub(crate) fn generation(&self) -> u64 {
+    pub fn generation(&self) -> u64 {
         self.generation
     }
 
-    pub(crate) fn phase(&self) -> Phase {
+    pub fn phase(&self) -> Phase {
         self.phase
     }
 
     /// The current attempt. It changes whenever an Online, Offline or Terminate begins.
-    pub(crate) fn attempt(&self) -> Attempt {
+    pub fn attempt(&self) -> Attempt {
         self.attempt
     }
 
     /// Sets a new PendingTimeout, which counts from the last progress.
-    pub(crate) fn configure(&mut self, pending_timeout_ms: u32) {
+    pub fn configure(&mut self, pending_timeout_ms: u32) {
         self.pending_timeout_ms = pending_timeout_ms;
     }
 
     /// Open succeeded.
-    pub(crate) fn on_opened(&mut self) -> Vec<Step> {
+    pub fn on_opened(&mut self) -> Vec<Step> {
         assert_eq!(self.phase, Phase::NotOpen, "an instance is opened once");
         self.phase = Phase::Offline;
         vec![self.status_step(Status::Opened)]
@@ -159,7 +152,7 @@ impl InstanceState {
 
     /// Handles an Online request. `Ok`: call the entry point now. `Err`: it need not or cannot be
     /// called; execute these steps instead.
-    pub(crate) fn begin_online(&mut self, now: u64, generation: u64) -> Result<Attempt, Vec<Step>> {
+    pub fn begin_online(&mut self, now: u64, generation: u64) -> Result<Attempt, Vec<Step>> {
         match self.phase {
             Phase::Offline | Phase::Failed => {
                 self.generation = generation;
@@ -184,11 +177,7 @@ impl InstanceState {
     }
 
     /// Handles an Offline request, like [`InstanceState::begin_online`].
-    pub(crate) fn begin_offline(
-        &mut self,
-        now: u64,
-        generation: u64,
-    ) -> Result<Attempt, Vec<Step>> {
+    pub fn begin_offline(&mut self, now: u64, generation: u64) -> Result<Attempt, Vec<Step>> {
         match self.phase {
             Phase::Online | Phase::OnlinePending => {
                 self.generation = generation;
@@ -212,17 +201,17 @@ impl InstanceState {
     }
 
     /// Whether an Online request can be handled now.
-    pub(crate) fn can_begin_online(&self) -> bool {
+    pub fn can_begin_online(&self) -> bool {
         self.can_begin_offline() && self.phase != Phase::OfflinePending
     }
 
     /// Whether an Offline request can be handled now.
-    pub(crate) fn can_begin_offline(&self) -> bool {
+    pub fn can_begin_offline(&self) -> bool {
         !matches!(self.phase, Phase::OnlineCalled | Phase::OfflineCalled | Phase::Terminating)
     }
 
     /// Online or Offline returned `code`.
-    pub(crate) fn on_call_returned(&mut self, now: u64, attempt: Attempt, code: u32) -> Vec<Step> {
+    pub fn on_call_returned(&mut self, now: u64, attempt: Attempt, code: u32) -> Vec<Step> {
         let (call, target, pending) = match self.phase {
             Phase::OnlineCalled => ("Online", Phase::Online, Phase::OnlinePending),
             Phase::OfflineCalled => ("Offline", Phase::Offline, Phase::OfflinePending),
@@ -268,7 +257,7 @@ impl InstanceState {
     }
 
     /// The library called SetResourceStatus.
-    pub(crate) fn on_status(&mut self, now: u64, report: StatusReport) -> (ExitState, Vec<Step>) {
+    pub fn on_status(&mut self, now: u64, report: StatusReport) -> (ExitState, Vec<Step>) {
         match self.phase {
             Phase::OnlineCalled | Phase::OfflineCalled => self.on_status_during_call(now, report),
             Phase::OnlinePending => self.on_status_while_pending(now, report, "Online"),
@@ -283,7 +272,7 @@ impl InstanceState {
     }
 
     /// The library called SignalFailure.
-    pub(crate) fn on_failure_signalled(&mut self, code: u32) -> Vec<Step> {
+    pub fn on_failure_signalled(&mut self, code: u32) -> Vec<Step> {
         match self.phase {
             Phase::OnlineCalled
             | Phase::OnlinePending
@@ -304,12 +293,12 @@ impl InstanceState {
     }
 
     /// Whether the event handle was signalled, and IsAlive has yet to confirm it.
-    pub(crate) fn is_event_signalled(&self) -> bool {
+    pub fn is_event_signalled(&self) -> bool {
         self.is_event_signalled
     }
 
     /// The event handle was signalled.
-    pub(crate) fn on_event_signalled(&mut self) -> Vec<Step> {
+    pub fn on_event_signalled(&mut self) -> Vec<Step> {
         match self.phase {
             Phase::Online => {}
             Phase::OnlineCalled | Phase::OnlinePending => {
@@ -336,7 +325,7 @@ impl InstanceState {
     }
 
     /// Handles the result of LooksAlive.
-    pub(crate) fn on_looks_alive(&mut self, alive: bool) -> Vec<Step> {
+    pub fn on_looks_alive(&mut self, alive: bool) -> Vec<Step> {
         if self.phase != Phase::Online || alive {
             return Vec::new();
         }
@@ -344,7 +333,7 @@ impl InstanceState {
     }
 
     /// Handles the result of IsAlive.
-    pub(crate) fn on_is_alive(&mut self, alive: bool) -> Vec<Step> {
+    pub fn on_is_alive(&mut self, alive: bool) -> Vec<Step> {
         if self.phase != Phase::Online {
             return Vec::new();
         }
@@ -362,7 +351,7 @@ impl InstanceState {
     }
 
     /// The service asked for Terminate.
-    pub(crate) fn request_terminate(&mut self, generation: u64) -> Vec<Step> {
+    pub fn request_terminate(&mut self, generation: u64) -> Vec<Step> {
         match self.phase {
             Phase::NotOpen | Phase::Closed => {
                 vec![Step::SendStatus { generation, status: Status::Terminated }]
@@ -397,7 +386,7 @@ impl InstanceState {
 
     /// Calls Terminate on a stopped resource to free what it may still hold, without sending a
     /// status afterwards.
-    pub(crate) fn terminate_if_stopped(&mut self) -> Vec<Step> {
+    pub fn terminate_if_stopped(&mut self) -> Vec<Step> {
         match self.phase {
             Phase::Offline | Phase::Failed => self.terminate_silently(),
             // An active resource is stopped when the monitor's lease expires; in the other phases
@@ -415,13 +404,13 @@ impl InstanceState {
 
     /// Whether the resource is being terminated because it failed, and not at the service's
     /// request.
-    pub(crate) fn is_failing(&self) -> bool {
+    pub fn is_failing(&self) -> bool {
         self.phase == Phase::Terminating
             && matches!(self.deferred_statuses.last(), Some((_, Status::Failed(_))))
     }
 
     /// Terminate returned.
-    pub(crate) fn on_terminate_returned(&mut self) -> Vec<Step> {
+    pub fn on_terminate_returned(&mut self) -> Vec<Step> {
         assert_eq!(
             self.phase,
             Phase::Terminating,
@@ -442,18 +431,18 @@ impl InstanceState {
     }
 
     /// Fails an active resource because the monitor's lease has expired.
-    pub(crate) fn on_lease_lost(&mut self) -> Vec<Step> {
+    pub fn on_lease_lost(&mut self) -> Vec<Step> {
         if self.is_active() { self.fail(Cause::LeaseLost) } else { Vec::new() }
     }
 
     /// Terminates an active resource that is about to be closed, without sending a status.
-    pub(crate) fn stop_for_close(&mut self) -> Vec<Step> {
+    pub fn stop_for_close(&mut self) -> Vec<Step> {
         assert!(self.is_active(), "only an active resource is terminated for Close");
         self.terminate_silently()
     }
 
     /// Close is about to be called, on an instance that is stopped.
-    pub(crate) fn begin_close(&mut self, generation: u64) {
+    pub fn begin_close(&mut self, generation: u64) {
         assert!(
             !self.is_active() && self.phase != Phase::Terminating,
             "an active resource is terminated before it is closed"
@@ -463,7 +452,7 @@ impl InstanceState {
     }
 
     /// Neither stopped nor being stopped by Terminate.
-    pub(crate) fn is_active(&self) -> bool {
+    pub fn is_active(&self) -> bool {
         match self.phase {
             Phase::OnlineCalled
             | Phase::OnlinePending
@@ -479,7 +468,7 @@ impl InstanceState {
     }
 
     /// Enforces PendingTimeout.
-    pub(crate) fn tick(&mut self, now: u64) -> Vec<Step> {
+    pub fn tick(&mut self, now: u64) -> Vec<Step> {
         match self.pending_call() {
             Some((call, deadline)) if now >= deadline => self.fail(Cause::PendingTimeout {
                 call: call.into(),
@@ -490,7 +479,7 @@ impl InstanceState {
     }
 
     /// When [`InstanceState::tick`] is due.
-    pub(crate) fn next_deadline(&self) -> Option<u64> {
+    pub fn next_deadline(&self) -> Option<u64> {
         self.pending_call().map(|(_, deadline)| deadline)
     }
 
@@ -540,7 +529,7 @@ impl InstanceState {
 
         // Reports of the previous Online that arrive after Offline was called are late, not early.
         if self.phase == Phase::OfflineCalled
-            && report.decline().is_none()
+            && report.decline.is_none()
             && matches!(report.state, ReportedState::Online | ReportedState::OnlinePending)
         {
             return (ExitState::Terminate, vec![self.log_late_report(report)]);
@@ -560,7 +549,7 @@ impl InstanceState {
         call: &str,
     ) -> (ExitState, Vec<Step>) {
         let is_online_pending = self.phase == Phase::OnlinePending;
-        if !is_online_pending && let Some(reason) = report.decline() {
+        if !is_online_pending && let Some(reason) = report.decline {
             self.phase = Phase::Online;
             // The failure event is ignored while Offline is pending, so a failure may have been
             // missed.

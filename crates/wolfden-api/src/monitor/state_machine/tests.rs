@@ -1,7 +1,7 @@
 //! Table tests of the instance state machine: each case lists inputs and the expected steps.
 
-use resapi_sys_mock::abi::CLUSRESDLL_STATUS_OFFLINE_BUSY;
-use wolfden_api::codes::win32::ERROR_ACCESS_DENIED;
+use crate::call::Decline;
+use crate::codes::win32::ERROR_ACCESS_DENIED;
 
 use super::*;
 
@@ -75,8 +75,7 @@ fn run_inputs(inputs: &[Input]) -> (InstanceState, Vec<String>) {
                 report_status(&mut state, &mut lines, now, report)
             }
             ReportsBusy(number) => {
-                let flags = CLUSRESDLL_STATUS_OFFLINE_BUSY;
-                let report = StatusReport { flags, ..report(number, 0) };
+                let report = StatusReport { decline: Some(Decline::Busy), ..report(number, 0) };
                 report_status(&mut state, &mut lines, now, report)
             }
             TerminateReturns => state.on_terminate_returned(),
@@ -97,7 +96,17 @@ fn run_inputs(inputs: &[Input]) -> (InstanceState, Vec<String>) {
 }
 
 fn report(number: i32, checkpoint: u32) -> StatusReport {
-    StatusReport { state: ReportedState::from_number(number), checkpoint, code: 0, flags: 0 }
+    let state = match number {
+        UNKNOWN => ReportedState::Unknown,
+        ONLINE => ReportedState::Online,
+        OFFLINE => ReportedState::Offline,
+        FAILED => ReportedState::Failed,
+        ONLINE_PENDING => ReportedState::OnlinePending,
+        OFFLINE_PENDING => ReportedState::OfflinePending,
+        126 | 127 => ReportedState::CannotComeOnline { on_any_node: number == 126 },
+        _ => ReportedState::Invalid(number),
+    };
+    StatusReport { state, checkpoint, code: 0, decline: None, shortage: None }
 }
 
 fn report_status(
@@ -662,7 +671,13 @@ fn requests_fail_when_the_instance_is_not_open() {
     state.on_opened();
     state.begin_close(8);
     assert_eq!(state.begin_online(0, 9), Err(not_open(9)));
-    let report = StatusReport { state: ReportedState::Online, checkpoint: 0, code: 0, flags: 0 };
+    let report = StatusReport {
+        state: ReportedState::Online,
+        checkpoint: 0,
+        code: 0,
+        decline: None,
+        shortage: None,
+    };
     assert_eq!(state.on_status(0, report).0, ExitState::Terminate);
     assert_eq!(state.phase(), Phase::Closed);
 }

@@ -1,14 +1,14 @@
 //! Builds the log messages, failure causes and steps of the state machine.
 
-use wolfden_api::Level;
-use wolfden_api::call::{Cause, Status};
-use wolfden_api::codes::win32::{self, ERROR_RESOURCE_FAILED, ERROR_SUCCESS};
+use crate::Level;
+use crate::call::{Cause, Status};
+use crate::codes::win32::{self, ERROR_RESOURCE_FAILED, ERROR_SUCCESS};
 
 use super::Step;
-use crate::instance::status_report::StatusReport;
+use crate::monitor::status_report::StatusReport;
 
 /// Formats a Win32 code with its name, if it has one.
-pub(crate) fn format_win32_code(code: u32) -> String {
+pub fn format_win32_code(code: u32) -> String {
     match win32::name(code) {
         Some(name) => format!("{code} ({name})"),
         None => code.to_string(),
@@ -48,6 +48,6 @@ pub(super) fn log_step(level: Level, text: String) -> Step {
 pub(super) fn reported_cause(report: StatusReport) -> Cause {
     let code = failure_code(report.code);
     report
-        .shortage()
+        .shortage
         .map_or(Cause::Reported { code }, |shortage| Cause::NotOnThisNode { code, shortage })
 }
