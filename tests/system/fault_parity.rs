@@ -62,8 +62,6 @@ macro_rules! cases {
         const _: fn(&Fault) = |fault| match fault {
             $($($fault => {})*)+
             $($impossible => {})+
-            // The simulator's stand-in has no entry points, so this has a test of its own.
-            Fault::EntryPoint { .. } => {}
         };
 
         $(#[test]
@@ -146,6 +144,16 @@ cases! {
             ];
         hung_check: PLAIN, "App hangs IsAlive, wait 1500ms, App works, wait 2s",
             [Fault::SetBehaviour { behaviour: Behaviour::HangsInCheck(_), .. }];
+        hung_terminate: PLAIN, "App hangs Terminate on n3, fail App, wait 4s; App works",
+            [Fault::SetBehaviour { behaviour: Behaviour::HangsInTerminate, .. }];
+        hung_terminate_after_a_timeout: PLAIN,
+            "App hangs Terminate on n2, App hangs online on n2, move Web to n2, wait 15s", [];
+        false_online: PLAIN, "App lies online on n2, move Web to n2, wait 4s",
+            [Fault::SetBehaviour { behaviour: Behaviour::LiesOnline, .. }];
+        entry_points: PLAIN,
+            "fault App IsAlive fail 1 once; fault App Online fail 5 on n2, move Web to n2; App works, \
+             fault App Offline hang once, move Web to n2, wait 4s",
+            [Fault::EntryPoint { .. }];
         cannot_open: PLAIN, "App cannot open on n3, kill monitor of App; App works",
             [Fault::SetBehaviour { behaviour: Behaviour::CannotOpen, .. }];
     }
@@ -164,9 +172,7 @@ cases! {
         "drift n1 +5%": Fault::CustomWitness { .. },
         // Its API names a monitor only by a resource that the monitor hosts.
         "kill monitor on n1": Fault::KillNodeMonitor { .. },
-        // The stand-in library of `--real` has none of these behaviours.
-        "App hangs Terminate": Fault::SetBehaviour { behaviour: Behaviour::HangsInTerminate, .. },
-        "App lies online": Fault::SetBehaviour { behaviour: Behaviour::LiesOnline, .. },
+        // A real monitor drops such reports, so they test only the engine.
         "App reports 1s late": Fault::SetBehaviour { behaviour: Behaviour::ReportsLate(_), .. },
         "App reports twice": Fault::SetBehaviour { behaviour: Behaviour::ReportsTwice, .. },
     }
@@ -217,14 +223,6 @@ fn node_without_quorum_stops_and_then_presents_nothing_old_as_current() {
         cluster lab heal --wait
         cluster down
         test "$(grep -c "Group 'Once' was created" lab/n1/log/cluster.log)" = 1"#]);
-}
-
-#[test]
-fn lab_injects_a_fault_into_an_entry_point() {
-    let steps = "expect no event 1069, fault App IsAlive fail 1 once, until event 1069";
-    let scenario = script(PLAIN, steps, "expect App Online on n3\n");
-    let outcome = run(&TestDir::new(), &scenario, &["--real", "--slack", "15"]);
-    assert_eq!(outcome.failures, [], "{}", outcome.log.join("\n"));
 }
 
 #[test]

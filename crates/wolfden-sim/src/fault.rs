@@ -12,7 +12,7 @@ use wolfden_view::admin_command::verbs::StartNode;
 use wolfden_view::wait::{Goal, QuietPeriod, Wait};
 
 use crate::scenario::quote_name;
-pub use crate::world::health_checks::HealthCheck;
+pub use wolfden_api::monitor::poller::Poll;
 
 /// A fault that is injected into a cluster, or its repair.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -82,7 +82,7 @@ pub enum Fault {
         /// On these nodes; empty: on every node.
         nodes: Vec<String>,
     },
-    /// Overrides an entry point of a resource that has a library.
+    /// Overrides an entry point of a resource.
     EntryPoint {
         resource: String,
         /// One of [`ENTRY_POINTS`].
@@ -218,9 +218,9 @@ pub enum Behaviour {
     /// A call never reports.
     Hangs(Call),
     /// A health check fails this often, then works.
-    FailsCheck(HealthCheck, u32),
+    FailsCheck(Poll, u32),
     /// A health check never returns.
-    HangsInCheck(HealthCheck),
+    HangsInCheck(Poll),
     /// A call takes this long.
     Takes(Call, Millis),
     CannotOpen,

@@ -7,16 +7,18 @@
 use std::collections::VecDeque;
 
 use clusreg::VecMap;
-use wolfden_api::call::{Cause, EntryPoint, MonitorKey, Status, Timing};
-use wolfden_api::codes::win32::{ERROR_GEN_FAILURE, ERROR_MOD_NOT_FOUND, ERROR_SUCCESS};
-use wolfden_api::{Guid, NodeId, Time};
+use wolfden_api::built_in_types::GENERIC_APPLICATION;
+use wolfden_api::call::{Cause, EntryPoint, MonitorKey, OpenSpec, Status, Timing};
+use wolfden_api::codes::win32::ERROR_SUCCESS;
+use wolfden_api::monitor::poller::Poll;
+use wolfden_api::monitor::state_machine::InstanceState;
+use wolfden_api::{EntryPointKind, Guid, NodeId, Time, names};
 use wolfden_engine::replica::{StoredState, VoterId, Write};
 use wolfden_engine::{Engine, Lineage, PeerMessage};
 
-use crate::fault::Call;
 use crate::world::START;
 use crate::world::arbitration::{Arbitration, HeldReservation};
-use crate::world::health_checks::{CheckFault, CheckState, HealthCheck};
+use crate::world::health_checks::CheckFault;
 use crate::world::witness::HostedWitness;
 
 /// The maximum clock drift, in parts per million.
@@ -35,10 +37,6 @@ pub struct Behaviour {
     pub hang_online: bool,
     /// Offline never reports; it ends by PendingTimeout.
     pub hang_offline: bool,
-    /// How long the call of Online blocks, ms. DeadlockTimeout limits this time.
-    pub online_blocks_ms: u64,
-    /// The same for Offline.
-    pub offline_blocks_ms: u64,
     /// Terminate never returns.
     pub hang_terminate: bool,
     /// Open fails.
@@ -67,16 +65,17 @@ impl Behaviour {
 
 impl Behaviour {
     /// The fault of one of the two health checks.
-    pub fn check_mut(&mut self, check: HealthCheck) -> &mut CheckFault {
+    pub fn check_mut(&mut self, check: Poll) -> &mut CheckFault {
         match check {
-            HealthCheck::LooksAlive => &mut self.looks_alive,
-            HealthCheck::IsAlive => &mut self.is_alive,
+            Poll::LooksAlive => &mut self.looks_alive,
+            Poll::IsAlive => &mut self.is_alive,
         }
     }
 }
 
-/// A resource opened in a monitor.
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// A resource opened in a monitor. The public flags say what is really the case, also for a resource
+/// that an external host runs.
+#[derive(Debug)]
 pub struct Instance {
     /// The monitor it is in.
     pub monitor: MonitorKey,
@@ -90,22 +89,33 @@ pub struct Instance {
     pub is_falsely_online: bool,
     /// Arbitrate has succeeded, and no call has given the device up since.
     pub has_won_arbitration: bool,
-    /// The generation and kind of the call in progress.
-    pub call: Option<(u64, Call)>,
     /// The generation of the last call of Online: a failure that was found before it is not
     /// reported after it.
-    pub online_generation: u64,
+    pub(crate) online_generation: u64,
     /// When it last reported Online, in world time. The intervals of the health checks count from
     /// then.
-    pub online_since: Time,
-    pub health_check: CheckState,
-    pub timing: Timing,
+    pub(crate) online_since: Time,
+    pub(crate) timing: Timing,
+    /// What its monitor knows. An external host has its own.
+    pub(crate) lifecycle: InstanceState,
+    /// The Online, Offline or Close that has not begun, with its generation.
+    pub(crate) queued: Option<(u64, EntryPoint)>,
+    /// How the library explains the failure that its monitor is about to report.
+    pub(crate) failure: Option<Box<Cause>>,
+    /// Its event handle takes the place of LooksAlive.
+    pub(crate) has_event: bool,
+    /// The next health check and its world time, if one can fail.
+    pub(crate) next_check: Option<(Poll, Time)>,
+    /// The entry point that does not return, and the world time at which its DeadlockTimeout expires.
+    pub(crate) hang: Option<(EntryPointKind, Time)>,
 }
 
 impl Instance {
     /// An instance that has just been opened.
     #[must_use]
-    pub fn new(monitor: MonitorKey, timing: Timing) -> Instance {
+    pub(crate) fn new(monitor: MonitorKey, generation: u64, spec: &OpenSpec) -> Instance {
+        let mut lifecycle = InstanceState::new(generation, spec.timing.pending_timeout.to_u32());
+        lifecycle.on_opened();
         Instance {
             monitor,
             is_running: false,
@@ -113,32 +123,60 @@ impl Instance {
             is_stopping: false,
             is_falsely_online: false,
             has_won_arbitration: false,
-            call: None,
             online_generation: 0,
             online_since: START,
-            health_check: CheckState::Unscheduled,
-            timing,
+            timing: spec.timing,
+            lifecycle,
+            queued: None,
+            failure: None,
+            // Nothing is known about the libraries of other types.
+            has_event: names::same(&spec.resource_type.name, GENERIC_APPLICATION),
+            next_check: None,
+            hang: None,
         }
     }
 
     /// Whether an entry point has been called and will not return within DeadlockTimeout.
     #[must_use]
     pub fn is_hung(&self) -> bool {
-        matches!(self.health_check, CheckState::Hung { .. })
+        self.hang.is_some()
     }
 
-    /// Whether a call has to wait for an entry point that hangs. Only Terminate may overlap another
-    /// entry point (reference 01.3), and the others named here do not enter the library.
-    fn blocks(&self, entry: &EntryPoint) -> bool {
-        self.is_hung()
-            && !matches!(
-                entry,
-                EntryPoint::Terminate | EntryPoint::Cancel | EntryPoint::Configure(_)
-            )
+    /// Updates the flags for an entry point that begins.
+    pub(crate) fn on_entered(&mut self, entry: &EntryPoint, generation: u64) {
+        if *entry == EntryPoint::Online {
+            self.stop();
+            self.is_running = true;
+            self.online_generation = generation;
+        }
+        self.is_stopping |= matches!(entry, EntryPoint::Offline | EntryPoint::Terminate);
+        self.has_won_arbitration &=
+            !matches!(entry, EntryPoint::Offline | EntryPoint::Terminate | EntryPoint::Release);
+    }
+
+    /// Updates the flags for a status that its monitor sends.
+    pub(crate) fn on_status(&mut self, now: Time, generation: u64, status: &Status) {
+        match status {
+            Status::Arbitrated { code, .. } => self.has_won_arbitration |= *code == ERROR_SUCCESS,
+            _ if generation < self.online_generation => {}
+            Status::Online => {
+                self.is_online = true;
+                self.online_since = now;
+            }
+            Status::OfflineDeclined { .. } => self.is_stopping = false,
+            Status::Offline | Status::Failed(_) | Status::Terminated => self.stop(),
+            Status::Opened
+            | Status::OpenFailed { .. }
+            | Status::OnlinePending { .. }
+            | Status::OfflinePending { .. }
+            | Status::Closed
+            | Status::DrainAnswered { .. }
+            | Status::Released { .. } => {}
+        }
     }
 
     /// Stops the resource instance completely.
-    pub fn stop(&mut self) {
+    pub(crate) fn stop(&mut self) {
         self.is_running = false;
         self.is_online = false;
         self.is_stopping = false;
@@ -255,19 +293,6 @@ pub struct Rejoining {
     pub pending_request: Option<(u64, NodeId, u64, Time)>,
 }
 
-/// A status that a monitor will report, and when.
-#[derive(Clone, Debug, PartialEq)]
-pub struct StatusReport {
-    /// When, world time.
-    pub at: Time,
-    pub resource: Guid,
-    /// The generation of the call.
-    pub generation: u64,
-    pub status: Status,
-    /// A misbehaving library sends it although its call was aborted.
-    pub is_stray: bool,
-}
-
 impl Machine {
     /// A machine whose service has never run.
     #[must_use]
@@ -372,218 +397,6 @@ impl Machine {
     #[must_use]
     pub fn is_leader(&self) -> bool {
         self.engine.as_ref().is_some_and(Engine::is_leader)
-    }
-
-    /// Delivers an engine call to the monitor. Returns what it will report, with the delay in ms.
-    pub fn call(
-        &mut self,
-        resource: Guid,
-        monitor: MonitorKey,
-        generation: u64,
-        entry: &EntryPoint,
-        behaviour: &mut Behaviour,
-    ) -> Vec<(u64, Status)> {
-        let failed = |call: &str| {
-            Status::Failed(wolfden_api::call::Cause::CallFailed {
-                call: call.to_owned(),
-                code: ERROR_GEN_FAILURE,
-                message: "the simulated resource was told to fail".to_owned(),
-            })
-        };
-        let timeout = |call: &str, limit: u64| {
-            Status::Failed(wolfden_api::call::Cause::PendingTimeout {
-                call: call.to_owned(),
-                limit_ms: u32::try_from(limit).unwrap_or(u32::MAX),
-            })
-        };
-
-        if let Some(instance) = self.instances.get_mut(&resource) {
-            instance.is_stopping |= matches!(entry, EntryPoint::Offline | EntryPoint::Terminate);
-            instance.has_won_arbitration &=
-                !matches!(entry, EntryPoint::Offline | EntryPoint::Terminate | EntryPoint::Release);
-            if instance.blocks(entry) {
-                return Vec::new();
-            }
-        }
-
-        match entry {
-            EntryPoint::Open(spec) => {
-                if behaviour.fail_open {
-                    let message = "the simulated library cannot be loaded".to_owned();
-                    return vec![(1, Status::OpenFailed { code: ERROR_MOD_NOT_FOUND, message })];
-                }
-                self.instances.insert(resource, Box::new(Instance::new(monitor, spec.timing)));
-                vec![(1, Status::Opened)]
-            }
-            // A simulated resource completes every call that it has begun, and never vetoes.
-            EntryPoint::Cancel | EntryPoint::Arbitrate | EntryPoint::Release => Vec::new(),
-            EntryPoint::CheckDrain => vec![(1, Status::DrainAnswered { code: ERROR_SUCCESS })],
-            EntryPoint::Configure(timing) => {
-                if let Some(instance) = self.instances.get_mut(&resource) {
-                    instance.timing = *timing;
-                }
-                Vec::new()
-            }
-            EntryPoint::Close => {
-                self.instances.remove(&resource);
-                vec![(1, Status::Closed)]
-            }
-            EntryPoint::Online => {
-                self.unreported_failures.remove(&resource);
-                let Some(instance) = self.instances.get_mut(&resource) else { return Vec::new() };
-                instance.stop();
-                instance.is_running = true;
-                instance.call = Some((generation, Call::Online));
-                instance.online_generation = generation;
-
-                if behaviour.hang_online {
-                    let limit = instance.timing.pending_timeout.0;
-                    return vec![
-                        (1, Status::OnlinePending { checkpoint: 1 }),
-                        (1 + limit, timeout("Online", limit)),
-                    ];
-                }
-                if behaviour.fail_online > 0 {
-                    behaviour.fail_online -= 1;
-                    return vec![(behaviour.online_ms, failed("Online"))];
-                }
-                if behaviour.false_online {
-                    instance.is_running = false;
-                    instance.is_falsely_online = true;
-                    let detected = Status::Failed(wolfden_api::call::Cause::IsAlive);
-                    return vec![
-                        (behaviour.online_ms, Status::Online),
-                        (behaviour.online_ms + FALSE_ONLINE_DETECTION_MS, detected),
-                    ];
-                }
-                vec![(behaviour.online_ms, Status::Online)]
-            }
-            EntryPoint::Offline => {
-                let Some(instance) = self.instances.get_mut(&resource) else {
-                    return vec![(1, Status::Offline)];
-                };
-                instance.call = Some((generation, Call::Offline));
-                if behaviour.hang_offline {
-                    let limit = instance.timing.pending_timeout.0;
-                    return vec![
-                        (1, Status::OfflinePending { checkpoint: 1 }),
-                        (1 + limit, timeout("Offline", limit)),
-                    ];
-                }
-                if behaviour.fail_offline > 0 {
-                    behaviour.fail_offline -= 1;
-                    return vec![(behaviour.offline_ms, failed("Offline"))];
-                }
-                vec![(behaviour.offline_ms, Status::Offline)]
-            }
-            EntryPoint::Terminate => {
-                let Some(instance) = self.instances.get_mut(&resource) else {
-                    return vec![(1, Status::Terminated)];
-                };
-                instance.call = None;
-                if behaviour.hang_terminate { Vec::new() } else { vec![(2, Status::Terminated)] }
-            }
-        }
-    }
-
-    /// Emits a report from the monitor, unless its call was aborted. True if the engine receives
-    /// it.
-    pub fn apply_report(&mut self, report: &StatusReport) -> bool {
-        // While the service is frozen, a duplicate can overtake the report that ends its call. Then
-        // it ends the call itself.
-        let call = self.instances.get(&report.resource).and_then(|instance| instance.call);
-        if report.is_stray && call.is_none_or(|(generation, _)| generation != report.generation) {
-            return true;
-        }
-
-        let Some(instance) = self.instances.get_mut(&report.resource) else {
-            return match report.status {
-                Status::Closed
-                | Status::OpenFailed { .. }
-                | Status::Terminated
-                | Status::Offline
-                | Status::Arbitrated { .. }
-                | Status::DrainAnswered { .. }
-                | Status::Released { .. } => true,
-                Status::Opened
-                | Status::OnlinePending { .. }
-                | Status::Online
-                | Status::OfflinePending { .. }
-                | Status::OfflineDeclined { .. }
-                | Status::Failed(_) => false,
-            };
-        };
-
-        let is_current_call =
-            instance.call.is_some_and(|(generation, _)| generation == report.generation);
-        match report.status {
-            Status::OnlinePending { .. } | Status::OfflinePending { .. } => is_current_call,
-            Status::Online => {
-                if is_current_call {
-                    instance.call = None;
-                    instance.is_online = true;
-                    instance.online_since = report.at;
-                }
-                is_current_call
-            }
-            Status::OfflineDeclined { .. } => {
-                if is_current_call {
-                    instance.call = None;
-                    instance.is_online = true;
-                    instance.is_stopping = false;
-                }
-                is_current_call
-            }
-            // The monitor terminated the resource when the lease expired; this is the delayed
-            // report of that.
-            Status::Failed(wolfden_api::call::Cause::LeaseLost) => true,
-            Status::Offline | Status::Failed(_) => {
-                // A failure outside a call is spontaneous.
-                let cause = match &report.status {
-                    Status::Failed(Cause::Explained { cause, .. }) => Some(&**cause),
-                    Status::Failed(cause) => Some(cause),
-                    _not_a_failure => None,
-                };
-                let is_spontaneous = matches!(
-                    cause,
-                    Some(
-                        Cause::IsAlive
-                            | Cause::EventSignalled
-                            | Cause::Reported { .. }
-                            | Cause::CannotComeOnline { .. }
-                            | Cause::Misbehaved { .. }
-                    )
-                );
-
-                let is_since_last_online = report.generation >= instance.online_generation;
-                let is_idle =
-                    instance.call.is_none() && (instance.is_running || instance.is_falsely_online);
-                let is_accepted =
-                    is_current_call || (is_spontaneous && is_since_last_online && is_idle);
-
-                if is_accepted && is_spontaneous {
-                    self.unreported_failures.insert(report.resource);
-                }
-                if is_accepted {
-                    instance.call = None;
-                    instance.stop();
-                }
-                is_accepted
-            }
-            Status::Terminated => {
-                instance.stop();
-                true
-            }
-            Status::Arbitrated { code, .. } => {
-                instance.has_won_arbitration |= code == ERROR_SUCCESS;
-                true
-            }
-            Status::Opened
-            | Status::OpenFailed { .. }
-            | Status::Closed
-            | Status::DrainAnswered { .. }
-            | Status::Released { .. } => true,
-        }
     }
 
     /// Stops the monitors, with all their resources, reservations and arbitrations.

@@ -19,6 +19,7 @@ pub mod invariant_facts;
 mod lifecycle;
 mod links;
 pub mod live_copy;
+pub mod monitor;
 pub mod outages;
 pub mod settle;
 pub mod sites;
@@ -44,12 +45,11 @@ use wolfden_view::active_faults::ActiveFaults;
 
 use self::behaviours::Behaviours;
 use self::event_queue::EventQueue;
-use self::events::SimEvent;
 use self::external_host::ExternalResources;
 use self::invariant_facts::Fact;
 use self::outages::OutageMeter;
 use self::sites::Sites;
-use crate::machine::{Machine, StatusReport};
+use crate::machine::Machine;
 use crate::quorum_device::{ArbitrationTiming, Device};
 use crate::rng::Rng;
 use crate::sabotage::Sabotage;
@@ -522,26 +522,9 @@ impl World {
         else {
             return false;
         };
-        self.report_failed_is_alive(id, resource)
-    }
-
-    /// Reports that IsAlive has failed on a node. False if no service runs there that knows the
-    /// resource.
-    fn report_failed_is_alive(&mut self, id: NodeId, resource: Guid) -> bool {
-        let machine = &self.machines[&id];
-        let Some(generation) = machine
-            .engine
-            .as_ref()
-            .and_then(|e| e.state().resources.get(&resource))
-            .map(|r| r.generation)
-        else {
-            return false;
-        };
-
+        let generation = self.machines[&id].instances[&resource].lifecycle.generation();
         let status = Status::Failed(wolfden_api::call::Cause::IsAlive);
-        let report = StatusReport { at: self.now, resource, generation, status, is_stray: false };
-        let incarnation = machine.incarnation;
-        self.schedule(self.now, SimEvent::Report { node: id, incarnation, report });
+        self.report_hosted_status(id, resource, generation, status);
         true
     }
 

@@ -86,7 +86,7 @@ fn line_that_does_not_fit_its_resource_is_an_error() {
         ("resource X of Other in G", "no library was given for the type 'Other'"),
         ("keeps-properties hangs online", "use 'fault' to override"),
         ("set private Path {disk:Data}/x of keeps-properties", "'{disk:Data}' names no disk"),
-        ("fault Plain Online hang", "has no library"),
+        ("fault Plain Close hang", "needs a real library"),
         ("fault keeps-properties Start hang", "'Start' is not an entry point"),
     ] {
         let failures = run(&[line, "begin"]).failures;

@@ -2,8 +2,12 @@
 
 mod perfetto;
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
+use wolfden_api::Refusal;
 use wolfden_api::call::Fault;
+use wolfden_api::codes::win32;
 use wolfden_api::{EntryPointKind, Level};
 
 use crate::level_name;
@@ -203,6 +207,27 @@ impl EntryPointFault {
             Fault::Delay(delay) => (FaultKind::Delay, None, u32::try_from(delay.as_millis()).ok()),
         };
         EntryPointFault { entry_point: entry_point.to_string(), fault, code, delay_ms, once, nodes }
+    }
+
+    /// The fault for a monitor.
+    ///
+    /// # Errors
+    /// `ERROR_INVALID_PARAMETER` if the code or the delay does not fit the kind of fault.
+    pub fn to_fault(&self) -> Result<Fault, Refusal> {
+        let text = match (self.fault, self.code, self.delay_ms) {
+            (FaultKind::Fail, Some(code @ 1..), None) => return Ok(Fault::Fail(code)),
+            (FaultKind::Delay, None, Some(ms)) => {
+                return Ok(Fault::Delay(Duration::from_millis(ms.into())));
+            }
+            (FaultKind::Hang, None, None) => return Ok(Fault::Hang),
+            (FaultKind::Lie, None, None) => return Ok(Fault::Lie),
+            (FaultKind::Fail, ..) => "Fail takes a Code other than 0, such as 5, and no DelayMs.",
+            (FaultKind::Delay, ..) => "Delay takes a DelayMs, and no Code.",
+            (FaultKind::Hang | FaultKind::Lie, ..) => {
+                "Hang and Lie take neither a Code nor a DelayMs."
+            }
+        };
+        Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text))
     }
 
     /// The entry point of a fault that a node has reported. The field is text, because a request

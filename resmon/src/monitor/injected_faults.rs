@@ -115,6 +115,10 @@ impl Monitor {
             }
         };
         self.faults.hold(resource, call, duration.saturating_sub(began.elapsed()));
+        // The monitor takes the resource for stopped when Terminate returns, so it must be.
+        if fault == Fault::Hang && call == EntryPointKind::Terminate {
+            enter();
+        }
         result
     }
 }

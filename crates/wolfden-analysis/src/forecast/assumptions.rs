@@ -7,8 +7,8 @@
 
 use wolfden_api::EntryPointKind;
 use wolfden_engine::state::{GroupState, Node, NodeState, ResourceState};
-use wolfden_sim::machine::{Behaviour, FALSE_ONLINE_DETECTION_MS};
-use wolfden_sim::world::live_copy::{apply_fault, is_out_of_order};
+use wolfden_sim::machine::FALSE_ONLINE_DETECTION_MS;
+use wolfden_sim::world::live_copy::{is_out_of_order, simulated_fault};
 use wolfden_view::history::NOTABLE_FENCE_WAIT_MS;
 use wolfden_view::simulation::ConditionSource;
 use wolfden_view::trace::{EntryPointFault, FaultKind};
@@ -251,7 +251,7 @@ fn path_conditions(copy: &ClusterCopy) -> Vec<String> {
 
 /// Whether the simulator can reproduce the fault.
 fn can_simulate(fault: &EntryPointFault) -> bool {
-    apply_fault(&mut Behaviour::default(), fault)
+    simulated_fault(fault).is_some()
 }
 
 /// Describes the injected entry point faults that `is_selected` accepts. The same fault on several

@@ -38,14 +38,16 @@ pub fn unsettled(world: &World) -> String {
 
 /// Like [`unsettled`], but requires only what holds for any configuration. Resources may wait to be
 /// started, since delays, dependencies between groups and affinity rules can make them wait for
-/// ever. A call with a long PendingTimeout may still be pending.
+/// ever. A call with a long PendingTimeout or DeadlockTimeout may still be in progress.
 #[must_use]
 pub fn unsettled_under_any_policy(world: &World) -> String {
     let mut problems = describe_unsettled_nodes(world);
     let Some(newest) = world.newest_state() else { return problems };
     let may_hang = |resource: &Resource| {
-        resource.state.has_call()
-            && resource.config.pending_timeout.is_none_or(|limit| limit > SHORT_PENDING_TIMEOUT)
+        let mut instances = world.machines().values().filter_map(|m| m.instances.get(&resource.id));
+        let is_pending = resource.state.has_call()
+            && resource.config.pending_timeout.is_none_or(|limit| limit > SHORT_PENDING_TIMEOUT);
+        is_pending || instances.any(|instance| instance.is_hung())
     };
 
     for group in newest.groups.values() {

@@ -1,7 +1,6 @@
-//! `pending_bounded`: no call is pending for longer than PendingTimeout and DeadlockTimeout
-//! together, as long as its node is responsive and has quorum. Externally hosted resources may stay
-//! pending as long as they report progress. A call that waits behind a hung health check has not
-//! begun; the DeadlockTimeout of that check bounds the wait.
+//! `pending_bounded`: no call is pending for longer than PendingTimeout, as long as its node is
+//! responsive and has quorum. Externally hosted resources may stay pending as long as they report
+//! progress. While an entry point hangs, its DeadlockTimeout bounds the wait instead.
 //!
 //! A node that is cut off holds its lease for up to one more grace timeout, in which it cannot
 //! commit the result of a call.
@@ -11,11 +10,10 @@ use wolfden_api::{Guid, Millis, NodeId, Time};
 use wolfden_engine::state::NodeState;
 
 use super::{CheckContext, Violation};
-use crate::world::effects::DEADLOCK_TIMEOUT;
 
 const CHECK_INTERVAL: Millis = Millis(200);
-/// Time for the report to travel, to be written and to be applied, on slow links and disks.
-const SLACK: Millis = Millis(7_000);
+/// Time for a delayed report to travel, to be written and to be applied, on slow links and disks.
+const SLACK: Millis = Millis(10_000);
 
 /// Remembers which call is pending since when.
 #[derive(Debug, Default)]
@@ -77,7 +75,6 @@ impl PendingBounded {
                     .or_else(|| resource_type().map(|t| t.config.pending_timeout));
                 let limit = Millis(
                     pending_timeout.unwrap_or_default().0
-                        + DEADLOCK_TIMEOUT.0
                         + SLACK.0
                         + state.longest_grace_timeout().0,
                 );

@@ -392,6 +392,7 @@ impl Storm {
             // Several restarts in a row and long periods exercise more cases than the defaults do.
             let values = [
                 (common::resource::PENDING_TIMEOUT, 1_000),
+                (common::resource::DEADLOCK_TIMEOUT, 3_000),
                 (common::resource::RESTART_THRESHOLD, 3),
                 (
                     common::resource::RESTART_PERIOD,

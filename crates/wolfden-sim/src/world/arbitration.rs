@@ -14,14 +14,15 @@ use wolfden_api::codes::win32::{
     ERROR_NOT_READY, ERROR_OPERATION_ABORTED, ERROR_QUORUM_OWNER_ALIVE,
     ERROR_RESOURCE_NOT_AVAILABLE, ERROR_SUCCESS,
 };
+use wolfden_api::monitor::state_machine::{InstanceState, Phase};
 use wolfden_api::reservation::{Challenge, ChallengeStep, Contender, DefenceTimer, Reservation};
 use wolfden_api::{Guid, Level, Millis, NodeId, Witness};
 use wolfden_engine::{ArbitrationStep, Component, Event, Notice, Subject};
 
 use super::World;
 use super::events::SimEvent;
+use super::monitor::Call;
 use crate::arbitration::sequence::{EventKind, TAKES_RESERVATION};
-use crate::machine::StatusReport;
 use crate::quorum_device::{ArbitrationTiming, Device};
 
 /// A reservation that a monitor holds and defends.
@@ -101,18 +102,19 @@ impl World {
         Millis(device_ms + self.random_device_delay(node, resource).0)
     }
 
-    /// Handles the device-specific part of an entry point. `online_ms`: the delay of the Online
-    /// report, sent once the device is won.
+    /// Handles the device-specific part of an entry point, if the resource is a device. `online_ms` is
+    /// how long Online takes once the device is won.
     pub(super) fn call_quorum_device(
         &mut self,
-        node: NodeId,
-        resource: Guid,
+        call: Call,
         monitor: MonitorKey,
-        generation: u64,
         entry: &EntryPoint,
-        online_ms: Option<u64>,
+        online_ms: u64,
     ) {
-        if self.call_custom_witness(node, resource, generation, entry) {
+        let Call { node, resource, generation } = call;
+        if !self.devices.contains_key(&resource)
+            || self.call_custom_witness(node, resource, generation, entry)
+        {
             return;
         }
         match entry {
@@ -124,22 +126,14 @@ impl World {
             EntryPoint::Release => {
                 self.release_device(node, resource);
                 self.report_after(
-                    node,
-                    resource,
-                    generation,
+                    Call { node, resource, generation },
                     1,
                     Status::Released { code: ERROR_SUCCESS },
                 );
             }
             EntryPoint::Online => {
-                if let Some(online_ms) = online_ms {
-                    self.start_arbitration(
-                        node,
-                        resource,
-                        monitor,
-                        Requester::Online(generation, online_ms),
-                    );
-                }
+                let requester = Requester::Online(generation, online_ms);
+                self.start_arbitration(node, resource, monitor, requester);
             }
             EntryPoint::Offline | EntryPoint::Terminate | EntryPoint::Close => {
                 self.release_device(node, resource)
@@ -151,19 +145,13 @@ impl World {
         }
     }
 
-    /// Schedules a monitor's status report after `delay` milliseconds, but at least one.
-    fn report_after(
-        &mut self,
-        node: NodeId,
-        resource: Guid,
-        generation: u64,
-        delay: u64,
-        status: Status,
-    ) {
-        let Some(incarnation) = self.machines.get(&node).map(|m| m.incarnation) else { return };
-        let at = self.now + Millis(delay.max(1));
-        let report = StatusReport { at, resource, generation, status, is_stray: false };
-        self.schedule(at, SimEvent::Report { node, incarnation, report });
+    /// Tells the service that it has lost the device of a resource that has failed, if it has arbitrated
+    /// for it. The monitor is about to terminate the resource.
+    pub(super) fn forfeit_device(&mut self, node: NodeId, resource: Guid) {
+        let reservation = self.machines.get(&node).and_then(|m| m.reservations.get(&resource));
+        if reservation.is_some_and(|reservation| reservation.is_arbitrated) {
+            self.deliver_hosted_event(node, Event::QuorumResourceLost { resource });
+        }
     }
 
     /// Emits a log line of the resource's DLL.
@@ -371,10 +359,18 @@ impl World {
         for requester in requesters {
             match *requester {
                 Requester::Arbitrate(round) => {
-                    self.report_after(node, resource, round, 1, Status::arbitrated(ERROR_SUCCESS));
+                    self.report_after(
+                        Call { node, resource, generation: round },
+                        1,
+                        Status::arbitrated(ERROR_SUCCESS),
+                    );
                 }
                 Requester::Online(generation, online_ms) => {
-                    self.report_after(node, resource, generation, online_ms, Status::Online);
+                    self.report_after(
+                        Call { node, resource, generation },
+                        online_ms,
+                        Status::Online,
+                    );
                 }
             }
         }
@@ -397,9 +393,7 @@ impl World {
                     let explanation =
                         matches!(cause, Cause::Explained { .. }).then(|| Box::new(cause));
                     self.report_after(
-                        node,
-                        resource,
-                        round,
+                        Call { node, resource, generation: round },
                         1,
                         Status::Arbitrated { code, explanation },
                     );
@@ -433,7 +427,7 @@ impl World {
             Some(device) => device.explain(cause, text),
             None => cause,
         };
-        self.report_after(node, resource, generation, 1, Status::Failed(cause));
+        self.report_after(Call { node, resource, generation }, 1, Status::Failed(cause));
     }
 
     /// Starts a defence that is due or, with `write_started`, completes the write that began at
@@ -522,10 +516,10 @@ impl World {
         let Some(machine) = self.machines.get_mut(&node) else { return };
         let incarnation = machine.incarnation;
         let Some(reservation) = machine.reservations.remove(&resource) else { return };
-        let runs =
-            machine.instances.get(&resource).is_some_and(|i| i.is_running && i.call.is_none());
-        let generation =
-            self.state_of(node).and_then(|s| s.resources.get(&resource)).map(|r| r.generation);
+        let lifecycle = machine.instances.get(&resource).map(|instance| &instance.lifecycle);
+        let online_generation = lifecycle
+            .filter(|lifecycle| lifecycle.phase() == Phase::Online)
+            .map(InstanceState::generation);
 
         self.record_device_event(
             node,
@@ -544,7 +538,7 @@ impl World {
                 SimEvent::Deliver { node, incarnation, event: Box::new(event) },
             );
         }
-        if runs && let Some(generation) = generation {
+        if let Some(generation) = online_generation {
             self.report_device_failure(node, resource, generation, Cause::EventSignalled, text);
         }
     }
@@ -583,9 +577,7 @@ impl World {
         for requester in arbitration.requesters {
             if let Requester::Arbitrate(round) = requester {
                 self.report_after(
-                    node,
-                    resource,
-                    round,
+                    Call { node, resource, generation: round },
                     1,
                     Status::arbitrated(ERROR_OPERATION_ABORTED),
                 );

@@ -5,7 +5,8 @@
 //! until the two are equal again.
 
 use clusreg::VecMap;
-use wolfden_api::{Guid, NodeId};
+use wolfden_api::call::Fault;
+use wolfden_api::{EntryPointKind, Guid, NodeId};
 
 use super::World;
 use crate::machine::Behaviour;
@@ -16,9 +17,57 @@ pub(super) struct Behaviours {
     pub(super) by_resource: VecMap<Guid, Behaviour>,
     /// What a resource does on one node, where that differs.
     pub(super) by_node: VecMap<(Guid, NodeId), Behaviour>,
+    /// The faults that override entry points, as a real monitor has them.
+    pub(super) injected: VecMap<Guid, Vec<InjectedFault>>,
+}
+
+/// A fault in one entry point.
+#[derive(Clone, Debug)]
+pub(super) struct InjectedFault {
+    pub(super) entry: EntryPointKind,
+    pub(super) fault: Fault,
+    /// It affects only the next call, on whichever of its nodes.
+    pub(super) once: bool,
+    /// Empty: every node.
+    pub(super) nodes: Vec<NodeId>,
 }
 
 impl World {
+    /// Overrides an entry point. On its nodes, the fault comes before any earlier one.
+    pub(super) fn inject_entry_point_fault(&mut self, resource: Guid, fault: InjectedFault) {
+        self.behaviours.injected.entry(resource).or_default().insert(0, fault);
+        self.schedule_health_checks(resource);
+    }
+
+    /// Removes a resource's injected faults from these nodes, or from every node if `nodes` is empty.
+    pub(super) fn clear_entry_point_faults(&mut self, resource: Guid, nodes: &[NodeId]) {
+        let Some(mut faults) = self.behaviours.injected.remove(&resource) else { return };
+        faults.retain_mut(|fault| {
+            if fault.nodes.is_empty() {
+                fault.nodes.extend(self.machines.keys());
+            }
+            fault.nodes.retain(|node| !nodes.is_empty() && !nodes.contains(node));
+            !fault.nodes.is_empty()
+        });
+        if !faults.is_empty() {
+            self.behaviours.injected.insert(resource, faults);
+        }
+    }
+
+    /// The fault for a call that is beginning. It is removed if it applies only once.
+    pub(super) fn take_injected_fault(
+        &mut self,
+        node: NodeId,
+        resource: Guid,
+        entry: EntryPointKind,
+    ) -> Option<Fault> {
+        let faults = self.behaviours.injected.get_mut(&resource)?;
+        let index = faults.iter().position(|fault| {
+            fault.entry == entry && (fault.nodes.is_empty() || fault.nodes.contains(&node))
+        })?;
+        Some(if faults[index].once { faults.remove(index).fault } else { faults[index].fault })
+    }
+
     /// Changes the behaviour of a resource on these nodes, or on every node if `nodes` is empty.
     pub fn change_behaviour(
         &mut self,
@@ -41,6 +90,10 @@ impl World {
             change(self.behaviours.by_node.entry((resource, *node)).or_insert(*common));
         }
 
+        self.schedule_health_checks(resource);
+    }
+
+    fn schedule_health_checks(&mut self, resource: Guid) {
         for node in self.machines.keys().copied().collect::<Vec<_>>() {
             self.schedule_health_check(node, resource);
         }

@@ -17,9 +17,9 @@ use wolfden_engine::{ArbitrationStep, Component, Event, Notice, Subject};
 
 use super::World;
 use super::events::SimEvent;
-use super::health_checks::HealthCheck;
 use crate::arbitration::testbed::{Detail, Notification, Testbed};
 use crate::arbitration::{self, Action, Algorithm, LogLine};
+use crate::fault::Poll;
 
 /// The world's one custom witness.
 pub(super) struct CustomWitness {
@@ -147,11 +147,11 @@ impl World {
     }
 
     /// Starts a health check, whose result arrives as a notification.
-    pub(super) fn check_custom_witness(&mut self, node: NodeId, check: HealthCheck) {
+    pub(super) fn check_custom_witness(&mut self, node: NodeId, check: Poll) {
         let Some(witness) = self.custom_witness.as_mut() else { return };
         let entry = match check {
-            HealthCheck::LooksAlive => Entry::LooksAlive,
-            HealthCheck::IsAlive => Entry::IsAlive,
+            Poll::LooksAlive => Entry::LooksAlive,
+            Poll::IsAlive => Entry::IsAlive,
         };
         witness.testbed.run_until(self.now.since(witness.origin).0);
         witness.testbed.poll_health(node.0, entry);
@@ -247,13 +247,7 @@ impl World {
             Notification::Returned { ticket: 0, .. }
             | Notification::Returned { entry: Entry::Offline | Entry::Terminate, .. } => return,
             Notification::Returned { entry: Entry::IsAlive | Entry::LooksAlive, code, .. } => {
-                // The service may have stopped the resource during a slow check.
-                let is_online = self
-                    .instance_mut(node, resource)
-                    .is_some_and(|instance| instance.is_online && instance.call.is_none());
-                if code != ERROR_SUCCESS && is_online {
-                    self.report_failed_is_alive(node, resource);
-                }
+                self.on_checked(node, resource, Poll::IsAlive, code == ERROR_SUCCESS);
                 return;
             }
             Notification::Returned { entry: Entry::Arbitrate, ticket, code } => {

@@ -1,8 +1,7 @@
 //! Executes engine effects in the world: writes, messages, resource calls, replies.
 //!
 //! An *effect* is an action that an engine asks its host to perform. A *sabotage* breaks a rule on
-//! purpose, to test that the invariants detect the result. A *stray* report reaches the engine even
-//! if no call is waiting for it.
+//! purpose, to test that the invariants detect the result.
 
 use wolfden_api::call::{Arguments, EntryPoint, MonitorKey, Status};
 use wolfden_api::{Guid, Millis, NodeId, Time};
@@ -14,17 +13,13 @@ use wolfden_view::history::Process;
 
 use super::events::SimEvent;
 use super::external_host::HostedCall;
-use super::health_checks::HealthCheck;
 use super::invariant_facts::Fact;
+use super::monitor::Call;
 use super::sites::follow_configuration;
 use super::{Observation, ObservationPoint, World};
-use crate::machine::{Behaviour, StatusReport};
+use crate::fault::Poll;
 use crate::quorum_device::Device;
 
-/// DeadlockTimeout of simulated resources.
-pub const DEADLOCK_TIMEOUT: Millis = Millis(3_000);
-/// The delay of a duplicate report.
-const DUPLICATE_DELAY_MS: u64 = 7;
 /// The machine whose copies are altered by a sabotage.
 const TAMPERED_NODE: NodeId = NodeId(2);
 /// The machine that applies entries before they are committed, as the service does. The others do
@@ -273,7 +268,7 @@ impl World {
             .filter(|(_, i)| i.monitor == monitor)
             .map(|(id, _)| *id)
             .collect();
-        let culprit = Some((resource, HealthCheck::LooksAlive.entry_point().to_string()));
+        let culprit = Some((resource, Poll::LooksAlive.entry_point().to_string()));
         let text = "it crashed".to_owned();
         self.end_monitor(
             id,
@@ -360,9 +355,7 @@ impl World {
         }
     }
 
-    /// Calls a resource's entry point and schedules the reports that its simulated behaviour
-    /// produces; a quorum device reports Online only after it has won arbitration. A call of an
-    /// externally hosted resource is queued for that host instead.
+    /// Passes a call to the resource's monitor, or queues it for the external host.
     fn call_resource(
         &mut self,
         caller: NodeId,
@@ -372,132 +365,35 @@ impl World {
         entry: &EntryPoint,
         arguments: Arguments,
     ) {
-        let id = self.executing_node(caller, resource, entry);
-        self.record_call(caller, id, resource, entry);
+        let node = self.executing_node(caller, resource, entry);
+        let call = Call { node, resource, generation };
+        self.record_call(caller, node, resource, entry);
         self.output.running_version += 1;
 
-        let mut behaviour = self.behaviour_on(id, resource);
-        let is_non_device_open = matches!(
-            entry,
-            EntryPoint::Open(spec) if Device::kind_of(&spec.resource_type.name).is_none()
-        );
-        let is_device = if is_non_device_open {
-            self.devices.contains_key(&resource)
-        } else {
-            self.ensure_device(caller, resource)
-        };
-
-        let sabotage = self.sabotage;
-        let Some(machine) = self.machines.get_mut(&id) else { return };
-        let incarnation = machine.incarnation;
-        if *entry == EntryPoint::Terminate && sabotage.terminate_ignored {
-            let at = self.now + Millis(2);
-            let report = StatusReport {
-                at,
-                resource,
-                generation,
-                status: Status::Terminated,
-                is_stray: true,
-            };
-            self.schedule(at, SimEvent::Report { node: id, incarnation, report });
-            return;
+        if matches!(entry, EntryPoint::Open(spec) if Device::kind_of(&spec.resource_type.name).is_some())
+        {
+            self.ensure_device(caller, resource);
+        }
+        if *entry == EntryPoint::Terminate && self.sabotage.terminate_ignored {
+            return self.report_stray_after(call, 2, Status::Terminated);
+        }
+        if *entry == EntryPoint::Online && self.sabotage.online_too_soon {
+            self.report_stray_after(call, 1, Status::Online);
         }
 
         if self.external.resources.contains(&resource) {
-            // Only for bookkeeping: the real reports come from the external host.
-            let _ = machine.call(resource, monitor, generation, entry, &mut Behaviour::default());
             let entry = entry.clone();
-            self.external.calls.push(HostedCall {
-                node: id,
+            self.call_external(HostedCall {
+                node,
                 resource,
                 monitor,
                 generation,
                 entry,
                 arguments,
             });
-            return;
+        } else {
+            self.request_call(call, monitor, entry);
         }
-
-        let mut reports = machine.call(resource, monitor, generation, entry, &mut behaviour);
-        if *entry == EntryPoint::Terminate && sabotage.terminate_report_lost {
-            reports.clear();
-        }
-        if self.hang_if_blocking(id, resource, entry, behaviour) {
-            return;
-        }
-        if behaviour.hang_terminate && *entry == EntryPoint::Terminate {
-            let at = self.now + DEADLOCK_TIMEOUT;
-            self.schedule(at, SimEvent::Hung { node: id, incarnation, resource });
-        }
-
-        self.store_behaviour(id, resource, behaviour);
-        if matches!(entry, EntryPoint::Configure(_)) {
-            self.schedule_health_check(id, resource);
-        }
-        if is_device {
-            let online_ms = take_online(&mut reports);
-            self.call_quorum_device(id, resource, monitor, generation, entry, online_ms);
-        }
-
-        if sabotage.online_too_soon && *entry == EntryPoint::Online {
-            let at = self.now + Millis(1);
-            let report =
-                StatusReport { at, resource, generation, status: Status::Online, is_stray: true };
-            self.schedule(at, SimEvent::Report { node: id, incarnation, report });
-        }
-        for (delay, status) in reports {
-            self.schedule_report(id, incarnation, resource, generation, delay, status, behaviour);
-        }
-    }
-
-    /// Schedules a status report after `delay` milliseconds. `behaviour` can further delay or
-    /// duplicate an Online, Offline or Failed report, and a report that it delays is always
-    /// duplicated too.
-    #[allow(clippy::too_many_arguments)] // Each is a part of the report.
-    fn schedule_report(
-        &mut self,
-        node: NodeId,
-        incarnation: u64,
-        resource: Guid,
-        generation: u64,
-        delay: u64,
-        status: Status,
-        behaviour: Behaviour,
-    ) {
-        let is_final =
-            !matches!(status, Status::OnlinePending { .. } | Status::OfflinePending { .. });
-        let is_call_result =
-            is_final && matches!(status, Status::Online | Status::Offline | Status::Failed(_));
-        let delay = if is_call_result { delay + behaviour.report_delay_ms } else { delay };
-        let at = self.now + Millis(delay.max(1));
-
-        // Merge consecutive Open reports into one event, because a starting node opens every
-        // resource.
-        if status == Status::Opened {
-            match self.queue.last_pushed_at(at) {
-                Some(SimEvent::Opened {
-                    node: queued_node,
-                    incarnation: queued_incarnation,
-                    calls,
-                }) if (*queued_node, *queued_incarnation) == (node, incarnation) => {
-                    calls.push((resource, generation));
-                }
-                _other => self.schedule(
-                    at,
-                    SimEvent::Opened { node, incarnation, calls: vec![(resource, generation)] },
-                ),
-            }
-            return;
-        }
-
-        let report = StatusReport { at, resource, generation, status, is_stray: false };
-        if is_call_result && (behaviour.duplicate_reports || behaviour.report_delay_ms > 0) {
-            // A duplicate, which is delivered even if no call is waiting for it.
-            let at = at + Millis(DUPLICATE_DELAY_MS);
-            let report = StatusReport { at, is_stray: true, ..report.clone() };
-            self.schedule(at, SimEvent::Report { node, incarnation, report });
-        }
-        self.schedule(at, SimEvent::Report { node, incarnation, report });
     }
 
     /// The machine that executes a call: the caller, unless a sabotage misroutes it.
@@ -514,14 +410,6 @@ impl World {
         let with_instance = wrong_owners().find(|m| m.instances.contains_key(&resource));
         with_instance.or_else(|| wrong_owners().next()).map_or(caller, |m| m.id)
     }
-}
-
-/// Removes the Online report and returns its delay: a quorum device has to win the arbitration
-/// first.
-fn take_online(reports: &mut Vec<(u64, Status)>) -> Option<u64> {
-    let index = reports.iter().position(|(_, status)| *status == Status::Online)?;
-    let (delay_ms, _) = reports.remove(index);
-    Some(delay_ms)
 }
 
 /// Sabotage: changes the entries' timestamps, so that one node's log differs from the others.

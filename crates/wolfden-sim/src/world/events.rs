@@ -9,7 +9,8 @@ use wolfden_api::{Guid, Millis, NodeId, Time};
 use wolfden_engine::{Engine, Event, PeerMessage};
 
 use super::World;
-use crate::machine::{Machine, StatusReport};
+use super::monitor::StatusReport;
+use crate::machine::Machine;
 
 /// A scheduled event.
 #[derive(Clone, Debug)]
@@ -41,14 +42,8 @@ pub(super) enum SimEvent {
         node: NodeId,
         incarnation: u64,
     },
-    /// DeadlockTimeout of a Terminate that does not return.
-    Hung {
-        node: NodeId,
-        incarnation: u64,
-        resource: Guid,
-    },
-    /// A health check may be due, or may have hung for DeadlockTimeout.
-    HealthCheck {
+    /// A health check or a timeout of a resource's monitor may be due.
+    MonitorTimer {
         node: NodeId,
         resource: Guid,
     },
@@ -126,7 +121,7 @@ impl World {
     /// retried until the service is thawed.
     pub(super) fn handle_event(&mut self, sim_event: SimEvent) {
         match sim_event {
-            SimEvent::HealthCheck { node, .. }
+            SimEvent::MonitorTimer { node, .. }
             | SimEvent::Arbitration { node, .. }
             | SimEvent::Defend { node, .. }
                 if self.machines.get(&node).is_some_and(|machine| machine.is_suspended) =>
@@ -163,7 +158,7 @@ impl World {
             }
             SimEvent::Report { node, incarnation, report } => {
                 let Some(machine) =
-                    self.machines.get_mut(&node).filter(|m| m.incarnation == incarnation)
+                    self.machines.get(&node).filter(|m| m.incarnation == incarnation)
                 else {
                     return;
                 };
@@ -178,19 +173,7 @@ impl World {
                     return;
                 }
 
-                self.output.running_version += 1;
-                // The sabotage's premature report leaves the resource as it is.
-                let is_premature = report.is_stray && self.sabotage.online_too_soon;
-                if is_premature || machine.apply_report(&report) {
-                    if report.status == Status::Failed(wolfden_api::call::Cause::LeaseLost) {
-                        machine.unreported_losses.remove(&report.resource);
-                    }
-                    let StatusReport { resource, generation, status, .. } = report;
-                    if status == Status::Online {
-                        self.schedule_health_check(node, resource);
-                    }
-                    self.step(node, Event::Resource { resource, generation, status });
-                }
+                self.on_report(node, report);
             }
             SimEvent::Opened { node, incarnation, calls } => {
                 let Some(machine) =
@@ -231,25 +214,7 @@ impl World {
                     self.step(node, Event::Tick);
                 }
             }
-            SimEvent::Hung { node, incarnation, resource } => {
-                let Some(machine) =
-                    self.machines.get(&node).filter(|m| m.incarnation == incarnation)
-                else {
-                    return;
-                };
-                let Some(instance) =
-                    machine.instances.get(&resource).filter(|i| i.is_running && i.call.is_none())
-                else {
-                    return;
-                };
-
-                if machine.is_responsive() {
-                    let monitor = instance.monitor;
-                    let culprit = Some((resource, "Terminate".to_owned()));
-                    self.step(node, Event::MonitorHung { monitor, culprit });
-                }
-            }
-            SimEvent::HealthCheck { node, resource } => self.on_health_check_due(node, resource),
+            SimEvent::MonitorTimer { node, resource } => self.on_monitor_timer(node, resource),
             SimEvent::MonitorGone { node, incarnation, monitor, loss } => {
                 let Some(machine) =
                     self.machines.get(&node).filter(|m| m.incarnation == incarnation)
@@ -375,8 +340,7 @@ impl World {
             .instances
             .iter()
             .filter(|(id, i)| i.is_running && *isolated.get(id).unwrap_or(&lease) <= now);
-        let lost: Vec<(Guid, u64)> =
-            expired.map(|(id, i)| (*id, i.call.map_or(0, |(generation, _)| generation))).collect();
+        let lost: Vec<Guid> = expired.map(|(id, _)| *id).collect();
 
         let mut reservations = VecMap::new();
         let mut arbitrations = VecMap::new();
@@ -395,23 +359,8 @@ impl World {
             self.schedule(at, SimEvent::CheckOrphans { node, incarnation });
         }
 
-        for (resource, generation) in lost {
-            let Some(machine) = self.machines.get_mut(&node) else { return };
-            if let Some(instance) = machine.instances.get_mut(&resource) {
-                // Its Online report may have been sent and not yet received.
-                machine.unreported_losses.insert(resource);
-                instance.stop();
-                instance.call = None;
-            }
-
-            let record = machine.engine.as_ref().and_then(|e| e.state().resources.get(&resource));
-            let generation = record.map_or(generation, |r| r.generation);
-            let status = Status::Failed(wolfden_api::call::Cause::LeaseLost);
-            let report = StatusReport { at: now, resource, generation, status, is_stray: false };
-            self.schedule(
-                now + FROZEN_RETRY_INTERVAL,
-                SimEvent::Report { node, incarnation, report },
-            );
+        for resource in lost {
+            self.on_lease_lost(node, resource);
         }
 
         for resource in arbitrated {

@@ -5,12 +5,13 @@
 
 use clusreg::VecSet;
 use wolfden_api::call::{Arguments, EntryPoint, MonitorKey, Status};
-use wolfden_api::{Guid, NodeId, Time};
+use wolfden_api::{Guid, Millis, NodeId, Time};
 use wolfden_engine::Event;
 
 use super::World;
 use super::events::SimEvent;
-use crate::machine::StatusReport;
+use super::monitor::Call;
+use crate::machine::Instance;
 
 /// Runs resources outside the simulator.
 pub trait ExternalHost {
@@ -81,9 +82,28 @@ impl World {
         generation: u64,
         status: Status,
     ) {
-        let Some(incarnation) = self.machines.get(&node).map(|m| m.incarnation) else { return };
-        let report = StatusReport { at: self.now, resource, generation, status, is_stray: false };
-        self.schedule(self.now, SimEvent::Report { node, incarnation, report });
+        self.schedule_report(Call { node, resource, generation }, Millis(0), status, false);
+    }
+
+    /// Queues a call for the external host, and keeps track of where its resource runs.
+    pub(super) fn call_external(&mut self, call: HostedCall) {
+        let Some(machine) = self.machines.get_mut(&call.node) else { return };
+        match &call.entry {
+            EntryPoint::Open(spec) => {
+                let instance = Instance::new(call.monitor, call.generation, spec);
+                machine.instances.insert(call.resource, Box::new(instance));
+            }
+            EntryPoint::Close => drop(machine.instances.remove(&call.resource)),
+            entry => {
+                if *entry == EntryPoint::Online {
+                    machine.unreported_failures.remove(&call.resource);
+                }
+                if let Some(instance) = machine.instances.get_mut(&call.resource) {
+                    instance.on_entered(entry, call.generation);
+                }
+            }
+        }
+        self.external.calls.push(call);
     }
 
     /// Notifies the node's service that a hosted resource exceeded DeadlockTimeout or lost its

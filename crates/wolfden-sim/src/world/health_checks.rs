@@ -1,37 +1,19 @@
-//! LooksAlive and IsAlive of simulated resources (reference 01.3), and checks that hang (reference
+//! LooksAlive and IsAlive of simulated resources (reference 01.3), and a monitor's timeouts (reference
 //! 01.7).
 //!
 //! A check that succeeds changes nothing, so checks are scheduled only for a resource that has a
-//! fault in one, and for a custom witness. They come when a Resource Monitor would make them:
-//! IsAlive at its interval from the moment of Online, LooksAlive in between.
+//! fault in one, and for a custom witness. They come when a [`PollClock`] that was started at Online
+//! would make them.
 
-use wolfden_api::call::{EntryPoint, Timing};
-use wolfden_api::{EntryPointKind, Guid, Millis, NodeId, Time};
+use wolfden_api::call::Fault;
+use wolfden_api::monitor::poller::{MIN_POLL_INTERVAL_MS, Poll, PollClock};
+use wolfden_api::monitor::state_machine::Phase;
+use wolfden_api::{Guid, NodeId, Time};
 use wolfden_engine::Event;
 
 use super::World;
 use super::events::{FROZEN_RETRY_INTERVAL, SimEvent};
-use crate::machine::{Behaviour, Instance};
-
-/// An entry point by which a monitor polls a resource that is online.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum HealthCheck {
-    /// If it fails, IsAlive is called at once.
-    LooksAlive,
-    /// If it fails, so does the resource.
-    IsAlive,
-}
-
-impl HealthCheck {
-    /// The name of the entry point.
-    #[must_use]
-    pub fn entry_point(self) -> EntryPointKind {
-        match self {
-            HealthCheck::LooksAlive => EntryPointKind::LooksAlive,
-            HealthCheck::IsAlive => EntryPointKind::IsAlive,
-        }
-    }
-}
+use crate::machine::Instance;
 
 /// What is wrong with a health check. By default nothing is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -42,145 +24,109 @@ pub struct CheckFault {
     pub hangs: bool,
 }
 
-/// The state of an instance's health checks. Times are world time.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum CheckState {
-    Unscheduled,
-    Scheduled {
-        check: HealthCheck,
-        at: Time,
-    },
-    /// A health check, Online or Offline does not return. This lasts until the monitor exits, at
-    /// the latest when DeadlockTimeout expires.
-    Hung {
-        entry_point: EntryPointKind,
-        deadline: Time,
-    },
-}
-
 impl World {
     /// Schedules the next health check of a resource, if it is online on this node and a check can
     /// fail there.
     pub(super) fn schedule_health_check(&mut self, node: NodeId, resource: Guid) {
         let behaviour = self.behaviour_on(node, resource);
         let now = self.now;
-        let has_fault = [behaviour.looks_alive, behaviour.is_alive] != [CheckFault::default(); 2];
+        let has_fault = [behaviour.looks_alive, behaviour.is_alive] != [CheckFault::default(); 2]
+            || self.behaviours.injected.contains_key(&resource);
         if !has_fault && !self.is_custom_witness(resource) {
             return;
         }
-        let Some(instance) =
-            self.instance_mut(node, resource).filter(|i| i.is_online && !i.is_hung())
-        else {
+        let Some(instance) = self.instance_mut(node, resource).filter(|i| is_polled(i)) else {
             return;
         };
 
-        let (check, elapsed) = next_check(instance.timing, now.since(instance.online_since));
-        let at = instance.online_since + elapsed;
-        instance.health_check = CheckState::Scheduled { check, at };
-        self.schedule(at, SimEvent::HealthCheck { node, resource });
-    }
-
-    /// Makes the check that is due, or reports one that has hung for DeadlockTimeout. An event that
-    /// was scheduled for an earlier instance or interval finds nothing due.
-    pub(super) fn on_health_check_due(&mut self, node: NodeId, resource: Guid) {
-        let now = self.now;
-        let Some(instance) = self.instance_mut(node, resource) else { return };
-        match instance.health_check {
-            CheckState::Scheduled { check, at } if at <= now => {
-                instance.health_check = CheckState::Unscheduled;
-                if instance.is_online && instance.call.is_none() {
-                    self.run_health_check(node, resource, check);
-                }
-            }
-            CheckState::Hung { entry_point, deadline } if deadline <= now => {
-                let monitor = instance.monitor;
-                let culprit = Some((resource, entry_point.to_string()));
-                if self.machines[&node].frozen {
-                    self.schedule(
-                        now + FROZEN_RETRY_INTERVAL,
-                        SimEvent::HealthCheck { node, resource },
-                    );
-                } else {
-                    self.step(node, Event::MonitorHung { monitor, culprit });
-                }
-            }
-            CheckState::Unscheduled | CheckState::Scheduled { .. } | CheckState::Hung { .. } => {}
+        instance.next_check = next_check(instance, now);
+        if let Some((_, at)) = instance.next_check {
+            self.schedule(at, SimEvent::MonitorTimer { node, resource });
         }
     }
 
-    fn run_health_check(&mut self, node: NodeId, resource: Guid, check: HealthCheck) {
+    /// Enforces DeadlockTimeout and PendingTimeout, and makes the check that is due. An event that was
+    /// scheduled for an earlier instance or interval finds nothing due.
+    pub(super) fn on_monitor_timer(&mut self, node: NodeId, resource: Guid) {
+        let now = self.now;
+        let is_frozen = self.machines.get(&node).is_some_and(|machine| machine.frozen);
+        let Some(instance) = self.instance_mut(node, resource) else { return };
+
+        if let Some((entry_point, _)) = instance.hang.filter(|(_, deadline)| *deadline <= now) {
+            let monitor = instance.monitor;
+            let culprit = Some((resource, entry_point.to_string()));
+            if is_frozen {
+                self.schedule(
+                    now + FROZEN_RETRY_INTERVAL,
+                    SimEvent::MonitorTimer { node, resource },
+                );
+            } else {
+                self.step(node, Event::MonitorHung { monitor, culprit });
+            }
+        } else if let Some((check, _)) = instance.next_check.take_if(|(_, at)| *at <= now)
+            && is_polled(instance)
+        {
+            self.run_health_check(node, resource, check);
+        } else {
+            let steps = instance.lifecycle.tick(now.0);
+            self.run_steps(node, resource, steps);
+        }
+    }
+
+    pub(super) fn run_health_check(&mut self, node: NodeId, resource: Guid, check: Poll) {
         let mut behaviour = self.behaviour_on(node, resource);
-        let fault = behaviour.check_mut(check);
-        if fault.hangs {
-            self.hang_in(node, resource, check.entry_point());
-            return;
-        }
-        if fault.failures == 0 {
-            if self.is_custom_witness(resource) {
-                self.check_custom_witness(node, check);
-            }
-            self.schedule_health_check(node, resource);
+        let own_fault = behaviour.check_mut(check);
+        let fault = self.take_injected_fault(node, resource, check.entry_point());
+        let fault = fault.or(own_fault.hangs.then_some(Fault::Hang));
+        if self.hangs_by_fault(node, resource, check.entry_point(), fault) {
             return;
         }
 
-        fault.failures -= 1;
-        self.store_behaviour(node, resource, behaviour);
-        match check {
-            HealthCheck::LooksAlive => self.run_health_check(node, resource, HealthCheck::IsAlive),
-            HealthCheck::IsAlive => {
-                self.report_failed_is_alive(node, resource);
+        let is_alive = match fault {
+            Some(Fault::Fail(_)) => false,
+            Some(Fault::Lie) => true,
+            _ if own_fault.failures > 0 => {
+                own_fault.failures -= 1;
+                self.store_behaviour(node, resource, behaviour);
+                false
             }
-        }
-    }
-
-    /// Hangs an Online or Offline call that blocks for DeadlockTimeout or longer. Returns whether
-    /// it did.
-    pub(super) fn hang_if_blocking(
-        &mut self,
-        node: NodeId,
-        resource: Guid,
-        entry: &EntryPoint,
-        behaviour: Behaviour,
-    ) -> bool {
-        let (entry_point, blocks_ms) = match entry {
-            EntryPoint::Online => (EntryPointKind::Online, behaviour.online_blocks_ms),
-            EntryPoint::Offline => (EntryPointKind::Offline, behaviour.offline_blocks_ms),
-            _never_blocks => return false,
+            _ => {
+                if self.is_custom_witness(resource) {
+                    self.check_custom_witness(node, check);
+                }
+                true
+            }
         };
-        let Some(instance) = self.instance_mut(node, resource) else { return false };
-
-        let hangs = !instance.is_hung() && blocks_ms >= instance.timing.deadlock_timeout.0.max(1);
-        if hangs {
-            self.hang_in(node, resource, entry_point);
-        }
-        hangs
+        self.on_checked(node, resource, check, is_alive);
+        self.schedule_health_check(node, resource);
     }
 
-    fn hang_in(&mut self, node: NodeId, resource: Guid, entry_point: EntryPointKind) {
-        let now = self.now;
+    pub(super) fn on_checked(&mut self, node: NodeId, resource: Guid, check: Poll, is_alive: bool) {
         let Some(instance) = self.instance_mut(node, resource) else { return };
-        let deadline = now + instance.timing.deadlock_timeout;
-        instance.health_check = CheckState::Hung { entry_point, deadline };
-        self.schedule(deadline, SimEvent::HealthCheck { node, resource });
-    }
-
-    pub(super) fn instance_mut(&mut self, node: NodeId, resource: Guid) -> Option<&mut Instance> {
-        self.machines.get_mut(&node)?.instances.get_mut(&resource).map(Box::as_mut)
+        let steps = match check {
+            Poll::LooksAlive => instance.lifecycle.on_looks_alive(is_alive),
+            Poll::IsAlive => instance.lifecycle.on_is_alive(is_alive),
+        };
+        self.run_steps(node, resource, steps);
     }
 }
 
-/// The first check after a resource has been online for `elapsed`, and how long it has been online
-/// by then.
-fn next_check(timing: Timing, elapsed: Millis) -> (HealthCheck, Millis) {
-    let [looks_alive_ms, is_alive_ms] =
-        [timing.looks_alive, timing.is_alive].map(|interval| interval.0.max(1));
-    let since_is_alive = elapsed.0 % is_alive_ms;
-    let next_is_alive = elapsed.0 - since_is_alive + is_alive_ms;
-    // The LooksAlive interval restarts at each IsAlive.
-    let next_looks_alive = elapsed.0 - since_is_alive % looks_alive_ms + looks_alive_ms;
-    if next_looks_alive < next_is_alive {
-        (HealthCheck::LooksAlive, Millis(next_looks_alive))
-    } else {
-        (HealthCheck::IsAlive, Millis(next_is_alive))
+fn is_polled(instance: &Instance) -> bool {
+    instance.lifecycle.phase() == Phase::Online && !instance.is_hung()
+}
+
+/// The first check after `now`, and its time.
+fn next_check(instance: &Instance, now: Time) -> Option<(Poll, Time)> {
+    // Each IsAlive restarts the clock, so the checks before the last one can be skipped.
+    let period_ms = instance.timing.is_alive.0.max(MIN_POLL_INTERVAL_MS.into());
+    let last_is_alive = now.0 - now.since(instance.online_since).0 % period_ms;
+    let mut clock = PollClock::start(last_is_alive, instance.timing, instance.has_event);
+    loop {
+        let at = clock.next_deadline()?;
+        let check = clock.take_due(at)?;
+        if at > now.0 {
+            return Some((check, Time(at)));
+        }
+        clock.on_completed(at, check);
     }
 }

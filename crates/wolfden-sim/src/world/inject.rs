@@ -7,6 +7,8 @@ use wolfden_engine::Event;
 use wolfden_engine::state::ClusterState;
 use wolfden_view::history::Process;
 
+use super::behaviours::InjectedFault;
+use super::monitor::can_simulate;
 use super::{Faults, World};
 use crate::fault::{Behaviour, Call, DeviceFault, Fault, ServiceFault, SiteFault, StoreFault};
 use crate::machine;
@@ -137,8 +139,14 @@ impl World {
                 self.change_behaviour(resource, &[], |behaviour| behaviour.fail_online = u32::MAX);
                 self.fail_resource(resource);
             }
-            Fault::EntryPoint { resource, .. } => {
-                return Err(SimError::NoEntryPoints { resource: resource.clone() });
+            &Fault::EntryPoint { ref resource, entry, fault, once, ref nodes } => {
+                let id = self.find_resource(resource)?;
+                if !can_simulate(entry, fault) || self.is_custom_witness(id) {
+                    return Err(SimError::FaultNeedsLibrary { resource: resource.clone() });
+                }
+                let nodes =
+                    nodes.iter().map(|name| self.find_node(name)).collect::<Result<_, _>>()?;
+                self.inject_entry_point_fault(id, InjectedFault { entry, fault, once, nodes });
             }
             Fault::Crash(name) => {
                 if !self.crash_resource(self.find_resource(name)?) {
@@ -160,6 +168,9 @@ impl World {
                 let resource = self.find_resource(resource)?;
                 let nodes: Vec<NodeId> =
                     nodes.iter().map(|name| self.find_node(name)).collect::<Result<_, _>>()?;
+                if *behaviour == Behaviour::Works {
+                    self.clear_entry_point_faults(resource, &nodes);
+                }
                 let default = machine::Behaviour::healthy();
                 self.change_behaviour(resource, &nodes, |current| {
                     apply_behaviour(current, *behaviour, default)

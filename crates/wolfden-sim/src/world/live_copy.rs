@@ -7,14 +7,16 @@
 //! An *incarnation* is one run of a node's Cluster service. The *conditions* describe the live
 //! cluster beyond its replicated state, such as running nodes, cut links and measured call times.
 
-use wolfden_api::call::EntryPoint;
+use wolfden_api::call::{EntryPoint, Fault};
 use wolfden_api::{EntryPointKind, Guid, Millis, NodeId, Witness, built_in_types};
 use wolfden_engine::state::{ClusterState, NodeState, Resource, ResourceState};
 use wolfden_engine::{Engine, Event};
 use wolfden_view::lab::SiteView;
 use wolfden_view::simulation::{ConditionSource, Conditions};
-use wolfden_view::trace::{EntryPointFault, FaultKind};
+use wolfden_view::trace::EntryPointFault;
 
+use super::behaviours::InjectedFault;
+use super::monitor::{Call, can_simulate};
 use super::{TRANSFER_TIME, World};
 use crate::arbitration::Algorithm;
 use crate::machine::Behaviour;
@@ -143,9 +145,19 @@ impl World {
         for (name, resource) in &conditions.resources {
             let Some(id) = state.find_resource(name).map(|resource| resource.id) else { continue };
             for fault in &resource.faults {
-                world.change_behaviour(id, &node_ids(state, &fault.nodes), |behaviour| {
-                    apply_fault(behaviour, fault);
-                });
+                let Some((entry, effect)) = simulated_fault(fault) else { continue };
+                let nodes = node_ids(state, &fault.nodes);
+                // Each node reports its own copy of a fault that only the first call gets.
+                let mut injected = world.behaviours.injected.get_mut(&id).into_iter().flatten();
+                match injected.find(|known| {
+                    (known.entry, known.fault, known.once) == (entry, effect, fault.once)
+                }) {
+                    Some(known) => known.nodes.extend(nodes),
+                    None => world.inject_entry_point_fault(
+                        id,
+                        InjectedFault { entry, fault: effect, once: fault.once, nodes },
+                    ),
+                }
             }
         }
         world
@@ -181,21 +193,20 @@ impl World {
             return false;
         };
 
-        let mut devices = Vec::new();
-        for id in resources {
-            let Some(instance) = machine.instances.get_mut(&id) else { continue };
-            instance.is_running = true;
-            instance.is_online = true;
-            instance.online_since = self.now;
-            if self.devices.contains_key(&id) {
-                devices.push((id, instance.monitor));
-            }
-        }
-
-        for (id, monitor) in devices {
-            // Reserve the device again. The engine did not make this call, so generation 0 and the
-            // report delay of 1 ms are placeholders.
-            self.call_quorum_device(node, id, monitor, 0, &EntryPoint::Online, Some(1));
+        for resource in resources {
+            let record = self.state_of(node).and_then(|state| state.resources.get(&resource));
+            let call = Call { node, resource, generation: record.map_or(0, |r| r.generation) };
+            let Some(monitor) = self.instance_mut(node, resource).map(|i| i.monitor) else {
+                continue;
+            };
+            self.adopt_instance(call);
+            // Reserve the device again. No call awaits the result, so its generation is 0.
+            self.call_quorum_device(
+                Call { generation: 0, ..call },
+                monitor,
+                &EntryPoint::Online,
+                1,
+            );
         }
         self.output.running_version += 1;
         self.step(node, Event::Tick);
@@ -324,35 +335,11 @@ pub fn is_out_of_order(state: &ClusterState, resource: &Resource, conditions: &C
         && !conditions.is_witness_reachable
 }
 
-/// Changes a behaviour as an injected fault changes a library. False if simulated resources have no
-/// such fault.
-pub fn apply_fault(behaviour: &mut Behaviour, fault: &EntryPointFault) -> bool {
-    let times = if fault.once { 1 } else { u32::MAX };
-    let delay_ms = u64::from(fault.delay_ms.unwrap_or(0));
-    let Some(entry_point) = fault.entry_point_kind() else { return false };
-    match (entry_point, fault.fault) {
-        (EntryPointKind::Open, FaultKind::Fail) => behaviour.fail_open = true,
-        (EntryPointKind::Online, FaultKind::Fail) => behaviour.fail_online = times,
-        (EntryPointKind::Online, FaultKind::Hang) => behaviour.online_blocks_ms = u64::MAX,
-        (EntryPointKind::Online, FaultKind::Lie) => behaviour.false_online = true,
-        (EntryPointKind::Online, FaultKind::Delay) => {
-            behaviour.online_ms = behaviour.online_ms.max(delay_ms);
-            behaviour.online_blocks_ms = delay_ms;
-        }
-        (EntryPointKind::Offline, FaultKind::Fail) => behaviour.fail_offline = times,
-        (EntryPointKind::Offline, FaultKind::Hang) => behaviour.offline_blocks_ms = u64::MAX,
-        (EntryPointKind::Offline, FaultKind::Delay) => {
-            behaviour.offline_ms = behaviour.offline_ms.max(delay_ms);
-            behaviour.offline_blocks_ms = delay_ms;
-        }
-        (EntryPointKind::Terminate, FaultKind::Hang) => behaviour.hang_terminate = true,
-        (EntryPointKind::LooksAlive, FaultKind::Fail) => behaviour.looks_alive.failures = times,
-        (EntryPointKind::LooksAlive, FaultKind::Hang) => behaviour.looks_alive.hangs = true,
-        (EntryPointKind::IsAlive, FaultKind::Fail) => behaviour.is_alive.failures = times,
-        (EntryPointKind::IsAlive, FaultKind::Hang) => behaviour.is_alive.hangs = true,
-        _ => return false,
-    }
-    true
+/// The entry point and the effect of a fault; `None` if simulated resources have no such fault.
+#[must_use]
+pub fn simulated_fault(fault: &EntryPointFault) -> Option<(EntryPointKind, Fault)> {
+    let parts = (fault.entry_point_kind()?, fault.to_fault().ok()?);
+    can_simulate(parts.0, parts.1).then_some(parts)
 }
 
 fn node_ids(state: &ClusterState, names: &[String]) -> Vec<NodeId> {

@@ -8,8 +8,9 @@ use rustix::process::{Pid, Signal, kill_process};
 use stand_in::behaviour;
 use wolfden_api::RequestError;
 use wolfden_api::codes::win32;
+use wolfden_api::{EntryPointKind, call};
 use wolfden_client::rest::{self, Client};
-use wolfden_sim::fault::{Behaviour, Call, Fault, HealthCheck, ServiceFault};
+use wolfden_sim::fault::{Behaviour, Call, Fault, Poll, ServiceFault};
 use wolfden_sim::scenario::SimError;
 use wolfden_sim::scenario::script::{AdminCommand, AdminRequest, WriteOutcome};
 use wolfden_view::admin_command::CommandLine;
@@ -174,24 +175,69 @@ impl ScenarioCluster {
             }
             Fault::Crash(name) => self.create_trigger(name, behaviour::CRASH_FILE),
             Fault::KillMonitor(name) => self.kill_monitor_of(name).await,
+            Fault::SetBehaviour { resource, behaviour: Behaviour::HangsInTerminate, nodes } => {
+                let (entry, fault) = (EntryPointKind::Terminate, call::Fault::Hang);
+                self.override_entry_point(
+                    resource,
+                    EntryPointFault::new(entry, fault, false, nodes.clone()),
+                )
+                .await
+            }
+            Fault::SetBehaviour { resource, behaviour: Behaviour::LiesOnline, nodes } => {
+                let (entry, fault) = (EntryPointKind::Online, call::Fault::Lie);
+                self.override_entry_point(
+                    resource,
+                    EntryPointFault::new(entry, fault, false, nodes.clone()),
+                )
+                .await
+            }
             Fault::SetBehaviour { resource, behaviour, nodes } => {
+                if *behaviour == Behaviour::Works {
+                    self.clear_entry_point_faults(resource, nodes).await?;
+                }
                 Ok(behaviour::update(self.folder_of(resource)?, |behaviours| {
                     behaviours.change(nodes, |current| apply_behaviour(current, *behaviour));
                 })?)
             }
             Fault::EntryPoint { resource, entry, fault, once, nodes } => {
-                let body = EntryPointFault::new(*entry, *fault, *once, nodes.clone());
-                let view = self.client.lab()?.inject_fault(resource, &body).await?;
-                let is_wanted = |node: &&String| nodes.is_empty() || nodes.contains(node);
-                for node in view.silent.iter().filter(is_wanted) {
-                    if self.client.find_node(node).await?.is_some() {
-                        bail!("{node} did not confirm the fault");
-                    }
-                }
-                Ok(())
+                self.override_entry_point(
+                    resource,
+                    EntryPointFault::new(*entry, *fault, *once, nodes.clone()),
+                )
+                .await
             }
             _ => self.inject_into_lab(fault.clone()).await,
         }
+    }
+
+    async fn override_entry_point(&self, resource: &str, fault: EntryPointFault) -> Result<()> {
+        let view = self.client.lab()?.inject_fault(resource, &fault).await?;
+        let is_wanted = |node: &&String| fault.nodes.is_empty() || fault.nodes.contains(node);
+        for node in view.silent.iter().filter(is_wanted) {
+            if self.client.find_node(node).await?.is_some() {
+                bail!("{node} did not confirm the fault");
+            }
+        }
+        Ok(())
+    }
+
+    /// Clears a resource's injected faults on these nodes, or on every node if `nodes` is empty.
+    async fn clear_entry_point_faults(&self, resource: &str, nodes: &[String]) -> Result<()> {
+        let client = self.client.lab()?;
+        let Ok(view) = client.faults(resource).await else { return Ok(()) };
+        if view.faults.is_empty() {
+            return Ok(());
+        }
+
+        // A lab clears them everywhere, so those of the other nodes are injected again.
+        client.clear_faults(resource).await?;
+        for mut fault in view.faults.into_iter().filter(|_| !nodes.is_empty()) {
+            fault.nodes.retain(|node| !nodes.contains(node));
+            if !fault.nodes.is_empty() {
+                self.override_entry_point(resource, fault).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Injects a node, network or storage fault. As in the simulator, killing or freezing a
@@ -309,17 +355,17 @@ fn apply_behaviour(current: &mut behaviour::Behaviour, behaviour: Behaviour) {
         Behaviour::Fails(Call::Offline, times) => current.fail_offline = times,
         Behaviour::Hangs(Call::Online) => current.hangs_online = true,
         Behaviour::Hangs(Call::Offline) => current.hangs_offline = true,
-        Behaviour::FailsCheck(HealthCheck::LooksAlive, times) => current.fail_looks_alive = times,
-        Behaviour::FailsCheck(HealthCheck::IsAlive, times) => current.fail_is_alive = times,
-        Behaviour::HangsInCheck(HealthCheck::LooksAlive) => current.hangs_looks_alive = true,
-        Behaviour::HangsInCheck(HealthCheck::IsAlive) => current.hangs_is_alive = true,
+        Behaviour::FailsCheck(Poll::LooksAlive, times) => current.fail_looks_alive = times,
+        Behaviour::FailsCheck(Poll::IsAlive, times) => current.fail_is_alive = times,
+        Behaviour::HangsInCheck(Poll::LooksAlive) => current.hangs_looks_alive = true,
+        Behaviour::HangsInCheck(Poll::IsAlive) => current.hangs_is_alive = true,
         Behaviour::Takes(Call::Online, span) => current.online_ms = span.0,
         Behaviour::Takes(Call::Offline, span) => current.offline_ms = span.0,
         Behaviour::CannotOpen => current.cannot_open = true,
-        Behaviour::HangsInTerminate
-        | Behaviour::LiesOnline
-        | Behaviour::ReportsLate(_)
-        | Behaviour::ReportsTwice => {
+        Behaviour::HangsInTerminate | Behaviour::LiesOnline => {
+            unreachable!("the monitor imposes these")
+        }
+        Behaviour::ReportsLate(_) | Behaviour::ReportsTwice => {
             unreachable!("unsupported_steps refuses these")
         }
         Behaviour::Works => *current = behaviour::Behaviour::default(),

@@ -128,11 +128,7 @@ fn unsupported_reason(kind: &StepKind) -> Option<String> {
             | Fault::Store { .. }
             | Fault::KillNodeMonitor { .. }
             | Fault::SetBehaviour {
-                behaviour:
-                    Behaviour::HangsInTerminate
-                    | Behaviour::LiesOnline
-                    | Behaviour::ReportsLate(_)
-                    | Behaviour::ReportsTwice,
+                behaviour: Behaviour::ReportsLate(_) | Behaviour::ReportsTwice,
                 ..
             },
         )) => Some(

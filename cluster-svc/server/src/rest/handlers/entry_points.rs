@@ -11,13 +11,13 @@ use axum::extract::State;
 use axum::http;
 use resapi_sys_mock::host::{GET_HEALTH_CHECK_STATE, HealthCheckState};
 use resmon::protocol::{
-    CALL_IS_ALIVE, CALL_LOOKS_ALIVE, FAULT_ENTRY_POINTS, Fault, FaultChange, InjectedFault,
+    CALL_IS_ALIVE, CALL_LOOKS_ALIVE, FAULT_ENTRY_POINTS, FaultChange, InjectedFault,
 };
 use wolfden_api::codes::win32;
 use wolfden_api::names::same;
 use wolfden_api::object::Object;
 use wolfden_api::{EntryPointKind, Guid, Refusal};
-use wolfden_view::trace::{EntryPointFault, FaultKind, FaultsView, HealthCheck, HealthCheckView};
+use wolfden_view::trace::{EntryPointFault, FaultsView, HealthCheck, HealthCheckView};
 use wolfden_view::{ViewContext, code_name, lookup};
 
 use super::trace::resource_uri;
@@ -170,7 +170,7 @@ async fn inject(
     let resource = api.resource_of_request(&name, hop).await?;
     let entry_point = find_entry_point(&body.entry_point, &FAULT_ENTRY_POINTS)?;
     let fault =
-        InjectedFault { resource, entry_point, fault: to_fault(&body)?, is_once: body.once };
+        InjectedFault { resource, entry_point, fault: body.to_fault()?, is_once: body.once };
 
     let this_node = api.backend.node_info();
     if !this_node.lab {
@@ -246,21 +246,6 @@ fn find_entry_point(name: &str, allowed: &[EntryPointKind]) -> Result<EntryPoint
         let text = format!("'{name}' is not one of these entry points: {}.", names.join(", "));
         Refusal::new(win32::ERROR_INVALID_PARAMETER, text).with_fact("EntryPoint", name)
     })
-}
-
-fn to_fault(body: &EntryPointFault) -> Result<Fault, Refusal> {
-    let text = match (body.fault, body.code, body.delay_ms) {
-        (FaultKind::Fail, Some(code @ 1..), None) => return Ok(Fault::Fail(code)),
-        (FaultKind::Delay, None, Some(ms)) => {
-            return Ok(Fault::Delay(Duration::from_millis(ms.into())));
-        }
-        (FaultKind::Hang, None, None) => return Ok(Fault::Hang),
-        (FaultKind::Lie, None, None) => return Ok(Fault::Lie),
-        (FaultKind::Fail, ..) => "Fail takes a Code other than 0, such as 5, and no DelayMs.",
-        (FaultKind::Delay, ..) => "Delay takes a DelayMs, and no Code.",
-        (FaultKind::Hang | FaultKind::Lie, ..) => "Hang and Lie take neither a Code nor a DelayMs.",
-    };
-    Err(Refusal::new(win32::ERROR_INVALID_PARAMETER, text))
 }
 
 pub(super) fn fault_view(injected: InjectedFault, node: &str) -> EntryPointFault {

@@ -106,7 +106,7 @@ impl Testbed {
         if self.may_call(id, Entry::IsAlive) {
             self.call(id, Entry::IsAlive, NO_TICKET);
         }
-        self.schedule(self.now_ms + HEALTH_CHECK_MS, id, Event::HealthCheck);
+        self.schedule(self.now_ms + HEALTH_CHECK_MS, id, Event::Poll);
     }
 
     /// Records the result of an entry point on node `id`, updates ownership, and queues any Release
@@ -208,7 +208,7 @@ impl Testbed {
         instance.is_unreleased = true;
         if needs_checks && !instance.has_health_checks {
             instance.has_health_checks = true;
-            self.schedule(self.now_ms + HEALTH_CHECK_MS, id, Event::HealthCheck);
+            self.schedule(self.now_ms + HEALTH_CHECK_MS, id, Event::Poll);
         }
     }
 

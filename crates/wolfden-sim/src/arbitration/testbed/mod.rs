@@ -57,7 +57,7 @@ enum Event {
     /// Starts the entry points that may start.
     StartCalls,
     Retry,
-    HealthCheck,
+    Poll,
     PauseEnds,
     /// A sleep is over at this time of the node's clock.
     Timer {
@@ -418,7 +418,7 @@ impl Testbed {
                     self.apply(id, Action::Challenge);
                 }
             }
-            Event::HealthCheck => self.check_health(id),
+            Event::Poll => self.check_health(id),
             Event::PauseEnds => self.end_pause(id),
             Event::Timer { wait, .. } => self.wake(id, wait, simulation::Outcome::Elapsed),
             Event::Send(call) => self.send_request(id, call),

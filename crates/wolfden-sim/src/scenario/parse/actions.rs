@@ -21,7 +21,7 @@ use super::super::syntax_error::SyntaxError;
 use super::super::tokens::{SymbolTable, Tokens};
 use super::{ParseResult, property_values, sites};
 use crate::fault::{
-    Behaviour, DeviceFault, ENTRY_POINTS, Fault, HealthCheck, NetworkPart, ServiceFault, StoreFault,
+    Behaviour, DeviceFault, ENTRY_POINTS, Fault, NetworkPart, Poll, ServiceFault, StoreFault,
 };
 
 /// The keyword and syntax of each resource behaviour.
@@ -593,8 +593,8 @@ fn parse_behaviour(keyword: &str, tokens: &mut Tokens) -> Result<Behaviour, Synt
     })
 }
 
-fn parse_health_check(tokens: &mut Tokens) -> Option<HealthCheck> {
-    [HealthCheck::LooksAlive, HealthCheck::IsAlive]
+fn parse_health_check(tokens: &mut Tokens) -> Option<Poll> {
+    [Poll::LooksAlive, Poll::IsAlive]
         .into_iter()
         .find(|check| tokens.accept(check.entry_point().name()))
 }

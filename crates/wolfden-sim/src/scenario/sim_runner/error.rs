@@ -48,9 +48,10 @@ pub enum SimError {
     )]
     NoLibraryHost,
     #[error(
-        "'{resource}' has no library and so no entry points; write e.g. '{resource} fails online'"
+        "this fault of '{resource}' needs a real library; run the scenario with --real, or with the \
+         library's test program"
     )]
-    NoEntryPoints { resource: String },
+    FaultNeedsLibrary { resource: String },
     #[error(
         "'{resource}' has a library; write 'fault RESOURCE Online fail CODE' and then 'fail \
          RESOURCE'"
