@@ -238,10 +238,7 @@ impl Node {
             clock_readings: ClockReadings { engine: started_at, wall: started_at },
             step_due_at: None,
             clients: PendingRequests::default(),
-            // Until its first `WitnessReach` event, the engine assumes that all nodes reach the
-            // witness. This empty report keeps the witness from voting until the nodes confirm
-            // access.
-            follow_ups: VecDeque::from([Event::WitnessReach { reports: Default::default() }]),
+            follow_ups: VecDeque::new(),
             batch: Vec::new(),
             online_queue: OnlineQueue::new(),
             persisted: 0,

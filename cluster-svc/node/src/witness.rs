@@ -36,15 +36,15 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use wolfden_api::codes::win32;
 use wolfden_api::{Guid, NodeId, Refusal, Time};
 use wolfden_engine::replica::{StoredState, VoterId, Write};
-use wolfden_engine::{DeviceRecord, Event, PeerMessage, WitnessRefusal};
+use wolfden_engine::{DeviceRecord, Event, PeerMessage, WitnessObservation, WitnessRefusal};
 
 use crate::log::LogWriter;
 use crate::security::resource_encryption::ResourceCipher;
 use crate::store::StoreFile;
 use cloud::{CloudDevice, CloudStore};
 use cloud_settings::CloudSettings;
+pub(super) use device::Owner;
 use device::{Claim, CopiedStore, Device, DeviceError};
-pub(super) use device::{Observation, Owner};
 use location::DeviceSpec;
 pub(super) use location::Location;
 
@@ -78,7 +78,7 @@ impl WitnessConfig {
         &self,
         location: &Location,
         voter: VoterId,
-    ) -> Result<Observation, String> {
+    ) -> Result<WitnessObservation, String> {
         let observation = match location {
             Location::Folder(spec) => {
                 self.folder_device(spec).and_then(|device| device.observe(voter))

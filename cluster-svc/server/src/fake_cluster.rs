@@ -85,7 +85,7 @@ impl FakeBackend {
             fence: Millis(3000),
             prevent_quorum: false,
             busy_counts: vec![0; 5],
-            reach_reports: None,
+            reach_reports: Default::default(),
         };
         let peers = (1..=3).map(|n| {
             let monitors = Arc::new(BTreeMap::from([(MonitorKey::Shared, 2000 + n)]));

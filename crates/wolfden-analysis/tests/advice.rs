@@ -186,7 +186,7 @@ fn votes_of_unequal_sites_are_evened_and_confirmed_by_simulation() {
 #[test]
 fn advice_does_not_promise_what_the_simulation_refutes() {
     // By its votes n2 could take over with a witness, but it cannot reach any.
-    let degraded = "cut storage of n2\n";
+    let degraded = "until settled\ncut storage of n2\n";
     let report = validate(&format!("nodes 2\nshare W\nquorum node and share W\n{degraded}"));
     assert_finding(
         &report,

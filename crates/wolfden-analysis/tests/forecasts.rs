@@ -61,6 +61,7 @@ impl Cluster {
             frozen: names(&|m| m.frozen),
             faults: world.named_faults(),
             resources: measure_calls(&state, &notices),
+            witness_confirmed_by: names(&|m| world.nodes_confirming_witness().contains(&m.id)),
             ..Conditions::default()
         };
         ClusterCopy { state, conditions, witness: None }
@@ -297,6 +298,17 @@ fn cut_storage_is_in_the_copy() {
     let answer = Cluster::new(WITH_DISK, "kill n3\nwait 10s\ncut storage of n2").ask("kill n1");
     assert_eq!(answer.quorum, QuorumForecast::Lost);
     assert_mentions(&answer.assumed, "n2 cannot reach the storage");
+}
+
+/// n3 cannot confirm the witness on its new host, so the witness gets no vote, and n2 alone has no
+/// majority.
+#[test]
+fn witness_that_a_voter_cannot_confirm_has_no_vote_in_the_copy() {
+    let cluster = Cluster::new(
+        "nodes 3\nshare Q\nquorum node and share Q\ngroup Web on n2\nresource App in Web\n",
+        "cut storage of n3\nuntil settled\nkill n1\nuntil settled\nexpect not votes n2 n3 witness",
+    );
+    assert_eq!(cluster.ask("kill n3").quorum, QuorumForecast::Lost);
 }
 
 #[test]

@@ -44,9 +44,8 @@ pub(crate) struct Context {
     stamp_applied_at: Time,
     voter_index: VoterIndex,
     neighbours: Neighbours,
-    /// Each node's report on its access to the quorum device. `None` if the driver has one device
-    /// for all nodes.
-    pub(crate) reach_reports: Option<ReachReports>,
+    /// Each node's report on its access to the quorum device.
+    pub(crate) reach_reports: ReachReports,
 }
 
 impl Context {
@@ -61,7 +60,7 @@ impl Context {
             stamp_applied_at: now,
             voter_index: VoterIndex::default(),
             neighbours: Neighbours::default(),
-            reach_reports: None,
+            reach_reports: ReachReports::new(),
         }
     }
 

@@ -455,11 +455,10 @@ impl Engine {
         self.contact().witness_host()
     }
 
-    /// Each node's report on its access to the quorum device; `None` if the driver does not check
-    /// access.
+    /// Each node's report on its access to the quorum device.
     #[must_use]
-    pub fn reach_reports(&self) -> Option<&crate::ReachReports> {
-        self.cx.reach_reports.as_ref()
+    pub fn reach_reports(&self) -> &crate::ReachReports {
+        &self.cx.reach_reports
     }
 
     fn contact(&self) -> Contact<'_> {
@@ -583,7 +582,7 @@ impl Engine {
             Event::MediaSense { disconnected } => {
                 self.membership.on_media_sense(&self.cx, disconnected, &mut self.out)
             }
-            Event::WitnessReach { reports } => self.cx.reach_reports = Some(reports),
+            Event::WitnessReach { reports } => self.cx.reach_reports = reports,
             Event::StoragePath { is_cut } => self.storage_path.is_cut = is_cut,
             Event::Start => self.membership.restart_service(&self.cx, &mut self.out),
             Event::Stop => self.stop(),

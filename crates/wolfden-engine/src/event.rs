@@ -178,8 +178,8 @@ pub enum Event {
         /// The networks on which the cable of this node is disconnected.
         disconnected: VecSet<Guid>,
     },
-    /// The nodes have reported on their access to the quorum device. Until the first such event,
-    /// all nodes are assumed to reach the same device.
+    /// The nodes have reported on their access to the quorum device. The witness gains a vote
+    /// only once every voter has confirmed it.
     WitnessReach { reports: ReachReports },
     /// The watchdog killed a monitor at its [`fence_deadline`](crate::Engine::fence_deadline). No
     /// resource is to blame.

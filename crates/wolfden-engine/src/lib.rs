@@ -60,4 +60,4 @@ pub use notice::{
     ArbitrationStep, Change, Component, Notice, NoticePosition, ProcessState, Subject,
 };
 pub use topology::{StateVersion, Topology};
-pub use witness::reach::{Reach, ReachReport, ReachReports};
+pub use witness::reach::{Reach, ReachCheck, ReachReport, ReachReports, WitnessObservation};

@@ -20,6 +20,7 @@ use crate::world::START;
 use crate::world::arbitration::{Arbitration, HeldReservation};
 use crate::world::health_checks::CheckFault;
 use crate::world::witness::HostedWitness;
+use crate::world::witness_reach::WitnessWatch;
 
 /// The maximum clock drift, in parts per million.
 pub const MAX_DRIFT: i64 = 1_000;
@@ -270,6 +271,8 @@ pub struct Machine {
     pub arbitrations: VecMap<Guid, Arbitration>,
     /// The witness's store that the service holds, or is about to take.
     pub hosted_witness: Option<HostedWitness>,
+    /// `None` while the service knows of no witness.
+    pub(crate) witness_watch: Option<WitnessWatch>,
     /// Set while it asks to rejoin. Only a superseded service keeps running meanwhile; any other has
     /// discarded its store.
     pub rejoining: Option<Rejoining>,
@@ -339,6 +342,7 @@ impl Machine {
             reservations: VecMap::new(),
             arbitrations: VecMap::new(),
             hosted_witness: None,
+            witness_watch: None,
             rejoining: None,
         }
     }
@@ -453,5 +457,6 @@ impl Machine {
         self.is_suspended = false;
         self.pending_writes.clear();
         self.hosted_witness = None;
+        self.witness_watch = None;
     }
 }

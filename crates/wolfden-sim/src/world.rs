@@ -24,6 +24,7 @@ pub mod outages;
 pub mod settle;
 pub mod sites;
 pub mod witness;
+pub(crate) mod witness_reach;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -45,9 +45,8 @@ pub struct LocalStatus {
     pub prevent_quorum: bool,
     /// How often the node's thread was busy for longer than each of several thresholds.
     pub busy_counts: Vec<u64>,
-    /// The nodes' reports on whether they reach the quorum device; `None` in a simulation, where
-    /// all nodes have the same device.
-    pub reach_reports: Option<wolfden_engine::ReachReports>,
+    /// The nodes' reports on whether they reach the quorum device.
+    pub reach_reports: wolfden_engine::ReachReports,
 }
 
 impl LocalStatus {
@@ -66,7 +65,7 @@ impl LocalStatus {
             fence: wolfden_engine::membership::fence_length(engine.state().longest_grace_timeout()),
             prevent_quorum: engine.config().prevent_quorum,
             busy_counts,
-            reach_reports: engine.reach_reports().cloned(),
+            reach_reports: engine.reach_reports().clone(),
         }
     }
 }

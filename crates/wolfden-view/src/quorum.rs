@@ -229,8 +229,7 @@ fn witness_is_healthy(context: ViewContext<'_>) -> bool {
 
 /// The reports of the nodes that have not confirmed the witness, or cannot use it now.
 fn missing_reach(context: ViewContext<'_>) -> Vec<(NodeId, ReachReport)> {
-    let Some(reports) = &context.local.reach_reports else { return Vec::new() };
-    let mut reports = context.state.witness_reach(reports);
+    let mut reports = context.state.witness_reach(&context.local.reach_reports);
     reports.retain(|(_, report)| report.reach != Reach::Confirmed || report.problem.is_some());
     reports
 }

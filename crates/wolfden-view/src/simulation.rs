@@ -56,6 +56,9 @@ pub struct Conditions {
     /// The latest probes of all members have found no problem with the witness's device, even if
     /// its resource has failed.
     pub is_witness_reachable: bool,
+    /// The nodes that have seen the writes of the witness's current host. They need not reach the
+    /// device now.
+    pub witness_confirmed_by: Vec<String>,
     pub sites: Vec<SiteView>,
     pub site_links: Vec<SiteLinkView>,
     pub resources: BTreeMap<String, ResourceConditions>,
@@ -218,8 +221,7 @@ impl Conditions {
             }
         }
 
-        let reach: Vec<_> =
-            local.reach_reports.iter().flat_map(|reports| state.witness_reach(reports)).collect();
+        let reach = state.witness_reach(&local.reach_reports);
         let with_problem = reach.iter().filter(|(_, seen)| seen.problem.is_some());
         faults.storage = with_problem.map(|(id, _)| state.node_name(*id)).collect();
 
@@ -229,6 +231,10 @@ impl Conditions {
             lacks_quorum: !local.quorate,
             silent: all().filter(|name| is_member(name) && !reports.contains_key(name)).collect(),
             is_witness_reachable: !reach.is_empty() && faults.storage.is_empty(),
+            witness_confirmed_by: state
+                .nodes_confirming_witness(&local.reach_reports)
+                .map(|id| state.node_name(id))
+                .collect(),
             running,
             faults,
             resources,

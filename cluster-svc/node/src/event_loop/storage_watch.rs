@@ -1,9 +1,6 @@
 //! Watches shared storage from this node: whether it answers, and whether the witness here is the
 //! one that the others use (docs/internals/witness.md, "The same witness for all").
 //!
-//! The node that hosts the witness keeps writing a *host heartbeat* to it. A node *confirms* that
-//! it reaches the same witness by seeing that heartbeat change.
-//!
 //! Time is counted in gossip ticks, not read from a clock, so that a service that was suspended
 //! does not blame its storage.
 
@@ -13,28 +10,17 @@ use std::time::Duration;
 use tokio::sync::mpsc;
 use wolfden_api::{Level, NodeId};
 use wolfden_engine::replica::VoterId;
-use wolfden_engine::{Component, DeviceRecord, Event, Notice, Reach, ReachReport, ReachReports};
+use wolfden_engine::{
+    Component, Event, Notice, ReachCheck, ReachReport, ReachReports, WitnessObservation,
+};
 
 use super::shared_volumes::VolumeRename;
 use super::{Input, Node};
-use crate::witness::{Location, Observation};
+use crate::witness::Location;
 
 /// Gossip ticks, which are seconds, after which storage that has not answered is said to hang.
 const HANG_TICKS: u32 = 5;
-/// Gossip ticks between probes of storage that works.
-const IDLE_TICKS: u32 = 3;
-/// How many times per detection time an unconfirmed witness is probed. This is twice the rate of
-/// host heartbeats.
-const PROBES_PER_DETECTION: u64 = 16;
-/// A problem is reported if the host heartbeat has not changed after this many probes, which take
-/// three detection times.
-const MAX_QUICK_PROBES: u32 = 48;
 
-const OTHER_DEVICE: &str = "it finds no trace of the witness's host there, so the storage is not \
-    shared or was emptied; mount the same file system on every node, or use `cluster quorum set \
-    --cloud-witness`";
-const NO_HEARTBEAT: &str = "it cannot see writes from the node that hosts the witness; check that \
-    the storage is shared and not a copy";
 const HANGS: &str = "the storage does not answer; check the file server or the connection to it";
 
 /// The result of one probe.
@@ -45,7 +31,7 @@ pub enum StorageReport {
         voter: VoterId,
         /// The witness's host before the probe began. A witness that has a host must have a store.
         host: Option<NodeId>,
-        observation: Result<Observation, String>,
+        observation: Result<WitnessObservation, String>,
     },
     /// The mount points of shared volumes have been updated.
     Volumes { is_cut: bool, error: Option<String>, renames: Vec<VolumeRename> },
@@ -61,13 +47,9 @@ pub(super) struct StorageWatch {
 
 struct WitnessWatch {
     prober: Prober,
-    report: ReachReport,
+    check: ReachCheck,
     /// The host at the beginning of the last probe.
     probed_host: Option<NodeId>,
-    /// The last heartbeat that was read from the current host.
-    heartbeat: Option<DeviceRecord>,
-    /// Probes of the hosted witness that have not confirmed it.
-    unconfirmed_probes: u32,
 }
 
 type Probe = Box<dyn FnOnce() -> StorageReport + Send>;
@@ -116,7 +98,7 @@ impl Prober {
     }
 
     fn is_due(&self) -> bool {
-        !self.is_pending && self.ticks >= IDLE_TICKS
+        !self.is_pending && u64::from(self.ticks) >= ReachCheck::IDLE_INTERVAL.0 / 1000
     }
 
     /// Marks the pending probe as finished. Returns true if it had counted as hanging.
@@ -126,68 +108,10 @@ impl Prober {
     }
 }
 
-impl WitnessWatch {
-    fn new(voter: VoterId) -> WitnessWatch {
-        let report = ReachReport { voter, host: None, reach: Reach::Unconfirmed, problem: None };
-        WitnessWatch {
-            prober: Prober::default(),
-            report,
-            probed_host: None,
-            heartbeat: None,
-            unconfirmed_probes: 0,
-        }
-    }
-
-    /// Updates the report with the result of a probe. The witness counts as hosted only while this
-    /// node has quorum, because otherwise `host` may be long gone.
-    fn record(
-        &mut self,
-        host: Option<NodeId>,
-        is_quorate: bool,
-        observation: Result<Observation, String>,
-    ) {
-        let report = &mut self.report;
-        let was_hosted = host.is_some() && is_quorate;
-        if report.host != host {
-            report.host = host;
-            report.reach = Reach::Unconfirmed;
-            self.heartbeat = None;
-            self.unconfirmed_probes = 0;
-        }
-        self.unconfirmed_probes =
-            if was_hosted { self.unconfirmed_probes.saturating_add(1) } else { 0 };
-
-        report.problem = match observation {
-            Err(problem) => Some(problem),
-            Ok(Observation::NoStore) if was_hosted => {
-                if report.reach == Reach::Unconfirmed {
-                    report.reach = Reach::OtherDevice;
-                }
-                Some(OTHER_DEVICE.to_owned())
-            }
-            Ok(Observation::NoStore) if report.reach == Reach::OtherDevice => report.problem.take(),
-            Ok(Observation::NoStore) => None,
-            Ok(Observation::Store { host_heartbeat }) => {
-                let host_heartbeat =
-                    host_heartbeat.filter(|heartbeat| Some(heartbeat.node) == host);
-                let has_changed = self.heartbeat.is_some()
-                    && host_heartbeat.is_some()
-                    && self.heartbeat != host_heartbeat;
-                self.heartbeat = host_heartbeat.or(self.heartbeat);
-
-                let is_confirmed = has_changed || report.reach == Reach::Confirmed;
-                report.reach = if is_confirmed { Reach::Confirmed } else { Reach::Unconfirmed };
-                (!is_confirmed && self.unconfirmed_probes >= MAX_QUICK_PROBES)
-                    .then(|| NO_HEARTBEAT.to_owned())
-            }
-        };
-    }
-}
-
 impl Node {
     /// The report that this node sends to the other nodes.
     pub(super) fn own_reach(&self) -> Option<ReachReport> {
-        self.storage.witness.as_ref().map(|watch| watch.report.clone())
+        self.storage.witness.as_ref().map(|watch| watch.check.report().clone())
     }
 
     pub(super) fn on_storage_tick(&mut self) {
@@ -209,7 +133,7 @@ impl Node {
 
         let Some(watch) = &mut self.storage.witness else { return };
         if watch.prober.tick() {
-            watch.report.problem = Some(HANGS.to_owned());
+            watch.check.record_problem(HANGS.to_owned());
         }
         if watch.prober.is_due() {
             self.probe_witness(Duration::ZERO);
@@ -224,8 +148,12 @@ impl Node {
             return;
         };
 
-        self.storage.witness.take_if(|watch| watch.report.voter != witness.voter);
-        let watch = self.storage.witness.get_or_insert_with(|| WitnessWatch::new(witness.voter));
+        self.storage.witness.take_if(|watch| watch.check.report().voter != witness.voter);
+        let watch = self.storage.witness.get_or_insert_with(|| WitnessWatch {
+            prober: Prober::default(),
+            check: ReachCheck::new(witness.voter),
+            probed_host: None,
+        });
         let has_new_host = witness.host.is_some_and(|host| watch.probed_host != Some(host.node));
         if has_new_host && !watch.prober.is_pending {
             self.probe_witness(Duration::ZERO);
@@ -271,24 +199,19 @@ impl Node {
         &mut self,
         voter: VoterId,
         host: Option<NodeId>,
-        observation: Result<Observation, String>,
+        observation: Result<WitnessObservation, String>,
     ) {
-        let Some(watch) = self.storage.witness.as_mut().filter(|watch| watch.report.voter == voter)
+        let Some(watch) =
+            self.storage.witness.as_mut().filter(|watch| watch.check.report().voter == voter)
         else {
             return;
         };
 
         let is_quorate = self.parts.engine.is_quorate(self.parts.clock.now());
         watch.prober.finish();
-        watch.record(host, is_quorate, observation);
-
-        if host.is_some()
-            && watch.report.reach == Reach::Unconfirmed
-            && watch.report.problem.is_none()
-        {
-            let interval_ms =
-                self.parts.engine.state().config.detection_time().0 / PROBES_PER_DETECTION;
-            self.probe_witness(Duration::from_millis(interval_ms).min(super::GOSSIP_INTERVAL));
+        watch.check.record(host, is_quorate, observation);
+        if let Some(delay) = watch.check.early_probe_delay(self.parts.engine.state()) {
+            self.probe_witness(Duration::from_millis(delay.0));
         }
 
         self.follow_witness();
@@ -338,65 +261,6 @@ impl Node {
     fn storage_notice(&self, level: Level, text: String) {
         self.emit_notice(
             Notice::new(self.parts.clock.wall_time(), level, Component::Quorum, text).into(),
-        );
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use wolfden_api::Time;
-
-    use super::*;
-
-    fn heartbeat(stamp: u64) -> Result<Observation, String> {
-        let record = DeviceRecord {
-            node: NodeId(1),
-            voter: VoterId(1),
-            incarnation: 1,
-            stamp: Time(stamp),
-            lacks_majority: false,
-        };
-        Ok(Observation::Store { host_heartbeat: Some(record) })
-    }
-
-    fn after(
-        observations: impl IntoIterator<Item = (Option<u32>, Result<Observation, String>)>,
-    ) -> (Reach, Option<String>) {
-        let mut watch = WitnessWatch::new(VoterId(9));
-        observations
-            .into_iter()
-            .for_each(|(host, observation)| watch.record(host.map(NodeId), true, observation));
-        (watch.report.reach, watch.report.problem)
-    }
-
-    #[test]
-    fn only_a_heartbeat_that_changes_confirms_the_witness() {
-        let nothing = |host| (host, Ok(Observation::NoStore));
-        assert_eq!(
-            after([nothing(None)]),
-            (Reach::Unconfirmed, None),
-            "the store is not created yet"
-        );
-        assert_eq!(after([nothing(Some(1))]), (Reach::OtherDevice, Some(OTHER_DEVICE.to_owned())));
-        let copy = (0..MAX_QUICK_PROBES).map(|_| (Some(1), heartbeat(5)));
-        assert_eq!(after(copy), (Reach::Unconfirmed, Some(NO_HEARTBEAT.to_owned())));
-        assert_eq!(
-            after([nothing(Some(1)), (Some(1), heartbeat(5)), (Some(1), heartbeat(6))]),
-            (Reach::Confirmed, None)
-        );
-        let cut =
-            [(Some(1), heartbeat(5)), (Some(1), heartbeat(6)), (Some(1), Err("cut".to_owned()))];
-        assert_eq!(after(cut), (Reach::Confirmed, Some("cut".to_owned())));
-        let moved = [
-            (Some(1), heartbeat(5)),
-            (Some(1), heartbeat(6)),
-            (Some(2), heartbeat(7)),
-            (Some(2), heartbeat(8)),
-        ];
-        assert_eq!(
-            after(moved),
-            (Reach::Unconfirmed, None),
-            "node 2 hosts it, but writes elsewhere"
         );
     }
 }

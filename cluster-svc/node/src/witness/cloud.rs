@@ -19,9 +19,9 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use wolfden_api::Guid;
 use wolfden_engine::replica::{StoredState, VoterId, Write};
-use wolfden_engine::{DeviceRecord, DeviceRecords};
+use wolfden_engine::{DeviceRecord, DeviceRecords, WitnessObservation};
 
-use super::device::{DeviceError, Observation, Owner};
+use super::device::{DeviceError, Owner};
 use crate::blob::Account;
 use crate::format;
 
@@ -127,14 +127,14 @@ impl CloudDevice {
         Ok(DeviceRecords { host_heartbeat, grace_requests })
     }
 
-    pub(super) fn observe(&self, voter: VoterId) -> Result<Observation, DeviceError> {
+    pub(super) fn observe(&self, voter: VoterId) -> Result<WitnessObservation, DeviceError> {
         let (_, vote): (_, Vote) = self.read(VOTE)?;
         self.owner.check_may_follow(vote.owner)?;
         Ok(match vote.owner == self.owner && vote.stores.contains_key(&voter) {
-            true => Observation::Store {
+            true => WitnessObservation::Store {
                 host_heartbeat: vote.heartbeat.map(|(_, heartbeat)| heartbeat),
             },
-            false => Observation::NoStore,
+            false => WitnessObservation::NoStore,
         })
     }
 

@@ -39,7 +39,7 @@ use serde::{Deserialize, Serialize};
 use wolfden_api::codes::win32;
 use wolfden_api::{Guid, NodeId, Refusal};
 use wolfden_engine::replica::{StoredState, VoterId};
-use wolfden_engine::{DeviceRecord, DeviceRecords, Lineage};
+use wolfden_engine::{DeviceRecord, DeviceRecords, Lineage, WitnessObservation};
 use wolfden_os::atomic_files::{self, publish_new};
 
 use super::location::LocationError;
@@ -169,13 +169,6 @@ impl DeviceError {
         };
         Refusal::new(code, self.to_string())
     }
-}
-
-/// What a node sees of a voter on the device, without owning it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Observation {
-    NoStore,
-    Store { host_heartbeat: Option<DeviceRecord> },
 }
 
 /// On whose behalf a node uses the device.
@@ -406,13 +399,15 @@ impl Device {
     ///
     /// # Errors
     /// [`DeviceError`].
-    pub(super) fn observe(&self, voter: VoterId) -> Result<Observation, DeviceError> {
+    pub(super) fn observe(&self, voter: VoterId) -> Result<WitnessObservation, DeviceError> {
         self.check_reachable()?;
         self.check_lineage()?;
         if self.store_epochs(voter)?.complete.is_empty() {
-            return Ok(Observation::NoStore);
+            return Ok(WitnessObservation::NoStore);
         }
-        Ok(Observation::Store { host_heartbeat: self.newest_heartbeat(&names_in(&self.folder)?) })
+        Ok(WitnessObservation::Store {
+            host_heartbeat: self.newest_heartbeat(&names_in(&self.folder)?),
+        })
     }
 
     fn newest_heartbeat(&self, names: &[String]) -> Option<DeviceRecord> {

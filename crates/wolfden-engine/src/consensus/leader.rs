@@ -283,10 +283,8 @@ impl Leadership {
             return None;
         }
 
-        let mut health = contact.witness_health(self.clock.set_at(), witness_lost_at);
-        if let Some(reports) = &cx.reach_reports {
-            health = limit_health(health, cx.state(), reports);
-        }
+        let health = contact.witness_health(self.clock.set_at(), witness_lost_at);
+        let health = limit_health(health, cx.state(), &cx.reach_reports);
         self.voter_changes.due_change(contact, membership, health)
     }
 

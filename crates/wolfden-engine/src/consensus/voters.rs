@@ -19,7 +19,7 @@ use crate::quorum::{
 };
 use crate::replica::{VoterChange, VoterId, Voters};
 use crate::state::{ClusterState, Node, NodeState, ResourceState};
-use crate::witness::reach::{Reach, ReachReport, ReachReports, limit_health};
+use crate::witness::reach::{ReachReports, limit_health};
 
 /// Everything that the desired voter set depends on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -109,7 +109,7 @@ impl ClusterState {
     /// Whether the votes in force, or the witness's host, have yet to follow the settings and the
     /// membership. A witness that is online is expected to work, unless `reports` say otherwise.
     #[must_use]
-    pub fn is_vote_change_due(&self, reports: Option<&ReachReports>) -> bool {
+    pub fn is_vote_change_due(&self, reports: &ReachReports) -> bool {
         if is_cluster_stopping(self) {
             return false;
         }
@@ -130,11 +130,8 @@ impl ClusterState {
         if is_online && witness.is_some_and(|witness| witness.host.is_none()) {
             return true;
         }
-        if is_online && let Some(reports) = reports {
-            let is_confirming = |(_, report): &(NodeId, ReachReport)| {
-                report.reach == Reach::Unconfirmed && report.problem.is_none()
-            };
-            if self.witness_reach(reports).iter().any(is_confirming) {
+        if is_online {
+            if self.witness_reach(reports).iter().any(|(_, report)| report.is_confirming()) {
                 return true;
             }
             health = limit_health(health, self, reports);

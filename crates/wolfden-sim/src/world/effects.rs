@@ -77,6 +77,7 @@ impl World {
 
         self.notify_observer(ObservationPoint::Step);
         self.run_watchdog(id);
+        self.follow_witness(id);
 
         let Some(machine) = self.machines.get(&id) else { return };
         let Some(engine) = &machine.engine else { return };

@@ -95,6 +95,10 @@ pub(super) enum SimEvent {
     },
     /// A poll reaches the quorum device.
     Poll(super::witness::DevicePoll),
+    /// A service looks at the witness's device.
+    WitnessProbe {
+        node: NodeId,
+    },
     /// A machine asks to rejoin.
     Rejoin {
         node: NodeId,
@@ -262,6 +266,7 @@ impl World {
                 }
             }
             SimEvent::Poll(poll) => self.poll_device(poll),
+            SimEvent::WitnessProbe { node } => self.probe_witness(node),
             SimEvent::Rejoin { node, attempt } => self.rejoin_step(node, attempt),
             SimEvent::Start { node } => self.start(node),
             SimEvent::PollHost => {}

@@ -112,6 +112,7 @@ impl World {
             faults: self.faults.clone(),
             behaviours: self.behaviours.clone(),
             devices: devices.collect(),
+            confirming: self.nodes_confirming_witness(),
             resumed: self
                 .is_resumed
                 .then(|| running.map(|machine| (machine.id, machine.frozen)).collect()),
@@ -129,6 +130,8 @@ pub struct Snapshot {
     faults: Faults,
     behaviours: Behaviours,
     devices: Vec<DeviceSnapshot>,
+    /// The nodes that have confirmed the witness.
+    confirming: Vec<NodeId>,
     /// If the world continues a running cluster: the nodes whose services run, each with whether it
     /// is frozen.
     resumed: Option<Vec<(NodeId, bool)>>,
@@ -167,7 +170,7 @@ impl Snapshot {
         }
 
         if let Some(running) = &self.resumed {
-            copy.resume_members(state);
+            copy.resume_members(state, &self.confirming);
             for (node, is_frozen) in running.iter().copied() {
                 copy.start(node);
                 if is_frozen {

@@ -127,7 +127,7 @@ impl World {
             }
         }
 
-        world.resume_members(state);
+        world.resume_members(state, &node_ids(state, &conditions.witness_confirmed_by));
         world.break_paths(state, conditions);
         for node in state.nodes.values() {
             let name = &node.config.name;
@@ -163,8 +163,9 @@ impl World {
         world
     }
 
-    /// Starts the members, and waits until each has taken over its resources.
-    pub(super) fn resume_members(&mut self, state: &ClusterState) {
+    /// Starts the members, and waits until each has taken over its resources. The nodes in
+    /// `confirming` have already confirmed the witness.
+    pub(super) fn resume_members(&mut self, state: &ClusterState, confirming: &[NodeId]) {
         let mut members: Vec<_> =
             state.nodes.values().filter(|node| node.state == NodeState::Up).collect();
         // The holder of the witness starts first, so that it is the first to arbitrate.
@@ -173,6 +174,9 @@ impl World {
         let max_gap_ms = MAX_START_GAP_MS / members.len().max(1) as u64;
         for node in &members {
             self.resume_service(node.id);
+            if confirming.contains(&node.id) {
+                self.confirm_witness(node.id);
+            }
             let gap_ms = self.random.main.between(1, max_gap_ms);
             self.run_for(gap_ms);
         }

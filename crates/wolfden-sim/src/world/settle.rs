@@ -145,11 +145,18 @@ impl World {
 
     /// What a client would learn from the node with the newest state.
     pub(crate) fn survey(&self) -> Survey<'_> {
-        let quorate_state = self.quorate_state();
+        let machines = self.machines.values().filter_map(|m| Some((m, m.engine.as_ref()?)));
+        let newest = machines
+            .filter(|(_, engine)| engine.has_state())
+            .map(|(m, engine)| (m.is_quorate(self.now), m.lineage, engine))
+            .max_by_key(|(has_quorum, lineage, engine)| {
+                (*has_quorum, *lineage, engine.state().applied)
+            });
+        let Some((has_quorum, _, engine)) = newest else { return Survey::default() };
         Survey {
-            state: quorate_state.or_else(|| self.newest_state()),
-            has_quorum: quorate_state.is_some(),
-            reach_reports: None,
+            state: Some(engine.state()),
+            has_quorum,
+            reach_reports: engine.reach_reports(),
             machines: None,
         }
     }

@@ -72,9 +72,11 @@ fn challenger_wins_if_the_owner_dies_before_the_cut_is_noticed() {
     }
 }
 
+/// The winner then outwaits the dead owner's grace of 20 s, with the fence's margin of 2.1 s.
 #[test]
 fn loser_challenges_again_when_the_owner_dies() {
-    run(2, DISK, "cut n1 n2\nat 3min\nkill n1\nuntil witness on n2 within 20s");
+    let log = run(2, DISK, "cut n1 n2\nat 3min\nkill n1\nuntil witness on n2 within 23s");
+    assert_logged_once(&log, &["n2: Arbitration", "was won"], 187..200);
 }
 
 #[test]

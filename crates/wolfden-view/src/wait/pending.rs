@@ -15,14 +15,13 @@ use crate::{LocalStatus, ViewContext};
 const QUORUM_TIMEOUT: Millis = Millis(90_000);
 
 /// What is known about a cluster at one moment.
-#[derive(Default)]
 pub struct Survey<'a> {
     /// The newest state, preferably that of a node with quorum. `None` if no service runs.
     pub state: Option<&'a ClusterState>,
     /// `state` is that of a node with quorum.
     pub has_quorum: bool,
     /// See [`LocalStatus::reach_reports`].
-    pub reach_reports: Option<&'a ReachReports>,
+    pub reach_reports: &'a ReachReports,
     /// `None` if the survey is that of a single node.
     pub machines: Option<Machines>,
 }
@@ -123,7 +122,7 @@ impl<'a> Survey<'a> {
         Survey {
             state: Some(state),
             has_quorum: local.quorate,
-            reach_reports: local.reach_reports.as_ref(),
+            reach_reports: &local.reach_reports,
             machines: None,
         }
     }
@@ -154,6 +153,14 @@ impl<'a> Survey<'a> {
     }
 }
 
+impl Default for Survey<'_> {
+    /// The survey of a cluster in which no service runs.
+    fn default() -> Self {
+        static NO_REPORTS: ReachReports = ReachReports::new();
+        Survey { state: None, has_quorum: false, reach_reports: &NO_REPORTS, machines: None }
+    }
+}
+
 impl<'a> From<ViewContext<'a>> for Survey<'a> {
     fn from(context: ViewContext<'a>) -> Survey<'a> {
         Survey::of_node(context.state, context.local)
@@ -175,7 +182,7 @@ impl QuietPeriod {
 
 fn pending_in_state<'a>(
     state: &'a ClusterState,
-    reach_reports: Option<&'a ReachReports>,
+    reach_reports: &'a ReachReports,
     period: QuietPeriod,
 ) -> impl Iterator<Item = Pending> + 'a {
     let nodes = state.nodes.values().filter_map(move |node| {
