@@ -735,6 +735,8 @@ impl Instance {
     pub(crate) fn send_status(&mut self, generation: u64, status: Status) {
         let status = match status {
             Status::Failed(cause) => Status::Failed(self.last_error.explain(cause)),
+            // The `Failed` that follows needs the explanation too.
+            Status::Failing(cause) => Status::Failing(self.last_error.clone().explain(cause)),
             Status::OfflineDeclined { reason, .. } => {
                 let message =
                     self.last_warning.take().map(|line| decline_message(&line)).unwrap_or_default();

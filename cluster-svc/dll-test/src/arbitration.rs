@@ -237,7 +237,7 @@ impl Node {
 
         for (request, status) in statuses {
             let code = match status {
-                Status::OnlinePending { .. } | Status::OfflinePending { .. } => continue,
+                status if status.is_interim() => continue,
                 Status::Arbitrated { code, .. } | Status::Released { code } => code,
                 Status::Online | Status::Offline | Status::Terminated => ERROR_SUCCESS,
                 _ => ERROR_RESOURCE_FAILED,

@@ -291,11 +291,8 @@ impl Harness {
 
     /// Whether the final status of a request has come and is not consumed.
     pub(super) fn has_outcome(&self, id: u128, request: u64) -> bool {
-        let is_final = |status: &Status| {
-            !matches!(status, Status::OnlinePending { .. } | Status::OfflinePending { .. })
-        };
         self.statuses.iter().any(|(resource, number, status)| {
-            *resource == id && *number == request && is_final(status)
+            *resource == id && *number == request && !status.is_interim()
         })
     }
 
@@ -632,6 +629,7 @@ impl Harness {
         let place = |call: &str| Stack { entry_point: call.into(), ..Stack::default() };
 
         match message {
+            FromMonitor::Status { status: Status::Failing(_), .. } => {}
             FromMonitor::Status { resource, generation, status } => {
                 self.statuses.push((self.registry.number(resource), generation, status))
             }

@@ -186,9 +186,21 @@ pub enum Status {
         /// The library's own words; empty if it has logged none.
         message: String,
     },
+    /// The resource was online and has failed, and the monitor is calling Terminate. `Failed`
+    /// follows when that has returned. No policy acts on this report.
+    Failing(Cause),
 }
 
 impl Status {
+    /// Whether another status follows this one, as the outcome.
+    #[must_use]
+    pub fn is_interim(&self) -> bool {
+        matches!(
+            self,
+            Status::OnlinePending { .. } | Status::OfflinePending { .. } | Status::Failing(_)
+        )
+    }
+
     /// Arbitrate has returned this Win32 code, without an explanation.
     #[must_use]
     pub fn arbitrated(code: u32) -> Status {

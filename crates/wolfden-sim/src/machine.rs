@@ -164,6 +164,7 @@ impl Instance {
                 self.is_online = true;
                 self.online_since = now;
             }
+            Status::Failing(_) => self.is_stopping = true,
             Status::OfflineDeclined { .. } => self.is_stopping = false,
             Status::Offline | Status::Failed(_) | Status::Terminated => self.stop(),
             Status::Opened

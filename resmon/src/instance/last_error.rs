@@ -12,7 +12,7 @@ const PREFIXES: [&str; 5] =
     ["failed: ", "Online failed: ", "Offline failed: ", "IsAlive failed: ", "Arbitrate failed: "];
 
 /// The last error that a library logged for one resource during the current call.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct LastError {
     message: Option<String>,
     event: Option<FailureEvent>,

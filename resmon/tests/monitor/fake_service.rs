@@ -225,7 +225,7 @@ impl FakeService {
     pub(crate) fn next_final_status(&mut self, id: u128) -> (u64, Status) {
         loop {
             let (generation, status) = self.next_status(id);
-            if !matches!(status, Status::OnlinePending { .. } | Status::OfflinePending { .. }) {
+            if !status.is_interim() {
                 return (generation, status);
             }
         }

@@ -427,6 +427,8 @@ impl Session {
                     }
                     | FromMonitor::Slow { .. }
                     | FromMonitor::Library { .. } => {}
+                    // The failure follows.
+                    FromMonitor::Status { status: Status::Failing(_), .. } => {}
                     FromMonitor::Finding(finding) => self.findings.push(finding),
                     FromMonitor::Deadlocked { call, .. } => {
                         self.unread.push_back(format!("Deadlocked in {call}"))

@@ -95,6 +95,7 @@ fn c_library_reports_checkpoints_while_coming_online() {
     assert_eq!(service.next_status(1), (generation, Status::Online));
     service.wait_for_log("step 3 of 3");
     // The counter fails after three health checks.
+    assert!(matches!(service.next_status(1), (_, Status::Failing(Cause::Explained { .. }))));
     assert_eq!(service.next_status(1), (generation, Status::Failed(Cause::IsAlive)));
     service.wait_for_log("the life of this counter is over");
     assert_eq!(service.call_and_wait(1, EntryPoint::Online), Status::Online);

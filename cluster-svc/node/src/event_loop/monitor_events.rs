@@ -53,7 +53,9 @@ impl Node {
 
         // After the lease has expired, a failure may be the result of fencing, as when a disk is
         // taken from a program.
-        if let FromMonitor::Status { status: Status::Failed(cause), .. } = &mut message
+        if let FromMonitor::Status {
+            status: Status::Failing(cause) | Status::Failed(cause), ..
+        } = &mut message
             && let Some(until) = self.parts.engine.monitor_lease(monitor.key)
             && until <= self.parts.clock.now()
         {
@@ -115,6 +117,7 @@ impl Node {
                     Status::Opened
                     | Status::OnlinePending { .. }
                     | Status::OfflinePending { .. }
+                    | Status::Failing(_)
                     | Status::Offline
                     | Status::Arbitrated { .. }
                     | Status::Released { .. }

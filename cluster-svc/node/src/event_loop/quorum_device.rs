@@ -120,6 +120,7 @@ impl Node {
             | Status::OnlinePending { .. }
             | Status::Online
             | Status::OfflinePending { .. }
+            | Status::Failing(_)
             | Status::OfflineDeclined { .. }
             | Status::DrainAnswered { .. }
             | Status::Offline => false,

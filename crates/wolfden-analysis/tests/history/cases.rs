@@ -902,3 +902,12 @@ fn cable_is_followed_while_the_service_is_frozen() {
     let outages = &history.role("Web").expect("it has a lane").outages;
     assert_eq!(outages.iter().map(|outage| outage.length(0)).collect::<Vec<_>>(), [100]);
 }
+
+#[test]
+fn outage_begins_with_the_failure_although_terminate_hangs() {
+    let run = play("App hangs Terminate on n1\nfail App\nwait 1min");
+    let lane = run.history.role("Web").expect("it is a role");
+    let downtime_ms: u64 = lane.outages.iter().map(|outage| outage.length(run.history.to)).sum();
+    assert!(downtime_ms > 59_000, "{lane:?}");
+    assert_eq!(titles(&run.history), ["App failed"]);
+}

@@ -644,7 +644,13 @@ impl InstanceState {
     }
 
     fn fail(&mut self, cause: Cause) -> Vec<Step> {
-        self.terminate(Status::Failed(cause))
+        let mut steps = Vec::new();
+        // Terminate may take minutes, during which the resource must not pass for online.
+        if self.phase == Phase::Online {
+            steps.push(self.status_step(Status::Failing(cause.clone())));
+        }
+        steps.extend(self.terminate(Status::Failed(cause)));
+        steps
     }
 
     fn terminate(&mut self, outcome: Status) -> Vec<Step> {

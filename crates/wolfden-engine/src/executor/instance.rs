@@ -127,7 +127,7 @@ impl Instance {
         has_changed.then_some(ActivityChange { resource, activity, failure })
     }
 
-    fn begin_stopping(&mut self) {
+    pub(super) fn begin_stopping(&mut self) {
         if self.phase == Activity::Online {
             self.phase = Activity::Stopping;
         }

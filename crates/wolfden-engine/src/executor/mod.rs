@@ -569,7 +569,11 @@ impl Executor {
         }
 
         self.dirty.mark_with_group(id);
-        let failure = if let Status::Failed(cause) = &status { Some(cause.clone()) } else { None };
+        let failure = if let Status::Failing(cause) | Status::Failed(cause) = &status {
+            Some(cause.clone())
+        } else {
+            None
+        };
         let command = self.apply_status(id, generation, status, now);
         self.update_running_set(id, failure);
         command
@@ -635,6 +639,12 @@ impl Executor {
             {
                 instance.is_active = false;
                 instance.is_terminating = false;
+            }
+            Status::Failing(_) => {
+                if generation == instance.generation {
+                    instance.begin_stopping();
+                }
+                return None;
             }
             Status::OnlinePending { .. } | Status::OfflinePending { .. } => {
                 self.defer_pending_report(id, report(id, generation, status), now);

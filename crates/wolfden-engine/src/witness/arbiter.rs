@@ -501,6 +501,7 @@ impl Arbiter {
             | Status::OnlinePending { .. }
             | Status::Online
             | Status::OfflinePending { .. }
+            | Status::Failing(_)
             | Status::Offline
             | Status::Failed(_)
             | Status::Terminated

@@ -374,9 +374,15 @@ impl World {
 
     /// Replaces the cause of a failure with the library's own.
     fn explain(&mut self, node: NodeId, resource: Guid, status: Status) -> Status {
-        let Status::Failed(cause) = status else { return status };
-        let explanation = self.instance_mut(node, resource).and_then(|i| i.failure.take());
-        Status::Failed(explanation.map_or(cause, |cause| *cause))
+        let Some(instance) = self.instance_mut(node, resource) else { return status };
+        match (status, instance.failure.as_deref().cloned()) {
+            (Status::Failing(_), Some(cause)) => Status::Failing(cause),
+            (Status::Failed(_), Some(cause)) => {
+                instance.failure = None;
+                Status::Failed(cause)
+            }
+            (status, _) => status,
+        }
     }
 
     /// Sends a monitor's status to its service.

@@ -71,8 +71,9 @@ fn release_and_terminate_abort_a_queued_arbitrate() {
 fn failure_releases_the_device_but_a_requested_terminate_does_not() {
     let mut instance = owner(Phase::Online);
     instance.on_poll_returned(Poll::IsAlive, false);
+    let failing = || status(2, Status::Failing(Cause::IsAlive));
     let terminate = Output::Start(ConcurrentCall::Terminate { must_release_first: true });
-    assert_eq!(take_actions(&mut instance), [LOST, terminate]);
+    assert_eq!(take_actions(&mut instance), [failing(), LOST, terminate]);
 
     let mut instance = owner(Phase::Online);
     request(&mut instance, 3, EntryPoint::Terminate);
@@ -82,7 +83,7 @@ fn failure_releases_the_device_but_a_requested_terminate_does_not() {
     let mut instance = owner(Phase::Online);
     instance.on_quorum_lost();
     instance.on_poll_returned(Poll::IsAlive, false);
-    assert_eq!(instance.take_outputs(), [LOST, TERMINATE]);
+    assert_eq!(instance.take_outputs(), [LOST, failing(), TERMINATE]);
 }
 
 #[test]

@@ -297,12 +297,23 @@ fn failure_is_reported_after_terminate_returns() {
     check(
         &[Online(2), Returns(ERROR_SUCCESS), Reports(FAILED, 0), TerminateReturns],
         Phase::Failed,
-        &["2 Online", "stop worker", "terminate", "2 Failed(Reported { code: 5038 })"],
+        &[
+            "2 Online",
+            "stop worker",
+            "2 Failing(Reported { code: 5038 })",
+            "terminate",
+            "2 Failed(Reported { code: 5038 })",
+        ],
     );
     check(
         &[Online(2), Returns(ERROR_SUCCESS), Signal(7), TerminateReturns],
         Phase::Failed,
-        &["2 Online", "terminate", "2 Failed(Reported { code: 7 })"],
+        &[
+            "2 Online",
+            "2 Failing(Reported { code: 7 })",
+            "terminate",
+            "2 Failed(Reported { code: 7 })",
+        ],
     );
     // A failed resource can be started again; Offline finds nothing to stop.
     check(
@@ -511,7 +522,7 @@ fn terminate_preempts_a_call_and_its_result_is_dropped() {
     check(
         &[Online(2), Returns(ERROR_SUCCESS), IsAlive(false), Terminate(3), TerminateReturns],
         Phase::Offline,
-        &["2 Online", "terminate", "2 Failed(IsAlive)", "3 Terminated"],
+        &["2 Online", "2 Failing(IsAlive)", "terminate", "2 Failed(IsAlive)", "3 Terminated"],
     );
     // The old call returns while a new one runs. (The worker of the monitor prevents it; the
     // machine does not rely on that.)
@@ -549,12 +560,18 @@ fn failed_polls_and_signalled_events_are_confirmed_by_is_alive() {
     check(
         &[Online(2), Returns(ERROR_SUCCESS), LooksAlive(false), IsAlive(false), TerminateReturns],
         Phase::Failed,
-        &["2 Online", "call IsAlive", "terminate", "2 Failed(IsAlive)"],
+        &["2 Online", "call IsAlive", "2 Failing(IsAlive)", "terminate", "2 Failed(IsAlive)"],
     );
     check(
         &[Online(2), Returns(ERROR_SUCCESS), Event, IsAlive(false), TerminateReturns],
         Phase::Failed,
-        &["2 Online", "call IsAlive", "terminate", "2 Failed(EventSignalled)"],
+        &[
+            "2 Online",
+            "call IsAlive",
+            "2 Failing(EventSignalled)",
+            "terminate",
+            "2 Failed(EventSignalled)",
+        ],
     );
     check(
         &[
@@ -566,7 +583,14 @@ fn failed_polls_and_signalled_events_are_confirmed_by_is_alive() {
             TerminateReturns,
         ],
         Phase::Failed,
-        &["2 Online", "call IsAlive", "log warning", "terminate", "2 Failed(IsAlive)"],
+        &[
+            "2 Online",
+            "call IsAlive",
+            "log warning",
+            "2 Failing(IsAlive)",
+            "terminate",
+            "2 Failed(IsAlive)",
+        ],
     );
     // Poll results and events are ignored when the resource is not online.
     check(
@@ -598,6 +622,7 @@ fn failed_polls_and_signalled_events_are_confirmed_by_is_alive() {
             "2 OnlinePending { checkpoint: 0 }",
             "2 Online",
             "call IsAlive",
+            "2 Failing(EventSignalled)",
             "terminate",
             "2 Failed(EventSignalled)",
         ],
@@ -608,7 +633,9 @@ fn failed_polls_and_signalled_events_are_confirmed_by_is_alive() {
 fn fail_policy_terminates_immediately_on_a_signalled_event() {
     let (mut state, _) = run_inputs(&[Online(2), Returns(ERROR_SUCCESS)]);
     state.event_policy = EventPolicy::Fail;
-    assert_eq!(state.on_event_signalled(), [Step::Terminate]);
+    let failing =
+        Step::SendStatus { generation: 2, status: Status::Failing(Cause::EventSignalled) };
+    assert_eq!(state.on_event_signalled(), [failing, Step::Terminate]);
     assert_eq!(
         state.on_terminate_returned(),
         [Step::SendStatus { generation: 2, status: Status::Failed(Cause::EventSignalled) }]
@@ -623,7 +650,7 @@ fn lease_loss_terminates_active_resources() {
     check(
         &[Online(2), Returns(ERROR_SUCCESS), LeaseLost, LeaseLost, TerminateReturns],
         Phase::Failed,
-        &["2 Online", "terminate", lost],
+        &["2 Online", "2 Failing(LeaseLost)", "terminate", lost],
     );
     check(
         &[Online(2), Returns(ERROR_IO_PENDING), LeaseLost, TerminateReturns],
