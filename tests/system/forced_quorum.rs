@@ -119,6 +119,32 @@ fn cloud_witness_does_not_serve_an_older_lineage() {
         eventually grep 'quorum was forced later' lab/n1/log/cluster.log
         shows 'NO QUORUM' cluster status
         copies 0
+        lineage() { grep -A 1 "\"$2\"" lab/$1/identity.json | tail -n 1; }
+        knows_the_force() { test "$(lineage n1 witness_lineage)" = "$(lineage n2 lineage)"; }
+        eventually knows_the_force
+        cluster down"#,
+    ]);
+}
+
+#[requires(namespaces, ip)]
+#[test]
+fn superseded_node_keeps_its_store_while_its_link_to_the_forced_node_is_cut() {
+    run(&[
+        HELPERS,
+        "NODES=3",
+        LAB_WITH_ROLE,
+        r#"
+        cluster lab kill n1 n2 --wait
+        cluster node start n3 --force-quorum --wait
+        cluster node evict n1 --wait
+        cluster lab cut n2 n3
+        cluster lab start n1 n2
+        eventually grep 'could not join again yet' lab/n2/log/cluster.log
+        fails test -e lab/n2/store.aside-1
+
+        cluster lab restore n2 n3
+        eventually shows '^n2 +2 +Up' cluster node list
+        test -e lab/n2/store.aside-1
         cluster down"#,
     ]);
 }

@@ -40,7 +40,7 @@ use resmon::protocol::CONTROL_AS_USER;
 use tokio::sync::{mpsc, watch};
 use wolfden_api::call::{EntryPoint, Status};
 use wolfden_api::{Guid, NodeId, Time};
-use wolfden_engine::{DeviceRecord, Effect, Engine, Event, Notice};
+use wolfden_engine::{DeviceRecord, Effect, Engine, Event, Notice, WitnessRefusal};
 
 use crate::clock::Clock;
 use crate::log::LogWriter;
@@ -527,6 +527,9 @@ impl Node {
 
     /// Steps the engine and executes the resulting effects.
     fn step(&mut self, mut event: Event) {
+        if let Event::WitnessRefused { reason: WitnessRefusal::Superseded(lineage), .. } = event {
+            self.remember_witness_lineage(lineage);
+        }
         if !self.batch.is_empty() {
             self.batch.push(event);
             event = Event::Batch(std::mem::take(&mut self.batch));

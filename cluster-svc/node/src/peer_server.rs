@@ -75,6 +75,18 @@ async fn serve(
         }
         HandshakeRequest::Hello(hello) => serve_member(stream, hello, context, inbox, handle).await,
         HandshakeRequest::Join { name, address, claim, former_cluster } => {
+            if matches!(claim, JoinClaim::Rejoining { .. }) {
+                let wanted = name.clone();
+                let member =
+                    handle.read(move |engine, _| Some(engine.state().find_node(&wanted)?.id));
+                // A link that a lab has cut still opens connections.
+                if let Ok(Some(member)) = member.await
+                    && context.table.is_cut(member, stream.local_addr.ip())
+                {
+                    return;
+                }
+            }
+
             // A voter id from another cluster means nothing in this one.
             let claim = match claim {
                 JoinClaim::Returning { .. }

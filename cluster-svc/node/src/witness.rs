@@ -439,7 +439,7 @@ impl WitnessHost {
             Err(error) => {
                 let reason = match error {
                     DeviceError::Missing { .. } => WitnessRefusal::Missing,
-                    DeviceError::Superseded(_) => WitnessRefusal::Superseded,
+                    DeviceError::Superseded(lineage) => WitnessRefusal::Superseded(lineage),
                     _ => WitnessRefusal::Unusable,
                 };
                 Event::WitnessRefused { round, reason, text: error.to_string() }

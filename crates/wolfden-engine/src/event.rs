@@ -26,8 +26,9 @@ pub enum WitnessRefusal {
     Unusable,
     /// The device is usable but has no store for this voter: it was wiped or replaced.
     Missing,
-    /// A newer lineage has owned the device.
-    Superseded,
+    /// This newer lineage has owned the device. The driver remembers it, so that a later force on
+    /// this node gets a higher one.
+    Superseded(Lineage),
 }
 
 /// Something that happened.

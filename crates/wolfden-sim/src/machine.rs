@@ -239,6 +239,8 @@ pub struct Machine {
     /// The newest lineage that another node has reported. While it is newer than `lineage`, the store
     /// is superseded.
     pub reported_lineage: Lineage,
+    /// The lineage for which the witness has last refused this machine.
+    pub witness_lineage: Lineage,
     /// This node forced quorum and so began the lineage.
     pub has_forced: bool,
     /// It did so with the latest start of its service.
@@ -293,6 +295,8 @@ pub(crate) struct Backup {
 pub struct Rejoining {
     /// Identifies this attempt.
     pub attempt: u64,
+    /// An administrator adds it as a new node. Otherwise it stays out if it was evicted.
+    pub is_added: bool,
     /// The pending request: its ticket, target node, incarnation and time.
     pub pending_request: Option<(u64, NodeId, u64, Time)>,
 }
@@ -326,6 +330,7 @@ impl Machine {
             is_about_to_start: false,
             lineage: Lineage::default(),
             reported_lineage: Lineage::default(),
+            witness_lineage: Lineage::default(),
             has_forced: false,
             is_forced_start: false,
             extra_disk_latency_ms: 0,

@@ -93,7 +93,8 @@ pub(crate) async fn rotate_secret(session: &Session, leave_out: bool) -> Result<
         let mut text = "The cluster has a new secret. It now rejects evicted machines and all \
             earlier credentials: join tokens, the cluster token, read-only tokens, dashboard \
             sessions and the file server password. Remove the old authority.pem from any browser \
-            that imported it.\n"
+            that imported it.\nKeep evicted machines switched off: they can no longer learn \
+            that they were evicted.\n"
             .to_owned();
 
         for name in &rotation.left_out {

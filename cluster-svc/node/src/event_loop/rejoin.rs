@@ -34,6 +34,15 @@ impl Node {
         self.step(Event::Superseded { lineage, reporter: Some(name) });
     }
 
+    /// Records the newer lineage that has owned the witness, so that a force on this node exceeds it.
+    pub(super) fn remember_witness_lineage(&mut self, lineage: Lineage) {
+        let NodeParts { identity, store, directory, .. } = &mut self.parts;
+        if lineage > identity.witness_lineage {
+            identity.witness_lineage = lineage;
+            store.save_identity(identity.clone(), directory.clone());
+        }
+    }
+
     /// Asks to rejoin with an empty store, because this one was superseded or rolled back. The engine
     /// has already terminated everything that ran here. The node answers requests meanwhile.
     pub(super) fn begin_rejoin(&mut self, lineage: Lineage) {

@@ -98,9 +98,9 @@ pub fn restore(backup: &Path, folders: &NodeDirs) -> Result<Identity, BackupErro
 
     // Quorum may have been forced since the backup, and a witness remembers that.
     let replaced =
-        Identity::load(&folders.directory).ok().flatten().map(|old| old.newest_lineage());
+        Identity::load(&folders.directory).ok().flatten().map(|old| old.highest_known_lineage());
     let lineage = super::force_quorum::next_lineage(
-        identity.newest_lineage().max(replaced.unwrap_or_default()),
+        identity.highest_known_lineage().max(replaced.unwrap_or_default()),
     );
     let cluster = ClusterCopy {
         id: None,

@@ -41,7 +41,7 @@ fn prepare(folders: &NodeDirs, identity: &mut Identity) -> Result<(), StartError
         .map_err(|error| engine_error(error.into()))?;
     replace_store::prepare(folders, identity.voter, &stored)?;
 
-    identity.lineage = next_lineage(identity.newest_lineage());
+    identity.lineage = next_lineage(identity.highest_known_lineage());
     identity.forced = true;
     identity.is_rolled_back = false;
     Ok(())

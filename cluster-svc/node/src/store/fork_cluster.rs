@@ -167,7 +167,7 @@ impl CopiedNode {
     fn form_cluster(self, others: &[&PathBuf]) -> Result<ForkSource, CopiedNodeError> {
         let CopiedNode { folders, mut identity, stored, .. } = self;
         let cluster = new_guid();
-        let lineage = super::force_quorum::next_lineage(identity.newest_lineage());
+        let lineage = super::force_quorum::next_lineage(identity.highest_known_lineage());
         let node = identity.node;
         let voter = identity.voter;
         let new_cluster = ClusterCopy {

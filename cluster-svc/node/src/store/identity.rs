@@ -53,6 +53,9 @@ pub struct Identity {
     /// The newest lineage that another node has reported. While it is newer than `lineage`, the store
     /// is superseded: the node runs nothing and asks to rejoin, also after a restart.
     pub reported_lineage: Lineage,
+    /// The lineage for which the witness has last refused this node. That does not supersede the
+    /// store, which may still form a majority of nodes.
+    pub witness_lineage: Lineage,
     /// This node forced quorum and so began the lineage.
     pub forced: bool,
     /// This identity's store has been created but not yet moved into place (see
@@ -144,6 +147,7 @@ impl Identity {
             seed: membership.seed,
             lineage: membership.lineage,
             reported_lineage: membership.lineage,
+            witness_lineage: Lineage::default(),
             forced: false,
             is_replacing_store: false,
             is_rolled_back: false,
@@ -216,10 +220,16 @@ impl Identity {
         }
     }
 
-    /// The newest lineage that this node knows.
+    /// The newest lineage of which a node has told this one, or else its own.
     #[must_use]
     pub fn newest_lineage(&self) -> Lineage {
         self.lineage.max(self.reported_lineage)
+    }
+
+    /// The lineage that a force, a restore, a repair or a copy on this node has to exceed.
+    #[must_use]
+    pub fn highest_known_lineage(&self) -> Lineage {
+        self.newest_lineage().max(self.witness_lineage)
     }
 
     /// Every address at which another member may listen, the most recently reported first.

@@ -162,8 +162,8 @@ impl Salvage {
         let other_identities =
             others.iter().filter_map(|other| Identity::load(other).ok().flatten());
         let highest = other_identities
-            .map(|other| other.newest_lineage())
-            .fold(identity.newest_lineage(), Ord::max);
+            .map(|other| other.highest_known_lineage())
+            .fold(identity.highest_known_lineage(), Ord::max);
         let lineage = super::force_quorum::next_lineage(highest);
 
         let cluster = ClusterCopy {

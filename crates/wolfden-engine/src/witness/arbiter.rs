@@ -656,7 +656,7 @@ impl Arbiter {
         env.out.notice(notice);
 
         self.phase = Phase::Idle;
-        if reason == WitnessRefusal::Superseded && !env.contact().is_quorate() {
+        if matches!(reason, WitnessRefusal::Superseded(_)) && !env.contact().is_quorate() {
             self.leave_witness_to_others(env);
         }
         self.back_off_arbitration(env);

@@ -7,7 +7,7 @@ use wolfden_api::{Guid, Operation, Witness};
 use wolfden_engine::quorum::{LEGACY_SIZE, Model};
 use wolfden_engine::replica::VoterId;
 use wolfden_engine::state::NodeCommand::{self, *};
-use wolfden_engine::state::WitnessState;
+use wolfden_engine::state::{WitnessLocation, WitnessState};
 use wolfden_engine::{ArbitrationStep, Change, Lineage};
 
 use super::node_commands::*;
@@ -225,6 +225,35 @@ fn change_of_location_replaces_the_witness() {
         assert!(new.voter != old.voter && new.location != old.location, "{new:?}");
         assert_eq!((new.resource, new.is_leaving), (A, false));
         assert!(cluster.state.groups[&cluster.state.resources[&A].group].is_core());
+    }
+}
+
+#[test]
+fn only_the_properties_that_select_the_device_are_its_location() {
+    let cases = [
+        ("Cloud Witness", "AccountName", true),
+        ("Cloud Witness", "EndPointInfo", true),
+        ("Cloud Witness", "PrimaryKey", false),
+        ("Cloud Witness", "SASToken", false),
+        ("File Share Witness", "SharePath", true),
+        ("File Share Witness", "Password", false),
+        ("Custom", "SharePath", false),
+    ];
+    for (type_name, property, is_location) in cases {
+        let location = |name: &str, value: &str| {
+            let mut hive = clusreg::Hive::default();
+            let batch = Batch::at("")
+                .create_key(Object::Resource(A).key())
+                .set_value("Name", Value::sz(name))
+                .set_value("Type", Value::sz(type_name))
+                .create_key(Object::Resource(A).parameters_key())
+                .set_value(property, Value::sz(value));
+            hive.apply(&batch, Default::default()).expect("the batch is valid");
+            WitnessLocation::read(&hive, A)
+        };
+        assert_eq!(location("W", "old") != location("W", "new"), is_location, "{property}");
+        let is_named = location("W", "old") != location("Renamed", "old");
+        assert_eq!(is_named, type_name == "Custom", "{type_name}");
     }
 }
 

@@ -176,3 +176,25 @@ fn find_repeated_calls(log: &[LogLine]) -> Vec<bool> {
     }
     is_repeated
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// All calls come from one line of a helper function.
+    #[test]
+    fn only_calls_that_repeat_a_request_are_hidden() {
+        let calls =
+            ["reads block1", "writes block2: 5", "reads block1", "reads block2", "reads block1"];
+        let line = |(text, second): (&str, u64)| LogLine {
+            at_ms: second * 1000,
+            node: 1,
+            text: text.to_owned(),
+            kind: if text.starts_with("reads") { EventKind::Read } else { EventKind::Write },
+            content: None,
+            location: Some("lib.rs:10".to_owned()),
+        };
+        let log: Vec<LogLine> = calls.into_iter().zip(0..).map(line).collect();
+        assert_eq!(find_repeated_calls(&log), [false, false, true, false, false]);
+    }
+}

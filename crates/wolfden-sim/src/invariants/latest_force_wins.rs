@@ -1,12 +1,13 @@
 //! `latest_force_wins`: a forced quorum supersedes every earlier one. An older lineage never takes a
 //! witness that a newer one has owned, and gives way within the failure detection time once a link
-//! joins the two.
+//! joins the two. Its resources then have as long to stop as a fence takes.
 //!
 //! A *lineage* is one branch of the replicated state. Forcing quorum starts a new lineage.
 
 use clusreg::VecMap;
 use wolfden_api::{Millis, NodeId, Time};
 use wolfden_engine::Lineage;
+use wolfden_engine::membership::fence_length;
 
 use super::{CheckContext, Violation};
 use crate::machine::Machine;
@@ -22,7 +23,7 @@ pub struct LatestForceWins {
     latest_clock: Time,
     /// The newest lineage that has owned each folder, by how often its device was wiped.
     owners: VecMap<(FolderId, u64), Lineage>,
-    /// Since when a node with a lease (the first) has reached one that knows a newer lineage.
+    /// Since when a node with a lease or a running resource (the first) has reached one that knows a newer lineage.
     linked_since: VecMap<(NodeId, NodeId), Time>,
 }
 
@@ -59,8 +60,19 @@ impl LatestForceWins {
     fn check_older_side_gives_way(&mut self, world: &World) -> Result<(), Violation> {
         let now = world.now();
         let before = std::mem::take(&mut self.linked_since);
-        for old in world.machines().values().filter(|machine| machine.is_quorate(now)) {
+        for old in world.machines().values().filter(|machine| machine.is_responsive()) {
             let Some(state) = world.state_of(old.id) else { continue };
+            let detection = state.config.detection_time();
+            let (limit, activity) = if old.is_quorate(now) {
+                (detection, "has quorum")
+            } else if old.instances.values().any(|instance| instance.is_running) {
+                (
+                    Millis(detection.0 + fence_length(state.longest_grace_timeout()).0),
+                    "runs resources",
+                )
+            } else {
+                continue;
+            };
             let can_report = |other: &&Machine| {
                 other.lineage.max(other.reported_lineage) > old.lineage
                     && other.is_responsive()
@@ -70,9 +82,9 @@ impl LatestForceWins {
 
             for other in world.machines().values().filter(can_report) {
                 let since = before.get(&(old.id, other.id)).copied().unwrap_or(now);
-                if now.since(since) > state.config.detection_time() {
+                if now.since(since) > limit {
                     return Err(violation(format!(
-                        "node {} still has quorum {} ms after it could reach node {}, which knows \
+                        "node {} still {activity} {} ms after it could reach node {}, which knows \
                          of a later force",
                         old.id,
                         now.since(since).0,

@@ -86,7 +86,8 @@ impl World {
             Ok(state) => {
                 // Raise the lineage first: a forced store that kept its old lineage would form a
                 // second majority.
-                let newest = machine.lineage.max(machine.reported_lineage);
+                let newest =
+                    machine.lineage.max(machine.reported_lineage).max(machine.witness_lineage);
                 let clock = machine.clock(self.now);
                 let time = if self.sabotage.lineages_ignore_time { Time(0) } else { clock };
                 machine.lineage = newest.next(time, tie_breaker);
@@ -440,6 +441,9 @@ impl World {
             let lineage = self.newest_lineage();
             self.change_machine(id, |machine| machine.reported_lineage = lineage);
             self.request_rejoin(id);
+            self.change_machine(id, |machine| {
+                machine.rejoining = machine.rejoining.map(|r| Rejoining { is_added: true, ..r });
+            });
         }
     }
 
@@ -479,14 +483,14 @@ impl World {
         };
         self.counters.rejoins += 1;
         let attempt = self.counters.rejoins;
-        machine.rejoining = Some(Rejoining { attempt, pending_request: None });
+        machine.rejoining = Some(Rejoining { attempt, is_added: false, pending_request: None });
         self.schedule(self.now + Millis(1), SimEvent::Rejoin { node: id, attempt });
     }
 
     /// Sends a join request to a reachable node of the new lineage, and schedules the next attempt.
     pub(super) fn rejoin_step(&mut self, id: NodeId, attempt: u64) {
         let Some(machine) = self.machines.get(&id) else { return };
-        let Some(Rejoining { pending_request, .. }) =
+        let Some(Rejoining { is_added, pending_request, .. }) =
             machine.rejoining.filter(|r| r.attempt == attempt)
         else {
             return;
@@ -494,15 +498,18 @@ impl World {
         let lineage = machine.lineage.max(machine.reported_lineage);
         let name = machine.name.clone();
         let address = name.clone();
-        let command = if machine.engine.is_some() {
-            let claim = JoinClaim::Rejoining {
-                voter: Some(machine.voter),
-                lineage,
-                request: machine.incarnation,
-            };
-            NodeCommand::JoinNode { name, address, claim }
-        } else {
+        let command = if is_added {
             NodeCommand::AddNode { name, address }
+        } else {
+            // A store that was rolled back has been discarded, and claims no voter id.
+            let voter = machine.engine.is_some().then_some(machine.voter);
+            let request = if self.sabotage.rejoins_twice {
+                self.counters.next_ticket
+            } else {
+                machine.incarnation
+            };
+            let claim = JoinClaim::Rejoining { voter, lineage, request };
+            NodeCommand::JoinNode { name, address, claim }
         };
 
         let is_waiting = pending_request.is_some_and(|(_, contact, incarnation, at)| {

@@ -369,10 +369,12 @@ impl World {
                 if lineage < folder.lineage && !sabotage.witness_ignores_lineage =>
             {
                 let text = "a cluster in which quorum was forced later has used the witness";
+                let newer = folder.lineage;
+                self.change_machine(node, |machine| machine.witness_lineage = newer);
                 self.refuse_witness_takeover(
                     node,
                     round,
-                    WitnessRefusal::Superseded,
+                    WitnessRefusal::Superseded(newer),
                     text.to_owned(),
                 );
             }

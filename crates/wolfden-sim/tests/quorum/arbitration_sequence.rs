@@ -143,3 +143,11 @@ fn disk_only_witness_follows_its_group_at_once() {
         assert_passes(&format!("nodes 2 timing real\ndisk W\nquorum disk only W\nbegin\n{steps}"));
     }
 }
+
+/// n2 has missed changes, and wins the witness while n1 restarts.
+#[test]
+fn stale_winner_gives_a_cloud_witness_back() {
+    let steps = "cut n1 n2\nafter 2min\nkill n1\nafter 60s\nstart n1
+         until G is Online on n1 within 35s\nexpect event 1561 at n2";
+    run(2, "cloud W\nquorum node and cloud W", steps);
+}

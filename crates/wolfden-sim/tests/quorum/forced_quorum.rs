@@ -1,6 +1,9 @@
 //! Forced quorum ends when a majority of the configured votes is present, whatever made it so
 //! (docs/reference/windows/07-quorum-membership.md, 7.6). Until then, only the forced node votes.
 
+use wolfden_api::NodeId;
+use wolfden_sim::scenario::{self, SimRunner};
+
 use super::assert_passes;
 
 /// Forces quorum on two of four nodes, and checks the voters after `change`.
@@ -141,4 +144,43 @@ fn interrupted_force_is_completed_at_the_next_start() {
          after 1min
          expect votes n1 n2 n3",
     );
+}
+
+/// n2's clock is an hour ahead. n1 has learned n2's lineage only from the witness.
+#[test]
+fn force_exceeds_the_lineage_that_the_witness_has_shown() {
+    let script = scenario::parse("nodes 2\nshare W\nquorum node and share W\nbegin\nkill n1 n2");
+    let mut runner = SimRunner::default();
+    assert_eq!(scenario::run_script(&script.expect("it is valid"), &mut runner), []);
+    let mut world = runner.into_world().expect("it has nodes");
+    let (n1, n2) = (NodeId(1), NodeId(2));
+
+    world.change_machine(n2, |machine| machine.skew = 3_600_000);
+    world.start_with_force_quorum(n2);
+    world.run_for(10_000);
+    world.kill(n2);
+    world.start(n1);
+    world.run_for(10_000);
+    world.kill(n1);
+    world.start_with_force_quorum(n1);
+
+    assert!(world.machines()[&n1].lineage > world.machines()[&n2].lineage);
+}
+
+#[test]
+fn force_does_not_take_the_witness_from_an_owner_that_defends_it() {
+    for witness in ["disk W\nquorum node and disk W", "share W\nquorum node and share W"] {
+        assert_passes(&format!(
+            "nodes 2
+             {witness}
+             begin
+             cut n1 n2
+             until settled
+             force n2
+             after 30s
+             expect step Lost at n2
+             expect no step Won at n2
+             expect quorum kept at n1"
+        ));
+    }
 }
