@@ -29,24 +29,21 @@ pub(crate) fn decode_state(number: i32) -> ReportedState {
 
 /// `code` and the `CLUSRESDLL_STATUS_*` bits in `flags` are zero unless the extended form was used.
 pub(crate) fn decode(state: i32, checkpoint: u32, code: u32, flags: u32) -> StatusReport {
-    let state = decode_state(state);
     StatusReport {
-        state,
+        state: decode_state(state),
         checkpoint,
         code,
-        decline: decline(state, flags),
+        decline: decline(flags),
         shortage: shortage(flags),
     }
 }
 
-fn decline(state: ReportedState, flags: u32) -> Option<Decline> {
+fn decline(flags: u32) -> Option<Decline> {
     const BUSY: u32 = abi::CLUSRESDLL_STATUS_OFFLINE_BUSY
         | abi::CLUSRESDLL_STATUS_OFFLINE_SOURCE_THROTTLED
         | abi::CLUSRESDLL_STATUS_OFFLINE_DESTINATION_THROTTLED;
 
-    if !matches!(state, ReportedState::Online | ReportedState::Failed) {
-        None
-    } else if flags & abi::CLUSRESDLL_STATUS_OFFLINE_DESTINATION_REJECTED != 0 {
+    if flags & abi::CLUSRESDLL_STATUS_OFFLINE_DESTINATION_REJECTED != 0 {
         Some(Decline::DestinationRejected)
     } else if flags & BUSY != 0 {
         Some(Decline::Busy)

@@ -529,7 +529,7 @@ impl InstanceState {
 
         // Reports of the previous Online that arrive after Offline was called are late, not early.
         if self.phase == Phase::OfflineCalled
-            && report.decline.is_none()
+            && report.decline().is_none()
             && matches!(report.state, ReportedState::Online | ReportedState::OnlinePending)
         {
             return (ExitState::Terminate, vec![self.log_late_report(report)]);
@@ -549,7 +549,7 @@ impl InstanceState {
         call: &str,
     ) -> (ExitState, Vec<Step>) {
         let is_online_pending = self.phase == Phase::OnlinePending;
-        if !is_online_pending && let Some(reason) = report.decline {
+        if !is_online_pending && let Some(reason) = report.decline() {
             self.phase = Phase::Online;
             // The failure event is ignored while Offline is pending, so a failure may have been
             // missed.

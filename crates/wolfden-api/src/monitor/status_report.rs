@@ -28,11 +28,19 @@ pub struct StatusReport {
     pub checkpoint: u32,
     /// ApplicationSpecificErrorCode of the extended form, or zero.
     pub code: u32,
-    /// Why this report declines a pending Offline, if it does. The resource is then taken to be
-    /// online, even if the library reports Failed; the next poll checks whether it really is.
+    /// What its flags say about a pending Offline: see [`StatusReport::decline`].
     pub decline: Option<Decline>,
     /// What the node lacks, according to a report of failure.
     pub shortage: Option<Shortage>,
+}
+
+impl StatusReport {
+    /// Why this report declines a pending Offline, if it does. The resource is then taken to be
+    /// online, even if the library reports Failed; the next poll checks whether it really is.
+    #[must_use]
+    pub fn decline(&self) -> Option<Decline> {
+        self.decline.filter(|_| matches!(self.state, ReportedState::Online | ReportedState::Failed))
+    }
 }
 
 /// What SetResourceStatus returns (RESOURCE_EXIT_STATE).
