@@ -293,7 +293,7 @@ fn wolfdens_own_log_gives_the_changes_that_the_engine_reported() {
     for entry in &report.entries {
         let EntryKind::Notice(notice) = &entry.kind else { continue };
         // n1 runs throughout, and so has every replicated notice.
-        let writer = notice.source.as_deref().unwrap_or("n1");
+        let writer = notice.node.as_deref().filter(|_| !notice.is_replicated).unwrap_or("n1");
         let index =
             ["n1", "n2", "n3"].iter().position(|node| *node == writer).expect("one of the nodes");
         let (minute, second, ms) =

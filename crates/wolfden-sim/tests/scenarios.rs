@@ -496,3 +496,32 @@ fn renaming_every_object_changes_no_owner_or_state() {
     }
     assert!(differences.is_empty(), "{}", differences.join("\n"));
 }
+
+/// App fails on n2, cannot start on n1, and is left failed there.
+#[test]
+fn event_of_a_role_is_counted_at_the_node_that_owned_it() {
+    let script = "nodes 2
+        group Web on n2 set FailoverThreshold 1
+        resource App in Web set RestartThreshold 0
+        online Web
+        begin
+        App fails online on n1
+        fail App
+        until event 1254 at n1
+        expect event 1069 at n2 1 times
+        expect event 1069 at n1 1 times
+        expect event 1205 at n1
+        expect event 1153 at n2
+        expect event 1200 at n1
+        expect no event 1200 at n2
+        expect no event 1254 at n2
+        expect no event 1069 at n2";
+    assert_failures(script, &[(16, "event 1069 was logged at")]);
+}
+
+#[test]
+fn event_that_every_node_logs_is_counted_at_each() {
+    let script =
+        "nodes 2 networks 2\nbegin\ncut network 2\nuntil event 1130\nexpect no event 1130 at n1";
+    assert_failures(script, &[(5, "event 1130 was logged at")]);
+}

@@ -714,17 +714,7 @@ impl Cluster {
     pub(crate) fn flush_log_lines(&mut self) {
         let lines = std::mem::take(&mut self.host.borrow_mut().log_lines);
         for line in lines {
-            let component = line.component.as_str().to_owned();
-            let node = Some(line.node);
-            let entry = NoticeEntry {
-                component,
-                event: None,
-                source: node,
-                subject: None,
-                step: None,
-                change: None,
-                text: line.text,
-            };
+            let entry = NoticeEntry::plain(line.component.as_str(), Some(line.node), line.text);
             self.runner.record_notice(line.at, entry);
         }
     }

@@ -38,7 +38,8 @@ pub struct NoticeView {
     pub subject: Option<SubjectView>,
     /// The reasons for a decision, one sentence each.
     pub why: Vec<String>,
-    /// The reporting node; null for cluster-wide notices.
+    /// The node that logged it; null if every node did. An event of a role or a resource belongs to
+    /// the node that owned it then.
     pub node: Option<String>,
     /// The quorum device arbitration step; null for everything else.
     #[serde(default)]
@@ -223,7 +224,7 @@ impl NoticeView {
             text: notice.text().into_owned(),
             subject: notice.subject.clone().map(SubjectView::from),
             why: notice.reasons.clone(),
-            node: notice.position.is_none().then(|| node.to_owned()),
+            node: notice.logged_by(node).map(str::to_owned),
             step: notice.step,
             change: notice.change.as_ref().map(ChangeView::from),
         }

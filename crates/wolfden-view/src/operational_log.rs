@@ -52,7 +52,6 @@ pub fn is_derived(id: u32) -> bool {
 pub struct CurrentResource {
     pub name: String,
     pub role: String,
-    pub owner: String,
     pub is_online: bool,
 }
 
@@ -64,7 +63,6 @@ impl CurrentResource {
             state.resources_of(group.id).map(|resource| CurrentResource {
                 name: resource.config.name.clone(),
                 role: group.config.name.clone(),
-                owner: state.node_name(group.owner),
                 is_online: resource.state == ResourceState::Online,
             })
         });
@@ -105,18 +103,17 @@ impl Event<'_> {
     }
 }
 
-/// What follows from a series of notices.
-#[derive(Debug, Default)]
-pub struct Derived<'a> {
-    /// In the order of the notices.
-    pub events: Vec<Event<'a>>,
-    /// By the index of a notice about a role or resource, the node that owned it then.
-    pub owners: BTreeMap<usize, &'a str>,
+/// The parts of a notice from which events are derived.
+#[derive(Clone, Copy, Debug)]
+pub struct Source<'a> {
+    pub subject: Option<&'a Subject>,
+    pub change: Option<&'a Change>,
+    /// The node that logged the notice.
+    pub node: Option<&'a str>,
 }
 
 #[derive(Default)]
 struct Role<'a> {
-    owner: &'a str,
     resources: BTreeMap<&'a str, ResourceState>,
     move_kind: Option<MoveKind>,
     /// The index of the notice since which a resource has been pending.
@@ -129,20 +126,16 @@ impl Role<'_> {
     }
 }
 
-/// Derives the events from the subjects and changes of notices, oldest first. Resources that have
-/// since been deleted or renamed are left out.
+/// Derives the events from notices, oldest first. Resources that have since been deleted or renamed
+/// are left out.
 #[must_use]
-pub fn derive<'a>(
-    resources: &'a [CurrentResource],
-    notices: &[(Option<&'a Subject>, Option<&'a Change>)],
-) -> Derived<'a> {
+pub fn derive<'a>(resources: &'a [CurrentResource], notices: &[Source<'a>]) -> Vec<Event<'a>> {
     use ResourceState::{Offline, Online};
 
     let mut roles: BTreeMap<&str, Role<'_>> = BTreeMap::new();
     let mut role_names = BTreeMap::new();
     for resource in resources {
         let role = roles.entry(&resource.role).or_default();
-        role.owner = &resource.owner;
         role.resources.insert(&resource.name, if resource.is_online { Online } else { Offline });
         role_names.insert(resource.name.as_str(), resource.role.as_str());
     }
@@ -153,23 +146,20 @@ pub fn derive<'a>(
         Subject::Node(_) | Subject::ResourceType(_) => None,
     };
 
-    // Undo the changes, to find the states and owners before the first notice.
-    for &(subject, change) in notices.iter().rev() {
-        let Some(name) = role_name(subject) else { continue };
-        let role = roles.entry(name).or_default();
-        match (subject, change) {
-            (_, Some(Change::Owner { from, .. })) => role.owner = from,
-            (Some(Subject::Resource(resource)), Some(Change::Resource { from, .. })) => {
-                role.resources.insert(resource, *from);
-            }
-            _ => {}
+    // Undo the changes, to find the states before the first notice.
+    for &Source { subject, change, .. } in notices.iter().rev() {
+        if let (Some(Subject::Resource(resource)), Some(Change::Resource { from, .. })) =
+            (subject, change)
+            && let Some(name) = role_name(subject)
+        {
+            roles.entry(name).or_default().resources.insert(resource, *from);
         }
     }
 
-    let mut derived = Derived::default();
-    for (index, &(subject, change)) in notices.iter().enumerate() {
+    let mut events = Vec::new();
+    for (index, &Source { subject, change, node }) in notices.iter().enumerate() {
         let mut log = |index, id, node, values: &[&'a str]| {
-            derived.events.push(Event { index, id, node, values: values.to_vec() })
+            events.push(Event { index, id, node, values: values.to_vec() })
         };
         match (subject, change) {
             (Some(Subject::Node(node)), Some(Change::Member(true))) => {
@@ -183,10 +173,6 @@ pub fn derive<'a>(
 
         let Some(name) = role_name(subject) else { continue };
         let role = roles.entry(name).or_default();
-        if !role.owner.is_empty() {
-            derived.owners.insert(index, role.owner);
-        }
-
         match (subject, change) {
             (_, Some(Change::MoveStarted(kind))) => role.move_kind = Some(*kind),
             (_, Some(Change::Owner { from, to })) => {
@@ -200,14 +186,14 @@ pub fn derive<'a>(
                     _ => {}
                 }
                 log(index, ROLE_MOVING, to, &[name, from, to]);
-                role.owner = to;
             }
             (Some(Subject::Resource(resource)), Some(&Change::Resource { from, to, .. })) => {
+                let Some(owner) = node else { continue };
                 if role.all(|state| !state.is_pending()) {
                     role.pending_since = index;
                 }
                 if to.is_online_pending() && role.all(|state| state == Offline) {
-                    log(index, ROLE_COMING_ONLINE, role.owner, &[name]);
+                    log(index, ROLE_COMING_ONLINE, owner, &[name]);
                 }
                 role.resources.insert(resource, to);
 
@@ -216,15 +202,10 @@ pub fn derive<'a>(
                 if (from, to) == (Online, Offline) {
                     continue;
                 }
-                log(
-                    index,
-                    RESOURCE_TRANSITIONED,
-                    role.owner,
-                    &[resource, name, from.name(), to.name()],
-                );
+                log(index, RESOURCE_TRANSITIONED, owner, &[resource, name, from.name(), to.name()]);
 
                 if to == Online && role.all(|state| matches!(state, Online | Offline)) {
-                    log(index, ROLE_ONLINE, role.owner, &[name]);
+                    log(index, ROLE_ONLINE, owner, &[name]);
                 } else if to == Offline
                     && !from.is_online_pending()
                     && from.is_active()
@@ -232,14 +213,14 @@ pub fn derive<'a>(
                 {
                     // Only now is it clear that the whole role was going offline, so backdate that
                     // event.
-                    log(role.pending_since, ROLE_GOING_OFFLINE, role.owner, &[name]);
-                    log(index, ROLE_OFFLINE, role.owner, &[name]);
+                    log(role.pending_since, ROLE_GOING_OFFLINE, owner, &[name]);
+                    log(index, ROLE_OFFLINE, owner, &[name]);
                 }
             }
             _ => {}
         }
     }
 
-    derived.events.sort_by_key(|event| event.index);
-    derived
+    events.sort_by_key(|event| event.index);
+    events
 }

@@ -32,16 +32,20 @@ impl LogWriter {
             })
         };
 
+        let local_name = state.node_name(local);
+        let is_logged_here = notice.logged_by(&local_name).is_none_or(|node| node == local_name);
+        if !is_logged_here {
+            return;
+        }
+
         match (&notice.subject, notice.event) {
             (Some(Subject::Resource(name)), _) => {
                 let Some(resource) = state.find_resource(name) else { return };
-                let is_local =
-                    state.groups.get(&resource.group).is_some_and(|group| group.owner == local);
-                write_resource_lines(notice, resource, is_local, write);
+                write_resource_lines(notice, resource, write);
             }
             (Some(Subject::Group(name)), _) => {
                 let Some(group) = state.find_group(name) else { return };
-                write_group_lines(notice, group, state, local, write);
+                write_group_lines(notice, group, state, write);
             }
             (Some(Subject::Node(name)), Some(events::EVENT_NODE_DOWN)) => {
                 let Some(peer) = state.find_node(name).filter(|peer| peer.id != local) else {
@@ -72,15 +76,13 @@ impl LogWriter {
     }
 }
 
-/// Writes the lines for a resource that came online, failed, crashed or deadlocked. `is_local` is
-/// true if this node owns the resource's group.
-fn write_resource_lines(notice: &Notice, resource: &Resource, is_local: bool, write: Write<'_>) {
+/// Writes the lines for a resource that came online, failed, crashed or deadlocked.
+fn write_resource_lines(notice: &Notice, resource: &Resource, write: Write<'_>) {
     let name = &resource.config.name;
     match (&notice.change, notice.event) {
-        (Some(Change::Resource { to: ResourceState::Online, .. }), _) if is_local => {
+        (Some(Change::Resource { to: ResourceState::Online, .. }), _) => {
             write(Information, "RHS", format!("Resource {name} has come online."))
         }
-        // The group may have failed over in this very step, so every node writes these.
         (Some(Change::Resource { from, to: ResourceState::Failed, .. }), _) => {
             let cause = resource.last_cause.as_ref().map(Cause::detected);
             if from.is_online_pending() {
@@ -124,19 +126,13 @@ fn write_resource_lines(notice: &Notice, resource: &Resource, is_local: bool, wr
     }
 }
 
-fn write_group_lines(
-    notice: &Notice,
-    group: &Group,
-    state: &ClusterState,
-    local: NodeId,
-    write: Write<'_>,
-) {
+fn write_group_lines(notice: &Notice, group: &Group, state: &ClusterState, write: Write<'_>) {
     let name = &group.config.name;
     match (&notice.change, notice.event) {
-        (Some(Change::Owner { to, .. }), _) if *to == state.node_name(local) => {
+        (Some(Change::Owner { .. }), _) => {
             write(Information, "RCM", format!("Group move for {name} has completed."))
         }
-        (_, Some(events::RCM_GROUP_TERMINAL_FAILURE)) if group.owner == local => {
+        (_, Some(events::RCM_GROUP_TERMINAL_FAILURE)) => {
             // Windows also counts the failover that it refuses (KB 2833707).
             let count = group.failovers.len() + 1;
             let threshold = state.failover_threshold(group);
@@ -172,7 +168,7 @@ mod tests {
 
         let lines = RefCell::new(Vec::new());
         let write: Write<'_> = &|_, _, text| lines.borrow_mut().push(text);
-        write_group_lines(&notice, &group, &cluster.state, group.owner, write);
+        write_group_lines(&notice, &group, &cluster.state, write);
 
         let expected = "Not failing over group Web, failoverCount 3, failoverThresholdSetting \
             4294967295, computedFailoverThreshold 2";

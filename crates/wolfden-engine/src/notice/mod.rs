@@ -18,6 +18,10 @@ pub struct Notice {
     /// Its log position. A replicated notice has the same content and position on every node; a
     /// local one has no position.
     pub position: Option<NoticePosition>,
+    /// For a replicated notice that belongs to one node's event log, the name of that node. Events
+    /// of a role or a resource, and a resource's changes of state, belong to the owner at that
+    /// moment, and a completed move to the new owner. `None` if every node logs the notice, and for a local notice.
+    pub node: Option<String>,
     /// Cluster time for a replicated notice, the node's own time for a local one.
     pub at: Time,
     pub level: Level,
@@ -151,6 +155,7 @@ impl Notice {
     pub fn new(at: Time, level: Level, component: Component, message: String) -> Notice {
         Notice {
             position: None,
+            node: None,
             at,
             level,
             component,
@@ -215,17 +220,36 @@ impl Notice {
         Cow::Owned(self.event_text().unwrap_or_else(unknown))
     }
 
+    /// The node that logs this notice, which the node `emitter` has emitted. `None` if every node
+    /// does.
+    #[must_use]
+    pub fn logged_by<'a>(&'a self, emitter: &'a str) -> Option<&'a str> {
+        if self.position.is_some() { self.node.as_deref() } else { Some(emitter) }
+    }
+
+    /// Whether the engine itself raises the event with this ID. Other events come from resource
+    /// types, or from the code that starts a node.
+    #[must_use]
+    pub fn is_engine_event(id: u32) -> bool {
+        Message::find(id).is_some()
+    }
+
     /// Name and value of each insertion parameter.
     pub fn named_parameters(&self) -> impl Iterator<Item = (&'static str, &String)> {
         self.event.into_iter().flat_map(messages::parameter_names).zip(&self.parameters)
     }
 
-    /// Whether the parameters match the event. A mismatch is not fatal; the simulator checks for
-    /// it.
+    /// Whether the parameters match the event, and an event of a role or a resource has a node. A
+    /// mismatch is not fatal; the simulator checks for it.
     #[must_use]
     pub fn is_well_formed(&self) -> bool {
         let has_text = !self.message.is_empty() || self.event_text().is_some();
-        has_text && self.named_parameters().count() == self.parameters.len()
+        let needs_node = self.position.is_some()
+            && self.event.is_some()
+            && matches!(self.subject, Some(Subject::Group(_) | Subject::Resource(_)));
+        has_text
+            && self.named_parameters().count() == self.parameters.len()
+            && (self.node.is_some() || !needs_node)
     }
 
     fn event_text(&self) -> Option<String> {

@@ -52,9 +52,18 @@ impl Effects {
         self.add(Notice { subject, ..Notice::new(self.at, level, component, text.into()) })
     }
 
-    /// Raises an event of the message table.
+    /// Raises an event of the message table that every node logs.
     pub(super) fn log_event<const ID: u32>(&mut self, parameters: &[&str]) -> &mut Notice {
-        self.add(Notice::from_event::<ID>(self.at, parameters))
+        self.log_event_on::<ID>(None, parameters)
+    }
+
+    /// Raises an event of the message table for the log of one node: see [`Notice::node`].
+    pub(super) fn log_event_on<const ID: u32>(
+        &mut self,
+        node: Option<String>,
+        parameters: &[&str],
+    ) -> &mut Notice {
+        self.add(Notice { node, ..Notice::from_event::<ID>(self.at, parameters) })
     }
 
     fn add(&mut self, notice: Notice) -> &mut Notice {

@@ -516,26 +516,30 @@ impl ClusterState {
         match state {
             VolumeState::Paused if before != VolumeState::Unavailable && !self.owner_is_up(id) => {
                 let reason = "STATUS_CONNECTION_DISCONNECTED(c000020c)";
-                effects.log_event::<{ events::DCM_VOLUME_AUTO_PAUSE_AFTER_FAILURE }>(&[
-                    name, resource, reason, node,
-                ]);
+                effects.log_event_on::<{ events::DCM_VOLUME_AUTO_PAUSE_AFTER_FAILURE }>(
+                    Some(node.clone()),
+                    &[name, resource, reason, node],
+                );
             }
             VolumeState::Paused if before != VolumeState::Unavailable && has_disk_failed => {
                 let reason = "STATUS_NO_SUCH_DEVICE(c000000e)";
-                effects.log_event::<{ events::DCM_VOLUME_AUTO_PAUSE_AFTER_FAILURE }>(&[
-                    name, resource, reason, node,
-                ]);
+                effects.log_event_on::<{ events::DCM_VOLUME_AUTO_PAUSE_AFTER_FAILURE }>(
+                    Some(node.clone()),
+                    &[name, resource, reason, node],
+                );
             }
             VolumeState::BlockRedirected => {
-                effects.log_event::<{ events::DCM_VOLUME_NO_DIRECT_IO_DUE_TO_FAILURE }>(&[
-                    name, resource, node,
-                ]);
+                effects.log_event_on::<{ events::DCM_VOLUME_NO_DIRECT_IO_DUE_TO_FAILURE }>(
+                    Some(node.clone()),
+                    &[name, resource, node],
+                );
             }
             VolumeState::Unavailable if self.is_wanted(disk) && !disk.config.in_maintenance => {
                 // 1460 is ERROR_TIMEOUT.
-                effects.log_event::<{ events::DCM_VOLUME_NO_ACCESS }>(&[
-                    name, resource, "(1460)", node,
-                ]);
+                effects.log_event_on::<{ events::DCM_VOLUME_NO_ACCESS }>(
+                    Some(node.clone()),
+                    &[name, resource, "(1460)", node],
+                );
             }
             // An administrator has asked for the change, or the volume has recovered.
             VolumeState::Unavailable

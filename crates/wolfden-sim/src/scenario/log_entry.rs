@@ -40,8 +40,10 @@ pub struct NoticeEntry {
     pub component: String,
     /// The id of the event, if it is one.
     pub event: Option<u32>,
-    /// The reporting node; `None` for a replicated notice.
-    pub source: Option<String>,
+    /// The node that logged it; `None` if every node did.
+    pub node: Option<String>,
+    /// It comes from the replicated log, so every node knows it.
+    pub is_replicated: bool,
     pub subject: Option<Subject>,
     /// Its arbitration step, if any.
     pub step: Option<ArbitrationStep>,
@@ -56,7 +58,8 @@ impl NoticeEntry {
         NoticeEntry {
             component: notice.component.tag().to_owned(),
             event: notice.event,
-            source: notice.position.is_none().then(|| node.to_owned()),
+            node: notice.logged_by(node).map(str::to_owned),
+            is_replicated: notice.position.is_some(),
             subject: notice.subject.clone(),
             step: notice.step,
             change: notice.change.clone(),
@@ -64,30 +67,37 @@ impl NoticeEntry {
         }
     }
 
-    /// The node that the notice is about.
+    /// A line of text that is no notice of the cluster, such as a line of a resource's log.
     #[must_use]
-    pub fn subject_node(&self) -> Option<&str> {
-        if let Some(Subject::Node(name)) = &self.subject { Some(name) } else { None }
+    pub fn plain(component: &str, node: Option<String>, text: String) -> NoticeEntry {
+        NoticeEntry {
+            component: component.to_owned(),
+            event: None,
+            node,
+            is_replicated: false,
+            subject: None,
+            step: None,
+            change: None,
+            text,
+        }
     }
 
-    /// Is the notice from or about this node?
+    /// Whether `at NODE` selects this notice. One that every node logs counts for the node that it
+    /// is about or, if it is about no node, for all of them.
     #[must_use]
     pub fn is_at(&self, node: &str) -> bool {
-        self.node() == Some(node)
+        match (&self.node, &self.subject) {
+            (Some(name), _) | (None, Some(Subject::Node(name))) => name == node,
+            (None, _) => self.event.is_some(),
+        }
     }
 
-    /// The node where the logged event happened, if there is one.
-    #[must_use]
-    pub fn node(&self) -> Option<&str> {
-        self.source.as_deref().or(self.subject_node())
-    }
-
-    /// The text, prefixed by the reporting node, if any.
+    /// The text, prefixed by the node if only that node knows it.
     #[must_use]
     pub fn message(&self) -> String {
-        match &self.source {
-            Some(node) => format!("{node}: {}", self.text),
-            None => self.text.clone(),
+        match &self.node {
+            Some(node) if !self.is_replicated => format!("{node}: {}", self.text),
+            Some(_) | None => self.text.clone(),
         }
     }
 }

@@ -104,7 +104,6 @@ pub enum SplitBrainMismatch {
 }
 
 fn entry(group: &str, text: String) -> NoticeEntry {
-    let component = COMPONENT.to_owned();
     let subject = Some(Subject::Group(group.to_owned()));
-    NoticeEntry { component, event: None, source: None, subject, step: None, change: None, text }
+    NoticeEntry { subject, ..NoticeEntry::plain(COMPONENT, None, text) }
 }

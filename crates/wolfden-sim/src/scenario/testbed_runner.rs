@@ -43,16 +43,7 @@ impl TestbedRunner {
                 }
                 Some(_) | None => format!("n{} {}", line.node, line.text),
             };
-            let component = "RES".to_owned();
-            let notice = NoticeEntry {
-                component,
-                event: None,
-                source: None,
-                subject: None,
-                step: None,
-                change: None,
-                text,
-            };
+            let notice = NoticeEntry::plain("RES", None, text);
             self.entries.push(Entry {
                 at_ms: line.at_ms,
                 kind: EntryKind::Notice(notice),

@@ -7,7 +7,7 @@
 use clusreg::VecSet;
 use wolfden_api::{DIGEST_BASIS, Level, RequestError, Time, digest, names};
 use wolfden_engine::{ArbitrationStep, Notice, NoticePosition};
-use wolfden_view::operational_log::{self, CurrentResource};
+use wolfden_view::operational_log::{self, CurrentResource, Source};
 
 use super::log_entry::{Entry, EntryKind, NoticeEntry};
 use super::script::Condition;
@@ -47,7 +47,7 @@ impl Transcript {
         self.last_activity.at
     }
 
-    /// How often an event was reported since the start, optionally by or about one node.
+    /// How often an event was reported since the start, optionally at one node.
     #[must_use]
     pub fn count_events(&self, event: u32, at: Option<&str>) -> usize {
         self.notices()
@@ -86,11 +86,12 @@ impl Transcript {
         at: Option<&str>,
         resources: &[CurrentResource],
     ) -> usize {
-        let notices: Vec<_> = self
-            .notices()
-            .map(|notice| (notice.subject.as_ref(), notice.change.as_ref()))
-            .collect();
-        let events = operational_log::derive(resources, &notices).events;
+        let sources = self.notices().map(|notice| Source {
+            subject: notice.subject.as_ref(),
+            change: notice.change.as_ref(),
+            node: notice.node.as_deref(),
+        });
+        let events = operational_log::derive(resources, &sources.collect::<Vec<_>>());
         events
             .iter()
             .filter(|found| {

@@ -92,7 +92,6 @@ impl ScenarioCluster {
                 is_online: view.state == ResourceState::Online,
                 name: view.name,
                 role: view.owner_group,
-                owner: view.owner_node,
             });
         let resources: Vec<_> = resources.collect();
         Ok(self

@@ -99,11 +99,8 @@ impl NoticeListener {
         let record = NoticeEntry {
             component: notice.component,
             event: notice.event_id,
-            source: if position.is_some() {
-                None
-            } else {
-                notice.node.or_else(|| Some(node.to_owned()))
-            },
+            node: notice.node,
+            is_replicated: position.is_some(),
             subject: notice.subject.map(Subject::from),
             step: notice.step,
             change: notice.change.and_then(operational_change),

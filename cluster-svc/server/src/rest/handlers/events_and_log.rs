@@ -11,7 +11,7 @@ use serde::Deserialize;
 use wolfden_api::codes::win32;
 use wolfden_api::names::same;
 use wolfden_api::{Level, Refusal};
-use wolfden_view::operational_log::{self, CurrentResource};
+use wolfden_view::operational_log::{self, CurrentResource, Source};
 use wolfden_view::{Cursor, NoticeView, ParameterView, ViewContext, lookup, parse_level};
 
 use crate::http::error::ApiResult;
@@ -136,8 +136,7 @@ pub(in crate::rest) async fn events(
 /// The entries of a Windows event log for `notices[first..]`. Earlier notices only provide context.
 ///
 /// The Operational log has the notices whose ids are in `ENGINE_EVENTS`, and events derived from
-/// state changes. The System log has all other notices with an event id. As on Windows, an event of
-/// a role or resource belongs to the node that owned it.
+/// state changes. The System log has all other notices with an event id.
 fn event_log(
     log: EventLog,
     notices: &[NumberedNotice],
@@ -145,14 +144,15 @@ fn event_log(
     resources: &[CurrentResource],
     node: &str,
 ) -> Vec<NoticeView> {
-    let changes: Vec<_> = notices
-        .iter()
-        .map(|(_, notice)| (notice.subject.as_ref(), notice.change.as_ref()))
-        .collect();
-    let derived = operational_log::derive(resources, &changes);
+    let sources = notices.iter().map(|(_, notice)| Source {
+        subject: notice.subject.as_ref(),
+        change: notice.change.as_ref(),
+        node: notice.logged_by(node),
+    });
+    let derived = operational_log::derive(resources, &sources.collect::<Vec<_>>());
     let is_operational = log == EventLog::Operational;
     let mut derived_events =
-        derived.events.iter().filter(|event| is_operational && event.index >= first).peekable();
+        derived.iter().filter(|event| is_operational && event.index >= first).peekable();
 
     let mut views = Vec::new();
     for (index, (_, notice)) in notices.iter().enumerate().skip(first) {
@@ -160,9 +160,7 @@ fn event_log(
             .event
             .is_some_and(|id| operational_log::ENGINE_EVENTS.contains(&id) == is_operational);
         if is_in_log {
-            let view = NoticeView::new(notice, node);
-            let owner = derived.owners.get(&index).map(|owner| (*owner).to_owned());
-            views.push(NoticeView { node: view.node.or(owner), ..view });
+            views.push(NoticeView::new(notice, node));
         }
 
         while let Some(event) = derived_events.next_if(|event| event.index == index) {

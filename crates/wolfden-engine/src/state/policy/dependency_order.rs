@@ -421,8 +421,9 @@ impl ClusterState {
         .concat();
         let group = resource.group;
         effects.touch(group);
-        let change = Some(Change::Resource { resource: id, from: before, to: state });
-        effects.log_resource(Level::Information, &resource.config.name, text).change = change;
+        let notice = effects.log_resource(Level::Information, &resource.config.name, text);
+        notice.change = Some(Change::Resource { resource: id, from: before, to: state });
+        notice.node = self.owner_name(group);
 
         if state == ResourceState::Online {
             self.touch_dependents(Some(group), effects);

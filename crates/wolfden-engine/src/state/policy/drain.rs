@@ -241,7 +241,8 @@ impl ClusterState {
         effects: &mut Effects,
     ) {
         let Some(name) = self.groups.get(&group).map(|group| &group.config.name) else { return };
-        effects.log_event::<RCM_DRAIN_MOVE_FAILED>(&[name, reason]).reasons = reasons;
+        let owner = self.owner_name(group);
+        effects.log_event_on::<RCM_DRAIN_MOVE_FAILED>(owner, &[name, reason]).reasons = reasons;
     }
 
     /// Handles a resource's response to the drain check.

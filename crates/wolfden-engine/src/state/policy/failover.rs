@@ -232,7 +232,10 @@ impl ClusterState {
                     reasons.push(reason);
                 }
             }
-            effects.log_event::<RCM_EVENT_EXITED_QUEUING>(&[&name, &to_name]).reasons = reasons;
+            let owner_name = self.owner_name(id);
+            effects
+                .log_event_on::<RCM_EVENT_EXITED_QUEUING>(owner_name, &[&name, &to_name])
+                .reasons = reasons;
             effects.touch(id);
             self.update_drain_status(owner, effects);
         }
@@ -282,6 +285,7 @@ impl ClusterState {
         );
         let notice = effects.log_group(level, &name, text);
         notice.reasons = reasons;
+        notice.node = Some(to_name.clone());
         notice.change = Some(Change::Owner { from: from_name, to: to_name });
 
         let resources: Vec<Guid> = self.resources_of(id).map(|r| r.id).collect();
@@ -394,5 +398,10 @@ impl ClusterState {
     #[must_use]
     pub fn node_name(&self, id: NodeId) -> String {
         self.nodes.get(&id).map_or_else(|| format!("node {id}"), |n| n.config.name.clone())
+    }
+
+    /// The name of a group's owner; `None` if there is no such group.
+    pub(in crate::state) fn owner_name(&self, group: Guid) -> Option<String> {
+        self.groups.get(&group).map(|group| self.node_name(group.owner))
     }
 }

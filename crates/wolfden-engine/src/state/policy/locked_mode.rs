@@ -155,11 +155,10 @@ impl ClusterState {
             .get(&locked.group)
             .map(|group| group.config.name.clone())
             .unwrap_or_default();
-        effects.log_event::<RCM_RESOURCE_ONLINE_BLOCKED_BY_LOCKED_MODE>(&[
-            &name,
-            &role,
-            &locked.config.type_name,
-        ]);
+        effects.log_event_on::<RCM_RESOURCE_ONLINE_BLOCKED_BY_LOCKED_MODE>(
+            self.owner_name(locked.group),
+            &[&name, &role, &locked.config.type_name],
+        );
 
         let text = format!(
             "Resource '{name}' is locked by its library. Wait until the lock is released, or \

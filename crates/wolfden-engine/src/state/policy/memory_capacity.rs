@@ -170,8 +170,10 @@ impl ClusterState {
                 continue;
             };
             if self.capacity.preempted.insert(victim, id).is_none() {
-                effects.log_event::<RCM_GROUP_PREEMPTED>(&[&name, &victim_name]).reasons =
-                    vec!["the node has too little memory for both".to_owned()];
+                let owner = self.owner_name(victim);
+                effects
+                    .log_event_on::<RCM_GROUP_PREEMPTED>(owner, &[&name, &victim_name])
+                    .reasons = vec!["the node has too little memory for both".to_owned()];
             }
             effects.touch(victim);
         }

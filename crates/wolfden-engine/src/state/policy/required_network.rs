@@ -207,11 +207,14 @@ impl ClusterState {
 
         if let Some(reason) = self.unmatched_network_reason(resource) {
             let AddressSettings { network, address, .. } = self.address_settings(resource)?;
-            effects.log_event::<RES_IPADDR_INVALID_NETWORK>(&[
-                &resource.config.name,
-                &network.unwrap_or_default(),
-                &address.unwrap_or_default(),
-            ]);
+            effects.log_event_on::<RES_IPADDR_INVALID_NETWORK>(
+                self.owner_name(resource.group),
+                &[
+                    &resource.config.name,
+                    &network.unwrap_or_default(),
+                    &address.unwrap_or_default(),
+                ],
+            );
             return Some(invalid_network(reason));
         }
 
@@ -221,8 +224,10 @@ impl ClusterState {
             return self.network_failure(id);
         };
 
-        effects
-            .log_event::<RES_IPADDR_INVALID_NETWORK_ROLE>(&[&resource.config.name, &closed.name]);
+        effects.log_event_on::<RES_IPADDR_INVALID_NETWORK_ROLE>(
+            self.owner_name(resource.group),
+            &[&resource.config.name, &closed.name],
+        );
         Some(invalid_network(format!(
             "network '{}' admits no clients; set its Role to 3",
             closed.name

@@ -87,6 +87,7 @@ impl ClusterState {
         let Some(resource) = self.resources.get(&id) else { return };
         let name = &resource.config.name;
         let error = cause.to_string();
+        let owner = self.owner_name(resource.group);
 
         if let Cause::Explained { event: Some(event), .. } = cause
             && let Some(parameters) = event_parameters(event, name)
@@ -96,19 +97,17 @@ impl ClusterState {
             // this failure is committed.
             let is_logged = event.id == RES_DISK_RESERVATION_LOST && self.is_quorum_resource(id);
             if !is_logged {
+                notice.node.clone_from(&owner);
                 notice.event = Some(event.id);
                 notice.parameters = parameters;
             }
         }
 
         let code = cause.code().map(|code| code.to_string()).unwrap_or_default();
-        effects.log_event::<RCM_RESOURCE_FAILURE>(&[
-            name,
-            group_name,
-            &resource.config.type_name,
-            &error,
-            &code,
-        ]);
+        effects.log_event_on::<RCM_RESOURCE_FAILURE>(
+            owner,
+            &[name, group_name, &resource.config.type_name, &error, &code],
+        );
     }
 
     /// Applies the restart policy to a resource that has failed and been terminated.
@@ -203,13 +202,14 @@ impl ClusterState {
             return;
         }
 
+        let owner = self.owner_name(group_id);
         let mut refused_failover = None;
         if action == RESTART_NOTIFY && ruled_out != Some(RuledOut::AllNodes) {
             let reasons = vec![count_text.clone(), no_restart_reason.clone()];
             match self.try_failover(group_id, MoveKind::Failure, reasons, effects) {
                 FailoverResult::Moving => {
                     if self.quorum.witness.as_ref().is_some_and(|witness| witness.resource == id) {
-                        effects.log_event::<SERVICE_WITNESS_FAILOVER_ATTEMPT>(&[&name]);
+                        effects.log_event_on::<SERVICE_WITNESS_FAILOVER_ATTEMPT>(owner, &[&name]);
                     }
                     return;
                 }
@@ -221,10 +221,12 @@ impl ClusterState {
         if action != RESTART_NOTIFY {
             reasons.push(format!("RestartAction is {action}, so the group does not fail over"));
         }
-        effects.log_event::<RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE>(&[&group_name]).reasons =
-            reasons;
+        effects
+            .log_event_on::<RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE>(owner.clone(), &[&group_name])
+            .reasons = reasons;
         if let Some(reasons) = refused_failover {
-            effects.log_event::<RCM_GROUP_TERMINAL_FAILURE>(&[&group_name]).reasons = reasons;
+            effects.log_event_on::<RCM_GROUP_TERMINAL_FAILURE>(owner, &[&group_name]).reasons =
+                reasons;
         }
         self.schedule_retry(id, effects);
     }
@@ -250,8 +252,10 @@ impl ClusterState {
 
         let name = resource.config.name.clone();
         let group_name = group.config.name.clone();
+        let owner = self.owner_name(group.id);
+        let code_text = code.to_string();
         effects
-            .log_event::<RCM_RESOURCE_EMBEDDED_FAILURE>(&[&name, &group_name, &code.to_string()])
+            .log_event_on::<RCM_RESOURCE_EMBEDDED_FAILURE>(owner, &[&name, &group_name, &code_text])
             .reasons = vec![format!("EmbeddedFailureAction is {action}")];
 
         if action == EMBEDDED_LOG_ONLY {
