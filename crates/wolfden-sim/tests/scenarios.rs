@@ -199,7 +199,7 @@ fn parse_errors_give_line_column_and_syntax() {
         (
             14,
             "until Web is Onlien",
-            &["'Onlien' is not a group or resource state (known: Online, Offline"],
+            &["'Onlien' is not a group state (known: Online, Offline"],
         ),
         (11, "expect n1 Online", &["'Online' is not a node state (known: Up, Down"]),
         (16, "expect refused 5071 move Web", &["an error code and a colon, such as '5071:'"]),
@@ -524,4 +524,27 @@ fn event_that_every_node_logs_is_counted_at_each() {
     let script =
         "nodes 2 networks 2\nbegin\ncut network 2\nuntil event 1130\nexpect no event 1130 at n1";
     assert_failures(script, &[(5, "event 1130 was logged at")]);
+}
+
+#[test]
+fn expectation_that_could_never_fail_is_refused() {
+    let script =
+        |line| format!("nodes 2\ngroup Web on n1\nresource App in Web\ngroup Empty on n1\nbegin\n{line}");
+    for (line, problem) in [
+        ("expect no event 9999", "there is no event 9999"),
+        ("expect not event 9999", "there is no event 9999"),
+        ("expect event 9999 0 times", "there is no event 9999"),
+        ("expect not App PartialOnline", "not a resource state"),
+        ("expect not Web OnlinePending", "not a group state"),
+    ] {
+        assert_parse_error(&script(line), 6, &[problem]);
+    }
+    for (line, problem) in [
+        ("expect no event 1039", "never log event 1039"),
+        ("expect event 1039 0 times", "never log event 1039"),
+        ("expect not outage of Empty above 1s", "outages are measured"),
+        ("expect not n1 sees Web Paused", "not a shared volume"),
+    ] {
+        assert_failures(&script(line), &[(6, problem)]);
+    }
 }

@@ -212,6 +212,15 @@ impl Folder {
     }
 }
 
+/// The events that [`Device::explain`] can attach.
+pub(crate) const DEVICE_EVENTS: [u32; 5] = [
+    events::RES_CLOUD_WITNESS_CANT_COMMUNICATE_TO_AZURE,
+    events::RES_FSW_ALIVEFAILURE,
+    events::RES_FSW_ARBITRATEFAILURE,
+    events::RES_DISK_RESERVATION_LOST,
+    events::RES_DISK_MISSING,
+];
+
 impl Device {
     /// Attaches the event that the built-in resource type would log for a failed Online or a lost
     /// device.

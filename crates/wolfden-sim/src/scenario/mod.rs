@@ -45,7 +45,7 @@ pub use parse::{
     parse, parse_line, parse_steps, parse_with, syntax_lines,
 };
 pub use runner::{Runner, run_script};
-pub use sim_runner::error::{Mismatch, SimError, describe_votes, describe_witness};
+pub use sim_runner::error::{Mismatch, SimError};
 pub use sim_runner::{CapturedNotice, SimRunner};
 pub use tokens::{parse_duration, quote_name, split_words, strip_comment};
 pub use transcript::Transcript;

@@ -24,7 +24,7 @@ use wolfden_view::wait::{VOTES_TIMEOUT, Wait};
 
 use super::RunHistory;
 use super::log_entry::{Entry, NoticeEntry};
-use super::sim_runner::error::{Mismatch, SimError};
+use super::sim_runner::error::SimError;
 use super::transcript::Transcript;
 
 use super::parse::Names;
@@ -251,8 +251,7 @@ impl Runner for SimRunner {
             Ok(()) => {
                 Err(SimError::UnexpectedlyMet(self.transcript.describe_unexpected(condition)))
             }
-            // The simulator cannot check files, so the condition is unknown rather than false.
-            Err(unknown @ Mismatch::NoFiles) => Err(unknown.into()),
+            Err(mismatch) if mismatch.is_undecided() => Err(mismatch.into()),
             Err(_) => Ok(()),
         }
     }

@@ -102,6 +102,11 @@ pub(super) enum SyntaxError {
         "'{device}' is a quorum device; cut its storage paths instead of setting its behaviour"
     )]
     BehaviourOfDevice { device: String },
+    #[error(
+        "there is no event {id}, so this expectation could never fail; docs/reference/events.md \
+         lists the events"
+    )]
+    NoSuchEvent { id: u32 },
     /// An error in the arguments of a verb, with the verb's syntax.
     #[error("{error}. Write: {syntax}")]
     Usage { error: Box<SyntaxError>, syntax: &'static str },

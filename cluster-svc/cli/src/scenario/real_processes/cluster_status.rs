@@ -7,6 +7,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 use futures_util::future::join_all;
 use wolfden_api::Time;
 use wolfden_client::rest::Client;
+use wolfden_sim::scenario::Mismatch;
 use wolfden_view::wait::{Goal, QuietPeriod, Wait};
 use wolfden_view::{ClusterView, GroupView, NodeView, QuorumView, ResourceView};
 
@@ -68,7 +69,7 @@ impl ScenarioCluster {
     /// Fetches the cluster's objects from a node that has quorum.
     pub(super) async fn fetch_objects(&self) -> Result<ClusterObjects> {
         let status = self.fetch_status().await?;
-        let node = status.quorate_node().context("no node has quorum, so the state is unknown")?;
+        let node = status.quorate_node().ok_or(Mismatch::NoQuorum)?;
         ClusterObjects::fetch(node).await.context("the node that has quorum is not responding")
     }
 
@@ -109,7 +110,9 @@ impl LabStatus {
     /// The client of the most up-to-date node with quorum.
     pub(super) fn quorate_node(&self) -> Option<&Client> {
         let quorate = self.responses.iter().filter(|response| response.cluster.quorate);
-        quorate.max_by_key(|response| response.cluster.applied).map(|response| &response.client)
+        quorate
+            .max_by_key(|response| (response.cluster.lineage_number, response.cluster.applied))
+            .map(|response| &response.client)
     }
 
     /// The client of a node with quorum, or else of any node that responded.

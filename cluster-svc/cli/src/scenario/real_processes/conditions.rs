@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail, ensure};
+use anyhow::{Result, anyhow, bail};
 use stand_in::behaviour;
 use wolfden_engine::state::InterfaceState;
+use wolfden_sim::scenario::Mismatch;
 use wolfden_sim::scenario::script::Condition;
-use wolfden_sim::scenario::{Mismatch, describe_votes, describe_witness};
 use wolfden_view::ChangeView;
 use wolfden_view::QuorumView;
 use wolfden_view::operational_log::{self, CurrentResource};
@@ -60,16 +60,18 @@ impl ScenarioCluster {
         }
 
         let started = self.lab_time();
-        while self.check_condition(condition).await.is_ok() {
-            if is_event || self.lab_time() - started >= tolerance {
-                bail!(
+        loop {
+            let is_overdue = self.lab_time() - started >= tolerance;
+            match self.check_condition(condition).await {
+                Err(error) if is_false(&error) => return Ok(()),
+                Err(error) if is_overdue => return Err(error),
+                Ok(()) if is_event || is_overdue => bail!(
                     self.listener
                         .with_transcript(|transcript| transcript.describe_unexpected(condition))
-                );
+                ),
+                Ok(()) | Err(_) => tokio::time::sleep(POLL_INTERVAL).await,
             }
-            tokio::time::sleep(POLL_INTERVAL).await;
         }
-        Ok(())
     }
 
     /// The invariants of arbitration whose violation the lab has reported.
@@ -87,22 +89,21 @@ impl ScenarioCluster {
             return Ok(self.listener.with_transcript(|transcript| transcript.count_events(id, at)));
         }
 
-        let resources =
-            self.fetch_objects().await?.resources.into_iter().map(|view| CurrentResource {
-                is_online: view.state == ResourceState::Online,
-                name: view.name,
-                role: view.owner_group,
-            });
+        let status = self.fetch_status().await?;
+        let client = status.preferred_node().ok_or(Mismatch::NoOperationalLog { id })?;
+        let resources = client.resources().await?.into_iter().map(|view| CurrentResource {
+            is_online: view.state == ResourceState::Online,
+            name: view.name,
+            role: view.owner_group,
+        });
         let resources: Vec<_> = resources.collect();
         Ok(self
             .listener
             .with_transcript(|transcript| transcript.count_operational_events(id, at, &resources)))
     }
 
-    /// Checks the condition once. `Err` describes the actual state.
+    /// Checks the condition once. The error is a [`Mismatch`], unless a query has failed.
     async fn check_condition(&self, condition: &Condition) -> Result<()> {
-        let ensure =
-            |holds: bool, actual: String| if holds { Ok(()) } else { Err(anyhow!(actual)) };
         match condition {
             Condition::Settled => self.check_settled().await,
             // A command has waited by itself, as it does in a shell.
@@ -112,16 +113,14 @@ impl ScenarioCluster {
             },
             Condition::Event { id, at, times } => {
                 let count = self.count_events(*id, at.as_deref()).await?;
-                ensure(
-                    times.map_or(count > 0, |times| count == times),
-                    format!("event {id} was logged {count} time(s)"),
-                )
+                let holds = times.map_or(count > 0, |times| count == times);
+                require(holds, Mismatch::EventCount { id: *id, count })
             }
             Condition::Step { step, at } => {
                 let count = self
                     .listener
                     .with_transcript(|transcript| transcript.count_steps(*step, at.as_deref()));
-                ensure(count > 0, format!("there was no step {}", step.as_str()))
+                require(count > 0, Mismatch::NoArbitrationStep(*step))
             }
             Condition::Runs { node, resource } => {
                 let running = self.running_on(node)?;
@@ -129,14 +128,12 @@ impl ScenarioCluster {
                     Some(wanted) => running.contains(wanted),
                     None => running.is_empty(),
                 };
-                let list =
-                    if running.is_empty() { "nothing".to_owned() } else { running.join(", ") };
-                ensure(holds, format!("{node} runs {list}"))
+                require(holds, Mismatch::Running { node: node.clone(), resources: running })
             }
-            Condition::Node { node, state } => {
+            Condition::Node { node, state: expected } => {
                 let view = self.fetch_objects().await?;
-                let current = view.node(node).context("it was evicted")?;
-                ensure(current.state.to_string() == *state, format!("{node} is {}", current.state))
+                let state = view.node(node).ok_or(Mismatch::NodeEvicted)?.state.to_string();
+                require(state == *expected, Mismatch::NodeState { node: node.clone(), state })
             }
             Condition::State { name, state, on } => {
                 check_state(&self.fetch_objects().await?, name, state, on.as_deref())
@@ -148,71 +145,63 @@ impl ScenarioCluster {
                 // The script may list the voters in any order.
                 let mut wanted = nodes.clone();
                 wanted.sort_by_key(|name| current.iter().position(|p| p == name));
-                ensure(
-                    current == wanted && has_witness == *witness,
-                    describe_votes(&current, has_witness),
-                )
+                let holds = current == wanted && has_witness == *witness;
+                require(holds, Mismatch::Votes { nodes: current, witness: has_witness })
             }
             Condition::Witness { on } => {
-                let view = self.fetch_objects().await?;
-                let host = witness_host(&view.quorum);
-                ensure(host == *on, describe_witness(host.as_deref()))
+                let host = witness_host(&self.fetch_objects().await?.quorum);
+                require(host == *on, Mismatch::WitnessHost { host })
             }
-            Condition::Quorum { node, has_quorum: expects_quorum } => {
-                let quorate = self.fetch_status().await?.is_quorate(node);
-                let description = if quorate { "has quorum" } else { "has no quorum" };
-                ensure(quorate == *expects_quorum, format!("{node} {description}"))
+            Condition::Quorum { node, has_quorum: expected } => {
+                let node = node.clone();
+                match self.fetch_status().await?.is_quorate(&node) {
+                    true => require(*expected, Mismatch::NodeHasQuorum { node }),
+                    false => require(!expected, Mismatch::NodeLacksQuorum { node }),
+                }
             }
-            Condition::Network { network, node, state } => {
-                let actual = self.fetch_network_state(network, node.as_deref()).await?;
-                ensure(actual == *state, format!("it is {actual}"))
+            Condition::Network { network, node, state: expected } => {
+                let state = self.fetch_network_state(network, node.as_deref()).await?;
+                require(state == expected, Mismatch::NetworkState { state })
             }
             Condition::Broken { invariant } => {
                 let invariants = self.broken_invariants().await?;
-                ensure(invariants.contains(invariant), Mismatch::Broken { invariants }.to_string())
+                require(invariants.contains(invariant), Mismatch::Broken { invariants })
             }
-            Condition::Volume { node, volume, state } => {
-                let volumes = self
-                    .client
-                    .lab()?
-                    .resources()
-                    .await?
-                    .into_iter()
-                    .filter_map(|resource| resource.shared_volume);
-                let found = volumes
-                    .filter(|view| view.name == *volume)
-                    .flat_map(|view| view.nodes)
-                    .find(|view| view.node == *node);
-                let actual = found.context("it is not a shared volume")?.state.name();
-                ensure(actual == state, format!("it is {actual}"))
+            Condition::Volume { node, volume, state: expected } => {
+                let resources = self.fetch_objects().await?.resources;
+                let mut volumes = resources.into_iter().filter_map(|view| view.shared_volume);
+                let volume = volumes
+                    .find(|view| view.name == *volume)
+                    .ok_or_else(|| Mismatch::NotAVolume { name: volume.clone() })?;
+                let access = volume.nodes.iter().find(|view| view.node == *node);
+                let state = access.ok_or(Mismatch::NodeEvicted)?.state.name();
+                require(state == expected, Mismatch::VolumeState(state))
             }
             Condition::File { .. } => bail!(super::unsupported_steps::NO_FILES),
             Condition::Outage { .. } => bail!(NO_OUTAGES),
             Condition::SplitBrain { group, length } => {
                 let now = self.clock.now();
-                Ok(self.listener.with_transcript(|log| {
-                    log.split_brain().check(now, group.as_deref(), *length)
-                })?)
+                let result = self
+                    .listener
+                    .with_transcript(|log| log.split_brain().check(now, group.as_deref(), *length));
+                Ok(result.map_err(Mismatch::from)?)
             }
-            Condition::Write(wanted) => match self.last_write {
-                Some(outcome) => {
-                    ensure(outcome.matches(*wanted), format!("the last write was {outcome}"))
-                }
-                None => Err(anyhow!("nothing has been written yet; use 'write at NODE' first")),
-            },
+            Condition::Write(wanted) => {
+                let outcome = self.last_write.ok_or(Mismatch::NoWrite)?;
+                require(outcome.matches(*wanted), Mismatch::LastWrite(outcome))
+            }
         }
     }
 
     /// The state of a network, or of a node's interface on it.
-    async fn fetch_network_state(&self, network: &str, node: Option<&str>) -> Result<String> {
+    async fn fetch_network_state(&self, network: &str, node: Option<&str>) -> Result<&'static str> {
         let status = self.fetch_status().await?;
-        let client =
-            status.quorate_node().context("no node has quorum, so the state is unknown")?;
+        let client = status.quorate_node().ok_or(Mismatch::NoQuorum)?;
         let Some(node) = node else {
             let found = client.networks().await?.into_iter().find(|view| view.name == network);
-            return found
-                .map(|view| view.state.as_str().to_owned())
-                .with_context(|| format!("there is no network '{network}'"));
+            let view =
+                found.ok_or_else(|| Mismatch::NetworkDeleted { name: network.to_owned() })?;
+            return Ok(view.state.as_str());
         };
 
         let found = client
@@ -220,7 +209,7 @@ impl ScenarioCluster {
             .await?
             .into_iter()
             .find(|view| view.network == network && view.node == node);
-        Ok(found.map_or(InterfaceState::Unavailable, |view| view.state).as_str().to_owned())
+        Ok(found.map_or(InterfaceState::Unavailable, |view| view.state).as_str())
     }
 
     /// The resources that run on a node, judged by the lock that a stand-in resource holds while
@@ -273,10 +262,21 @@ fn check_state(view: &ClusterObjects, name: &str, expected: &str, on: Option<&st
         .find(|r| r.name == name)
         .map(|r| (r.state.to_string(), &r.owner_node));
 
-    let (state, owner) =
-        group.or(resource).with_context(|| format!("'{name}' no longer exists"))?;
-    ensure!(state == expected && on.is_none_or(|on| on == owner), "{name} is {state} on {owner}");
-    Ok(())
+    let name = name.to_owned();
+    let Some((state, owner)) = group.or(resource) else {
+        return Err(Mismatch::ObjectDeleted { name }.into());
+    };
+    let holds = state == expected && on.is_none_or(|on| on == owner);
+    require(holds, Mismatch::ObjectState { name, state, owner: owner.clone() })
+}
+
+fn require(holds: bool, otherwise: Mismatch) -> Result<()> {
+    if holds { Ok(()) } else { Err(otherwise.into()) }
+}
+
+/// Whether this error shows that a condition is false. A failed query shows nothing.
+fn is_false(error: &anyhow::Error) -> bool {
+    error.downcast_ref::<Mismatch>().is_some_and(|mismatch| !mismatch.is_undecided())
 }
 
 /// The nodes whose vote is counted.

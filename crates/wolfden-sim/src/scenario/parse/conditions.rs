@@ -2,17 +2,21 @@
 
 use std::cmp::Ordering;
 
+use wolfden_api::codes::events;
 use wolfden_engine::ArbitrationStep;
 use wolfden_engine::state::properties::Timing;
+use wolfden_view::operational_log;
 
 use super::super::script::{Condition, Moment, StepKind, WriteOutcome};
 use super::super::syntax_error::SyntaxError;
 use super::super::tokens::{SymbolTable, Tokens, parse_time_of_day};
 use super::{DEFAULT_UNTIL_TIMEOUT, ParseResult, REAL_UNTIL_TIMEOUT, actions, sites};
 
-/// States of groups and resources, as clients see them.
-const STATES: [&str; 7] =
-    ["Online", "Offline", "Failed", "PartialOnline", "Pending", "OnlinePending", "OfflinePending"];
+/// States of groups, as clients see them.
+const GROUP_STATES: [&str; 5] = ["Online", "Offline", "Failed", "PartialOnline", "Pending"];
+/// States of resources, as clients see them.
+const RESOURCE_STATES: [&str; 5] =
+    ["Online", "Offline", "Failed", "OnlinePending", "OfflinePending"];
 /// States of nodes, as clients see them.
 const NODE_STATES: [&str; 4] = ["Up", "Down", "Paused", "Joining"];
 /// States of networks, as clients see them.
@@ -85,7 +89,7 @@ pub(super) fn parse_expect(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pa
             tokens.expect_keyword("event")?;
             parse_event(tokens, symbols, false)?
         };
-        return Ok(StepKind::ExpectNot(condition));
+        return expectation(condition, true);
     }
 
     let is_negated = tokens.accept("not");
@@ -102,6 +106,18 @@ pub(super) fn parse_expect(tokens: &mut Tokens, symbols: &mut SymbolTable) -> Pa
     } else {
         parse_object_condition(tokens, symbols, false)?
     };
+    expectation(condition, is_negated)
+}
+
+/// Refuses to expect the absence of an event that does not exist, which is usually a typing error.
+fn expectation(condition: Condition, is_negated: bool) -> ParseResult {
+    if let Condition::Event { id, times, .. } = condition
+        && is_negated != (times == Some(0))
+        && events::find(id).is_none()
+        && !operational_log::is_derived(id)
+    {
+        return Err(SyntaxError::NoSuchEvent { id });
+    }
     Ok(if is_negated { StepKind::ExpectNot(condition) } else { StepKind::Expect(condition) })
 }
 
@@ -255,7 +271,11 @@ fn parse_object_condition(
         return Ok(Condition::Node { node: name, state });
     }
 
-    let state = tokens.one_of("a group or resource state", &STATES)?;
+    let state = if symbols.groups.contains(&name) {
+        tokens.one_of("a group state", &GROUP_STATES)?
+    } else {
+        tokens.one_of("a resource state", &RESOURCE_STATES)?
+    };
     let on = if tokens.accept("on") { Some(tokens.node(symbols)?) } else { None };
     Ok(Condition::State { name, state, on })
 }

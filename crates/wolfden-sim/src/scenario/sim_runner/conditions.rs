@@ -1,11 +1,13 @@
 //! Evaluates scenario conditions against the simulated world.
 
 use wolfden_api::{Guid, NodeId};
+use wolfden_engine::Notice;
 use wolfden_engine::state::{ClusterState, NodeState};
 use wolfden_view::operational_log::{self, CurrentResource};
 
 use super::SimRunner;
 use super::error::Mismatch;
+use crate::quorum_device::DEVICE_EVENTS;
 use crate::scenario::script::Condition;
 use crate::world::World;
 
@@ -35,13 +37,7 @@ impl SimRunner {
                 Some(_) | None => Ok(()),
             },
             Condition::Event { id, at, times } => {
-                let count = if operational_log::is_derived(*id) {
-                    let resources =
-                        world.newest_state().map(CurrentResource::all).unwrap_or_default();
-                    self.transcript.count_operational_events(*id, at.as_deref(), &resources)
-                } else {
-                    self.transcript.count_events(*id, at.as_deref())
-                };
+                let count = self.count_events(world, *id, at.as_deref())?;
                 let holds = times.map_or(count > 0, |times| count == times);
                 if holds { Ok(()) } else { Err(Mismatch::EventCount { id: *id, count }) }
             }
@@ -51,12 +47,12 @@ impl SimRunner {
             }
             Condition::Volume { node, volume, state: expected } => {
                 let state = quorate_state(world)?;
-                let volume =
-                    state.find_group(volume).and_then(|group| state.shared_volume(group.id));
-                let actual = match (volume, state.find_node(node)) {
-                    (Some(volume), Some(node)) => state.volume_state(volume, node.id).name(),
-                    _ => "not a shared volume",
-                };
+                let volume = state
+                    .find_group(volume)
+                    .and_then(|group| state.shared_volume(group.id))
+                    .ok_or_else(|| Mismatch::NotAVolume { name: volume.clone() })?;
+                let node = state.find_node(node).ok_or(Mismatch::NodeEvicted)?;
+                let actual = state.volume_state(volume, node.id).name();
                 if actual == expected { Ok(()) } else { Err(Mismatch::VolumeState(actual)) }
             }
             Condition::Runs { node, resource } => check_running(world, node, resource.as_deref()),
@@ -65,7 +61,7 @@ impl SimRunner {
                 if actual == state {
                     Ok(())
                 } else {
-                    Err(Mismatch::NodeState { node: node.clone(), state: actual })
+                    Err(Mismatch::NodeState { node: node.clone(), state: actual.to_owned() })
                 }
             }
             Condition::State { name, state, on } => {
@@ -114,6 +110,22 @@ impl SimRunner {
                 None => Err(Mismatch::NoWrite),
             },
         }
+    }
+
+    fn count_events(&self, world: &World, id: u32, at: Option<&str>) -> Result<usize, Mismatch> {
+        if operational_log::is_derived(id) {
+            let state = world.newest_state().ok_or(Mismatch::NoOperationalLog { id })?;
+            let resources = CurrentResource::all(state);
+            return Ok(self.transcript.count_operational_events(id, at, &resources));
+        }
+
+        // A real library can attach any event to its failure.
+        let can_occur =
+            Notice::is_engine_event(id) || DEVICE_EVENTS.contains(&id) || world.has_host();
+        if !can_occur {
+            return Err(Mismatch::EventNotSimulated { id });
+        }
+        Ok(self.transcript.count_events(id, at))
     }
 }
 
@@ -195,7 +207,7 @@ fn check_state(
     if holds {
         Ok(())
     } else {
-        Err(Mismatch::ObjectState { name: name.to_owned(), state: actual, owner })
+        Err(Mismatch::ObjectState { name: name.to_owned(), state: actual.to_owned(), owner })
     }
 }
 

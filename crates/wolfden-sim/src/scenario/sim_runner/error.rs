@@ -87,7 +87,7 @@ pub enum SimError {
     NotByHand,
 }
 
-/// The actual state of the cluster when a condition does not hold.
+/// The actual state of the cluster when a condition does not hold, or why that is not known.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Mismatch {
     #[error("there are no nodes yet")]
@@ -109,12 +109,19 @@ pub enum Mismatch {
     NotFinished(Vec<String>),
     #[error("event {id} was logged {count} time(s)")]
     EventCount { id: u32, count: usize },
+    #[error(
+        "simulated resources and nodes never log event {id}; run this scenario with a library or \
+         with --real"
+    )]
+    EventNotSimulated { id: u32 },
+    #[error("no node is running, so event {id} cannot be read from its Operational log")]
+    NoOperationalLog { id: u32 },
     #[error("there was no step {}", .0.as_str())]
     NoArbitrationStep(ArbitrationStep),
     #[error("{node} is {state}")]
-    NodeState { node: String, state: &'static str },
+    NodeState { node: String, state: String },
     #[error("{name} is {state} on {owner}")]
-    ObjectState { name: String, state: &'static str, owner: String },
+    ObjectState { name: String, state: String, owner: String },
     #[error("it is {state}")]
     NetworkState { state: &'static str },
     #[error("{}", describe_votes(.nodes, *.witness))]
@@ -143,11 +150,31 @@ pub enum Mismatch {
     NoWrite,
     #[error("it is {0}")]
     VolumeState(&'static str),
+    #[error("'{name}' is not a shared volume")]
+    NotAVolume { name: String },
+}
+
+impl Mismatch {
+    /// Whether the condition could not be checked at all. Its negation then fails too.
+    ///
+    /// Without quorum no object has a state, so a condition on a state is false.
+    #[must_use]
+    pub fn is_undecided(&self) -> bool {
+        matches!(
+            self,
+            Mismatch::NotFormed
+                | Mismatch::NoSuchMachine
+                | Mismatch::EventNotSimulated { .. }
+                | Mismatch::NoOperationalLog { .. }
+                | Mismatch::OutageNotMeasured
+                | Mismatch::NoFiles
+                | Mismatch::NotAVolume { .. }
+        )
+    }
 }
 
 /// Describes who has a vote, for a failure message.
-#[must_use]
-pub fn describe_votes(nodes: &[String], witness: bool) -> String {
+fn describe_votes(nodes: &[String], witness: bool) -> String {
     let mut voters = nodes.to_vec();
     if witness {
         voters.push("witness".to_owned());
@@ -156,8 +183,7 @@ pub fn describe_votes(nodes: &[String], witness: bool) -> String {
 }
 
 /// Describes which node hosts the witness, for a failure message.
-#[must_use]
-pub fn describe_witness(host: Option<&str>) -> String {
+fn describe_witness(host: Option<&str>) -> String {
     host.map_or("no node hosts the witness".to_owned(), |host| {
         format!("the witness is hosted on {host}")
     })
