@@ -116,6 +116,8 @@ pub struct SurveyResponse {
     pub progress: Progress,
     /// What is pending now, for a wait that is about to begin.
     pub baseline: Baseline,
+    /// See [`Survey::is_at_rest`].
+    pub is_at_rest: bool,
 }
 
 impl SurveyRequest {
@@ -136,7 +138,11 @@ impl SurveyRequest {
         }
 
         survey.machines = Some(machines);
-        SurveyResponse { progress: wait.progress(&survey), baseline: survey.baseline() }
+        SurveyResponse {
+            progress: wait.progress(&survey),
+            baseline: survey.baseline(),
+            is_at_rest: survey.is_at_rest(),
+        }
     }
 }
 

@@ -14,7 +14,7 @@ use wolfden_engine::quorum::Layout;
 use wolfden_engine::state::properties::Profile;
 use wolfden_engine::state::{ClusterState, NodeState, limits};
 use wolfden_sim::Replicas;
-use wolfden_sim::fault::{Fault, ServiceFault, SiteFault};
+use wolfden_sim::fault::{Fault, NetworkPart, ServiceFault, SiteFault};
 use wolfden_sim::scenario::script::{Action, Script, Setup, StepKind};
 use wolfden_sim::scenario::{self, Failure, SimRunner};
 use wolfden_sim::world::World;
@@ -178,6 +178,7 @@ pub fn single_faults(world: &World) -> Vec<Fault> {
     faults.extend(nodes.iter().map(|node| Fault::of_node(ServiceFault::Kill, node)));
     faults.extend(nodes.iter().map(|node| Fault::of_node(ServiceFault::Freeze, node)));
     faults.extend(nodes.iter().map(|node| Fault::Cables { node: node.clone(), cut: true }));
+    faults.extend(client_cables(world, state));
     if !world.devices().is_empty() {
         faults.extend(
             nodes.iter().map(|node| Fault::Storage { nodes: vec![node.clone()], cut: true }),
@@ -206,6 +207,24 @@ pub fn single_faults(world: &World) -> Vec<Fault> {
             pairs(sites)
                 .map(|(a, b)| of_site(a, SiteFault::Cut { other: Some(b.clone()), cut: true })),
         );
+    }
+    faults
+}
+
+/// The pulling of each member's cables to clients. For a node with one network, that is `unplug`.
+fn client_cables(world: &World, state: &ClusterState) -> Vec<Fault> {
+    let mut faults = Vec::new();
+    for node in state.up_nodes().iter().copied() {
+        if state.config.networks.iter().filter(|network| network.has_node(node)).count() < 2 {
+            continue;
+        }
+        for network in state.client_networks(node) {
+            if network.is_open_to_clients() && !world.faults().cables.contains(&(node, network.id))
+            {
+                let part = NetworkPart::Cable(state.node_name(node));
+                faults.push(Fault::Network { network: network.name.clone(), part, cut: true });
+            }
+        }
     }
     faults
 }
@@ -426,8 +445,7 @@ impl Case {
             question.lines.push(fault.clone());
         }
 
-        // A case does not report the incident's cause, so `finds_cause` is false.
-        let result = forecast::run::run_question(world, &Conditions::default(), &question, false)?;
+        let result = forecast::run::run_question(world, &Conditions::default(), &question)?;
         Ok(Case {
             faults,
             is_sequence,

@@ -8,8 +8,6 @@
 
 mod advice;
 
-use std::collections::BTreeSet;
-
 use serde::{Deserialize, Serialize};
 use wolfden_api::Millis;
 use wolfden_api::link::LinkQuality;
@@ -22,6 +20,7 @@ use wolfden_sim::world::World;
 use wolfden_sim::world::outages::Outages;
 use wolfden_view::states::{NodeState, ResourceState};
 
+use crate::forecast::CutSentences;
 use crate::study::statistics;
 use crate::sweep::{Case, Options, Source, Sweep, SweepError, layout_of, single_faults};
 use crate::text::{align_columns, two_digits};
@@ -181,6 +180,7 @@ impl Validation {
         let status = status.unwrap_or_else(|| status_of(state));
         let advice = advise(&layout)?;
 
+        let cuts = CutSentences::new(&world.named_faults(), &world.site_views());
         let configuration = "Cluster Configuration";
         let tests = vec![
             test("Inventory", "List Cluster Nodes", inventory(&layout)),
@@ -188,7 +188,7 @@ impl Validation {
             test(
                 configuration,
                 "Validate Resource Status",
-                [resource_status(&status), cut_storage(world, state), shared_volumes(state)]
+                [resource_status(&status), active_faults(cuts.storage), shared_volumes(state)]
                     .concat(),
             ),
             test(configuration, QUORUM, quorum(&layout, &status, &advice)),
@@ -196,7 +196,7 @@ impl Validation {
             test(
                 "Network",
                 "Validate Network Communication",
-                [cut_links(world, state), network_redundancy(state)].concat(),
+                [active_faults(cuts.network), network_redundancy(world, state)].concat(),
             ),
             test("Network", HEARTBEATS, heartbeats(world, state)),
         ];
@@ -346,7 +346,7 @@ const SITE_FAILURE: &str = "Validate Site Failure";
 fn failover_test(fault: &Fault) -> Option<&'static str> {
     match fault {
         Fault::Service { .. } => Some(NODE_FAILURE),
-        Fault::Link { .. } | Fault::Cables { .. } => Some(NETWORK_FAILURE),
+        Fault::Link { .. } | Fault::Cables { .. } | Fault::Network { .. } => Some(NETWORK_FAILURE),
         Fault::Storage { .. } => Some(STORAGE_FAILURE),
         Fault::Witness { .. } => Some(WITNESS_FAILURE),
         Fault::Site { .. } => Some(SITE_FAILURE),
@@ -523,48 +523,26 @@ fn failover_settings(state: &ClusterState) -> Vec<Finding> {
     or_success(findings, "Every resource can fail over.")
 }
 
-/// The storage paths that are cut in the copy, as in the cluster.
-fn cut_storage(world: &World, state: &ClusterState) -> Vec<Finding> {
-    let names = world.faults().storage.iter().map(|node| state.node_name(*node));
-    names
-        .map(|name| {
-            warning(format!(
-                "{name} cannot reach the storage; the faults were simulated with that path cut."
-            ))
-        })
-        .collect()
-}
-
-/// The links that are cut in the copy, as in the cluster, on one network or on all.
-fn cut_links(world: &World, state: &ClusterState) -> Vec<Finding> {
-    let links = world
-        .faults()
-        .links
-        .iter()
-        .copied()
-        .chain(world.faults().network_links.iter().map(|(a, b, _)| (*a, *b)));
-    let pairs: BTreeSet<_> = links.map(|(a, b)| (a.min(b), a.max(b))).collect();
-    let names = pairs
-        .into_iter()
-        .map(|(a, b)| format!("{} and {}", state.node_name(a), state.node_name(b)));
-    names
-        .map(|pair| {
-            warning(format!(
-                "A link between {pair} is cut; the faults were simulated without that link."
-            ))
-        })
-        .collect()
+/// Warns of each fault that is active in the copy, as in the cluster.
+fn active_faults(sentences: Vec<String>) -> Vec<Finding> {
+    let warn = |sentence| warning(format!("{sentence} The simulations include this."));
+    sentences.into_iter().map(warn).collect()
 }
 
 /// Names the first pair of nodes that has one route only, and counts the others.
-fn network_redundancy(state: &ClusterState) -> Vec<Finding> {
+fn network_redundancy(world: &World, state: &ClusterState) -> Vec<Finding> {
     let pairs = state
         .nodes
         .keys()
         .flat_map(|a| state.nodes.keys().filter(move |b| a < *b).map(move |b| (*a, *b)));
-    // A network with role 0 carries no cluster traffic.
-    let mut pairs = pairs
-        .filter(|(a, b)| state.routes(*a, *b).filter(|route| route.local.role != 0).count() < 2);
+    let working_routes = |a, b| {
+        // A network with role 0 carries no cluster traffic.
+        let routes = state.routes(a, b).filter(|route| route.local.role != 0);
+        routes.filter(|route| world.faults().is_route_intact(state, a, b, route)).count()
+    };
+    // A pair that has no route left is among the active faults.
+    let mut pairs = pairs.filter(|(a, b)| working_routes(*a, *b) == 1);
+    let is_intact = world.is_fully_connected();
 
     match pairs.next() {
         Some((a, b)) => {
@@ -581,7 +559,7 @@ fn network_redundancy(state: &ClusterState) -> Vec<Finding> {
             );
             vec![warning(text)]
         }
-        None if state.nodes.len() == 1 => Vec::new(),
+        None if state.nodes.len() == 1 || !is_intact => Vec::new(),
         None => or_success(Vec::new(), "All nodes are connected by multiple networks."),
     }
 }

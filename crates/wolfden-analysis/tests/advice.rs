@@ -281,3 +281,23 @@ fn validation_warns_of_sites_and_their_links() {
         "up to 260 ms; raise CrossSiteDelay",
     );
 }
+
+#[test]
+fn validation_tries_each_client_cable_and_reports_a_pulled_one() {
+    let setup = format!("nodes 2 networks 2\nset Role 1 of \"Cluster Network 2\"\n{WEB}");
+    let report = validate(&setup);
+    assert_finding(
+        &report,
+        "Validate Network Communication",
+        Outcome::Success,
+        "multiple networks",
+    );
+    // The role has no address, so nothing makes it leave a node that clients cannot reach.
+    let part = "of n1: no node makes 'Web' available again";
+    assert_finding(&report, "Validate Network Failure", Outcome::Warning, part);
+
+    let report = validate(&format!("{setup}cut network 2 of n1\n"));
+    for part in ["n1 has a cable pulled", "n1 and n2 are connected by only one network"] {
+        assert_finding(&report, "Validate Network Communication", Outcome::Warning, part);
+    }
+}

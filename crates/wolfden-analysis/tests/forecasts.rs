@@ -9,7 +9,7 @@ use wolfden_analysis::forecast::{
 use wolfden_analysis::sweep::Source;
 use wolfden_sim::scenario::{self, SimRunner};
 use wolfden_sim::{Replicas, World};
-use wolfden_view::simulation::{ConditionSource, Conditions, measure_calls};
+use wolfden_view::simulation::Conditions;
 use wolfden_view::trace::{EntryPointFault, FaultKind};
 
 const THREE_NODES: &str = "nodes 3\ngroup Web on n2 preferred n2 n3 n1\nresource App in Web\n";
@@ -47,28 +47,14 @@ impl Cluster {
 
     /// What a lab would tell of it.
     fn copy(&self) -> ClusterCopy {
-        let world = self.world();
-        let state = world.newest_state().expect("a node runs").clone();
-        let names = |is_meant: &dyn Fn(&wolfden_sim::machine::Machine) -> bool| -> Vec<String> {
-            world.machines().values().filter(|m| is_meant(m)).map(|m| m.name.clone()).collect()
-        };
-        let notices: Vec<_> = state.recent_notices.notices().collect();
-        let conditions = Conditions {
-            source: ConditionSource::Lab,
-            time: world.now().0,
-            lacks_quorum: names(&|m| m.is_quorate(world.now())).is_empty(),
-            running: names(&|m| m.is_responsive()),
-            frozen: names(&|m| m.frozen),
-            faults: world.named_faults(),
-            resources: measure_calls(&state, &notices),
-            witness_confirmed_by: names(&|m| world.nodes_confirming_witness().contains(&m.id)),
-            ..Conditions::default()
-        };
+        let (state, conditions) = self.world().conditions().expect("a node runs");
         ClusterCopy { state, conditions, witness: None }
     }
 
     fn ask(&self, line: &str) -> Forecast {
-        ask(&self.copy(), line).expect("a forecast")
+        let answer = ask(&self.copy(), line).expect("a forecast");
+        assert!(!answer.has_drifted, "{:?}", answer.outcomes[0]);
+        answer
     }
 
     fn judge(&self, answer: &Forecast) -> Option<forecast::Verdict> {
@@ -171,12 +157,8 @@ fn partly_failed_or_unstartable_role_is_reported() {
     let failure = "set RestartAction 0 of Disk\nfail Disk";
     let answer =
         Cluster::new(&format!("{THREE_NODES}resource Disk in Web\n"), failure).ask("kill n2");
-    assert!(
-        answer.groups[0]
-            .text
-            .starts_with("Web has already failed. It moves to n3, and its remaining resources"),
-        "{answer:?}"
-    );
+    // The headline says that Web has failed, so it has no downtime to forecast.
+    assert_eq!(answer.groups[0].text, "Web comes online on n3.");
     let answer = Cluster::new(THREE_NODES, "pause n1\npause n3").ask("kill n2");
     assert!(answer.groups[0].text.ends_with("is paused."), "{answer:?}");
 }
@@ -312,6 +294,111 @@ fn witness_that_a_voter_cannot_confirm_has_no_vote_in_the_copy() {
 }
 
 #[test]
+fn role_that_clients_cannot_reach_is_described_alike_everywhere() {
+    let mut cluster = Cluster::new(
+        "nodes 2 networks 2\ngroup Web on n2\nresource App in Web\nset Role 1 of \"Cluster Network 2\"\n",
+        "",
+    );
+    let answer = cluster.ask("cut network 1 of n2");
+    assert_eq!(answer.summary, "Web is unreachable and quorum is kept");
+    assert_mentions(&[answer.groups[0].text.clone()], "Web is unreachable on n2");
+
+    cluster.play(&["wait 1s", "cut network 1 of n2", "wait 10s"]);
+    let verdict = cluster.judge(&answer).expect("it has happened");
+    assert_eq!(verdict.kind, VerdictKind::Held, "{verdict:?}");
+    assert_mentions(&verdict.happened, "Web was unreachable on n2");
+    let history = cluster.0.history().expect("it is recorded");
+    assert_mentions(
+        &[history.headlines.last().expect("one").title.clone()],
+        "Web is unreachable on n2",
+    );
+
+    assert_eq!(
+        cluster.ask("restore network 1 of n2").groups[0].text,
+        "Web is reachable again on n2."
+    );
+}
+
+#[test]
+fn start_that_fails_is_forecast() {
+    let offline = "offline Web\nuntil settled\nfault App Online fail 5";
+    let answer = Cluster::new(THREE_NODES, offline).ask("online Web");
+    assert_eq!(answer.summary, "Web fails to start and quorum is kept");
+
+    // The role keeps serving beside a resource that cannot start.
+    let setup = format!("{THREE_NODES}resource Extra in Web set RestartAction 0\n");
+    let offline = "offline Extra\nuntil settled\nfault Extra Online fail 5";
+    let answer = Cluster::new(&setup, offline).ask("online Extra");
+    assert_mentions(&[answer.groups[0].text.clone()], "One of its resources does not start");
+}
+
+/// A lab gives each node its own copy of a fault that applies once.
+#[test]
+fn fault_that_applies_once_does_so_on_each_node() {
+    let faults = "set RestartThreshold 0 of App\nset FailoverThreshold 1 of Web\n\
+        fault App Online fail 5 once on n1\nfault App Online fail 5 once on n3";
+    let answer = Cluster::new(THREE_NODES, faults).ask("kill n2");
+    assert_eq!(destinations(&answer)["Web"], ["-"]);
+}
+
+#[test]
+fn copy_that_drifts_says_so_first() {
+    let mut copy = Cluster::new(THREE_NODES, "").copy();
+    copy.conditions.running.retain(|node| node != "n2");
+    let answer = ask(&copy, "kill n1").expect("a forecast");
+    assert!(answer.summary.starts_with("the copy differs from the cluster"), "{answer:?}");
+    assert_mentions(&[answer.outcomes[0].text.clone()], "Web is Online on n3");
+
+    // This is no drift if the cluster is about to notice the loss of n2.
+    copy.conditions.is_at_rest = false;
+    let answer = ask(&copy, "kill n1").expect("a forecast");
+    assert!(!answer.has_drifted);
+    assert_mentions(&answer.left_out, "Changes in progress");
+}
+
+/// n2 is running, but stays out because it cannot reach n3.
+#[test]
+fn node_that_is_kept_out_does_not_push_a_member_out_of_the_copy() {
+    let steps = ["kill n4", "unplug n1", "cut n2 n3", "start n4"].join("\nuntil settled\n");
+    let setup = "nodes 4\ngroup Web on n3\nresource App in Web\n";
+    let cluster = Cluster::new(setup, &format!("{steps}\nuntil settled\nexpect Web Online on n3"));
+    assert_eq!(cluster.ask("stop n3").groups[0].from.as_deref(), Some("n3"));
+}
+
+#[test]
+fn nodes_that_may_not_form_a_cluster_form_none_in_the_copy() {
+    let cluster = Cluster::new(THREE_NODES, "kill n1 n2 n3\nprevent n1 n2");
+    assert_eq!(cluster.ask("wait 1s").summary, "there is still no quorum");
+}
+
+/// The services have only lost contact, so this is no cold start, in which Web would wait for n2.
+#[test]
+fn members_that_regain_quorum_keep_their_roles_in_the_copy() {
+    let steps =
+        "dynamic quorum off\nmove Web to n1\nuntil settled\nkill n2\nuntil settled\ncut n1 n3";
+    let answer = Cluster::new(THREE_NODES, steps).ask("restore n1 n3");
+    assert_eq!(answer.groups[0].text, "Web comes online on n1.");
+}
+
+/// Web fails back to n2 if its service survives, which it does for ClusSvcHangTimeout (135 s).
+#[test]
+fn copy_knows_for_how_long_a_node_has_been_frozen() {
+    let setup = THREE_NODES.replace("nodes 3", "nodes 3 timing real");
+    for (seconds, is_back) in [(100, true), (140, false)] {
+        let steps = format!("set AutoFailbackType 1 of Web\nfreeze n2\nwait {seconds}s");
+        let answer = Cluster::new(&setup, &steps).ask("thaw n2");
+        assert_eq!(answer.unaffected.is_empty(), is_back, "{seconds}: {answer:?}");
+    }
+}
+
+#[test]
+fn node_that_has_missed_a_forced_quorum_can_rejoin_in_the_copy() {
+    let setup = "nodes 3\ngroup Web on n3\nresource App in Web possible n3\n";
+    let answer = Cluster::new(setup, "kill n1 n2 n3\nforce n1\nuntil settled").ask("start n3");
+    assert_eq!(destinations(&answer)["Web"], ["n3"]);
+}
+
+#[test]
 fn copying_moves_nothing() {
     // A node that started would lose its groups if paused, and get them back if preferred.
     let failback = "set AutoFailbackType 1 of Web\nmove Web to n1";
@@ -392,6 +479,7 @@ fn blocking_online_is_limited_by_deadlock_timeout() {
 fn failed_witness_is_out_of_order_only_while_the_nodes_do_not_reach_it() {
     let setup = WITH_DISK.replace("disk Q\nquorum", "disk Q\nset RestartAction 0 of Q\nquorum");
     let mut copy = Cluster::new(&setup, "fail Q on request").copy();
+    copy.conditions.is_witness_reachable = false;
     let kill_holder = format!(
         "kill {}",
         copy.state.node_name(copy.state.quorum_owner().expect("it has a witness"))

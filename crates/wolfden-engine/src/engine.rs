@@ -115,7 +115,7 @@ impl Engine {
 
         self.executor.begin_step();
         let contact = self.membership.contact(&self.cx, &self.consensus);
-        if hang_detection::detect_hang(contact, elapsed, &mut self.out) {
+        if hang_detection::detect_hang(contact, self.membership.local(), elapsed, &mut self.out) {
             self.stop();
         }
 
@@ -207,6 +207,12 @@ impl Engine {
             return None;
         }
         self.executor.adopt_online_resources(self.cx.state(), self.cx.node())
+    }
+
+    /// The same for a cluster without quorum: counts this incarnation's resources as terminated.
+    /// Call it before the node has a lease.
+    pub fn adopt_lost_quorum(&mut self) {
+        self.membership.adopt_lost_quorum(&self.cx);
     }
 }
 

@@ -266,6 +266,8 @@ pub struct Machine {
     pub restore_count: u64,
     /// Its store is a backup, and the cluster has not noticed yet.
     pub is_rolled_back: bool,
+    /// When the service was frozen last, by its own clock.
+    pub frozen_at: Time,
     /// When the service was thawed last, world time.
     pub thawed_at: Time,
     /// Quorum devices that the monitors of this machine defend.
@@ -344,6 +346,7 @@ impl Machine {
             backup: None,
             restore_count: 0,
             is_rolled_back: false,
+            frozen_at: Time(0),
             thawed_at: Time(0),
             reservations: VecMap::new(),
             arbitrations: VecMap::new(),

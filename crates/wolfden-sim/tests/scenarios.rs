@@ -196,11 +196,7 @@ fn parse_errors_give_line_column_and_syntax() {
         (4, "at 25:00", &["is expected, not '25:00'"]),
         (4, "at 9:00", &["is expected, not '9:00'"]),
         (11, "until Web Online", &["'is' is expected before 'Online'"]),
-        (
-            14,
-            "until Web is Onlien",
-            &["'Onlien' is not a group state (known: Online, Offline"],
-        ),
+        (14, "until Web is Onlien", &["'Onlien' is not a group state (known: Online, Offline"]),
         (11, "expect n1 Online", &["'Online' is not a node state (known: Up, Down"]),
         (16, "expect refused 5071 move Web", &["an error code and a colon, such as '5071:'"]),
         (
@@ -528,8 +524,9 @@ fn event_that_every_node_logs_is_counted_at_each() {
 
 #[test]
 fn expectation_that_could_never_fail_is_refused() {
-    let script =
-        |line| format!("nodes 2\ngroup Web on n1\nresource App in Web\ngroup Empty on n1\nbegin\n{line}");
+    let script = |line| {
+        format!("nodes 2\ngroup Web on n1\nresource App in Web\ngroup Empty on n1\nbegin\n{line}")
+    };
     for (line, problem) in [
         ("expect no event 9999", "there is no event 9999"),
         ("expect not event 9999", "there is no event 9999"),

@@ -195,7 +195,9 @@ impl ActiveFaults<NodeId, Guid, Guid> {
         })
     }
 
-    fn is_route_intact(
+    /// Whether two nodes can exchange messages by this route.
+    #[must_use]
+    pub fn is_route_intact(
         &self,
         state: &ClusterState,
         a: NodeId,

@@ -14,6 +14,7 @@
 //! used, for as long as the node is a member that others hear. Beyond that, the state is *unknown*:
 //! without a lab, a dead node cannot be distinguished from one that is cut off.
 
+mod availability;
 mod builder;
 mod claims;
 mod events;
@@ -35,6 +36,7 @@ mod text;
 pub use nodes::NOTABLE_FENCE_WAIT_MS;
 pub use wolfden_engine::{Activity, MembershipPhase};
 
+pub use self::availability::Availability;
 pub use self::builder::HistoryBuilder;
 pub use self::claims::{Claim, PlacedRoles, Roles};
 pub use self::events::{Assignment, Event, NodeDelay, Obstacle, Silence, TimedEvent};

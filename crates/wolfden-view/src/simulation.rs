@@ -15,8 +15,8 @@ use wolfden_engine::{Change, Notice};
 use crate::ViewContext;
 use crate::active_faults::ActiveFaults;
 use crate::lab::{LabView, SiteLinkView, SiteView};
-use crate::states::ProcessState;
 use crate::trace::EntryPointFault;
+use crate::wait::{Machine, Service, Survey};
 
 /// How many measurements of each call are kept.
 const MAX_SAMPLES: usize = 3;
@@ -47,10 +47,18 @@ pub struct Conditions {
     /// The responding node has no quorum, so its state may show nodes and resources that have
     /// ended.
     pub lacks_quorum: bool,
+    /// Nothing is about to change by itself, so a copy must stay as the cluster is.
+    pub is_at_rest: bool,
     /// The nodes whose service runs, members or not. Those that are neither here nor `frozen` are
     /// dead.
     pub running: Vec<String>,
-    pub frozen: Vec<String>,
+    /// The frozen nodes, each with how long it has been frozen, in ms.
+    pub frozen: BTreeMap<String, u64>,
+    /// The running nodes whose service has not had quorum since it started.
+    pub starting: Vec<String>,
+    /// The running nodes that can only join a cluster, because of prevent quorum or because their
+    /// database is outdated.
+    pub cannot_form: Vec<String>,
     #[cfg_attr(feature = "schema", schema(value_type = crate::active_faults::ActiveFaultsSchema))]
     pub faults: ActiveFaults,
     /// The latest probes of all members have found no problem with the witness's device, even if
@@ -130,20 +138,16 @@ impl SimulationState {
         SimulationState { state: BASE64.encode(state.to_bytes()), conditions, fingerprint }
     }
 
-    /// Replaces what the nodes have inferred with what the lab knows.
-    pub fn add_lab(&mut self, lab: &LabView) {
-        let names = |is_selected: &dyn Fn(&crate::lab::LabNodeView) -> bool| -> Vec<String> {
-            lab.nodes
-                .iter()
-                .filter(|node| is_selected(node))
-                .map(|node| node.name.clone())
-                .collect()
-        };
-
+    /// Replaces what the nodes have inferred with what the lab knows. `machines` and
+    /// `was_at_rest` are the lab's survey from just before the state was read.
+    pub fn add_lab(&mut self, lab: &LabView, machines: &[Machine], was_at_rest: bool) {
         let conditions = &mut self.conditions;
         conditions.source = ConditionSource::Lab;
-        conditions.running = names(&|node| node.is_running());
-        conditions.frozen = names(&|node| node.process == ProcessState::Frozen);
+        // A node without quorum cannot tell.
+        conditions.is_at_rest = was_at_rest && (conditions.is_at_rest || conditions.lacks_quorum);
+        let running = lab.nodes.iter().filter(|node| node.is_running());
+        conditions.running = running.map(|node| node.name.clone()).collect();
+        conditions.add_machines(machines);
         conditions.faults = lab.faults.clone();
         conditions.sites = lab.sites.clone();
         conditions.site_links = lab.site_links.clone();
@@ -213,6 +217,20 @@ impl Conditions {
             faults.links.extend(cut.map(|to| (from.clone(), to.clone())));
         }
 
+        let network_name = |id: &Guid| {
+            let network = state.config.networks.iter().find(|network| network.id == *id);
+            network.map(|network| network.name.clone()).unwrap_or_default()
+        };
+        for (a, b, network) in &state.lost_links {
+            for (from, to) in [(*a, *b), (*b, *a)] {
+                let link = (state.node_name(from), state.node_name(to), network_name(network));
+                faults.network_links.insert(link);
+            }
+        }
+        for (node, network) in &state.disconnected {
+            faults.cables.insert((state.node_name(*node), network_name(network)));
+        }
+
         for (name, reported) in reports.values().flat_map(|report| &report.resources) {
             let merged = resources.entry(name.clone()).or_default();
             merged.faults.extend(reported.faults.iter().cloned());
@@ -229,6 +247,7 @@ impl Conditions {
             source: ConditionSource::Nodes,
             time: local.cluster_time.0,
             lacks_quorum: !local.quorate,
+            is_at_rest: Survey::from(context).is_at_rest(),
             silent: all().filter(|name| is_member(name) && !reports.contains_key(name)).collect(),
             is_witness_reachable: !reach.is_empty() && faults.storage.is_empty(),
             witness_confirmed_by: state
@@ -242,9 +261,28 @@ impl Conditions {
         }
     }
 
+    /// Adds what only a lab or the simulator knows about the services.
+    pub fn add_machines(&mut self, machines: &[Machine]) {
+        for machine in machines {
+            if machine.service == Service::Frozen {
+                self.frozen.insert(machine.name.clone(), machine.frozen_for.0);
+            }
+            let Some(status) = machine.status().filter(|status| !status.is_quorate) else {
+                continue;
+            };
+            if status.is_starting {
+                self.starting.push(machine.name.clone());
+            }
+            if status.cannot_form {
+                self.cannot_form.push(machine.name.clone());
+            }
+        }
+    }
+
     fn fingerprint(&self, previous: &str) -> String {
         let mut hasher = DefaultHasher::new();
-        (previous, self.lacks_quorum, &self.running, &self.frozen, &self.faults).hash(&mut hasher);
+        let frozen: Vec<&String> = self.frozen.keys().collect();
+        (previous, self.lacks_quorum, &self.running, frozen, &self.faults).hash(&mut hasher);
         let faults: Vec<_> =
             self.resources.values().flat_map(|resource| &resource.faults).collect();
         format!("{:?}", (faults, &self.sites, &self.site_links)).hash(&mut hasher);

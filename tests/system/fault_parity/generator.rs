@@ -13,6 +13,7 @@ use wolfden_sim::World;
 use wolfden_sim::rng::Rng;
 use wolfden_sim::scenario::script::{Moment, Script};
 use wolfden_sim::scenario::{Runner, SimRunner, parse_file_with, parse_steps, run_script};
+use wolfden_view::history::History;
 
 pub(super) const CLUSTER_FILE: &str = "cluster.toml";
 const ROLES: [&str; 3] = ["Db", "Web", "Jobs"];
@@ -32,6 +33,8 @@ pub(super) struct Generator {
     runner: SimRunner,
     /// The commands that undo the active cuts.
     repairs: Vec<String>,
+    /// The resource that has a fault in an entry point.
+    faulty_resource: Option<String>,
 }
 
 /// What the choice of commands needs to know about the cluster file.
@@ -66,7 +69,10 @@ impl Generator {
         let setup = parse_file_with(&format!("setup {CLUSTER_FILE}\nbegin"), Some(&loader));
         let mut runner = SimRunner::default();
         assert_eq!(run_script(&setup.expect("the file is valid"), &mut runner), [], "seed {seed}");
-        Generator { rng, design, runner, repairs: Vec::new() }
+        runner.record_history();
+        // The history must begin before the first command.
+        runner.advance(Moment::After(Millis(1))).expect("no invariant is violated");
+        Generator { rng, design, runner, repairs: Vec::new(), faulty_resource: None }
     }
 
     pub(super) fn design(&self) -> &Design {
@@ -75,6 +81,11 @@ impl Generator {
 
     pub(super) fn world(&self) -> &World {
         self.runner.world_ref().expect("the scenario has begun")
+    }
+
+    /// The history since the cluster was created.
+    pub(super) fn history(&self) -> History {
+        self.runner.history().expect("it is being recorded")
     }
 
     pub(super) fn let_time_pass(&mut self, span: Millis) {
@@ -107,6 +118,11 @@ impl Generator {
                 _ => self.repairs.retain(|line| *line != command),
             }
             self.repairs.extend(repair);
+            if let ["resource", "fault", resource, effect, ..] =
+                command.split(' ').collect::<Vec<_>>()[..]
+            {
+                self.faulty_resource = (effect != "--clear").then(|| resource.to_owned());
+            }
             return (line, failure);
         }
     }
@@ -118,6 +134,10 @@ impl Generator {
         if let Some(state) = world.quorate_state() {
             offer_changes(&mut choices, &mut self.rng, &self.design, state);
             offer_faults(&mut choices, &mut self.rng, &self.design, world, self.repairs.len());
+            match &self.faulty_resource {
+                Some(resource) => choices.add(3, format!("resource fault {resource} --clear")),
+                None => offer_entry_point_fault(&mut choices, &mut self.rng, &self.design, state),
+            }
         }
 
         choices.0.retain(|choice| choice.repair.as_ref().is_none_or(|r| !self.repairs.contains(r)));
@@ -292,6 +312,25 @@ fn offer_faults(choices: &mut Choices, rng: &mut Rng, design: &Design, world: &W
         choices.add(3, format!("lab kill site {}", pick(rng, &["A", "B"])));
         choices.add_cut(3, "site A B");
     }
+}
+
+/// A fault that shows only when the entry point is called for a later command.
+fn offer_entry_point_fault(
+    choices: &mut Choices,
+    rng: &mut Rng,
+    design: &Design,
+    state: &ClusterState,
+) {
+    let role = pick(rng, &design.roles);
+    let node = state.node_name(pick(rng, &state.up_nodes().iter().copied().collect::<Vec<_>>()));
+    let faults = [
+        "Online fail 5",
+        "Online fail 5 --once",
+        "Online delay 1s",
+        "Offline fail 5",
+        "Terminate delay 1s",
+    ];
+    choices.add(6, format!("resource fault {role}App {} --node {node}", pick(rng, &faults)));
 }
 
 /// Writes the cluster file of this seed and its scripts into `folder`.

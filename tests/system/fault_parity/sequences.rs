@@ -1,28 +1,32 @@
 //! The differential test: generated sequences of commands and faults, each with `--wait`.
 //!
 //! Most disagreements need two or three commands in a row. A sequence runs in a lab, through the
-//! command line, and is checked in two ways:
+//! command line, and is checked in three ways:
 //!
 //! 1. Nothing changes after a command has returned.
 //! 2. The same lines, as a scenario, fail in the same places and pass through the same states.
+//! 3. `what-if`, asked before each command, predicts its result.
 //!
 //! If a file can express a command, the lab gets it as `cluster apply` half of the time, and the
 //! scenario keeps the command.
 //!
-//! The first check also runs in the simulator alone, where a sequence takes milliseconds.
+//! The first and the third check also run in the simulator alone, where a sequence takes milliseconds.
 
 use std::collections::BTreeSet;
 use std::process::Command;
 use std::time::Duration;
 
 use serde_json::{Value, json};
+use wolfden_analysis::forecast::{ClusterCopy, Forecast, Question, forecast};
 use wolfden_api::Millis;
 use wolfden_sim::World;
 use wolfden_test_wait::wait_for;
 use wolfden_tests::artifacts;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::test_dir::TestDir;
+use wolfden_view::history::History;
 
+use super::forecasts;
 use super::generator::{CLUSTER_FILE, Design, Generator, Timing, equivalent_file};
 
 const COMMANDS: usize = 12;
@@ -117,6 +121,8 @@ fn compare_sequence(seed: u64) -> Result<(), String> {
             words.splice(command, ["apply", &file]);
             scenario.push(format!("# In the lab, `cluster apply` with: {text}"));
         }
+        let forecast = ask_what_if(&test_dir, &lab, &line);
+        let began = fetch_history(&lab).to;
         let output = run_cli(&test_dir, &[&["--cluster", lab.url()], &words[..]].concat());
         let facts = observe(&lab, design);
 
@@ -139,6 +145,16 @@ fn compare_sequence(seed: u64) -> Result<(), String> {
             ));
             break;
         }
+
+        if let Some(forecast) = forecast {
+            let is_at_rest = is_at_rest(&lab) != Some(false);
+            let mistakes = forecasts::mistakes(&forecast, &fetch_history(&lab), began, is_at_rest);
+            println!("seed {seed}, line {number}: at rest: {is_at_rest}, mistakes: {mistakes:?}");
+            if !mistakes.is_empty() {
+                problems
+                    .push(format!("line {number}: {}", forecasts::describe(&forecast, &mistakes)));
+            }
+        }
     }
     lab.shutdown();
 
@@ -150,6 +166,29 @@ fn compare_sequence(seed: u64) -> Result<(), String> {
     problems
         .extend(failed_in_lab.iter().map(|number| format!("line {number}: fails only in the lab")));
     if problems.is_empty() { Ok(()) } else { Err(report(seed, design, &problems, &scenario)) }
+}
+
+/// `None` unless the cluster is at rest, because a forecast first lets changes in progress finish.
+fn ask_what_if(test_dir: &TestDir, lab: &Lab, line: &str) -> Option<Forecast> {
+    if is_at_rest(lab) != Some(true) {
+        return None;
+    }
+
+    let runs = forecasts::RUNS.to_string();
+    let words = ["--cluster", lab.url(), "what-if", line, "--json", "--runs", &runs];
+    let output = run_cli(test_dir, &words);
+    assert!(output.status.success(), "{line}: {}", String::from_utf8_lossy(&output.stderr));
+    Some(serde_json::from_slice(&output.stdout).expect("it is a forecast"))
+}
+
+/// `None` if no node answers.
+fn is_at_rest(lab: &Lab) -> Option<bool> {
+    let path = "/simulations/state?consistent=false";
+    lab.request("GET", path, json!(null)).body["Conditions"]["IsAtRest"].as_bool()
+}
+
+fn fetch_history(lab: &Lab) -> History {
+    serde_json::from_value(lab.get("/history")).expect("it is a history")
 }
 
 fn report(seed: u64, design: &Design, problems: &[String], scenario: &[String]) -> String {
@@ -229,6 +268,9 @@ fn check_simulated_sequences(timing: Timing) {
         for _ in 0..COMMANDS {
             let next_restart = time_to_restart(generator.world());
             let began = generator.world().now();
+            // A forecast first lets changes in progress finish.
+            let copy =
+                generator.world().conditions().filter(|(_, conditions)| conditions.is_at_rest);
             let (line, failure) = generator.run_next(DEFAULT_WAIT_S);
             let timeout = failure.filter(|text| text.contains("timed out"));
             if timeout.is_some() && may_run_out(&line, generator.world()) {
@@ -237,7 +279,7 @@ fn check_simulated_sequences(timing: Timing) {
             // A service that happened to restart during the command is no consequence of it.
             let duration = generator.world().now().since(began);
             let has_restarted = next_restart.is_some_and(|delay| delay <= duration);
-            scenario.push(line);
+            scenario.push(line.clone());
 
             let before = observe_simulation(generator.world());
             let watch = time_to_watch(generator.world());
@@ -247,13 +289,36 @@ fn check_simulated_sequences(timing: Timing) {
             let change = (before != after && !has_restarted)
                 .then(|| format!("after the last command, {}", before.describe_change(&after)));
 
-            if let Some(problem) = timeout.or(change) {
+            let wrong_forecast = copy.and_then(|(state, conditions)| {
+                let copy = ClusterCopy { state, conditions, witness: None };
+                check_simulated_forecast(&copy, line, &generator)
+            });
+
+            if let Some(problem) = timeout.or(change).or(wrong_forecast) {
                 reports.push(report(seed, generator.design(), &[problem], &scenario));
                 break;
             }
         }
     }
     assert!(reports.is_empty(), "{}", reports.join("\n\n"));
+}
+
+/// Asks what `line` does to a copy that was made just before it ran. Describes any mistake.
+fn check_simulated_forecast(
+    copy: &ClusterCopy,
+    line: String,
+    generator: &Generator,
+) -> Option<String> {
+    let question = Question { setup: Vec::new(), lines: vec![line], runs: Some(forecasts::RUNS) };
+    let forecast = match forecast(copy, &question) {
+        Ok(forecast) => forecast,
+        Err(error) => return Some(format!("there was no forecast: {error}")),
+    };
+    let is_at_rest =
+        generator.world().conditions().is_none_or(|(_, conditions)| conditions.is_at_rest);
+    let mistakes =
+        forecasts::mistakes(&forecast, &generator.history(), copy.conditions.time, is_at_rest);
+    (!mistakes.is_empty()).then(|| forecasts::describe(&forecast, &mistakes))
 }
 
 /// Whether the cluster itself needs more than a minute for the command that has just run.
@@ -311,6 +376,7 @@ fn observe_simulation(world: &World) -> Facts {
         let is_in_grace = machine
             .engine
             .as_ref()
+            .filter(|_| machine.is_responsive())
             .is_some_and(|engine| engine.is_in_grace(machine.clock(world.now())));
         let has_quorum = (machine.is_quorate(world.now()) || is_in_grace) && !is_quarantined;
         let status = (machine.is_responsive() || machine.rejoining.is_some(), has_quorum, running);

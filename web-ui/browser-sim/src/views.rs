@@ -13,7 +13,6 @@ use wolfden_api::codes::win32;
 use wolfden_api::object::Object;
 use wolfden_api::rpc::Kind;
 use wolfden_sim::machine::Machine;
-use wolfden_view::lab::SiteView;
 use wolfden_view::role::{
     PropertyTableView, PropertyTables, RoleChange, RoleDraft, RoleFormView, RolePlanView,
 };
@@ -82,27 +81,9 @@ impl Session {
         let (evicted, members): (Vec<&Machine>, Vec<&Machine>) =
             world.machines().values().partition(is_evicted);
 
-        let machines = || members.iter().copied();
-
-        let sites = world.sites();
-        let witness_site = world
-            .responsive_node()
-            .and_then(|id| world.state_of(id)?.quorum_resource())
-            .and_then(|witness| sites.site_of_device(&witness.id));
-        let site_views = sites.sites().iter().map(|name| SiteView {
-            name: name.clone(),
-            nodes: machines()
-                .filter(|machine| sites.site_of_node(&machine.id) == Some(name.as_str()))
-                .map(|machine| machine.name.clone())
-                .collect(),
-            witness: witness_site == Some(name.as_str()),
-            down: sites.is_down(name),
-            cut_from: sites.cut_from(name),
-        });
-
         json!({
-            "Sites": site_views.collect::<Vec<_>>(),
-            "Nodes": machines().map(node).collect::<Vec<_>>(),
+            "Sites": world.site_views(),
+            "Nodes": members.into_iter().map(node).collect::<Vec<_>>(),
             "EvictedNodes": evicted.iter().map(|machine| &machine.name).collect::<Vec<_>>(),
             "Faults": world.named_faults(),
         })

@@ -28,6 +28,13 @@ pub(crate) async fn baseline(lab: &LabState) -> Baseline {
     survey(lab, &Wait::default()).await.map(|response| response.baseline).unwrap_or_default()
 }
 
+/// The lab's machines, and whether nothing is about to change by itself.
+pub(crate) async fn survey_at_rest(lab: &LabState) -> (Vec<Machine>, bool) {
+    let machines = describe_machines(lab).await;
+    let response = ask_newest_node(lab, &Wait::default(), now(lab), machines.clone()).await;
+    (machines, response.is_some_and(|response| response.is_at_rest))
+}
+
 /// The wait for a fault that has just been injected.
 pub(crate) fn wait_for_fault(lab: &LabState, fault: &Fault) -> Wait {
     fault.wait(lab.member_names(), now(lab))
@@ -66,10 +73,21 @@ fn now(lab: &LabState) -> Time {
 /// `None` if the node with the newest state has stopped responding in the meantime.
 async fn survey(lab: &LabState, wait: &Wait) -> Option<SurveyResponse> {
     let now = now(lab);
+    ask_newest_node(lab, wait, now, describe_machines(lab).await).await
+}
+
+async fn describe_machines(lab: &LabState) -> Vec<Machine> {
     let names = lab.member_names();
     let machines = join_all(names.into_iter().map(|name| describe_machine(lab, name))).await;
-    let machines: Vec<Machine> = machines.into_iter().flatten().collect();
+    machines.into_iter().flatten().collect()
+}
 
+async fn ask_newest_node(
+    lab: &LabState,
+    wait: &Wait,
+    now: Time,
+    machines: Vec<Machine>,
+) -> Option<SurveyResponse> {
     let rank =
         |machine: &&Machine| machine.status().map(|status| (status.is_quorate, status.version));
     let newest = machines.iter().filter(|machine| machine.status().is_some()).max_by_key(rank);
@@ -99,6 +117,7 @@ async fn describe_machine(lab: &LabState, name: String) -> Option<Machine> {
     Some(Machine {
         is_stopping: member.is_stopping() && service != Service::Frozen,
         service,
+        frozen_for: now(lab).since(Time(member.frozen_at_ms)),
         runs_resources,
         lost_devices: lost_devices.iter().filter_map(|device| device.id.parse().ok()).collect(),
         name,

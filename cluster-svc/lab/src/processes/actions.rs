@@ -205,6 +205,9 @@ pub(crate) async fn freeze_service(lab: &Arc<LabState>, name: &str) -> Result<()
     if let Some(member) = lab.state().members.get_mut(name)
         && let Some(id) = member.process_id()
     {
+        if let ServiceProcess::Running(_) = member.process {
+            member.frozen_at_ms = lab.clock_keeper.now_ms();
+        }
         member.process = ServiceProcess::Frozen(id);
         member.signal_service(Signal::STOP);
         let monitors = process_files::resource_processes(&member.run_dir()).roots;
@@ -240,6 +243,9 @@ pub(crate) async fn freeze_node(lab: &LabState, name: &str) -> Result<(), Refusa
     if let Some(member) = lab.state().members.get_mut(name)
         && let Some(id) = member.process_id()
     {
+        if let ServiceProcess::Running(_) = member.process {
+            member.frozen_at_ms = lab.clock_keeper.now_ms();
+        }
         member.process = ServiceProcess::Frozen(id);
         member.freeze();
     }

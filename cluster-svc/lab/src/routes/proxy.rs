@@ -353,6 +353,7 @@ pub(crate) async fn simulation_state(
 ) -> Response {
     request.headers_mut().remove(header::ACCEPT_ENCODING);
     let lab = Arc::clone(&state.0);
+    let (machines, was_at_rest) = settling::survey_at_rest(&lab).await;
     let response = forward(state, request).await;
     if !response.status().is_success() {
         return response;
@@ -372,7 +373,7 @@ pub(crate) async fn simulation_state(
         let Ok(mut copy) = serde_json::from_slice::<SimulationState>(&bytes) else {
             return bytes.to_vec();
         };
-        copy.add_lab(&lab.view());
+        copy.add_lab(&lab.view(), &machines, was_at_rest);
         serde_json::to_vec(&copy).expect("its maps have text keys")
     };
     match large_responses::build(estimated_bytes, add_lab).await {

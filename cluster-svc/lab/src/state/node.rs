@@ -29,6 +29,8 @@ pub(crate) struct LabNode {
     /// The node is no longer a member of the cluster. It is started only on request.
     pub(crate) is_evicted: bool,
     pub(crate) process: ServiceProcess,
+    /// When its service was last frozen, on the lab's clock.
+    pub(crate) frozen_at_ms: u64,
     /// The last ready line that its service printed.
     pub(crate) ready: Option<ReadyLine>,
     /// How many times it was started again.
@@ -115,6 +117,7 @@ impl Device {
 impl LabNode {
     pub(crate) fn new(lab_dir: &Path, record: &NodeRecord) -> LabNode {
         LabNode {
+            frozen_at_ms: 0,
             dir: lab_dir.join(&record.name),
             number: record.number,
             is_evicted: record.is_evicted,

@@ -9,8 +9,10 @@ use wolfden_api::EntryPointKind;
 use wolfden_engine::state::{GroupState, Node, NodeState, ResourceState};
 use wolfden_sim::machine::FALSE_ONLINE_DETECTION_MS;
 use wolfden_sim::world::live_copy::{is_out_of_order, simulated_fault};
+use wolfden_view::active_faults::ActiveFaults;
 use wolfden_view::history::NOTABLE_FENCE_WAIT_MS;
-use wolfden_view::simulation::ConditionSource;
+use wolfden_view::lab::SiteView;
+use wolfden_view::simulation::{ConditionSource, Conditions};
 use wolfden_view::trace::{EntryPointFault, FaultKind};
 
 use super::run::RunResult;
@@ -29,7 +31,7 @@ pub(super) fn assumed(copy: &ClusterCopy, groups: &[GroupForecast]) -> Vec<Strin
     if copy.conditions.source != ConditionSource::Configuration {
         sentences.extend(node_conditions(copy));
     }
-    sentences.extend(path_conditions(copy));
+    sentences.extend(path_conditions(&copy.conditions));
     sentences.extend(injected_faults(copy, can_simulate));
     sentences.extend(call_times(copy, groups));
     sentences
@@ -144,8 +146,17 @@ pub(super) fn left_out(
         ));
     }
 
-    if conditions.source != ConditionSource::Configuration && !conditions.lacks_quorum {
-        sentences.extend(differences(copy, &results[0]));
+    if conditions.lacks_quorum && conditions.running.len() < state.nodes.len() {
+        sentences.push(
+            "Changes that only the nodes that are down have stored. Without quorum, the copy starts \
+             from the newest state of a running node."
+                .to_owned(),
+        );
+    }
+    if !should_stay_at_rest(copy, &results[0])
+        && let Some(changes) = differences(copy, &results[0])
+    {
+        sentences.push(format!("Changes in progress. The forecast begins once {changes}."));
     }
     if let Some(pending) = results.iter().find_map(|result| result.pending.as_ref()) {
         sentences.push(format!("What happens after the first 10 minutes, when {pending}."));
@@ -183,14 +194,15 @@ fn node_conditions(copy: &ClusterCopy) -> impl Iterator<Item = String> {
     };
 
     let runs = |node: &Node| conditions.running.contains(&node.config.name);
-    let dead = names_where(&|node| !runs(node) && !conditions.frozen.contains(&node.config.name));
+    let is_frozen = |node: &Node| conditions.frozen.contains_key(&node.config.name);
+    let dead = names_where(&|node| !runs(node) && !is_frozen(node));
     let non_members = names_where(&|node| runs(node) && node.state != NodeState::Up);
     let witness =
         state.quorum_resource().filter(|witness| is_out_of_order(state, witness, conditions));
 
     let sentences = [
         sentence(&dead, "stays down", "stay down"),
-        sentence(&conditions.frozen, "is frozen", "are frozen"),
+        sentence(&names_where(&is_frozen), "is frozen", "are frozen"),
         sentence(&non_members, "is running but is not a member", "are running but are not members"),
         sentence(&names_where(&|node| node.paused), "is paused", "are paused"),
         witness.map(|witness| format!("The witness {} remains unavailable.", witness.config.name)),
@@ -198,47 +210,60 @@ fn node_conditions(copy: &ClusterCopy) -> impl Iterator<Item = String> {
     sentences.into_iter().flatten()
 }
 
-fn path_conditions(copy: &ClusterCopy) -> Vec<String> {
-    let ClusterCopy { state, conditions, .. } = copy;
-    let faults = &conditions.faults;
-    let whole = faults.links.iter().map(|(from, to)| (from, to, None));
-    let partial = faults.network_links.iter().map(|(from, to, network)| (from, to, Some(network)));
-    let cut: Vec<_> = whole.chain(partial).collect();
+/// The active cuts in words, for forecasts and validation alike.
+pub(crate) struct CutSentences {
+    /// Links, cables and sites.
+    pub(crate) network: Vec<String>,
+    /// Storage paths and devices.
+    pub(crate) storage: Vec<String>,
+}
 
-    let mut links = Vec::new();
-    for &(from, to, network) in &cut {
-        let place = network.map(|network| format!(" on {network}")).unwrap_or_default();
-        // A link that is cut in both directions is described only once.
-        if !cut.contains(&(to, from, network)) {
-            links.push(format!("from {from} to {to}{place}"));
-        } else if from < to {
-            links.push(format!("between {from} and {to}{place}"));
+impl CutSentences {
+    pub(crate) fn new(faults: &ActiveFaults, sites: &[SiteView]) -> CutSentences {
+        let whole = faults.links.iter().map(|(from, to)| (from, to, None));
+        let partial =
+            faults.network_links.iter().map(|(from, to, network)| (from, to, Some(network)));
+        let cut: Vec<_> = whole.chain(partial).collect();
+
+        let mut links = Vec::new();
+        for &(from, to, network) in &cut {
+            let place = network.map(|network| format!(" on {network}")).unwrap_or_default();
+            // A link that is cut in both directions is described only once.
+            if !cut.contains(&(to, from, network)) {
+                links.push(format!("from {from} to {to}{place}"));
+            } else if from < to {
+                links.push(format!("between {from} and {to}{place}"));
+            }
+        }
+
+        let mut cables: Vec<String> = faults.cables.iter().map(|(node, _)| node.clone()).collect();
+        cables.dedup();
+        let unpowered: Vec<String> =
+            sites.iter().filter(|site| site.down).map(|site| site.name.clone()).collect();
+        let network = [
+            sentence(&links, "is cut", "are cut")
+                .map(|rest| format!("The link{} {rest}", if links.len() > 1 { "s" } else { "" })),
+            sentence(&cables, "has a cable pulled", "have cables pulled"),
+            sentence(&unpowered, "has no power", "have no power"),
+        ];
+
+        let nodes = Vec::from_iter(faults.storage.clone());
+        let devices = Vec::from_iter(faults.devices.clone());
+        let storage = [
+            sentence(&nodes, "cannot reach the storage", "cannot reach the storage"),
+            sentence(&devices, "is cut off from all nodes", "are cut off from all nodes"),
+        ];
+        CutSentences {
+            network: network.into_iter().flatten().collect(),
+            storage: storage.into_iter().flatten().collect(),
         }
     }
+}
 
-    let mut cables: Vec<String> = faults.cables.iter().map(|(node, _)| node.clone()).collect();
-    if conditions.source == ConditionSource::Nodes {
-        let between = |a, b| {
-            format!("between {} and {} on one network", state.node_name(a), state.node_name(b))
-        };
-        links.extend(state.lost_links.iter().map(|(a, b, _)| between(*a, *b)));
-        cables.extend(state.disconnected.iter().map(|(node, _)| state.node_name(*node)));
-    }
-    cables.dedup();
-
-    let unpowered_sites: Vec<String> =
-        conditions.sites.iter().filter(|site| site.down).map(|site| site.name.clone()).collect();
-    let storage = Vec::from_iter(faults.storage.clone());
-    let devices = Vec::from_iter(faults.devices.clone());
-    let faults = [
-        sentence(&links, "is cut", "are cut")
-            .map(|rest| format!("The link{} {rest}", if links.len() > 1 { "s" } else { "" })),
-        sentence(&cables, "has a cable pulled", "have cables pulled"),
-        sentence(&storage, "cannot reach the storage", "cannot reach the storage"),
-        sentence(&devices, "is cut off from all nodes", "are cut off from all nodes"),
-        sentence(&unpowered_sites, "has no power", "have no power"),
-    ];
-    let mut sentences: Vec<String> = faults.into_iter().flatten().collect();
+fn path_conditions(conditions: &Conditions) -> Vec<String> {
+    let CutSentences { network, storage } =
+        CutSentences::new(&conditions.faults, &conditions.sites);
+    let mut sentences = [network, storage].concat();
     if sentences.is_empty() {
         sentences.push("No link or storage path is cut.".to_owned());
     }
@@ -338,34 +363,52 @@ fn call_times(copy: &ClusterCopy, groups: &[GroupForecast]) -> Option<String> {
     })
 }
 
-/// Describes how the copy came to differ from the cluster before the question was run.
+/// A sentence that says how a copy has drifted, although the cluster is at rest.
+pub(super) fn drift(copy: &ClusterCopy, results: &[RunResult]) -> Option<String> {
+    let mut at_rest = results.iter().filter(|result| should_stay_at_rest(copy, result));
+    let changes = at_rest.find_map(|result| differences(copy, result))?;
+    Some(format!("The cluster is at rest, but its copy changed before the question: {changes}."))
+}
+
+/// A copy takes a few failure detection times to settle, in which a long timer may expire.
+fn should_stay_at_rest(copy: &ClusterCopy, result: &RunResult) -> bool {
+    let asked_at = result.state_before.as_ref().map(|state| state.at);
+    let has_timer_expired =
+        result.had_quorum && copy.state.next_deadline().is_some_and(|due| Some(due) <= asked_at);
+    copy.conditions.is_at_rest && (copy.conditions.lacks_quorum || !has_timer_expired)
+}
+
+/// Clauses that say how the copy came to differ from a running cluster before the question was run.
 fn differences(copy: &ClusterCopy, result: &RunResult) -> Option<String> {
-    let state = &copy.state;
-    let mut changed: Vec<String> = Vec::new();
-    for (name, simulated) in &result.groups {
-        let Some(group) = state.find_group(name) else { continue };
-        let is_online =
-            matches!(state.group_state(group.id), GroupState::Online | GroupState::PartialOnline);
-        let is_failed = state.group_state(group.id) == GroupState::Failed;
-        if !is_failed && is_online.then(|| state.node_name(group.owner)) != simulated.from {
-            let place = simulated
-                .from
-                .as_ref()
-                .map_or("down".to_owned(), |node| format!("online on {node}"));
-            changed.push(format!("{name} is {place}"));
-        }
+    let ClusterCopy { state, conditions, .. } = copy;
+    if conditions.source == ConditionSource::Configuration {
+        return None;
+    }
+    // Without quorum, the state shows what was running when quorum was lost.
+    match (!conditions.lacks_quorum, result.had_quorum) {
+        (false, false) => return None,
+        (false, true) => return Some("there is quorum".to_owned()),
+        (true, false) => return Some("quorum is lost".to_owned()),
+        (true, true) => {}
     }
 
     let simulated = result.state_before.as_ref()?;
+    let mut changed: Vec<String> = Vec::new();
+    for group in state.groups.values().filter(|group| !group.resources.is_empty()) {
+        let Some(copied) = simulated.groups.get(&group.id) else { continue };
+        let copied_state = simulated.group_state(group.id);
+        if (copied.owner, copied_state) != (group.owner, state.group_state(group.id)) {
+            let owner = simulated.node_name(copied.owner);
+            changed.push(format!("{} is {} on {owner}", group.config.name, copied_state.as_str()));
+        }
+    }
+
     if simulated.up_nodes() != state.up_nodes() {
         let members: Vec<String> =
             simulated.up_nodes().iter().map(|id| simulated.node_name(*id)).collect();
         changed.push(format!("the members are {}", list(&members, "and")));
-    } else if simulated.votes().voters() != state.votes().voters() {
+    } else if simulated.votes_in_force().voters() != state.votes_in_force().voters() {
         changed.push("the votes have changed".to_owned());
     }
-
-    (!changed.is_empty()).then(|| {
-        format!("Changes in progress. The forecast begins once {}.", list(&changed, "and"))
-    })
+    (!changed.is_empty()).then(|| list(&changed, "and"))
 }

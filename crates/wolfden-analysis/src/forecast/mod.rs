@@ -17,8 +17,10 @@ use wolfden_api::Refusal;
 use wolfden_engine::state::{ClusterState, Node};
 use wolfden_sim::arbitration::Algorithm;
 use wolfden_sim::world::World;
+use wolfden_view::history::Availability;
 use wolfden_view::simulation::{ConditionSource, Conditions, decode_state};
 
+pub(crate) use self::assumptions::CutSentences;
 pub use self::role_trial::{
     GUESSED_ONLINE_MS, ResourceStart, RoleTrial, SuggestedFault, TimeSource, try_role,
 };
@@ -73,12 +75,16 @@ pub struct Forecast {
     /// A clause without a full stop: `Web moves and quorum is kept`.
     pub summary: String,
     pub quorum: QuorumForecast,
+    /// The cluster is at rest, but a copy changed before the question was run, so the forecast may
+    /// be wrong. The summary and the first outcome say so.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_drifted: bool,
     /// The roles that run on two nodes at once in some run, as they can after a forced quorum.
     pub split_brain: Vec<String>,
     /// Why the cluster would not carry out an operation.
     pub refusal: Option<String>,
-    /// The groups that stop, start or move in any run, or stay down although quorum comes back; by
-    /// name.
+    /// The groups that stop, start, move or fail to start in any run, or stay down although quorum
+    /// comes back; by name.
     pub groups: Vec<GroupForecast>,
     /// The sentences of `groups`, merged where several groups have the same outcome.
     pub outcomes: Vec<OutcomeSentence>,
@@ -110,9 +116,9 @@ pub enum QuorumForecast {
 #[serde(rename_all = "PascalCase")]
 pub struct GroupForecast {
     pub name: String,
-    /// Where it is online now.
+    /// Where clients can use it now.
     pub from: Option<String>,
-    /// Where it is online in the end, the most frequent first.
+    /// Where clients can use it in the end, the most frequent first.
     pub to: Vec<Destination>,
     /// The group's downtime in the runs in which it comes back; `None` if there is no such run.
     pub outage: Option<OutageRange>,
@@ -135,12 +141,16 @@ pub struct OutcomeSentence {
     pub downtime: Option<String>,
 }
 
-/// A node on which a group ends up; `None`: it is not online anywhere.
+/// Where a group ends up.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
 #[serde(rename_all = "PascalCase")]
 pub struct Destination {
+    /// The node on which clients can use it, if any.
     pub node: Option<String>,
+    /// The node on which it keeps running, although clients cannot reach it there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unreachable_on: Option<String>,
     /// The number of runs with this result.
     pub runs: u32,
 }
@@ -234,11 +244,11 @@ pub fn forecast_source(source: &Source, question: &Question) -> Result<Forecast,
     if let Source::Adjusted(original, _) = source
         && let Source::Copy(copy) = &**original
     {
-        return Ok(summarize(
-            copy,
-            question,
-            &run_all(&|seed| source.world(seed), copy, question)?,
-        ));
+        // The adjustments are meant to change the copy.
+        let mut copy = ClusterCopy::clone(copy);
+        copy.conditions.is_at_rest = false;
+        let results = run_all(&|seed| source.world(seed), &copy, question)?;
+        return Ok(summarize(&copy, question, &results));
     }
 
     let state = source.world(1)?.newest_state().ok_or(SweepError::NoNodeUp)?.clone();
@@ -295,12 +305,7 @@ fn run_all<E: From<ForecastError>>(
         .clamp(1, MAX_RUNS);
     let mut results: Vec<RunResult> = Vec::new();
     for seed in 1..=runs {
-        results.push(run::run_question(
-            new_world(seed.into())?,
-            &copy.conditions,
-            question,
-            seed == 1,
-        )?);
+        results.push(run::run_question(new_world(seed.into())?, &copy.conditions, question)?);
     }
     Ok(results)
 }
@@ -313,12 +318,10 @@ fn summarize(copy: &ClusterCopy, question: &Question, results: &[RunResult]) -> 
     let is_quorum_back = results.iter().any(|result| !result.had_quorum && result.has_quorum);
     for (name, first) in &results[0].groups {
         let group_results = results_of(name, results);
-        let is_affected = group_results
-            .iter()
-            .any(|group| group.from != group.to || group.outage.is_some() || group.is_split());
+        let is_affected = group_results.iter().any(|group| group.is_affected());
         if is_affected || (is_quorum_back && first.is_wanted) {
             groups.push(GroupForecast::new(name, &group_results, &copy.conditions));
-        } else if first.from.is_some() {
+        } else if first.availability.from_node().is_some() {
             unaffected.push(name.clone());
         }
     }
@@ -331,9 +334,21 @@ fn summarize(copy: &ClusterCopy, question: &Question, results: &[RunResult]) -> 
     };
 
     let is_split = |name: &&String| {
-        results_of(name, results).iter().any(|group| group.is_split() && !group.is_system)
+        results_of(name, results)
+            .iter()
+            .any(|group| group.availability.is_split() && !group.is_system)
     };
     let split_brain: Vec<String> = results[0].groups.keys().filter(is_split).cloned().collect();
+
+    let mut summary = text::split_brain_summary(&split_brain, results)
+        .unwrap_or_else(|| text::summary(quorum, &groups, results));
+    let mut outcomes = text::outcomes(&groups, results);
+    // A setup is meant to change the copy.
+    let drift = assumptions::drift(copy, results).filter(|_| question.setup.is_empty());
+    if let Some(text) = drift.clone() {
+        summary = format!("the copy differs from the cluster, so it is not certain that {summary}");
+        outcomes.insert(0, OutcomeSentence { text, downtime: None });
+    }
 
     Forecast {
         lines: question.lines.clone(),
@@ -341,9 +356,9 @@ fn summarize(copy: &ClusterCopy, question: &Question, results: &[RunResult]) -> 
         runs: results.len() as u32,
         cause: results[0].cause.clone(),
         duration_ms: results.iter().map(|result| result.duration_ms).max().unwrap_or(0),
-        summary: text::split_brain_summary(&split_brain, results)
-            .unwrap_or_else(|| text::summary(quorum, &groups, results)),
+        summary,
         quorum,
+        has_drifted: drift.is_some(),
         split_brain,
         refusal: results.iter().find_map(|result| result.refusal.clone()),
         assumed: [
@@ -353,7 +368,7 @@ fn summarize(copy: &ClusterCopy, question: &Question, results: &[RunResult]) -> 
         ]
         .concat(),
         left_out: assumptions::left_out(copy, &groups, results),
-        outcomes: text::outcomes(&groups, results),
+        outcomes,
         groups,
         unaffected,
     }
@@ -363,21 +378,37 @@ fn results_of<'a>(group: &str, results: &'a [RunResult]) -> Vec<&'a GroupResult>
     results.iter().filter_map(|result| result.groups.get(group)).collect()
 }
 
+impl Destination {
+    /// Whether a group has ended up here.
+    #[must_use]
+    pub fn matches(&self, availability: &Availability) -> bool {
+        self.node.as_ref() == availability.to_node()
+            && self.unreachable_on.as_ref() == availability.unreachable_on()
+    }
+}
+
 impl GroupForecast {
     /// `results` is not empty.
     fn new(name: &str, results: &[&GroupResult], conditions: &Conditions) -> GroupForecast {
         let mut to: Vec<Destination> = Vec::new();
         for result in results {
-            match to.iter_mut().find(|known| known.node == result.to) {
+            let availability = &result.availability;
+            match to.iter_mut().find(|known| known.matches(availability)) {
                 Some(known) => known.runs += 1,
-                None => to.push(Destination { node: result.to.clone(), runs: 1 }),
+                None => to.push(Destination {
+                    node: availability.to_node().cloned(),
+                    unreachable_on: availability.unreachable_on().cloned(),
+                    runs: 1,
+                }),
             }
         }
         to.sort_by_key(|destination| std::cmp::Reverse(destination.runs));
 
-        let returns = results.iter().filter(|result| result.from.is_some() && result.to.is_some());
-        let lengths: Vec<u64> = returns
-            .map(|result| result.outage.as_ref().and_then(|outage| outage.length_ms).unwrap_or(0))
+        let lengths: Vec<u64> = results
+            .iter()
+            .map(|result| &result.availability)
+            .filter(|run| run.from_node().is_some() && run.to_node().is_some())
+            .map(Availability::downtime_ms)
             .collect();
         let outage = lengths.iter().min().zip(lengths.iter().max()).map(|(&min_ms, &max_ms)| {
             OutageRange { min_ms, max_ms, text: text::range(min_ms, max_ms) }
@@ -387,7 +418,7 @@ impl GroupForecast {
             |name: &String| conditions.resources.get(name)?.online_ms.iter().max().copied();
         let mut group = GroupForecast {
             name: name.to_owned(),
-            from: results[0].from.clone(),
+            from: results[0].availability.from_node().cloned(),
             to,
             outage,
             samples: results.iter().filter_map(|result| result.outage.clone()).collect(),
@@ -402,7 +433,7 @@ impl GroupForecast {
         group
     }
 
-    /// Whether some run ends with the group online on `node` or, for `None`, not online at all.
+    /// Whether some run ends with the group available on `node` or, for `None`, unavailable.
     #[must_use]
     pub fn may_end_on(&self, node: Option<&str>) -> bool {
         self.to.iter().any(|destination| destination.node.as_deref() == node)

@@ -1,5 +1,5 @@
-//! Runs a question in one world, and measures what clients would notice. Forecasts, sweeps and
-//! validation all use this.
+//! Runs a question in one world, and reads from its history what clients would notice. Forecasts,
+//! sweeps and validation all use this.
 //!
 //! A question is a list of faults and operations, written as scenario lines. A world is one
 //! simulated copy of the cluster, and has settled when no operation is in progress.
@@ -14,7 +14,7 @@ use wolfden_sim::scenario::{self, Runner, SimRunner};
 use wolfden_sim::world::World;
 use wolfden_sim::world::outages::GroupOutage;
 use wolfden_sim::world::settle::POLL_INTERVAL;
-use wolfden_view::history::Incident;
+use wolfden_view::history::{Availability, Incident, RoleStatus};
 use wolfden_view::simulation::Conditions;
 use wolfden_view::wait::{Pending, timeout_error};
 
@@ -59,19 +59,15 @@ pub(crate) struct RunResult {
     pub(super) quarantined: Vec<String>,
     /// The state of the copy before the question.
     pub(super) state_before: Option<ClusterState>,
-    /// The groups that had resources before the question, by name.
+    /// The groups that have or had resources, by name.
     pub(super) groups: BTreeMap<String, GroupResult>,
 }
 
 pub(super) struct GroupResult {
-    /// The node on which the group was online before the question; `to` is its node in the end.
-    pub(super) from: Option<String>,
-    pub(super) to: Option<String>,
-    /// `None` if it was not interrupted.
+    /// From the question to the end of the run.
+    pub(super) availability: Availability,
+    /// `None` unless it served before the question, and was interrupted.
     pub(super) outage: Option<OutageSample>,
-    /// For how long it ran on two nodes at once, and whether it still does in the end.
-    pub(super) two_owners_ms: u64,
-    pub(super) has_two_owners: bool,
     /// Its state in the end; `None` if it was deleted.
     pub(super) state: Option<GroupState>,
     /// The run reached its time limit while the cluster was still changing.
@@ -80,6 +76,8 @@ pub(super) struct GroupResult {
     pub(super) is_wanted: bool,
     /// One of the group's resources had failed before the question.
     pub(super) had_failed: bool,
+    /// The group had failed with some resources still online, and in the end none of them runs.
+    pub(super) has_lost_the_rest: bool,
     /// The run ended before the scheduled retry of one of the group's failed resources.
     pub(super) is_retry_scheduled: bool,
     /// After a cluster start, the group waited for its preferred node until the delay expired.
@@ -92,8 +90,33 @@ pub(super) struct GroupResult {
 }
 
 impl GroupResult {
-    pub(super) fn is_split(&self) -> bool {
-        self.has_two_owners || self.two_owners_ms > 0
+    /// Whether the question makes a difference to its clients, or is meant to.
+    pub(super) fn is_affected(&self) -> bool {
+        let Availability { before, changes, .. } = &self.availability;
+        let was_up = before.as_ref().is_some_and(|span| span.state.is_up());
+        let has_new_failure = self.state == Some(GroupState::Failed) && !self.had_failed;
+        self.availability.from_node() != self.availability.to_node()
+            || (!changes.is_empty() && (was_up || self.is_wanted))
+            || has_new_failure
+            || self.has_lost_the_rest
+            || self.availability.is_split()
+    }
+
+    fn to_outage(&self, name: &str, asked_at: Time) -> GroupOutage {
+        let availability = &self.availability;
+        let lengths = availability.interruptions.iter().map(|period| period.end - period.start);
+        GroupOutage {
+            name: name.to_owned(),
+            was_online: availability.from_node().is_some(),
+            total_ms: availability.downtime_ms(),
+            longest_ms: lengths.max().unwrap_or(0),
+            count: availability.interruptions.len() as u64,
+            is_down: availability.to_node().is_none(),
+            two_owners_ms: availability.two_owners_ms,
+            has_two_owners: !availability.after.also_on.is_empty(),
+            first_down_ms: availability.interruptions.first().map(|first| first.start - asked_at.0),
+            node: availability.to_node().cloned(),
+        }
     }
 }
 
@@ -141,13 +164,11 @@ struct ForecastRunner<'a> {
 }
 
 /// Runs the question until the cluster settles. `conditions` supplies the call times of resources
-/// that the question creates. With `finds_cause`, a history is recorded to identify the incident's
-/// cause.
+/// that the question creates.
 pub(crate) fn run_question(
     world: World,
     conditions: &Conditions,
     question: &Question,
-    finds_cause: bool,
 ) -> Result<RunResult, ForecastError> {
     let mut runner = ForecastRunner {
         runner: SimRunner::from_copy(world),
@@ -172,16 +193,12 @@ pub(crate) fn run_question(
     runner.failures.clear();
 
     let world = runner.world();
-    if finds_cause {
-        world.record_history();
-    }
+    world.record_history();
     // Existing conditions must not look like consequences of the question.
     world.run_for(LEAD_MS);
-    world.measure_outages();
 
     let asked_at = world.now();
     let had_quorum = sweep::has_quorum(world);
-    let before = world.outages_with_core_groups().groups;
     let state_before = world.newest_state().cloned();
     let had_lease = responsive_nodes(world, true);
 
@@ -201,15 +218,28 @@ pub(crate) fn run_question(
     let duration_ms = runner.last_change.since(asked_at).0;
     let world = runner.world();
     let has_quorum = sweep::has_quorum(world);
+    let history = world.history().expect("it is being recorded");
     let mut groups = BTreeMap::new();
-    for (before, after) in before.into_iter().zip(world.outages_with_core_groups().groups) {
-        let name = after.name;
-        let outage =
-            after.first_down_ms.filter(|_| before.node.is_some()).map(|start_ms| OutageSample {
-                start_ms,
-                length_ms: after.node.is_some().then_some(after.total_ms),
-                node: after.node.clone(),
-            });
+    let mut outages = Vec::new();
+    for lane in &history.roles {
+        let has_resources = lane
+            .spans
+            .iter()
+            .any(|span| !matches!(span.state, RoleStatus::Empty | RoleStatus::Deleted));
+        let Some(availability) =
+            lane.availability(asked_at.0, history.to).filter(|_| has_resources)
+        else {
+            continue;
+        };
+
+        let name = lane.name.clone();
+        let first_interruption =
+            availability.interruptions.first().filter(|_| availability.from_node().is_some());
+        let outage = first_interruption.map(|first| OutageSample {
+            start_ms: first.start - asked_at.0,
+            length_ms: availability.to_node().map(|_| availability.downtime_ms()),
+            node: availability.to_node().cloned(),
+        });
 
         let state = match world.newest_state() {
             Some(state) => state.find_group(&name).map(|group| state.group_state(group.id)),
@@ -219,7 +249,12 @@ pub(crate) fn run_question(
             state_before.as_ref().map(|state| resource_names(state, &name)).unwrap_or_default();
         let had_failed = state_before.as_ref().is_some_and(|state| has_failed(state, &name));
         let group_before = state_before.as_ref().and_then(|state| state.find_group(&name));
-        let is_system = group_before.is_some_and(|group| !group.is_role());
+        let has_lost_the_rest = had_failed
+            && state_before.as_ref().zip(group_before).is_some_and(|(state, group)| {
+                state.resources_of(group.id).any(|each| each.state == ResourceState::Online)
+                    && !group.resources.iter().any(|id| is_running(world, id))
+            });
+        let is_core = group_before.is_some_and(|g| g.is_core() || g.is_available_storage());
 
         let group =
             world.newest_state().and_then(|state| Some((state, state.find_group(&name)?.id)));
@@ -237,27 +272,24 @@ pub(crate) fn run_question(
             });
         let has_waited = group.is_some_and(|(_, id)| waited.contains(&id));
 
-        let from = before.node;
-        let to = after.node;
-        groups.insert(
-            name,
-            GroupResult {
-                from,
-                to,
-                outage,
-                two_owners_ms: after.two_owners_ms,
-                has_two_owners: after.has_two_owners,
-                state,
-                is_unsettled: pending.is_some(),
-                is_wanted,
-                had_failed,
-                is_retry_scheduled,
-                has_waited,
-                obstacle,
-                is_system,
-                resources,
-            },
-        );
+        let result = GroupResult {
+            availability,
+            outage,
+            state,
+            is_unsettled: pending.is_some(),
+            is_wanted,
+            had_failed,
+            has_lost_the_rest,
+            is_retry_scheduled,
+            has_waited,
+            obstacle,
+            is_system: lane.is_system,
+            resources,
+        };
+        if result.availability.from_node().is_some() && !is_core {
+            outages.push(result.to_outage(&name, asked_at));
+        }
+        groups.insert(name, result);
     }
 
     let failed_before = failed_drains(state_before.as_ref());
@@ -268,7 +300,7 @@ pub(crate) fn run_question(
         .into_iter()
         .filter(|node| !quarantined.contains(node))
         .partition(|node| had_lease.contains(node));
-    let cause = world.history().and_then(|history| only_cause(&history.incidents, asked_at));
+    let cause = only_cause(&history.incidents, asked_at);
 
     Ok(RunResult {
         had_quorum,
@@ -278,7 +310,7 @@ pub(crate) fn run_question(
         pending,
         duration_ms,
         after: sweep::cluster_status(world),
-        outages: world.outages().groups.into_iter().filter(|outage| outage.was_online).collect(),
+        outages,
         has_cut_links: !world.faults().links.is_empty(),
         witness_defender: state_before.as_ref().and_then(|state| witness_defender(world, state)),
         cause,
@@ -434,6 +466,11 @@ fn witness_defender(world: &World, before: &ClusterState) -> Option<String> {
     let is_held = state.quorum_owner() == Some(owner)
         && state.quorum_resource()?.state == ResourceState::Online;
     is_held.then(|| state.node_name(owner))
+}
+
+fn is_running(world: &World, resource: &Guid) -> bool {
+    let mut instances = world.machines().values().filter_map(|m| m.instances.get(resource));
+    instances.any(|instance| instance.is_running)
 }
 
 fn has_failed(state: &ClusterState, group: &str) -> bool {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use wolfden_engine::state::GroupState;
 use wolfden_engine::wording::{join_list, plural};
+use wolfden_view::history::RoleStatus;
 pub(super) use wolfden_view::history::format_duration as duration;
 
 use super::run::{GroupResult, RunResult};
@@ -14,12 +15,78 @@ const MAX_LISTED: usize = 5;
 /// A summary names this many groups, and counts more.
 const MAX_NAMED_GROUPS: usize = 2;
 
+/// What becomes of a group over all runs, in the order of a summary.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Effect {
+    MayStop,
+    Stops,
+    BecomesUnreachable,
+    Moves,
+    Restarts,
+    RunsPartly,
+    RunsCompletely,
+    Starts,
+    BecomesReachable,
+    FailsToStart,
+    CannotStart,
+}
+
+impl Effect {
+    /// `results` is not empty.
+    fn of(group: &GroupForecast, results: &[&GroupResult]) -> Effect {
+        let first = &results[0].availability;
+        let was_up = first.before.as_ref().is_some_and(|span| span.state.is_up());
+        if group.to.iter().all(|to| to.node.is_none()) {
+            return match first.after.state {
+                RoleStatus::Unreachable => Effect::BecomesUnreachable,
+                _ if was_up || results[0].has_lost_the_rest => Effect::Stops,
+                _ if results[0].state == Some(GroupState::Failed) => Effect::FailsToStart,
+                _ => Effect::CannotStart,
+            };
+        }
+
+        if group.from.is_none() {
+            let has_kept_running = was_up && first.changes.iter().all(|status| status.is_up());
+            return if has_kept_running { Effect::BecomesReachable } else { Effect::Starts };
+        }
+        if group.may_end_on(None) {
+            Effect::MayStop
+        } else if group.to.iter().any(|to| to.node != group.from) {
+            Effect::Moves
+        } else if !group.samples.is_empty() {
+            Effect::Restarts
+        } else if results[0].state == Some(GroupState::Online) {
+            Effect::RunsCompletely
+        } else {
+            Effect::RunsPartly
+        }
+    }
+
+    /// The words that follow the name of one group, and of several.
+    fn verbs(self) -> [&'static str; 2] {
+        match self {
+            Effect::MayStop => ["may stop", "may stop"],
+            Effect::Stops => ["stops", "stop"],
+            Effect::BecomesUnreachable => ["is unreachable", "are unreachable"],
+            Effect::Moves => ["moves", "move"],
+            Effect::Restarts => ["restarts", "restart"],
+            Effect::RunsPartly => ["stays partly online", "stay partly online"],
+            Effect::RunsCompletely => ["ends up fully online", "end up fully online"],
+            Effect::Starts => ["starts", "start"],
+            Effect::BecomesReachable => ["is reachable again", "are reachable again"],
+            Effect::FailsToStart => ["fails to start", "fail to start"],
+            Effect::CannotStart => ["cannot start", "cannot start"],
+        }
+    }
+}
+
 /// A split brain takes the place of the whole summary, because it matters more than any downtime.
 /// `None` if there are no such `roles`.
 pub(super) fn split_brain_summary(roles: &[String], results: &[RunResult]) -> Option<String> {
-    let is_split = |result: &RunResult| result.groups.values().any(GroupResult::is_split);
+    let is_split =
+        |result: &RunResult| result.groups.values().any(|group| group.availability.is_split());
     let verb = if results.iter().all(is_split) { "is" } else { "may be" };
-    let clause = || summary_clause(roles, "run", &results[0]);
+    let clause = || summary_clause(roles, ["runs", "run"], &results[0]);
     (!roles.is_empty())
         .then(|| format!("there {verb} a split brain: {} on two nodes at once", clause()))
 }
@@ -49,40 +116,15 @@ pub(super) fn summary(
         QuorumForecast::Interrupted => "quorum is lost and then regained",
     };
 
-    let mut stopping = Vec::new();
-    let mut moving = Vec::new();
-    let mut restarting = Vec::new();
-    let mut starting = Vec::new();
-    let mut at_risk = Vec::new();
-    let mut staying_down = Vec::new();
+    let mut by_effect: BTreeMap<Effect, Vec<String>> = BTreeMap::new();
     for group in groups {
-        let category = if group.from.is_none() && group.to.iter().all(|to| to.node.is_none()) {
-            &mut staying_down
-        } else if group.from.is_none() {
-            &mut starting
-        } else if group.may_end_on(None) && group.to.len() > 1 {
-            &mut at_risk
-        } else if group.may_end_on(None) {
-            &mut stopping
-        } else if group.to.iter().all(|destination| destination.node == group.from) {
-            &mut restarting
-        } else {
-            &mut moving
-        };
-        category.push(group.name.clone());
+        let effect = Effect::of(group, &results_of(&group.name, results));
+        by_effect.entry(effect).or_default().push(group.name.clone());
     }
-
-    let verbs =
-        [(stopping, "stop"), (moving, "move"), (restarting, "restart"), (starting, "start")];
-    let mut clauses: Vec<String> = (verbs.iter().filter(|(names, _)| !names.is_empty()))
-        .map(|(names, verb)| summary_clause(names, verb, &results[0]))
+    let mut clauses: Vec<String> = by_effect
+        .iter()
+        .map(|(effect, names)| summary_clause(names, effect.verbs(), &results[0]))
         .collect();
-    if !staying_down.is_empty() {
-        clauses.push(format!("{} cannot start", list(&staying_down, "and")));
-    }
-    if !at_risk.is_empty() {
-        clauses.insert(0, format!("{} may stop", list(&at_risk, "and")));
-    }
     if clauses.is_empty() {
         clauses.push("no role is interrupted".to_owned());
     }
@@ -106,7 +148,7 @@ pub(super) fn summary(
 }
 
 /// `Web moves` or `3 roles move`. If there are too many groups to name, system groups are left out.
-fn summary_clause(names: &[String], verb: &str, result: &RunResult) -> String {
+fn summary_clause(names: &[String], [singular, verb]: [&str; 2], result: &RunResult) -> String {
     let mut subjects = names.to_vec();
     if names.len() > MAX_NAMED_GROUPS {
         subjects.retain(|name| result.groups.get(name).is_none_or(|group| !group.is_system));
@@ -114,7 +156,7 @@ fn summary_clause(names: &[String], verb: &str, result: &RunResult) -> String {
 
     match subjects.len() {
         0 => format!("{} system groups {verb}", names.len()),
-        1 => format!("{} {verb}s", subjects[0]),
+        1 => format!("{} {singular}", subjects[0]),
         2..=MAX_NAMED_GROUPS => format!("{} {verb}", list(&subjects, "and")),
         count => format!("{count} roles {verb}"),
     }
@@ -153,7 +195,8 @@ pub(super) fn outcomes(groups: &[GroupForecast], results: &[RunResult]) -> Vec<O
     }
 
     let mut sets: Vec<Vec<&GroupForecast>> = alike.into_values().collect();
-    let is_split = |name| results_of(name, results).iter().any(|group| group.is_split());
+    let is_split =
+        |name| results_of(name, results).iter().any(|group| group.availability.is_split());
     sets.sort_by_key(|set| (!is_split(&set[0].name), &set[0].name));
 
     let mut sentences = Vec::new();
@@ -161,9 +204,10 @@ pub(super) fn outcomes(groups: &[GroupForecast], results: &[RunResult]) -> Vec<O
         let first = set[0];
         let names: Vec<String> = set.iter().map(|group| group.name.clone()).collect();
         let outcome = predicate(first, &results_of(&first.name, results), names.len());
+        let downtime = first.outage.as_ref().map(|outage| outage.text.clone());
         sentences.push(OutcomeSentence {
             text: format!("{} {outcome}", list(&names, "and")),
-            downtime: first.outage.as_ref().map(|outage| outage.text.clone()),
+            downtime: downtime.filter(|text| outcome.contains(text)),
         });
     }
 
@@ -179,9 +223,11 @@ pub(super) fn outcomes(groups: &[GroupForecast], results: &[RunResult]) -> Vec<O
 pub(super) fn predicate(group: &GroupForecast, results: &[&GroupResult], count: usize) -> String {
     let word = |one: &'static str, many: &'static str| plural(count, one, many);
     let total = results.len();
-    let splits: Vec<&&GroupResult> = results.iter().filter(|result| result.is_split()).collect();
-    if let Some(longest_ms) = splits.iter().map(|result| result.two_owners_ms).max() {
-        let length = match splits.iter().any(|result| result.has_two_owners) {
+    let splits: Vec<&&GroupResult> =
+        results.iter().filter(|result| result.availability.is_split()).collect();
+    if let Some(longest_ms) = splits.iter().map(|result| result.availability.two_owners_ms).max() {
+        let length = match splits.iter().any(|result| !result.availability.after.also_on.is_empty())
+        {
             true => "until the two sides meet".to_owned(),
             false => format!("for up to {}", duration(longest_ms)),
         };
@@ -202,6 +248,13 @@ pub(super) fn predicate(group: &GroupForecast, results: &[&GroupResult], count: 
         nodes.extend(destination.node.as_ref().map(|node| format!("{node}{share}")));
     }
 
+    let effect = Effect::of(group, results);
+    let [singular, several] = effect.verbs();
+    if let Some(node) = results[0].availability.unreachable_on().filter(|_| nodes.is_empty()) {
+        let predicate = word(singular, several);
+        return format!("{predicate} on {node}, which is cut off from its clients.");
+    }
+
     if nodes.is_empty() {
         let end = match results[0].state {
             None => word("is deleted", "are deleted"),
@@ -209,11 +262,9 @@ pub(super) fn predicate(group: &GroupForecast, results: &[&GroupResult], count: 
                 "is still unavailable after 10 minutes",
                 "are still unavailable after 10 minutes",
             ),
-            Some(GroupState::Failed) if group.from.is_none() => {
-                word("fails to start", "fail to start")
-            }
-            Some(_) if group.from.is_none() => word("stays down", "stay down"),
-            Some(_) if results[0].had_failed => word(
+            Some(_) if effect == Effect::FailsToStart => word(singular, several),
+            Some(_) if effect == Effect::CannotStart => word("stays down", "stay down"),
+            Some(_) if results[0].has_lost_the_rest => word(
                 "has already failed, and its remaining resources stop",
                 "have already failed, and their remaining resources stop",
             ),
@@ -241,16 +292,11 @@ pub(super) fn predicate(group: &GroupForecast, results: &[&GroupResult], count: 
         .all(|destination| destination.node.is_none() || destination.node == group.from);
     let verb =
         if stays { word("ends up back on", "end up back on") } else { word("moves to", "move to") };
+    let is_uninterrupted =
+        matches!(effect, Effect::BecomesReachable | Effect::RunsPartly | Effect::RunsCompletely);
     let mut sentence = match &group.outage {
+        _ if is_uninterrupted => format!("{} on {nodes}.", word(singular, several)),
         None => format!("{} online on {nodes}.", word("comes", "come")),
-        Some(outage) if results[0].had_failed => {
-            format!(
-                "{} {verb} {nodes}, and {} remaining resources are unavailable for {}.",
-                word("has already failed. It", "have already failed. They"),
-                word("its", "their"),
-                outage.text
-            )
-        }
         Some(outage) => {
             format!("{verb} {nodes} and {} unavailable for {}.", word("is", "are"), outage.text)
         }
@@ -260,9 +306,9 @@ pub(super) fn predicate(group: &GroupForecast, results: &[&GroupResult], count: 
         sentence += word(" It", " Each");
         sentence += " first waits for its preferred node until ClusterGroupWaitDelay expires.";
     }
-    let failed = results
-        .iter()
-        .filter(|result| result.to.is_some() && result.state == Some(GroupState::Failed));
+    let failed = results.iter().filter(|result| {
+        result.availability.to_node().is_some() && result.state == Some(GroupState::Failed)
+    });
     let resource = word("of its resources", "resource of each");
     match failed.count() {
         0 => {}
@@ -270,13 +316,12 @@ pub(super) fn predicate(group: &GroupForecast, results: &[&GroupResult], count: 
         runs => sentence += &format!(" In {runs} of {total} runs one {resource} does not start."),
     }
 
-    match group.to.iter().find(|destination| destination.node.is_none()) {
-        Some(nowhere) => format!(
-            "{sentence} In {} of {total} runs {} stays down.",
-            nowhere.runs,
+    match results.iter().filter(|result| result.availability.to_node().is_none()).count() {
+        0 => sentence,
+        unavailable => format!(
+            "{sentence} In {unavailable} of {total} runs {} stays down.",
             word("it", "each")
         ),
-        None => sentence,
     }
 }
 

@@ -6,8 +6,8 @@
 
 use serde::{Deserialize, Serialize};
 use wolfden_view::history::{
-    History, Incident, IncidentKind, IncidentPhase, IncidentStep, Outage, QuorumSpan, QuorumStatus,
-    RoleLane, RoleStatus,
+    Availability, History, Incident, IncidentKind, IncidentPhase, IncidentStep, Outage, QuorumSpan,
+    QuorumStatus, RoleLane, RoleStatus,
 };
 use wolfden_view::simulation::Conditions;
 
@@ -68,19 +68,6 @@ pub enum VerdictKind {
     Wrong,
     /// Another fault or a repair came before the incident was over.
     Superseded,
-}
-
-/// What really became of a group, up to some time.
-struct ActualOutcome {
-    downtime_ms: u64,
-    /// The group was already unavailable when the forecast event began; `downtime_ms` counts from
-    /// then.
-    was_unavailable: bool,
-    /// Where it serves at that time.
-    node: Option<String>,
-    has_failed: bool,
-    /// It is offline as wanted at that time.
-    is_offline: bool,
 }
 
 impl Cause {
@@ -159,30 +146,27 @@ pub fn verdict(
     let mut largest_miss_ms = 0;
     let mut still_down = Vec::new();
     for group in &forecast.groups {
-        let Some(actual) =
-            history.role(&group.name).map(|lane| ActualOutcome::new(lane, from, until))
-        else {
-            continue;
-        };
+        let lane = history.role(&group.name);
+        let Some(actual) = lane.and_then(|lane| availability(lane, from, until)) else { continue };
 
-        let is_back =
-            actual.node.is_some() && (actual.downtime_ms > 0 || actual.node != group.from);
+        let is_back = actual.to_node().is_some()
+            && (actual.downtime_ms() > 0 || actual.to_node() != group.from.as_ref());
         is_over &= is_back;
         if is_back || is_overdue {
-            if actual.node.is_none() && !actual.is_offline {
+            if matches!(actual.after.state, RoleStatus::Unavailable | RoleStatus::Unknown) {
                 still_down.push(group.name.clone());
             } else {
-                happened.push(actual.describe(&group.name, Some(group)));
+                happened.push(describe(&actual, &group.name, Some(group)));
             }
-            if !group.may_end_on(actual.node.as_deref()) {
+            if !group.to.iter().any(|destination| destination.matches(&actual)) {
                 is_wrong = true;
-                if actual.has_failed {
+                if actual.changes.contains(&RoleStatus::Failed) {
                     reasons.push(format!("A resource in {} failed to start.", group.name));
                 }
-            } else if let Some(error_ms) = actual.timing_error_ms(group) {
+            } else if let Some(error_ms) = timing_error_ms(&actual, group) {
                 timing_errors.push((error_ms, group));
-            } else if let Some(nearest_ms) = actual.nearest_forecast_ms(group) {
-                largest_miss_ms = actual.downtime_ms.abs_diff(nearest_ms).max(largest_miss_ms);
+            } else if let Some(nearest_ms) = nearest_forecast_ms(&actual, group) {
+                largest_miss_ms = actual.downtime_ms().abs_diff(nearest_ms).max(largest_miss_ms);
             }
         }
     }
@@ -193,18 +177,19 @@ pub fn verdict(
     ));
 
     for name in &forecast.unaffected {
-        let actual = history.role(name).map(|lane| ActualOutcome::new(lane, from, until));
-        if let Some(actual) =
-            actual.filter(|actual| actual.downtime_ms > 0 && !actual.was_unavailable)
+        if let Some(actual) = history.role(name).and_then(|lane| availability(lane, from, until))
+            && actual.from_node().is_some()
+            && actual.downtime_ms() > 0
         {
             is_wrong = true;
-            happened.push(actual.describe(name, None));
+            happened.push(describe(&actual, name, None));
         }
     }
 
     for lane in unforeseen_returns(forecast, history, from, until.min(due)) {
         is_wrong = true;
-        happened.push(ActualOutcome::new(lane, from, until).describe(&lane.name, None));
+        let actual = availability(lane, from, until);
+        happened.extend(actual.map(|actual| describe(&actual, &lane.name, None)));
         reasons.push(format!("The forecast assumed that {} would stay down.", lane.name));
     }
 
@@ -404,62 +389,49 @@ fn largest_start_time_error(group: &GroupForecast, conditions: &Conditions) -> O
     ))
 }
 
-impl ActualOutcome {
-    fn new(lane: &RoleLane, from: u64, until: u64) -> ActualOutcome {
-        let outages = lane
-            .outages
-            .iter()
-            .filter(|outage| outage.to.is_none_or(|to| to > from) && outage.from <= until);
-        // If an outage had already begun, only the remainder counts.
-        let start =
-            |outage: &Outage| if outage.from + LEAD_MS >= from { outage.from } else { from };
-        let last = lane.spans.iter().rfind(|span| span.from <= until);
-        let mut spans = lane.spans.iter().filter(|span| (from..=until).contains(&span.from));
+/// What really became of a role after the event at `from`. If it was already unavailable, only the
+/// remainder counts as downtime.
+fn availability(lane: &RoleLane, from: u64, until: u64) -> Option<Availability> {
+    let with_lead = lane.availability(from.saturating_sub(LEAD_MS), until)?;
+    if with_lead.from_node().is_some() { Some(with_lead) } else { lane.availability(from, until) }
+}
 
-        ActualOutcome {
-            was_unavailable: outages.clone().any(|outage| outage.from + LEAD_MS < from),
-            downtime_ms: outages
-                .map(|outage| outage.to.unwrap_or(until).min(until).saturating_sub(start(outage)))
-                .sum(),
-            node: last.filter(|span| span.state.is_serving()).and_then(|span| span.node.clone()),
-            is_offline: last.is_some_and(|span| span.state == RoleStatus::Offline),
-            has_failed: spans.any(|span| span.state == RoleStatus::Failed),
-        }
+/// The downtime in the forecast range that is nearest to the actual downtime.
+fn nearest_forecast_ms(actual: &Availability, group: &GroupForecast) -> Option<u64> {
+    let range = group.outage.as_ref().filter(|_| actual.to_node().is_some())?;
+    Some(actual.downtime_ms().clamp(range.min_ms, range.max_ms))
+}
+
+/// How much longer (positive) or shorter the outage was than its forecast range. `None` within the
+/// tolerance.
+fn timing_error_ms(actual: &Availability, group: &GroupForecast) -> Option<i64> {
+    let nearest_ms = nearest_forecast_ms(actual, group)?;
+    let error_ms = actual.downtime_ms().cast_signed() - nearest_ms.cast_signed();
+    (error_ms.unsigned_abs() > tolerance_ms(nearest_ms)).then_some(error_ms)
+}
+
+fn describe(actual: &Availability, name: &str, forecast: Option<&GroupForecast>) -> String {
+    if let Some(node) = actual.unreachable_on() {
+        return format!("{name} was unreachable on {node}.");
     }
-
-    /// The downtime in the forecast range that is nearest to the actual downtime.
-    fn nearest_forecast_ms(&self, group: &GroupForecast) -> Option<u64> {
-        let range = group.outage.as_ref().filter(|_| self.node.is_some())?;
-        Some(self.downtime_ms.clamp(range.min_ms, range.max_ms))
-    }
-
-    /// How much longer (positive) or shorter the outage was than its forecast range. `None` within
-    /// the tolerance.
-    fn timing_error_ms(&self, group: &GroupForecast) -> Option<i64> {
-        let nearest_ms = self.nearest_forecast_ms(group)?;
-        let error_ms = self.downtime_ms.cast_signed() - nearest_ms.cast_signed();
-        (error_ms.unsigned_abs() > tolerance_ms(nearest_ms)).then_some(error_ms)
-    }
-
-    fn describe(&self, name: &str, forecast: Option<&GroupForecast>) -> String {
-        let Some(node) = &self.node else {
-            return format!(
-                "{name} {}.",
-                if self.is_offline { "went offline" } else { "did not come back by itself" }
-            );
+    let Some(node) = actual.to_node() else {
+        return match actual.after.state {
+            RoleStatus::Offline => format!("{name} went offline."),
+            RoleStatus::Failed => format!("{name} failed and did not come back by itself."),
+            _ => format!("{name} did not come back by itself."),
         };
-        if self.downtime_ms == 0 {
-            return format!("{name} ran on {node} and was not interrupted.");
-        }
-
-        let miss = match forecast.and_then(|group| self.timing_error_ms(group)) {
-            Some(error_ms) => {
-                let direction = if error_ms > 0 { "longer" } else { "less" };
-                format!(" ({} {direction} than in any run)", duration(error_ms.unsigned_abs()))
-            }
-            None => String::new(),
-        };
-        let another = if self.was_unavailable { "another " } else { "" };
-        format!("{name} was back on {node} after {another}{}{miss}.", duration(self.downtime_ms))
+    };
+    if actual.downtime_ms() == 0 {
+        return format!("{name} ran on {node} and was not interrupted.");
     }
+
+    let miss = match forecast.and_then(|group| timing_error_ms(actual, group)) {
+        Some(error_ms) => {
+            let direction = if error_ms > 0 { "longer" } else { "less" };
+            format!(" ({} {direction} than in any run)", duration(error_ms.unsigned_abs()))
+        }
+        None => String::new(),
+    };
+    let another = if actual.from_node().is_none() { "another " } else { "" };
+    format!("{name} was back on {node} after {another}{}{miss}.", duration(actual.downtime_ms()))
 }

@@ -10,6 +10,7 @@ use wolfden_api::codes::events::OPERATION_EXCEEDED_TIMEOUT;
 
 use crate::event::Effect;
 use crate::membership::lease::Contact;
+use crate::membership::local_node::LocalMembership;
 use crate::outbox::Outbox;
 
 /// HangRecoveryAction values: do nothing, log an event. Higher values stop the service, each with a
@@ -19,13 +20,21 @@ const ACTION_LOG: u32 = 1;
 
 /// Applies HangRecoveryAction if the time since the last step exceeds ClusSvcHangTimeout. Returns
 /// whether the service has to stop.
-pub(crate) fn detect_hang(contact: Contact<'_>, elapsed: Millis, out: &mut Outbox) -> bool {
+pub(crate) fn detect_hang(
+    contact: Contact<'_>,
+    local: &LocalMembership,
+    elapsed: Millis,
+    out: &mut Outbox,
+) -> bool {
     let cx = contact.cx;
     let config = &cx.state().config;
     let limit = config.hang_timeout;
     let action = config.hang_recovery;
+    if elapsed < limit || action == ACTION_NONE {
+        return false;
+    }
     // A hang does not matter in a service that was never a member.
-    if elapsed < limit || action == ACTION_NONE || contact.lease().is_none() {
+    if contact.lease().is_none() && local.lapsed_at().is_none() {
         return false;
     }
 

@@ -197,6 +197,13 @@ impl LocalMembership {
         }
     }
 
+    /// See [`Engine::adopt_lost_quorum`](crate::Engine::adopt_lost_quorum).
+    pub(super) fn adopt_lost_quorum(&mut self, cx: &Context) {
+        assert!(!self.has_lease, "a node with a lease has not lost quorum");
+        self.has_lapsed = true;
+        self.lapsed_at = Some(cx.now());
+    }
+
     pub(super) fn stay_in_grace(&mut self, cx: &Context, out: &mut Outbox) {
         assert!(self.keeps_running(), "grace must follow a lease without a gap (G1)");
 

@@ -660,6 +660,10 @@ impl Membership {
         self.local.restart_time().is_some()
     }
 
+    pub(crate) fn adopt_lost_quorum(&mut self, cx: &Context) {
+        self.local.adopt_lost_quorum(cx);
+    }
+
     /// Ends the recovery delay, if the service has stopped.
     pub(crate) fn restart_service(&mut self, cx: &Context, out: &mut Outbox) {
         if self.is_stopped() {

@@ -82,7 +82,13 @@ impl World {
                 node.voter,
                 stored(data.clone(), voters),
             );
-            machine.lineage = state.quorum.lineage;
+            // A node that has missed a forced quorum has to rejoin with a new store.
+            let has_missed_force = node.voter < state.quorum.first_voter
+                && node.state != NodeState::Up
+                && !voters.voters.contains(&node.voter);
+            if !has_missed_force {
+                machine.lineage = state.quorum.lineage;
+            }
             machine.stored_incarnation = node.incarnation;
             machine.utc_offset_minutes = node.utc_offset_minutes;
             world.machines.insert(node.id, machine);

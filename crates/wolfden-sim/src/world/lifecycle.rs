@@ -35,6 +35,8 @@ enum StartMode {
     PreventQuorum,
     /// The store's last incarnation continues.
     Resume,
+    /// The same, for an incarnation that has lost quorum.
+    ResumeWithoutQuorum,
 }
 
 impl World {
@@ -62,6 +64,11 @@ impl World {
     /// In a copy of a running cluster, continues a member's incarnation.
     pub(super) fn resume_service(&mut self, id: NodeId) {
         self.start_with(id, StartMode::Resume);
+    }
+
+    /// The same in a cluster without quorum, whose members have terminated their resources.
+    pub(super) fn resume_service_without_quorum(&mut self, id: NodeId) {
+        self.start_with(id, StartMode::ResumeWithoutQuorum);
     }
 
     /// Starts a machine's service with prevent quorum: it may join a cluster, but not form one.
@@ -145,7 +152,7 @@ impl World {
         if self.storm.wrong_clocks {
             machine.skew = *rng.pick(&[0, 1_000, TEN_YEARS_MS, -TEN_YEARS_MS]).unwrap_or(&0);
         }
-        if mode != StartMode::Resume {
+        if !matches!(mode, StartMode::Resume | StartMode::ResumeWithoutQuorum) {
             machine.stored_incarnation =
                 next_incarnation(machine.stored_incarnation, rng.next_u64());
         }
@@ -176,7 +183,10 @@ impl World {
         let now = machine.clock(self.now);
         let engine =
             Engine::with_apply_mode(self.apply_mode.clone(), config, machine.stored.clone(), now);
-        machine.engine = Some(engine.expect("a store that the engine wrote is valid"));
+        let engine = machine.engine.insert(engine.expect("a store that the engine wrote is valid"));
+        if mode == StartMode::ResumeWithoutQuorum {
+            engine.adopt_lost_quorum();
+        }
 
         let minutes = machine.utc_offset_minutes;
         if machine.reported_lineage > machine.lineage {
@@ -287,6 +297,7 @@ impl World {
             return;
         };
         machine.frozen = true;
+        machine.frozen_at = machine.clock(self.now);
         let process = if machine.is_suspended { Process::Frozen } else { Process::ServiceFrozen };
 
         let lease =

@@ -2,24 +2,24 @@
 //!
 //! The members continue in the incarnations that the state knows, and take over what is online. Had
 //! they restarted, failure counts would be reset, groups would fail back and paused nodes would
-//! lose their groups.
+//! lose their groups. Without quorum they continue too, but have terminated their resources.
 //!
 //! An *incarnation* is one run of a node's Cluster service. The *conditions* describe the live
 //! cluster beyond its replicated state, such as running nodes, cut links and measured call times.
 
 use wolfden_api::call::{EntryPoint, Fault};
-use wolfden_api::{EntryPointKind, Guid, Millis, NodeId, Witness, built_in_types};
+use wolfden_api::{EntryPointKind, Millis, NodeId, Witness, built_in_types};
 use wolfden_engine::state::{ClusterState, NodeState, Resource, ResourceState};
 use wolfden_engine::{Engine, Event};
 use wolfden_view::lab::SiteView;
-use wolfden_view::simulation::{ConditionSource, Conditions};
+use wolfden_view::simulation::{ConditionSource, Conditions, measure_calls};
 use wolfden_view::trace::EntryPointFault;
 
 use super::behaviours::InjectedFault;
 use super::monitor::{Call, can_simulate};
 use super::{TRANSFER_TIME, World};
 use crate::arbitration::Algorithm;
-use crate::machine::Behaviour;
+use crate::machine::{Behaviour, Machine};
 use crate::quorum_device::Device;
 
 /// The most time between the starts of two members, which would otherwise tick in step.
@@ -62,7 +62,57 @@ impl World {
         // A cluster that keeps changing is copied as it is at the time limit.
         let _ = world.settle();
         world.shift_phase();
+
+        // A thawed service exits if it was frozen for longer than ClusSvcHangTimeout, so set its
+        // clock to the real length of its freeze.
+        for machine in world.machines.values_mut().filter(|machine| machine.frozen) {
+            let real_ms = conditions.frozen.get(&machine.name).copied().unwrap_or(0);
+            let copied_ms = machine.clock(world.now).since(machine.frozen_at).0;
+            machine.skew += real_ms.cast_signed() - copied_ms.cast_signed();
+        }
         world
+    }
+
+    /// What a lab would report about this cluster, for [`World::from_conditions`]. `None` if no
+    /// service responds.
+    #[must_use]
+    pub fn conditions(&self) -> Option<(ClusterState, Conditions)> {
+        let survey = self.survey_machines();
+        let state = survey.state?;
+        let names = |is_selected: &dyn Fn(&Machine) -> bool| -> Vec<String> {
+            let machines = self.machines.values().filter(|machine| is_selected(machine));
+            machines.map(|machine| machine.name.clone()).collect()
+        };
+
+        let notices: Vec<_> = state.recent_notices.notices().collect();
+        let mut resources = measure_calls(state, &notices);
+        for (id, faults) in &self.behaviours.injected {
+            for InjectedFault { entry, fault, once, nodes } in faults.iter().rev() {
+                let nodes = names(&|machine| nodes.is_empty() || nodes.contains(&machine.id));
+                let conditions = resources.entry(state.resource_name(*id)).or_default();
+                conditions.faults.push(EntryPointFault::new(*entry, *fault, *once, nodes));
+            }
+        }
+
+        let confirming = self.nodes_confirming_witness();
+        let witness = state.quorum_resource();
+        let mut conditions = Conditions {
+            source: ConditionSource::Lab,
+            time: self.now.0,
+            lacks_quorum: !survey.has_quorum,
+            is_at_rest: survey.is_at_rest(),
+            running: names(&Machine::is_responsive),
+            faults: self.named_faults(),
+            is_witness_reachable: witness.is_some_and(|witness| {
+                state.up_nodes().iter().all(|node| self.can_reach_device(*node, witness.id))
+            }),
+            witness_confirmed_by: names(&|machine| confirming.contains(&machine.id)),
+            sites: self.site_views(),
+            resources,
+            ..Conditions::default()
+        };
+        conditions.add_machines(&survey.machines.as_ref()?.machines);
+        Some((state.clone(), conditions))
     }
 
     /// Lets the seed choose the Raft leader and a pause, so that a fault meets any leader, and
@@ -108,8 +158,6 @@ impl World {
             }
         }
 
-        // Without quorum, the state predates the last faults, so they are injected only after the
-        // members have resumed.
         if !conditions.lacks_quorum {
             world.break_paths(state, conditions);
             // The owner of an online device must reach it to take its reservation again. The second
@@ -125,20 +173,34 @@ impl World {
                     world.faults.set_storage(group.owner, false);
                 }
             }
+            world.resume_members(state, &node_ids(state, &conditions.witness_confirmed_by));
         }
-
-        world.resume_members(state, &node_ids(state, &conditions.witness_confirmed_by));
         world.break_paths(state, conditions);
+
+        // The members of the real cluster know which links are cut. A node that started before the
+        // copied ones knew it too could join, and push a member out.
+        if conditions.is_at_rest && !world.is_fully_connected() {
+            world.run_for(2 * state.config.detection_time().0);
+        }
         for node in state.nodes.values() {
             let name = &node.config.name;
             let id = node.id;
-            if conditions.frozen.contains(name) {
-                world.start(id);
-                world.freeze(id);
-            } else if conditions.running.contains(name) {
-                world.start(id);
-            } else {
+            let is_frozen = conditions.frozen.contains_key(name);
+            let has_lost_quorum = conditions.lacks_quorum
+                && node.state == NodeState::Up
+                && !conditions.starting.contains(name);
+
+            if !is_frozen && !conditions.running.contains(name) {
                 world.kill(id);
+            } else if conditions.cannot_form.contains(name) {
+                world.start_with_prevent_quorum(id);
+            } else if has_lost_quorum || is_frozen {
+                world.resume_service_without_quorum(id);
+            } else {
+                world.start(id);
+            }
+            if is_frozen {
+                world.freeze(id);
             }
         }
 
@@ -147,17 +209,8 @@ impl World {
             for fault in &resource.faults {
                 let Some((entry, effect)) = simulated_fault(fault) else { continue };
                 let nodes = node_ids(state, &fault.nodes);
-                // Each node reports its own copy of a fault that only the first call gets.
-                let mut injected = world.behaviours.injected.get_mut(&id).into_iter().flatten();
-                match injected.find(|known| {
-                    (known.entry, known.fault, known.once) == (entry, effect, fault.once)
-                }) {
-                    Some(known) => known.nodes.extend(nodes),
-                    None => world.inject_entry_point_fault(
-                        id,
-                        InjectedFault { entry, fault: effect, once: fault.once, nodes },
-                    ),
-                }
+                let fault = InjectedFault { entry, fault: effect, once: fault.once, nodes };
+                world.inject_entry_point_fault(id, fault);
             }
         }
         world
@@ -276,12 +329,6 @@ impl World {
             |name| Some(state.find_resource(name)?.id).filter(|id| self.devices.contains_key(id)),
         );
         self.faults.extend(faults);
-        if conditions.source == ConditionSource::Nodes {
-            let both_ways =
-                |&(a, b, network): &(NodeId, NodeId, Guid)| [(a, b, network), (b, a, network)];
-            self.faults.network_links.extend(state.lost_links.iter().flat_map(both_ways));
-            self.faults.cables.extend(state.disconnected.iter().copied());
-        }
 
         for site in &conditions.sites {
             self.sites.set_down(&site.name, site.down);

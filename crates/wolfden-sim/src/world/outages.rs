@@ -1,5 +1,6 @@
-//! Downtime: the time in which a client could not use a group. Scenarios, forecasts, validation and
-//! studies all use this measure.
+//! Downtime: the time in which a client could not use a group. Scenarios and studies use this
+//! measure, because recording a history of simulated months would take too long. Forecasts and
+//! validation read the history instead.
 //!
 //! It is taken from what runs on the machines, not from the cluster's state, which keeps showing a
 //! dead node's groups as online until that node is declared down. A group is available while its
@@ -110,17 +111,6 @@ impl World {
     /// The outages up to now, without the core groups; empty before [`World::measure_outages`].
     #[must_use]
     pub fn outages(&self) -> Outages {
-        let mut outages = self.outages_with_core_groups();
-        outages.groups.retain(|outage| {
-            match self.newest_state().and_then(|state| state.find_group(&outage.name)) {
-                Some(group) => !group.is_core() && !group.is_available_storage(),
-                None => !CORE_GROUPS.contains(&outage.name.as_str()),
-            }
-        });
-        outages
-    }
-
-    pub fn outages_with_core_groups(&self) -> Outages {
         let Some(mut meter) = self.recorders.outage_meter.clone() else {
             return Outages::default();
         };
@@ -132,7 +122,15 @@ impl World {
                 measured.outage.name.clone_from(&group.config.name);
             }
         }
-        let groups = meter.groups.into_iter().map(|group| group.outage).collect();
+
+        let mut groups: Vec<GroupOutage> =
+            meter.groups.into_iter().map(|group| group.outage).collect();
+        groups.retain(|outage| {
+            match self.newest_state().and_then(|state| state.find_group(&outage.name)) {
+                Some(group) => !group.is_core() && !group.is_available_storage(),
+                None => !CORE_GROUPS.contains(&outage.name.as_str()),
+            }
+        });
         Outages {
             duration_ms: meter.duration_ms,
             false_removals: meter.false_removals,

@@ -166,7 +166,7 @@ impl World {
         if wait.fault.is_some() { self.survey_machines() } else { self.survey() }
     }
 
-    fn survey_machines(&self) -> Survey<'_> {
+    pub(super) fn survey_machines(&self) -> Survey<'_> {
         let survey = self.survey();
         let machines = self.machines.values().map(|m| self.describe_machine(m, &survey)).collect();
         let machines = Machines { now: self.now, machines, faults: self.faults.clone() };
@@ -199,6 +199,7 @@ impl World {
         wait::Machine {
             name: machine.name.clone(),
             service,
+            frozen_for: machine.clock(self.now).since(machine.frozen_at),
             is_stopping: machine.is_responsive()
                 && machine.engine.as_ref().is_some_and(Engine::is_leaving),
             runs_resources: machine.instances.values().any(|instance| instance.is_running),

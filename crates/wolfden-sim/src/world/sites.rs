@@ -6,6 +6,7 @@
 use wolfden_api::{Guid, Millis, NodeId};
 use wolfden_engine::state::ClusterState;
 use wolfden_engine::{StateVersion, Topology};
+use wolfden_view::lab::SiteView;
 
 use super::World;
 use crate::scenario::SimError;
@@ -22,6 +23,24 @@ pub(super) fn follow_configuration(sites: &mut Sites, state: &ClusterState) {
 }
 
 impl World {
+    /// The sites, as a lab describes them.
+    #[must_use]
+    pub fn site_views(&self) -> Vec<SiteView> {
+        let witness = self.newest_state().and_then(ClusterState::quorum_resource);
+        let witness_site = witness.and_then(|witness| self.sites.site_of_device(&witness.id));
+        let view = |name: &String| {
+            let nodes = self.sites.nodes_at(name).into_iter();
+            SiteView {
+                name: name.clone(),
+                nodes: nodes.filter_map(|id| Some(self.machines.get(&id)?.name.clone())).collect(),
+                witness: witness_site == Some(name.as_str()),
+                down: self.sites.is_down(name),
+                cut_from: self.sites.cut_from(name),
+            }
+        };
+        self.sites.sites().iter().map(view).collect()
+    }
+
     /// Fails if the site does not exist. The parser cannot know that: it accepts every site that a
     /// script has named, even if the change was refused or the nodes have left.
     pub(super) fn require_site(&self, name: &str) -> Result<(), SimError> {

@@ -54,8 +54,7 @@ impl World {
     }
 
     /// The nodes that have confirmed the witness on its current host.
-    #[must_use]
-    pub fn nodes_confirming_witness(&self) -> Vec<NodeId> {
+    pub(super) fn nodes_confirming_witness(&self) -> Vec<NodeId> {
         let reports =
             self.machines.keys().filter_map(|id| Some((*id, self.own_report(*id)?.clone())));
         let reports: ReachReports = reports.collect();

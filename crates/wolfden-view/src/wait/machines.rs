@@ -27,6 +27,8 @@ pub struct Machines {
 pub struct Machine {
     pub name: String,
     pub service: Service,
+    /// For how long its service has been frozen, if it is.
+    pub frozen_for: Millis,
     /// Its service has been asked to stop, and has not exited yet.
     pub is_stopping: bool,
     /// A resource is running on it, with or without its service.
@@ -53,6 +55,8 @@ pub struct NodeStatus {
     pub is_quorate: bool,
     /// This incarnation of its service has been admitted, and may start resources.
     pub is_member: bool,
+    /// Its service has not had quorum since it started.
+    pub is_starting: bool,
     /// It has no quorum, but keeps its resources running for now.
     pub is_in_grace: bool,
     /// It has no quorum, and keeps trying to win the witness.
@@ -82,6 +86,7 @@ impl NodeStatus {
             version: StateVersion::of(state),
             is_quorate: engine.is_quorate(now),
             is_member: phase == MembershipPhase::Member && engine.may_start_resources(),
+            is_starting: phase == MembershipPhase::Starting,
             is_in_grace: engine.is_in_grace(now),
             is_arbitrating: engine.is_death_timer_running(),
             awaits_restart: engine.restart_time().is_some(),

@@ -151,6 +151,14 @@ impl<'a> Survey<'a> {
         };
         of_machines.into_iter().chain(in_state).filter(is_expected).chain(detection)
     }
+
+    /// Whether nothing is pending, neither for a command that has just been carried out nor in the
+    /// long run.
+    #[must_use]
+    pub fn is_at_rest(&self) -> bool {
+        self.pending(QuietPeriod::None, Millis(0)).next().is_none()
+            && self.pending(QuietPeriod::Full, Millis(u64::MAX)).next().is_none()
+    }
 }
 
 impl Default for Survey<'_> {
