@@ -41,6 +41,7 @@ pub mod wine_session;
 pub use dll::handles::MAX_RESOURCES;
 pub use dll::load_error::{FormatMismatch, FunctionTableError, LoadError};
 pub use dll::simulation::SimulationExport;
+pub use monitor::connection::SERVICE_LOST_GRACE;
 
 /// The exit code of a usage error.
 const EXIT_USAGE: u8 = 64;

@@ -198,6 +198,8 @@ pub struct Machine {
     pub pending_writes: VecDeque<(u64, Vec<Write>, Time)>,
     /// The service process; `None` while it is not running.
     pub engine: Option<Engine>,
+    /// Its monitors ended together with its last service.
+    pub has_lost_power: bool,
     /// Frozen (SIGSTOP): the service does nothing, but its resources run until the lease expires.
     pub frozen: bool,
     /// Its monitors and resources are frozen together with the service, so they neither serve
@@ -346,6 +348,7 @@ impl Machine {
             backup: None,
             restore_count: 0,
             is_rolled_back: false,
+            has_lost_power: false,
             frozen_at: Time(0),
             thawed_at: Time(0),
             reservations: VecMap::new(),

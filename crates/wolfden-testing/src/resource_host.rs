@@ -20,6 +20,7 @@ use std::time::Duration;
 use resapi::Value;
 use resapi::testing::mock_cluster::MockProvider;
 use resapi_sys_mock::property_list;
+use resmon::SERVICE_LOST_GRACE;
 use resmon::local_registry::FileWatch;
 use resmon::protocol::{LogComponent, RequestId, SAVE_CHECKPOINTS, ToMonitor};
 use wolfden_api::call::{EntryPoint, MonitorKey, OpenSpec, Status};
@@ -447,7 +448,10 @@ impl ResourceHost {
 
     /// Runs one resource until it can do nothing more at the current virtual time.
     fn run_until_idle(&mut self, world: &mut World, key: Key) {
-        let now = world.now().0;
+        self.run_at(world, key, world.now().0);
+    }
+
+    fn run_at(&mut self, world: &mut World, key: Key, now: u64) {
         while let Some(hosted) =
             self.hosted.get_mut(&key).filter(|hosted| hosted.session.needs_turn(now))
         {
@@ -483,18 +487,21 @@ impl ResourceHost {
 
     /// Brings the processes in line with the simulation. If a node has lost power or a monitor was
     /// killed, the processes are killed without any call. If the service has stopped, its resources
-    /// are closed. On a frozen node, the lease expires.
+    /// are closed, and if it has died, they are taken offline first. On a frozen node, the lease
+    /// expires.
     pub(crate) fn reap_dead_monitors(&mut self, world: &mut World) {
         let mut killed = Vec::new();
         let mut stopped = Vec::new();
+        let mut orphaned = Vec::new();
         for (key, hosted) in &mut self.hosted {
             let machine = world.machines().get(&key.node);
             let Some(machine) = machine.filter(|machine| machine.engine.is_some()) else {
-                let is_orderly = machine.is_none_or(|machine| machine.stopped);
-                if is_orderly {
-                    stopped.push(*key);
-                } else {
-                    killed.push(*key);
+                match machine {
+                    Some(machine) if machine.has_lost_power => killed.push(*key),
+                    // Its group keeps running for its ResiliencyPeriod.
+                    Some(machine) if machine.isolated_until.contains_key(&key.resource) => {}
+                    Some(machine) if !machine.stopped => orphaned.push(*key),
+                    Some(_) | None => stopped.push(*key),
                 }
                 continue;
             };
@@ -518,6 +525,31 @@ impl ResourceHost {
         for key in stopped {
             self.shut_down(world, key);
         }
+        for key in orphaned {
+            self.stop_without_service(world, key);
+        }
+    }
+
+    /// Gives Offline the time that a real monitor gives it, and then terminates and closes the
+    /// resource. Only the resource's own clock advances, because the other nodes must not start it
+    /// before it has stopped.
+    fn stop_without_service(&mut self, world: &mut World, key: Key) {
+        let Some(hosted) = self.hosted.get_mut(&key) else { return };
+        hosted.monitor_key = None;
+        hosted.session.push(Input::LoseService);
+
+        let mut now = world.now().0;
+        let deadline = now + SERVICE_LOST_GRACE.as_millis() as u64;
+        loop {
+            self.run_at(world, key, now);
+            let Some(hosted) = self.hosted.get_mut(&key) else { return };
+            match hosted.session.next_deadline.map(|due| due.max(now + 1)) {
+                Some(due) if due <= deadline => now = due,
+                Some(_) | None => break hosted.session.push(Input::ShutDown),
+            }
+        }
+        self.run_at(world, key, now);
+        self.end_session(key);
     }
 
     /// Terminates and closes all resources, at the end of a test.

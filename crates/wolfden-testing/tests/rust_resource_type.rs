@@ -178,6 +178,23 @@ fn resource_fails_over_from_a_frozen_node() {
     assert!(path.exists() && cluster.state("S") == "Online", "{}", cluster.log());
 }
 
+/// Sleeper's Offline needs two seconds, and a monitor without its service allows one.
+#[test]
+fn monitor_stops_its_resource_when_the_service_dies() {
+    let (mut cluster, _dir, path) = cluster_with_sleeper(3);
+    cluster.online("S");
+    let before = cluster.calls("S").len();
+    cluster.run("kill service of n1");
+
+    cluster.until("the resource has not failed over", |cluster| {
+        cluster.owner("S") != "n1" && cluster.state("S") == "Online"
+    });
+    let calls = cluster.calls("S").split_off(before);
+    let on_n1 = calls.iter().filter(|call| call.node == "n1").map(|call| call.entry);
+    assert_eq!(on_n1.collect::<Vec<_>>(), ["Offline", "Terminate", "Close"], "{}", cluster.log());
+    assert!(path.exists(), "the old owner has removed the file before the new one wrote it");
+}
+
 #[test]
 fn timed_out_wait_panics_with_the_log() {
     let text = std::panic::catch_unwind(|| {

@@ -33,7 +33,7 @@ pub(crate) const EXIT_FAULT: u8 = 4;
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How long resources may take to go offline after the connection to the service is lost.
-const SERVICE_LOST_GRACE: Duration = Duration::from_secs(1);
+pub const SERVICE_LOST_GRACE: Duration = Duration::from_secs(1);
 
 /// Why the monitor could not establish its session with the service.
 #[derive(Debug, thiserror::Error)]

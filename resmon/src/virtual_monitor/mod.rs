@@ -159,6 +159,12 @@ impl VirtualMonitor {
         self.resource.update(Instance::on_lease_lost);
     }
 
+    /// Begins to take the resource offline, as a monitor does whose service has died. Call
+    /// [`VirtualMonitor::shut_down`] after [`SERVICE_LOST_GRACE`](crate::SERVICE_LOST_GRACE).
+    pub fn lose_service(&self) {
+        self.resource.update(Instance::stop_gracefully);
+    }
+
     /// Terminates and closes the resource, as a monitor does whose service has exited. Injected
     /// faults end, and registry calls fail from now on.
     pub fn shut_down(&self) {

@@ -165,6 +165,7 @@ impl World {
         machine.crash_report = None;
         machine.replay_end = machine.stored.last_index();
         machine.stopped = false;
+        machine.has_lost_power = false;
         machine.is_forced_start = mode == StartMode::ForceQuorum;
 
         let config = EngineConfig {
@@ -223,6 +224,7 @@ impl World {
         if let Some(machine) = self.machines.get_mut(&id) {
             machine.end_resources();
             machine.crash_report = None;
+            machine.has_lost_power = true;
         }
         self.output.running_version += 1;
     }

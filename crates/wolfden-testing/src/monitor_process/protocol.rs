@@ -64,6 +64,8 @@ pub(crate) enum Input {
         fault: Option<(Fault, bool)>,
     },
     LoseLease,
+    /// Take the resource offline, because the service has died.
+    LoseService,
     /// Terminate and close the resource.
     ShutDown,
 }

@@ -171,6 +171,7 @@ impl Server {
             match input {
                 Input::Message(message) => self.monitor.receive(*message),
                 Input::SetFault { entry, fault } => self.monitor.set_fault(entry, fault),
+                Input::LoseService => self.monitor.lose_service(),
                 Input::LoseLease => self.monitor.lose_lease(),
                 Input::ShutDown => self.monitor.shut_down(),
             }
