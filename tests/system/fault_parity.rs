@@ -155,6 +155,8 @@ cases! {
             "fault App IsAlive fail 1 once; fault App Online fail 5 on n2, move Web to n2; App works, \
              fault App Offline hang once, move Web to n2, wait 4s",
             [Fault::EntryPoint { .. }];
+        entry_point_fault_on_each_node: PLAIN,
+            "set RestartThreshold 0 of App, fault App Online fail 5 once, kill service of n1; start n1; move Web to n2", [];
         cannot_open: PLAIN, "App cannot open on n3, kill monitor of App; App works",
             [Fault::SetBehaviour { behaviour: Behaviour::CannotOpen, .. }];
     }

@@ -26,7 +26,7 @@ pub(super) struct Behaviours {
 pub(super) struct InjectedFault {
     pub(super) entry: EntryPointKind,
     pub(super) fault: Fault,
-    /// It affects only the next call, on whichever of its nodes.
+    /// It affects only the next call on each of its nodes.
     pub(super) once: bool,
     /// Empty: every node.
     pub(super) nodes: Vec<NodeId>,
@@ -54,7 +54,7 @@ impl World {
         }
     }
 
-    /// The fault for a call that is beginning. It is removed if it applies only once.
+    /// The fault for a call that is beginning. It ends on this node if it applies only once.
     pub(super) fn take_injected_fault(
         &mut self,
         node: NodeId,
@@ -65,7 +65,25 @@ impl World {
         let index = faults.iter().position(|fault| {
             fault.entry == entry && (fault.nodes.is_empty() || fault.nodes.contains(&node))
         })?;
-        Some(if faults[index].once { faults.remove(index).fault } else { faults[index].fault })
+        let InjectedFault { fault, once, .. } = faults[index];
+        if once {
+            let nodes = &mut faults[index].nodes;
+            if nodes.is_empty() {
+                nodes.extend(self.machines.keys());
+            }
+            nodes.retain(|other| *other != node);
+            if nodes.is_empty() {
+                faults.remove(index);
+            }
+        }
+        Some(fault)
+    }
+
+    /// Removes the faults that were injected on a node. They are lost with its service.
+    pub(super) fn forget_injected_faults(&mut self, node: NodeId) {
+        for resource in self.behaviours.injected.keys().copied().collect::<Vec<_>>() {
+            self.clear_entry_point_faults(resource, &[node]);
+        }
     }
 
     /// Changes the behaviour of a resource on these nodes, or on every node if `nodes` is empty.

@@ -143,6 +143,12 @@ impl World {
             return;
         }
 
+        let is_new_incarnation =
+            !matches!(mode, StartMode::Resume | StartMode::ResumeWithoutQuorum);
+        if is_new_incarnation {
+            self.forget_injected_faults(id);
+        }
+
         self.record_process(id, Process::Running);
         let Some(machine) = self.machines.get_mut(&id) else { return };
         self.counters.service_starts += 1;
@@ -152,7 +158,7 @@ impl World {
         if self.storm.wrong_clocks {
             machine.skew = *rng.pick(&[0, 1_000, TEN_YEARS_MS, -TEN_YEARS_MS]).unwrap_or(&0);
         }
-        if !matches!(mode, StartMode::Resume | StartMode::ResumeWithoutQuorum) {
+        if is_new_incarnation {
             machine.stored_incarnation =
                 next_incarnation(machine.stored_incarnation, rng.next_u64());
         }
