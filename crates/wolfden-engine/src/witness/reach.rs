@@ -15,7 +15,7 @@ use crate::DeviceRecord;
 use crate::membership::lease::WitnessHealth;
 use crate::quorum::Model;
 use crate::replica::VoterId;
-use crate::state::ClusterState;
+use crate::state::{ClusterState, NodeState};
 
 /// How many times per detection time an unconfirmed witness is probed. This is twice the rate of
 /// host heartbeats.
@@ -176,20 +176,31 @@ impl ClusterState {
         let Some(witness) = &self.quorum.witness else { return Vec::new() };
         let voter = witness.voter;
         let host = witness.host.map(|host| host.node);
-        let may_need_it = |id: &NodeId| {
-            self.quorum.model == Model::DiskOnly
-                || self.nodes.get(id).is_some_and(|node| node.config.weight == 1)
+        let with_report = |(id, reach, problem): (NodeId, Reach, Option<&String>)| {
+            (id, ReachReport { voter, host, reach, problem: problem.cloned() })
         };
+        self.reach_of_voters(reports).map(with_report).collect()
+    }
 
-        let with_report = |id: NodeId| {
-            let report = reports.get(&id).filter(|report| report.voter == voter);
+    /// The same as a reach and a problem, without copying. The leader asks this at every step.
+    fn reach_of_voters<'a>(
+        &'a self,
+        reports: &'a ReachReports,
+    ) -> impl Iterator<Item = (NodeId, Reach, Option<&'a String>)> {
+        let is_disk_only = self.quorum.model == Model::DiskOnly;
+        self.nodes.values().filter_map(move |node| {
+            let witness = self.quorum.witness.as_ref()?;
+            let is_staying = node.state == NodeState::Up && !node.leaving;
+            if !is_staying || !(is_disk_only || node.config.weight == 1) {
+                return None;
+            }
+
+            let report = reports.get(&node.id).filter(|report| report.voter == witness.voter);
             let reach = report
-                .filter(|report| report.host == host)
+                .filter(|report| report.host == witness.host.map(|host| host.node))
                 .map_or(Reach::Unconfirmed, |report| report.reach);
-            let problem = report.and_then(|report| report.problem.clone());
-            (id, ReachReport { voter, host, reach, problem })
-        };
-        self.up_nodes().iter().copied().filter(may_need_it).map(with_report).collect()
+            Some((node.id, reach, report.and_then(|report| report.problem.as_ref())))
+        })
     }
 
     /// The nodes that have confirmed the witness on its current host, with or without a vote.
@@ -210,8 +221,11 @@ pub(crate) fn limit_health(
     state: &ClusterState,
     reports: &ReachReports,
 ) -> WitnessHealth {
-    let reaches = state.witness_reach(reports);
-    let has = |reach: Reach| reaches.iter().any(|(_, report)| report.reach == reach);
+    if state.quorum.witness.is_none() {
+        return health;
+    }
+
+    let has = |reach: Reach| state.reach_of_voters(reports).any(|(_, own, _)| own == reach);
     match health {
         _ if has(Reach::OtherDevice) => WitnessHealth::Lost,
         WitnessHealth::Healthy if has(Reach::Unconfirmed) => WitnessHealth::Unknown,

@@ -133,7 +133,8 @@ impl ClusterState {
     #[must_use]
     pub fn unmatched_network_reason(&self, resource: &Resource) -> Option<String> {
         let settings = self.address_settings(resource)?;
-        if self.network_of_address(resource).is_some() {
+        let needs_network = settings.is_address || settings.network.is_some();
+        if !needs_network || self.network_of_address(resource).is_some() {
             return None;
         }
 
