@@ -1,6 +1,8 @@
 //! Sweeping a cluster over every fault and every pair of faults.
 
 use wolfden_analysis::sweep::{self, Case, Options, Source, Sweep, SweepError};
+use wolfden_sim::World;
+use wolfden_sim::scenario::{self, SimRunner};
 use wolfden_view::states::GroupState;
 
 const THREE_NODES: &str = "\
@@ -171,4 +173,22 @@ fn every_fault_of_a_sweep_is_a_line_of_a_scenario() {
     for case in &result.cases {
         assert_eq!(wolfden_sim::scenario::run(&format!("{setup}{}\n", case.label())).failures, []);
     }
+}
+
+#[test]
+fn copy_of_a_world_keeps_its_entry_point_faults() {
+    let text = "nodes 2\ngroup Web on n1\nresource App in Web\nonline Web\nbegin\n";
+    let world = Source::from_scenario(text, None).expect("a scenario").world(1).expect("a cluster");
+    let mut runner = SimRunner::from_copy(world);
+    let line = "cluster resource fault App Online fail 5 --node n2";
+    let kind = scenario::parse_line(line, runner.names()).expect("a line");
+    let steps = vec![scenario::script::Step { line: 1, text: line.to_owned(), kind }];
+    let script = scenario::script::Script { steps, ..Default::default() };
+    assert_eq!(scenario::run_script(&script, &mut runner), []);
+
+    let snapshot = runner.world_ref().and_then(World::snapshot).expect("a node runs");
+    let mut copy = snapshot.world(1);
+    copy.settle().expect("it settles");
+    let (_, conditions) = copy.conditions().expect("a node runs");
+    assert_eq!(conditions.resources["App"].faults[0].nodes, ["n2"]);
 }

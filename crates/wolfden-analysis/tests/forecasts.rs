@@ -875,3 +875,21 @@ fn split_brain_comes_first() {
     let safe = ask(&["kill n1 n2", "wait 1min", "force n3"]);
     assert_eq!(safe.split_brain, [""; 0], "{safe:?}");
 }
+
+#[test]
+fn snapshot_of_a_copy_without_quorum_has_no_quorum() {
+    let snapshot = Cluster::new(THREE_NODES, "kill n2 n3").copy().world(1).snapshot();
+    let mut world = snapshot.expect("n1 runs").world(1);
+    world.run_for(30_000);
+    assert!(world.quorate_state().is_none());
+}
+
+#[test]
+fn forecast_says_that_it_ends_a_resiliency_period() {
+    let lines = "set ResiliencyPeriod 240 of Web\npartition n1 | n2 | n3";
+    let left_out = Cluster::new(THREE_NODES, lines).ask("heal").left_out.join(" ");
+    assert!(
+        left_out.contains("once the nodes without quorum have stopped all roles"),
+        "{left_out}"
+    );
+}

@@ -1,6 +1,7 @@
 //! A node that is no longer a member: it was evicted, its lineage was superseded, or its store was
 //! rolled back.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use wolfden_engine::state::{JoinClaim, NodeState};
@@ -16,6 +17,7 @@ const NM_EVENT_NODE_NOT_MEMBER: u32 = 1093;
 
 /// Pause after all sponsors have refused; an administrator may have fixed the cause by then.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+const CABLE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 impl Node {
     /// Tells the engine of a newer lineage, and remembers where one of its nodes listens.
@@ -83,8 +85,16 @@ impl Node {
         let sponsors = self.sponsors();
         let identity = self.parts.identity.clone();
         let inbox = self.parts.inbox.clone();
+        let table = self.parts.peer_table.clone();
         let task = tokio::spawn(async move {
             tokio::time::sleep(delay).await;
+            // A cable that a lab has pulled still opens connections, and the sponsors do not know
+            // about it.
+            let address = identity.address.parse::<SocketAddr>();
+            while address.as_ref().is_ok_and(|address| table.is_unplugged(address.ip())) {
+                tokio::time::sleep(CABLE_POLL_INTERVAL).await;
+            }
+
             // A rolled-back store may be an old image of a machine that is still running, so it must
             // not claim that machine's voter id.
             let voter = if identity.is_rolled_back { None } else { Some(identity.voter) };

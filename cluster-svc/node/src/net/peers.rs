@@ -223,9 +223,14 @@ impl PeerTable {
         self.link(node, local_ip) != LinkFaults::default()
     }
 
+    /// Whether a lab has pulled the cable of this local address.
+    pub(crate) fn is_unplugged(&self, local_ip: IpAddr) -> bool {
+        self.unplugged.lock().unwrap_or_else(PoisonError::into_inner).contains(&local_ip)
+    }
+
     /// The faults that apply to traffic with a node through this local address.
     pub(crate) fn link(&self, node: NodeId, local_ip: IpAddr) -> LinkFaults {
-        if self.unplugged.lock().unwrap_or_else(PoisonError::into_inner).contains(&local_ip) {
+        if self.is_unplugged(local_ip) {
             return LinkFaults { incoming_cut: true, outgoing_cut: true };
         }
         self.with_entry(node, |entry| {

@@ -206,6 +206,7 @@ pub(super) fn replace_store(directory: &Path, membership: &Membership) -> Result
     let mut identity = Identity::for_member(old.name, old.address, membership, secrets);
     identity.interfaces = old.interfaces;
     identity.api_address = old.api_address;
+    identity.witness_lineage = old.witness_lineage;
     start::install_store(&folders, identity, &StoredState::empty())?;
     Ok(())
 }

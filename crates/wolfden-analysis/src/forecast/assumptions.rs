@@ -386,7 +386,10 @@ fn differences(copy: &ClusterCopy, result: &RunResult) -> Option<String> {
     }
     // Without quorum, the state shows what was running when quorum was lost.
     match (!conditions.lacks_quorum, result.had_quorum) {
-        (false, false) => return None,
+        (false, false) if conditions.is_at_rest => return None,
+        (false, false) => {
+            return Some("the nodes without quorum have stopped all roles".to_owned());
+        }
         (false, true) => return Some("there is quorum".to_owned()),
         (true, false) => return Some("quorum is lost".to_owned()),
         (true, true) => {}

@@ -84,6 +84,7 @@ impl World {
             );
             // A node that has missed a forced quorum has to rejoin with a new store.
             let has_missed_force = node.voter < state.quorum.first_voter
+                && node.voter != state.quorum.forcing_voter
                 && node.state != NodeState::Up
                 && !voters.voters.contains(&node.voter);
             if !has_missed_force {
@@ -170,6 +171,7 @@ impl Snapshot {
             copy.faults.devices.clear();
         }
         copy.behaviours = self.behaviours.clone();
+        let injected = std::mem::take(&mut copy.behaviours.injected);
         for &DeviceSnapshot { resource, kind, timing } in &self.devices {
             let device = copy.devices.entry(resource).or_insert_with(|| Device::new(kind, timing));
             device.timing = timing;
@@ -183,6 +185,20 @@ impl Snapshot {
                     copy.freeze(node);
                 }
             }
+
+            // A state without quorum lists dead nodes as members.
+            for node in state.up_nodes().iter().copied() {
+                if running.iter().all(|(other, _)| *other != node) {
+                    copy.kill(node);
+                }
+            }
+        }
+
+        // A service that starts forgets its entry point faults, and the calls that set up the copy
+        // must not meet them.
+        if !injected.is_empty() {
+            let _ = copy.settle();
+            copy.behaviours.injected = injected;
         }
         copy
     }

@@ -294,7 +294,8 @@ impl World {
                 !instance.lifecycle.can_begin_offline()
                     && instance.lifecycle.generation() == generation
             });
-            if !is_early || self.sabotage.online_too_soon {
+            // The report of a failure comes while Terminate runs, and may have waited for a thaw.
+            if !is_early || matches!(status, Status::Failing(_)) || self.sabotage.online_too_soon {
                 self.tell_service(call, status);
             }
         } else if self.external.resources.contains(&resource) {

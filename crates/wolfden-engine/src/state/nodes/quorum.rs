@@ -35,6 +35,9 @@ pub struct Quorum {
     pub lineage: Lineage,
     /// The first voter id that this lineage has given out.
     pub first_voter: VoterId,
+    /// The voter that has begun this lineage by forcing quorum, with a store from before that; 0 if
+    /// quorum was never forced.
+    pub forcing_voter: VoterId,
     /// FixQuorum: this node forced quorum. Quorum settings are ignored until the normal vote count
     /// is restored.
     pub forced_by: Option<NodeId>,
@@ -81,6 +84,7 @@ impl Quorum {
             voters,
             lineage,
             first_voter: VoterId(0),
+            forcing_voter: VoterId(0),
             forced_by: None,
             witness: None,
             successor: None,
@@ -493,6 +497,7 @@ impl ClusterState {
 
         self.quorum.lineage = lineage;
         self.quorum.first_voter = VoterId(self.next_voter);
+        self.quorum.forcing_voter = self.nodes.get(&node).map_or(VoterId(0), |node| node.voter);
         self.quorum.forced_by = Some(node);
         // Forcing has made this node the only voter without a log entry, so the state may not know.
         if let Some(voter) = self.nodes.get(&node).map(|node| node.voter)
