@@ -390,7 +390,8 @@ fn judge_case(case: &Case, severity: Outcome) -> Finding {
 
 fn status_of(state: &ClusterState) -> Status {
     let nodes = state.nodes.values().map(|node| (node.config.name.clone(), node.into()));
-    let resources = state.resources.values().map(|r| (r.config.name.clone(), r.state.into()));
+    let resources =
+        state.resources.values().map(|r| (r.config.name.clone(), state.displayed_state(r).into()));
     Status {
         has_quorum: true,
         has_split_brain: false,

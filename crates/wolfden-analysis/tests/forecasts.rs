@@ -893,3 +893,10 @@ fn forecast_says_that_it_ends_a_resiliency_period() {
         "{left_out}"
     );
 }
+
+#[test]
+fn forecast_waits_for_a_terminate_that_is_hanging_already() {
+    let cluster = Cluster::new(THREE_NODES, "App hangs Terminate on n2\nfail App");
+    let left_out = cluster.ask("move Web to n3").left_out.join(" ");
+    assert!(left_out.contains("Changes in progress."), "{left_out}");
+}

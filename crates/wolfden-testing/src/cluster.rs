@@ -562,10 +562,11 @@ impl Cluster {
     #[track_caller]
     pub fn state(&self, resource: &str) -> &'static str {
         let id = self.resource_id(resource);
-        self.cluster_state()
+        let state = self.cluster_state();
+        state
             .resources
             .get(&id)
-            .map_or("Unknown", |record| record.state.client_name())
+            .map_or("Unknown", |found| state.displayed_state(found).client_name())
     }
 
     /// The node that owns a resource.

@@ -77,7 +77,7 @@ impl GroupView {
         GroupView {
             name: group.config.name.clone(),
             id: group.id.to_string(),
-            state: state.group_state(group.id).into(),
+            state: state.displayed_group_state(group.id).into(),
             owner_node: lookup::node_name(state, group.owner),
             group_type: group.config.group_type,
             persistent_state: u32::from(group.config.persistent),

@@ -303,7 +303,7 @@ fn witness_view(
     WitnessView {
         kind: witness.kind,
         resource: resource.map(|r| r.config.name.clone()).unwrap_or_default(),
-        state: resource.map_or(states::ResourceState::Offline, |r| r.state.into()),
+        state: resource.map_or(states::ResourceState::Offline, |r| state.displayed_state(r).into()),
         owner_node: state.quorum_owner().map(|id| lookup::node_name(state, id)),
         dynamic_weight: u32::from(has_vote),
         host_node: witness.host.map(|h| lookup::node_name(state, h.node)),

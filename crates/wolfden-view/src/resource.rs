@@ -100,7 +100,7 @@ impl ResourceView {
         ResourceView {
             name: config.name.clone(),
             id: resource.id.to_string(),
-            state: resource.state.into(),
+            state: state.displayed_state(resource).into(),
             internal_state: resource.state,
             owner_group: group.map(|g| g.config.name.clone()).unwrap_or_default(),
             owner_node: group.map(|g| lookup::node_name(state, g.owner)).unwrap_or_default(),

@@ -191,7 +191,7 @@ fn delta_events(update: &Update, target: &ObjectKey, delta: Delta) -> Vec<Event>
         }
         Delta::Properties => property_event(filters.v2_common_property),
         Delta::PrivateProperties => property_event(filters.v2_private_property),
-        Delta::ResourceState(from, to) if resource_state_code(from) != resource_state_code(to) => {
+        Delta::DisplayedState(from, to) if resource_state_code(from) != resource_state_code(to) => {
             state_events(&object, resource_state_code(to))
         }
         Delta::GroupState(to) => state_events(&object, group_state_code(to)),
@@ -227,7 +227,11 @@ fn delta_events(update: &Update, target: &ObjectKey, delta: Delta) -> Vec<Event>
                 })
                 .collect()
         }
-        Delta::ResourceState(..) | Delta::Renamed | Delta::Drained | Delta::Level(_) => Vec::new(),
+        Delta::ResourceState(..)
+        | Delta::DisplayedState(..)
+        | Delta::Renamed
+        | Delta::Drained
+        | Delta::Level(_) => Vec::new(),
     }
 }
 

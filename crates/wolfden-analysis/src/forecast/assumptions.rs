@@ -399,8 +399,8 @@ fn differences(copy: &ClusterCopy, result: &RunResult) -> Option<String> {
     let mut changed: Vec<String> = Vec::new();
     for group in state.groups.values().filter(|group| !group.resources.is_empty()) {
         let Some(copied) = simulated.groups.get(&group.id) else { continue };
-        let copied_state = simulated.group_state(group.id);
-        if (copied.owner, copied_state) != (group.owner, state.group_state(group.id)) {
+        let copied_state = simulated.displayed_group_state(group.id);
+        if (copied.owner, copied_state) != (group.owner, state.displayed_group_state(group.id)) {
             let owner = simulated.node_name(copied.owner);
             changed.push(format!("{} is {} on {owner}", group.config.name, copied_state.as_str()));
         }

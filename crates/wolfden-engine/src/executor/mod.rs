@@ -643,6 +643,7 @@ impl Executor {
             Status::Failing(_) => {
                 if generation == instance.generation {
                     instance.begin_stopping();
+                    self.defer_pending_report(id, report(id, generation, status), now);
                 }
                 return None;
             }

@@ -300,6 +300,10 @@ impl ClusterState {
                 resource.options = None;
                 self.transition(id, ResourceState::Online, effects);
             }
+            Status::Failing(cause) if state.is_active() => {
+                resource.early_failure = Some(cause);
+                effects.touch(resource.group);
+            }
             Status::Offline if is_stopping => self.transition(id, ResourceState::Offline, effects),
             Status::OfflineDeclined { reason, message } if is_stopping => {
                 self.on_offline_declined(id, reason, &message, effects);

@@ -51,9 +51,11 @@ pub enum Delta {
     Properties,
     /// Values of its key `Parameters`.
     PrivateProperties,
-    /// A resource left the first state for the second.
+    /// A resource left the first internal state for the second.
     ResourceState(ResourceState, ResourceState),
-    /// A group entered this state.
+    /// The same for [`ClusterState::displayed_state`].
+    DisplayedState(ResourceState, ResourceState),
+    /// A group entered this displayed state.
     GroupState(GroupState),
     /// A node joined, left, was paused or resumed.
     NodeState,
@@ -100,7 +102,8 @@ impl Update {
         let mut added = Vec::new();
         let mut changed = Vec::new();
         let mut deleted = Vec::new();
-        self.push_state_deltas(&mut changed);
+        self.push_internal_states(&mut changed);
+        self.push_displayed_states(&mut changed);
         self.push_object_deltas(&mut changed);
 
         for difference in self.before.hive.diff(&self.after.hive) {
@@ -125,29 +128,55 @@ impl Update {
         added
     }
 
-    /// Replays the resources' transitions. Adds a delta for each, followed by one for the
-    /// resource's group if the transition changed the group's state.
-    fn push_state_deltas(&self, deltas: &mut Deltas) {
+    /// Replays the resources' transitions, and adds a delta for each.
+    fn push_internal_states(&self, deltas: &mut Deltas) {
+        // A snapshot has no transitions, only their results.
+        let changed = self.before.resources.diff(&self.after.resources);
+        let final_states = changed.into_iter().filter_map(|(_, new)| new.map(|r| (r.id, r.state)));
+
+        let mut states: VecMap<Guid, ResourceState> = VecMap::new();
+        for (id, to) in self.transitions.iter().copied().chain(final_states) {
+            let initial = self.before.resources.get(&id).map(|resource| resource.state);
+            let exists = initial.is_some() || self.after.resources.contains_key(&id);
+            let from = states.insert(id, to).or(initial).unwrap_or(ResourceState::Offline);
+            if exists && from != to {
+                deltas.push((Object::Resource(id), Delta::ResourceState(from, to)));
+            }
+        }
+    }
+
+    /// Replays the resources' transitions as clients see them. Adds a delta for each, followed by
+    /// one for the resource's group if the transition changed the group's state.
+    fn push_displayed_states(&self, deltas: &mut Deltas) {
         let before = &*self.before;
         let after = &*self.after;
         let mut resource_states: VecMap<Guid, ResourceState> = VecMap::new();
         let mut group_states: VecMap<Guid, GroupState> = VecMap::new();
         let mut set_group_state = |id: Guid, state: GroupState, deltas: &mut Deltas| {
-            let previous = group_states.insert(id, state).unwrap_or_else(|| before.group_state(id));
+            let previous =
+                group_states.insert(id, state).unwrap_or_else(|| before.displayed_group_state(id));
             if previous != state {
                 deltas.push((Object::Group(id), Delta::GroupState(state)));
             }
         };
         let initial_state = |id: &Guid| {
-            before.resources.get(id).map_or(ResourceState::Offline, |resource| resource.state)
+            before.resources.get(id).map_or(ResourceState::Offline, |r| before.displayed_state(r))
         };
 
-        // A snapshot has no transitions, only their results.
-        let final_states = before
-            .resources
-            .diff(&after.resources)
+        // The loss or return of a node changes how its groups are displayed, without a transition.
+        let changed_nodes = before.nodes.diff(&after.nodes);
+        let of_changed_nodes: Vec<Guid> = changed_nodes
             .into_iter()
-            .filter_map(|(_, new)| new.map(|r| (r.id, r.state)));
+            .filter_map(|(old, new)| old.zip(new).filter(|(old, new)| old.state != new.state))
+            .flat_map(|(_, node)| after.groups.values().filter(|group| group.owner == node.id))
+            .map(|group| group.id)
+            .collect();
+        let changed =
+            before.resources.diff(&after.resources).into_iter().filter_map(|(_, new)| new);
+        let final_states = changed
+            .chain(of_changed_nodes.iter().flat_map(|group| after.resources_of(*group)))
+            .map(|resource| (resource.id, after.displayed_state(resource)));
+
         for (id, to) in self.transitions.iter().copied().chain(final_states) {
             let from = resource_states.insert(id, to).unwrap_or_else(|| initial_state(&id));
             // A deleted resource is found only in the earlier state.
@@ -159,7 +188,7 @@ impl Update {
                 continue;
             }
 
-            deltas.push((Object::Resource(id), Delta::ResourceState(from, to)));
+            deltas.push((Object::Resource(id), Delta::DisplayedState(from, to)));
             if !self.transitions.is_empty() {
                 let current = |id: &Guid| {
                     resource_states.get(id).copied().unwrap_or_else(|| initial_state(id))
@@ -169,7 +198,7 @@ impl Update {
                     .map(|(r, is_top_level)| (current(&r.id), is_top_level));
                 set_group_state(group.id, GroupState::from_resources(members), deltas);
             } else {
-                set_group_state(group.id, after.group_state(group.id), deltas);
+                set_group_state(group.id, after.displayed_group_state(group.id), deltas);
             }
         }
 
@@ -181,8 +210,8 @@ impl Update {
                 let (old, new) = old.zip(new)?;
                 (old.config.dependencies != new.config.dependencies).then_some(new.group)
             });
-        for group in changed.chain(with_new_dependencies) {
-            set_group_state(group, after.group_state(group), deltas);
+        for group in changed.chain(with_new_dependencies).chain(of_changed_nodes) {
+            set_group_state(group, after.displayed_group_state(group), deltas);
         }
     }
 

@@ -153,6 +153,7 @@ fn correct_resource(resource: &mut Resource, ahead: Millis) {
         failing: _,
         is_restart_requested: _,
         last_cause: _,
+        early_failure: _,
         has_embedded_failure: _,
         locked: _,
         cancelled: _,

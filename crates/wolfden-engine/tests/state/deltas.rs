@@ -68,12 +68,36 @@ fn a_group_reports_every_state_that_it_passes_through() {
     let report = NodeCommand::Report { resource, generation, status: Status::Online };
     let expected = [
         (APP, Delta::ResourceState(ResourceState::OnlineCallIssued, ResourceState::Online)),
-        (WEB, Delta::GroupState(GroupState::Online)),
         (APP, Delta::ResourceState(ResourceState::Online, ResourceState::OfflineCallIssued)),
+        (APP, Delta::DisplayedState(ResourceState::OnlineCallIssued, ResourceState::Online)),
+        (WEB, Delta::GroupState(GroupState::Online)),
+        (APP, Delta::DisplayedState(ResourceState::Online, ResourceState::OfflineCallIssued)),
         (WEB, Delta::GroupState(GroupState::Pending)),
         (WEB, Delta::Properties),
     ];
     assert_eq!(deltas(&mut cluster, Command::Batch(vec![report.into(), offline.into()])), expected);
+}
+
+#[test]
+fn early_failure_is_reported_to_clients_and_not_to_libraries() {
+    let mut cluster = TestCluster::new(1, &["n1", "n2"]);
+    let group = cluster.create_group(0x10, "Web");
+    let resource = cluster.create_resource(0x11, group, "App", "Generic Application");
+    let options = Default::default();
+    cluster.apply(Operation::OnlineGroup { group: group.into(), node: None, options });
+    let generation = cluster.state.resources[&resource].generation;
+    cluster.apply(NodeCommand::Report { resource, generation, status: Status::Online });
+
+    let status = Status::Failing(wolfden_api::call::Cause::Simulated);
+    let expected = [
+        (APP, Delta::DisplayedState(ResourceState::Online, ResourceState::Terminating)),
+        (WEB, Delta::GroupState(GroupState::Pending)),
+    ];
+    assert_eq!(
+        deltas(&mut cluster, NodeCommand::Report { resource, generation, status }),
+        expected
+    );
+    assert_eq!(cluster.state.group_state(group), GroupState::Online);
 }
 
 #[test]

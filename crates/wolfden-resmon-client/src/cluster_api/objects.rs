@@ -58,7 +58,7 @@ pub fn describe(state: &ClusterState, object: &Object) -> Result<ObjectInfo, Ref
         Object::Group(id) => {
             let owner = state.groups.get(id).map_or(NodeId(0), |group| group.owner);
             ObjectInfo {
-                state: group_state_code(state.group_state(*id)),
+                state: group_state_code(state.displayed_group_state(*id)),
                 owner: lookup::node_name(state, owner),
                 parent: owner.to_string(),
                 parent_name: lookup::node_name(state, owner),
@@ -73,7 +73,7 @@ pub fn describe(state: &ClusterState, object: &Object) -> Result<ObjectInfo, Ref
                 .ok_or_else(|| not_found(Kind::Resource, &id.to_string()))?;
             let group = state.groups.get(&resource.group);
             ObjectInfo {
-                state: resource_state_code(resource.state),
+                state: resource_state_code(state.displayed_state(resource)),
                 owner: group.map(|group| lookup::node_name(state, group.owner)).unwrap_or_default(),
                 parent: resource.group.to_string(),
                 parent_name: group.map(|group| group.config.name.clone()).unwrap_or_default(),

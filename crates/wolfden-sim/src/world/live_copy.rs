@@ -7,7 +7,7 @@
 //! An *incarnation* is one run of a node's Cluster service. The *conditions* describe the live
 //! cluster beyond its replicated state, such as running nodes, cut links and measured call times.
 
-use wolfden_api::call::{EntryPoint, Fault};
+use wolfden_api::call::{EntryPoint, Fault, Status};
 use wolfden_api::{EntryPointKind, Millis, NodeId, Witness, built_in_types};
 use wolfden_engine::state::{ClusterState, NodeState, Resource, ResourceState};
 use wolfden_engine::{Engine, Event};
@@ -212,6 +212,15 @@ impl World {
                 let fault = InjectedFault { entry, fault: effect, once: fault.once, nodes };
                 world.inject_entry_point_fault(id, fault);
             }
+        }
+
+        // These resources were taken over as healthy, but their real monitors are calling Terminate.
+        for resource in state.resources.values() {
+            let Some(cause) = resource.early_failure.clone() else { continue };
+            let Some(group) = state.groups.get(&resource.group) else { continue };
+            let call =
+                Call { node: group.owner, resource: resource.id, generation: resource.generation };
+            world.report_after(call, 1, Status::Failed(cause));
         }
         world
     }

@@ -211,12 +211,13 @@ fn pending_in_state<'a>(
         of_group(wait.group, activity)
     });
 
-    let changing = state.resources.values().filter(|resource| is_changing(resource.state));
+    let changing = state.resources.values();
+    let changing = changing.filter(|r| is_changing(r.state) || r.early_failure.is_some());
     let resources = changing.map(|resource| Pending::Resource {
         id: resource.id,
         group: resource.group,
         name: resource.config.name.clone(),
-        state: resource.state,
+        state: state.displayed_state(resource),
     });
 
     let votes = state.is_vote_change_due(reach_reports).then_some(Pending::Votes);

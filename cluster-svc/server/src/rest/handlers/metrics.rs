@@ -253,7 +253,11 @@ fn group_metrics(context: ViewContext<'_>, metrics: &mut Metrics) {
         }
 
         metrics.characteristics_and_flags();
-        metrics.gauge("state", help, group_state_code(context.state.group_state(group.id)));
+        metrics.gauge(
+            "state",
+            help,
+            group_state_code(context.state.displayed_group_state(group.id)),
+        );
         metrics.owner_node(group.owner);
     }
 }
@@ -276,7 +280,7 @@ fn resource_metrics(context: ViewContext<'_>, metrics: &mut Metrics, classes: &C
 
         metrics.properties(RESOURCE_PROPERTIES);
         metrics.characteristics_and_flags();
-        metrics.gauge("state", help, resource_state_code(resource.state));
+        metrics.gauge("state", help, resource_state_code(context.state.displayed_state(resource)));
         metrics.owner_node(group.owner);
         if let Some([class, subclass]) = classes.get(&fold(&config.type_name)) {
             metrics.gauge(

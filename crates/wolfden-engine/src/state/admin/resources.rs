@@ -590,6 +590,7 @@ impl Resource {
             failing: None,
             is_restart_requested: false,
             last_cause: None,
+            early_failure: None,
             has_embedded_failure: false,
             locked: None,
             cancelled: 0,

@@ -286,6 +286,9 @@ pub struct Resource {
     pub retry_at: Option<Time>,
     /// Terminate was called because of this failure; policy acts when it has returned.
     pub failing: Option<Cause>,
+    /// Its monitor has noticed this failure, and is calling Terminate. Only displays read this;
+    /// the policy learns of the failure when Terminate has returned.
+    pub early_failure: Option<Cause>,
     /// A client has asked for a restart, and the resource has not stopped yet.
     pub is_restart_requested: bool,
     /// Why it failed last.

@@ -1,11 +1,14 @@
 //! The state of a group: computed from its resources, never stored (reference 2.3, MS-CMRP
 //! 3.1.4.2.46).
+//!
+//! Clients are shown the *displayed* states. These differ from the internal ones, on which the
+//! policy acts, while a resource is known not to serve but may not have stopped yet.
 
 use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
 use wolfden_api::Guid;
 
-use super::cluster_state::{ClusterState, Group, Resource, ResourceState};
+use super::cluster_state::{ClusterState, Group, NodeState, Resource, ResourceState};
 
 /// CLUSTER_GROUP_STATE.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -80,7 +83,40 @@ impl GroupState {
 }
 
 impl ClusterState {
-    /// The state of a group. A role without resources is in its persistent state, and any other
+    /// The state of a resource for `status`, REST, clusapi, notifications and scenario conditions.
+    /// An online resource is shown as `Terminating` once it has failed a health check or its node is
+    /// down. Never base a decision of the policy on this.
+    #[must_use]
+    pub fn displayed_state(&self, resource: &Resource) -> ResourceState {
+        let has_lost_owner =
+            || self.groups.get(&resource.group).is_some_and(|group| self.has_lost_owner(group));
+        if resource.state == ResourceState::Online
+            && (resource.early_failure.is_some() || has_lost_owner())
+        {
+            return ResourceState::Terminating;
+        }
+        resource.state
+    }
+
+    /// The state of a group that follows from [`ClusterState::displayed_state`].
+    #[must_use]
+    pub fn displayed_group_state(&self, id: Guid) -> GroupState {
+        if let Some(group) = self.groups.get(&id).filter(|group| is_started_empty_role(group)) {
+            let is_lost = self.has_lost_owner(group);
+            return if is_lost { GroupState::Pending } else { GroupState::Online };
+        }
+
+        let resources = self.with_top_level(id);
+        GroupState::from_resources(resources.map(|(r, is_top)| (self.displayed_state(r), is_top)))
+    }
+
+    /// Whether the group's owner is down, and the group is not presumed to keep running there.
+    fn has_lost_owner(&self, group: &Group) -> bool {
+        self.nodes.get(&group.owner).is_some_and(|owner| owner.state == NodeState::Down)
+            && !self.is_unmonitored(group)
+    }
+
+    /// The internal state of a group. A role without resources is in its persistent state, and any other
     /// empty group is offline.
     #[must_use]
     pub fn group_state(&self, group: Guid) -> GroupState {

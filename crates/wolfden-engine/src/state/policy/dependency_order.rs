@@ -407,6 +407,7 @@ impl ClusterState {
         }
         if !state.is_active() {
             resource.is_restart_requested = false;
+            resource.early_failure = None;
         }
 
         let text = [

@@ -13,7 +13,14 @@ impl ClusterState {
         let mut reasons = Vec::new();
         let name = |id: Guid| self.resource_name(id);
         match resource.state {
-            ResourceState::Online => return reasons,
+            ResourceState::Online => {
+                if let Some(cause) = &resource.early_failure {
+                    reasons.push(format!("it failed, and Terminate is under way: {cause}"));
+                } else if self.displayed_state(resource) != ResourceState::Online {
+                    reasons.extend(self.group_waiting_reasons(resource.group));
+                }
+                return reasons;
+            }
             ResourceState::OnlineCallIssued | ResourceState::OnlinePending => {
                 reasons.push(format!("Online is under way (CheckPoint {})", resource.checkpoint));
             }

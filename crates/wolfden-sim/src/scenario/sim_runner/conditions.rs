@@ -194,10 +194,10 @@ fn check_state(
     on: Option<&str>,
 ) -> Result<(), Mismatch> {
     let (actual, owner) = match (state.find_group(name), state.find_resource(name)) {
-        (Some(group), _) => (state.group_state(group.id).as_str(), group.owner),
+        (Some(group), _) => (state.displayed_group_state(group.id).as_str(), group.owner),
         (None, Some(resource)) => {
             let owner = state.groups.get(&resource.group).map_or(NodeId(0), |g| g.owner);
-            (resource.state.client_name(), owner)
+            (state.displayed_state(resource).client_name(), owner)
         }
         (None, None) => return Err(Mismatch::ObjectDeleted { name: name.to_owned() }),
     };
