@@ -441,7 +441,7 @@ impl Trial<'_> {
         let report = self.cli(&["validate"]);
         let findings = [
             "Warning: kill n2: the cluster loses quorum",
-            "Warning: A link between n1 and n3 is cut",
+            "Warning: The link between n1 and n3 is cut",
         ];
         assert!(findings.iter().all(|finding| report.contains(finding)), "{report}");
     }

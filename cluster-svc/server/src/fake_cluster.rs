@@ -23,6 +23,7 @@ use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{Guid, Millis, NodeId, Operation, Refusal, RequestError, Time};
 use wolfden_cluster_fixture::{DISK, Fixture, NOON, SHARE};
 use wolfden_engine::state::{ClusterState, Command, CommandOutput, Update};
+use wolfden_engine::{Reach, ReachReport, ReachReports};
 use wolfden_node::NodeStoppedError;
 use wolfden_node::security::api_token::Token;
 use wolfden_node::security::cluster_secret::Secret;
@@ -127,7 +128,14 @@ impl FakeBackend {
     #[must_use]
     pub fn with_witness() -> Arc<FakeBackend> {
         let fake = FakeBackend::with_storage();
-        fake.mutate(|inner| inner.cluster.add_witness());
+        fake.mutate(|inner| {
+            inner.cluster.add_witness();
+            let unconfirmed = inner.cluster.state.witness_reach(&ReachReports::new());
+            for (node, report) in unconfirmed {
+                let confirmed = ReachReport { reach: Reach::Confirmed, ..report };
+                inner.status.reach_reports.insert(node, confirmed);
+            }
+        });
         fake
     }
 

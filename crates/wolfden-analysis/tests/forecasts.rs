@@ -888,10 +888,7 @@ fn snapshot_of_a_copy_without_quorum_has_no_quorum() {
 fn forecast_says_that_it_ends_a_resiliency_period() {
     let lines = "set ResiliencyPeriod 240 of Web\npartition n1 | n2 | n3";
     let left_out = Cluster::new(THREE_NODES, lines).ask("heal").left_out.join(" ");
-    assert!(
-        left_out.contains("once the nodes without quorum have stopped all roles"),
-        "{left_out}"
-    );
+    assert!(left_out.contains("What is left of the ResiliencyPeriod of Web."), "{left_out}");
 }
 
 #[test]

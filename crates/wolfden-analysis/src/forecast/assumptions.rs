@@ -6,7 +6,7 @@
 //! injected.
 
 use wolfden_api::EntryPointKind;
-use wolfden_engine::state::{GroupState, Node, NodeState, ResourceState};
+use wolfden_engine::state::{Group, GroupState, Node, NodeState, ResourceState};
 use wolfden_sim::machine::FALSE_ONLINE_DETECTION_MS;
 use wolfden_sim::world::live_copy::{is_out_of_order, simulated_fault};
 use wolfden_view::active_faults::ActiveFaults;
@@ -152,6 +152,17 @@ pub(super) fn left_out(
              from the newest state of a running node."
                 .to_owned(),
         );
+    }
+    let may_run_isolated = |group: &&Group| {
+        state.resilience_period(group).0 > 0 && state.group_state(group.id) != GroupState::Offline
+    };
+    let resilient = state.groups.values().filter(may_run_isolated);
+    let resilient: Vec<String> = resilient.map(|group| group.config.name.clone()).collect();
+    if conditions.lacks_quorum && !resilient.is_empty() {
+        sentences.push(format!(
+            "What is left of the ResiliencyPeriod of {}. Without quorum, nothing runs in the copy.",
+            list(&resilient, "and")
+        ));
     }
     if !should_stay_at_rest(copy, &results[0])
         && let Some(changes) = differences(copy, &results[0])
@@ -386,10 +397,7 @@ fn differences(copy: &ClusterCopy, result: &RunResult) -> Option<String> {
     }
     // Without quorum, the state shows what was running when quorum was lost.
     match (!conditions.lacks_quorum, result.had_quorum) {
-        (false, false) if conditions.is_at_rest => return None,
-        (false, false) => {
-            return Some("the nodes without quorum have stopped all roles".to_owned());
-        }
+        (false, false) => return None,
         (false, true) => return Some("there is quorum".to_owned()),
         (true, false) => return Some("quorum is lost".to_owned()),
         (true, true) => {}

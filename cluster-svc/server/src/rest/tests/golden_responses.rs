@@ -40,6 +40,7 @@ fn cluster_response_matches_golden() {
               "Incarnation": 7,
               "Lab": false,
               "Leader": "n1",
+              "LineageNumber": 0,
               "Name": "TEST",
               "Properties": {
                 "SameSubnetDelay": 250,
@@ -330,7 +331,7 @@ fn event_response_matches_golden() {
                 "EventId": null,
                 "Id": "15.0",
                 "Level": "Information",
-                "Node": null,
+                "Node": "n1",
                 "Step": null,
                 "Subject": {
                   "Kind": "Resource",
