@@ -23,13 +23,14 @@ import {
 import { servePage } from './static-server.mjs';
 
 /**
- * A failover, a partition and a split brain, each with the index of the right answer and the nodes
- * on which Web runs at the end of the question's run. `lessons.test.ts` checks every lesson.
+ * A failover, a partition and a split brain, each with the index of the right answer, the index of
+ * an action that does not solve the task, and the nodes on which Web runs at the end of the
+ * question's run. `lessons.test.ts` checks every lesson.
  */
 const LESSONS = [
-  { number: 2, rightAnswer: 0, owners: 'n2' },
-  { number: 4, rightAnswer: 1, owners: 'n2' },
-  { number: 8, rightAnswer: 2, owners: 'n1 n2' },
+  { number: 2, rightAnswer: 0, wrongAction: 1, owners: 'n2' },
+  { number: 4, rightAnswer: 1, wrongAction: 3, owners: 'n2' },
+  { number: 8, rightAnswer: 2, wrongAction: 1, owners: 'n1 n2' },
 ];
 
 const requestedUrls = [];
@@ -156,7 +157,7 @@ await steps.step('a missing simulator is explained', async () => {
   await byTestId('lesson-2').click();
 });
 
-for (const { number, rightAnswer, owners } of LESSONS) {
+for (const { number, rightAnswer, wrongAction, owners } of LESSONS) {
   await steps.step(
     `lesson ${number}: question, answer, reason, a wrong attempt, and the task solved`,
     async () => {
@@ -177,9 +178,8 @@ for (const { number, rightAnswer, owners } of LESSONS) {
       await waitForWebOn(owners);
       await screenshot(`lesson-${number}`);
 
-      // This action alone does not solve the task.
       await byTestId('task-begin').click();
-      await byTestId('task').getByRole('group').getByRole('button').nth(1).click();
+      await byTestId('task').getByRole('group').getByRole('button').nth(wrongAction).click();
       await finishTask();
       await waitForText('task-verdict', /Not yet/);
       await byTestId('task-reset').click();
