@@ -7,6 +7,7 @@ import type { LiveStatus } from './validation-run.svelte';
 export function shownStatus(): LiveStatus {
   return {
     HasQuorum: !cluster.quorumLost,
+    HasSplitBrain: cluster.history?.Headlines.at(-1)?.SplitBrain === true,
     Nodes: cluster.nodes.map((node) => [node.Name, node.State]),
     Resources: cluster.resources.map((resource) => [resource.Name, resource.State]),
   };

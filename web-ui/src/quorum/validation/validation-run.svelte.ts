@@ -18,6 +18,7 @@ interface Progress {
 /** The states of a live cluster's objects, by name. */
 export interface LiveStatus {
   HasQuorum: boolean;
+  HasSplitBrain: boolean;
   Nodes: [string, string][];
   Resources: [string, string][];
 }
