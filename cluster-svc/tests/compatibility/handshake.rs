@@ -26,7 +26,7 @@ const LISTENER: u8 = 1;
 /// `HandshakeRequest::Start`, for any node, in the normal mode.
 const START_REQUEST: [u8; 3] = [2, 0, 0];
 /// `HandshakeResponse::Start`: n1 is running.
-const START_RESPONSE: [u8; 5] = [4, 2, b'n', b'1', 1];
+const START_RESPONSE: [u8; 5] = [5, 2, b'n', b'1', 1];
 
 #[test]
 fn node_answers_a_caller_of_its_own_version_only() {

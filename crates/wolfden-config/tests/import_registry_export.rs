@@ -60,8 +60,8 @@ fn a_registry_export_becomes_a_cluster() {
     .expect("a cluster that can be swept");
     assert_eq!(
         sweep.cases.len(),
-        3 * 3 + 3 + 1 + 17 + 3,
-        "nodes killed, frozen and unplugged, storage paths, the witness, resources, links"
+        3 * 3 + 3 * 2 + 3 + 1 + 17 + 3,
+        "nodes killed, frozen and unplugged, client cables, storage paths, the witness, resources, links"
     );
     assert!(sweep.cases.iter().all(|case| case.after.quorum), "{}", sweep.table());
     let after = |fault: &str, group: &str| {

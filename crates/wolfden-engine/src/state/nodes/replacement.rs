@@ -149,7 +149,8 @@ impl ClusterState {
 
         let name = &member.config.name;
         let address = &member.config.address;
-        if matches!(claim, JoinClaim::Rejoining { .. }) {
+        // A store without a voter id may be a copy of the member's, which nothing has replaced.
+        if matches!(claim, JoinClaim::Rejoining { voter: Some(_), .. }) {
             let text = format!("another machine, at {address}, has taken the place of '{name}'");
             return Err(
                 Refusal::new(win32::ERROR_CLUSTER_NODE_NOT_MEMBER, text).with_fact("Node", name)
