@@ -411,8 +411,8 @@ pub(crate) fn cluster_status(world: &World) -> ClusterStatus {
                 ids.iter().any(|id| m.instances.get(id).is_some_and(|i| i.is_running))
             };
             let node = world.machines().values().find(runs).map(|m| m.name.clone());
-            let state =
-                quorate_state.map_or(GroupState::Offline, |s| s.group_state(group.id).into());
+            let state = quorate_state
+                .map_or(GroupState::Offline, |s| s.displayed_group_state(group.id).into());
             groups.push(GroupStatus { name: group.config.name.clone(), node, state });
         }
     }

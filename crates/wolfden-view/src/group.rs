@@ -149,8 +149,6 @@ fn status_information(context: ViewContext<'_>, group: &Group) -> String {
 pub struct PlacementView {
     /// The node after the failure of a resource; null when there is none.
     pub chosen: Option<String>,
-    /// The node after the loss of the owner; null when none can host it.
-    pub chosen_on_node_loss: Option<String>,
     /// The best possible node, for a move or a drain; null when there is none.
     pub chosen_on_move: Option<String>,
     /// All nodes except the current owner, in order of preference.
@@ -173,14 +171,11 @@ impl PlacementView {
     #[must_use]
     pub fn new(state: &ClusterState, group: &Group) -> PlacementView {
         let decision = placement::choose_node(state, group, MoveKind::Failure);
-        let chosen_for = |kind| {
-            placement::choose_node(state, group, kind).chosen.map(|id| lookup::node_name(state, id))
-        };
+        let chosen_on_move = placement::choose_node(state, group, MoveKind::Manual).chosen;
 
         PlacementView {
             chosen: decision.chosen.map(|id| lookup::node_name(state, id)),
-            chosen_on_node_loss: chosen_for(MoveKind::NodeDown),
-            chosen_on_move: chosen_for(MoveKind::Manual),
+            chosen_on_move: chosen_on_move.map(|id| lookup::node_name(state, id)),
             candidates: decision
                 .candidates
                 .into_iter()

@@ -130,7 +130,7 @@
             onchange={(event) => setWitnessSite(event.currentTarget)}
           />
         </label>
-        Type a new name for a separate site. A lab keeps all disks and file shares at the witness's site.
+        Type a new name for a separate site. Every site can reach the lab's other disks.
       </p>
     {/if}
     {#if sites.size > 1 && cluster.info?.DetectionMs !== undefined}

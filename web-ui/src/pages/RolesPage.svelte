@@ -23,14 +23,7 @@
   import SubBar from '../ui/SubBar.svelte';
   import ClusterHeadline from './ClusterHeadline.svelte';
   import NameList from '../ui/NameList.svelte';
-  import {
-    isSystemGroup,
-    lastOutage,
-    lastStartMs,
-    resourceStatus,
-    roleStatus,
-    statusWord,
-  } from '../ui/status';
+  import { isSystemGroup, lastOutage, resourceStatus, roleStatus, statusWord } from '../ui/status';
   import { ROLE_TABS } from './tabs';
 
   const PAGE_SIZE = 100;
@@ -99,9 +92,7 @@
           <th>Role or resource</th><th>State</th><th>Owner Node</th><th class="optional">
             Address
           </th><th class="optional"> Type </th><th class="optional"> Dependencies </th>
-          <th class="optional">Preferred Owners</th><th class="optional right">Startup time</th><th
-            class="optional right"
-          >
+          <th class="optional">Preferred Owners</th><th class="optional right">
             Last outage
           </th><th>
             <span class="sr-only">Actions</span>
@@ -113,7 +104,6 @@
           {@const name = group.Name}
           {@const isOpen = opened.includes(name)}
           {@const status = roleStatus(group)}
-          {@const startMs = lastStartMs(group)}
           {@const outage = lastOutage(group)}
           <tr data-testid="role-row-{name}">
             <th scope="row">
@@ -141,13 +131,6 @@
               <NameList kind="Node" names={group.PreferredOwners} none="no preference" />
             </td>
             <td class="optional right">
-              {#if startMs !== undefined && group.Resources[0] !== undefined}
-                <a class="name-link" href={href(['resources', group.Resources[0], 'start'])}>
-                  {formatDuration(startMs)}
-                </a>
-              {/if}
-            </td>
-            <td class="optional right">
               {#if outage === undefined}
                 <span class="faint">none recorded</span>
               {:else}
@@ -172,7 +155,7 @@
               <td class="optional">
                 <NameLink kind="ResourceType" name={resource.ResourceType} />
               </td>
-              <td class="optional wrap" colspan="4">
+              <td class="optional wrap" colspan="3">
                 {formatDependencies(resource.DependencyExpression)}
               </td>
               <td class="right">
@@ -186,7 +169,7 @@
           {/each}
         {:else}
           <tr>
-            <td colspan="10" class="faint">
+            <td colspan="9" class="faint">
               {emptyText}
             </td>
           </tr>

@@ -89,6 +89,22 @@ export function isAbout(notice: Notice, subject: { Kind: ObjectKind; Name: strin
   );
 }
 
+const MOVE_TEXTS: Record<string, string> = {
+  Manual: 'An administrator is moving it',
+  Failure: 'It is failing over, because a resource has failed',
+  Drain: 'It is moving, because its node is being drained',
+  Failback: 'It is failing back',
+  NodeDown: 'It is failing over, because its node is down',
+};
+
+/** The text of a notice, without the wording that imitates the Windows cluster log. */
+export function plainText({ Change, Subject, Text }: Notice): string {
+  if (Change?.What === 'Move') return `${MOVE_TEXTS[Change.To] ?? 'It is moving'}.`;
+  if (Change?.What === 'State' && Subject !== null)
+    return `${Subject.Name} changed from ${Change.From} to ${Change.To}.`;
+  return Text;
+}
+
 function searchText(entry: HistoryEntry): string {
   return [
     entry.Text,

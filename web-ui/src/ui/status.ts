@@ -7,7 +7,6 @@ import { cluster } from '../stores/cluster.svelte';
 import { timeline } from '../stores/timeline.svelte';
 import { outageAt, spanAt, type Outage } from '../timeline/history';
 import { NODE_STYLES, ROLE_STYLES } from '../timeline/lane-layout';
-import { latestStart } from './start-order';
 import { humanize, stateTone } from './format';
 
 /** `style` replaces the word and icon of `state`. `isLastKnown`: the state may be out of date. */
@@ -71,12 +70,6 @@ export function resourceStatus(resource: Resource): Status {
 export function lastOutage(group: Group): Outage | undefined {
   const outage = spanAt(timeline.role(group.Name)?.Outages, timeline.at);
   return outage?.To != null && outage.To > timeline.at ? { ...outage, To: null } : outage;
-}
-
-/** How long the latest complete start of a role took. */
-export function lastStartMs(group: Group): number | undefined {
-  const start = latestStart(timeline.role(group.Name)?.Spans ?? [], timeline.at);
-  return start?.to == null ? undefined : start.to - start.from;
 }
 
 /** The names of the unhealthy nodes or roles, each with its state as a lowercase word. */

@@ -82,16 +82,15 @@ async fn show_placement(session: &Session, name: &str) -> Result<()> {
             None => "No other node can host the group.\n".to_owned(),
         };
 
-        for (occasion, node) in [
-            ("Losing the owner node", &placement.chosen_on_node_loss),
-            ("A manual move", &placement.chosen_on_move),
-        ] {
-            if *node != placement.chosen
-                && let Some(node) = node
-            {
-                chosen.push_str(&format!("{occasion} would put the group on {node}.\n"));
-            }
+        if placement.chosen_on_move != placement.chosen
+            && let Some(node) = &placement.chosen_on_move
+        {
+            chosen.push_str(&format!("A manual move would put the group on {node}.\n"));
         }
+        // The groups of a lost node are placed one after another, so each affects the next.
+        chosen.push_str(
+            "To see where it goes if its node fails, run: cluster what-if \"kill NODE\"\n",
+        );
 
         let rows = placement.candidates.iter().map(|c| [c.node.clone(), c.verdict.clone()]);
         chosen + "\n" + &output::table(&["Node", "Verdict"], rows)

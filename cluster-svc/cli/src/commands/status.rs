@@ -3,6 +3,7 @@
 use anyhow::Result;
 use serde_json::json;
 use wolfden_engine::state::DrainStatus;
+use wolfden_view::history::{HeadlineSeverity, History};
 use wolfden_view::states::{GroupState, NodeState, NodeStatusInformation, ResourceState};
 use wolfden_view::{ClusterView, GroupView, NodeView, ResourceView};
 
@@ -21,12 +22,13 @@ pub(crate) async fn show(session: &Session) -> Result<()> {
     let status =
         json!({ "Cluster": cluster, "Nodes": nodes, "Groups": groups, "Resources": resources });
 
-    // The history's headline adds what the tables lack when they are out of date, or when another
-    // side may have quorum too. The status is still printed if the history cannot be fetched.
-    let is_complete = is_current(&cluster) && cluster.forced_by.is_none();
-    let needs_history = !session.json && (!is_complete || cluster.lineage_number > 0);
-    let history = if needs_history { client.history().await.ok() } else { None };
-    let history = history.filter(|history| !is_complete || history.has_split_brain());
+    // The tables show Windows's states. The history's headline adds whether the roles really serve.
+    // The status is still printed if the history cannot be fetched.
+    let history = if session.json { None } else { client.history().await.ok() };
+    let is_healthy = |history: &History| {
+        history.headlines.last().is_some_and(|last| last.severity == HeadlineSeverity::Healthy)
+    };
+    let history = history.filter(|history| !is_current(&cluster) || !is_healthy(history));
     let headline =
         history.as_ref().map(super::incidents::format_headline).filter(|text| !text.is_empty());
     let headline = headline.map(|text| text + "\n").unwrap_or_default();
@@ -101,7 +103,7 @@ fn nodes_table(nodes: &[NodeView], state_prefix: &str) -> String {
         if n.quorum_owner {
             notes.push("node owns the witness resource".to_owned());
         }
-        if n.node_weight == 0 || n.dynamic_weight == 0 {
+        if n.dynamic_weight == 0 {
             notes.push("node has no vote".to_owned());
         }
         if n.status_information != NodeStatusInformation::Normal {

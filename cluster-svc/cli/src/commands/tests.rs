@@ -151,6 +151,7 @@ fn read_only_commands_print_the_cluster_state() {
             Physical Disk       Physical Disk
             $ cluster group placement Web
             A resource failure can move the group to n3, subject to the restart policy and FailoverThreshold.
+            To see where it goes if its node fails, run: cluster what-if "kill NODE"
 
             Node Verdict
             ---- -------

@@ -99,17 +99,16 @@ impl StoragePath {
         if self.is_device_cut() {
             return Err(Error::new(
                 win32::ERROR_NOT_READY,
-                "the lab has disconnected the device from this node",
+                "the lab has disconnected the device from this node; to undo that, run `cluster \
+                 lab heal`",
             ));
         }
         if !self.is_cut() {
             return Ok(());
         }
 
-        let text = format!(
-            "the storage path of this node is cut; remove {} to restore it",
-            self.marker.display()
-        );
+        let text = "the storage path of this node is cut; to restore it, run `cluster lab restore \
+                    storage of NODE`";
         Err(Error::new(win32::ERROR_NOT_READY, text))
     }
 
@@ -257,7 +256,7 @@ mod tests {
             storage_path.set_cut(true).expect("cut");
             let failure = storage_path.check().expect_err("cut");
             assert_eq!(failure.code, win32::ERROR_NOT_READY);
-            assert!(failure.message.contains(CUT_FILE), "{}", failure.message);
+            assert!(failure.message.contains("cluster lab restore storage"), "{}", failure.message);
         }
         storage_path.set_cut(false).expect("restored");
         assert!(!storage_path.is_cut());

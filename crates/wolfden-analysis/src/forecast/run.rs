@@ -242,7 +242,9 @@ pub(crate) fn run_question(
         });
 
         let state = match world.newest_state() {
-            Some(state) => state.find_group(&name).map(|group| state.group_state(group.id)),
+            Some(state) => {
+                state.find_group(&name).map(|group| state.displayed_group_state(group.id))
+            }
             None => Some(GroupState::Offline),
         };
         let resources =

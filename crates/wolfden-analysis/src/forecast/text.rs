@@ -291,7 +291,7 @@ pub(super) fn predicate(group: &GroupForecast, results: &[&GroupResult], count: 
         .iter()
         .all(|destination| destination.node.is_none() || destination.node == group.from);
     let verb =
-        if stays { word("ends up back on", "end up back on") } else { word("moves to", "move to") };
+        if stays { word("comes back on", "come back on") } else { word("moves to", "move to") };
     let is_uninterrupted =
         matches!(effect, Effect::BecomesReachable | Effect::RunsPartly | Effect::RunsCompletely);
     let mut sentence = match &group.outage {

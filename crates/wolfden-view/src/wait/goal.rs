@@ -211,7 +211,7 @@ fn not_arrived(state: &ClusterState, group: &Group, destination: &str) -> Refusa
     let text = format!(
         "'{}' is {} on '{}', not on {destination}; see `cluster events` for the cause",
         group.config.name,
-        state.group_state(group.id).as_str(),
+        state.displayed_group_state(group.id).as_str(),
         state.node_name(group.owner)
     );
     Refusal::new(win32::ERROR_HOST_NODE_NOT_GROUP_OWNER, text)

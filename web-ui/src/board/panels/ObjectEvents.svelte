@@ -2,7 +2,7 @@
 <script lang="ts">
   import type { ObjectKind } from '../../api/types';
   import { cluster } from '../../stores/cluster.svelte';
-  import { isAbout } from '../../timeline/event-history';
+  import { isAbout, plainText } from '../../timeline/event-history';
   import { formatTime, levelTone } from '../../ui/format';
 
   let { kind, name }: { kind: ObjectKind; name: string } = $props();
@@ -27,7 +27,7 @@
         <div>
           <p>
             {#if entry.EventId !== null}<strong>{entry.EventId}</strong>{/if}
-            {entry.Text}
+            {plainText(entry)}
           </p>
           {#each entry.Why as reason, i (i)}<p class="why">{reason}</p>{/each}
         </div>

@@ -1,7 +1,13 @@
-<!-- The node that a group would fail over to now, and the verdict on each candidate node. -->
+<!--
+  The node that a group would move to if a resource failed now, and the verdict on each candidate
+  node. Only a simulation can tell where it goes if its node fails, because other groups move too.
+-->
 <script lang="ts">
+  import { killNode } from '../../api/actions';
   import { encodeSegment } from '../../api/client';
   import type { Placement } from '../../api/types';
+  import WhatIfButton from '../../sim/components/WhatIfButton.svelte';
+  import { whatIfLines } from '../../sim/what-if';
   import { cluster } from '../../stores/cluster.svelte';
   import { Fetched } from '../../api/fetch-on-demand.svelte';
   import { timeline } from '../../stores/timeline.svelte';
@@ -11,14 +17,12 @@
 
   const placement = new Fetched<Placement>();
   const onFailure = $derived(placement.value?.Chosen);
-  const onNodeLoss = $derived(placement.value?.ChosenOnNodeLoss);
+  const owner = $derived(cluster.groups.find(({ Name }) => Name === group)?.OwnerNode);
   /**
    * The placement comes from the replicated state, which records the loss of a node only after the
    * other nodes have agreed on it.
    */
-  const isOutdated = $derived(
-    unhealthyNodes().some(({ name }) => name === onFailure || name === onNodeLoss),
-  );
+  const isOutdated = $derived(unhealthyNodes().some(({ name }) => name === onFailure));
 
   $effect(() => {
     // Refetch whenever the cluster changes.
@@ -34,8 +38,12 @@
   {:else if isOutdated || timeline.isUnknown}
     <p>The failover target is unknown until the nodes agree on the cluster membership.</p>
   {:else if placement.value !== null}
+    {#if owner !== undefined && whatIfLines(killNode(owner)) !== null}
+      <p>
+        Find out where the role goes if {owner} fails: <WhatIfButton action={killNode(owner)} />
+      </p>
+    {/if}
     <p>
-      {#if onNodeLoss}If the owner node fails, the role moves to <strong>{onNodeLoss}</strong>.{/if}
       {#if onFailure}
         If a resource fails, the role can move to <strong>{onFailure}</strong>, subject to the
         restart policy and FailoverThreshold.

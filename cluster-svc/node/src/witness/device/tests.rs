@@ -255,9 +255,13 @@ fn io_errors_name_the_path() {
     fs::write(device.owner_path(claim.epoch), "{").expect("damaged");
     check(device.check_ownership(&claim).expect_err("damaged"), "owner-1.json");
     device.storage.set_cut(true).expect("cut");
-    check(device.check_ownership(&claim).expect_err("cut"), "storage path");
-    check(device.claim(NODE).expect_err("cut"), "storage path");
-    check(device.copy_newest(&claim, VOTER, true).expect_err("cut"), "storage path");
+    for error in [
+        device.check_ownership(&claim).expect_err("cut"),
+        device.claim(NODE).expect_err("cut"),
+        device.copy_newest(&claim, VOTER, true).expect_err("cut"),
+    ] {
+        assert!(error.to_string().contains("cluster lab restore storage"), "{error}");
+    }
 }
 
 #[test]

@@ -249,22 +249,21 @@ fn placement_response_matches_golden() {
     check_golden(
         "/groups/Web/placement",
         expect![[r#"
-        {
-          "Candidates": [
             {
-              "Node": "n3",
-              "Verdict": "chosen because it is the next available preferred owner"
-            },
-            {
-              "Node": "n2",
-              "Verdict": "possible"
+              "Candidates": [
+                {
+                  "Node": "n3",
+                  "Verdict": "chosen because it is the next available preferred owner"
+                },
+                {
+                  "Node": "n2",
+                  "Verdict": "possible"
+                }
+              ],
+              "Chosen": "n3",
+              "ChosenOnMove": "n3"
             }
-          ],
-          "Chosen": "n3",
-          "ChosenOnMove": "n3",
-          "ChosenOnNodeLoss": "n3"
-        }
-    "#]],
+        "#]],
     );
 }
 
