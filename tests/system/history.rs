@@ -15,8 +15,8 @@ use wolfden_tests::rest_client::RestClient;
 use wolfden_tests::test_dir::TestDir;
 use wolfden_tests::{artifacts, eventually, groups};
 use wolfden_view::history::{
-    Headline, HeadlineSeverity, History, IncidentKind, NodeStatus, QuorumStatus, RoleSpan,
-    RoleStatus,
+    Headline, HeadlineSeverity, History, IncidentKind, IncidentPhase, NodeStatus, QuorumStatus,
+    RoleSpan, RoleStatus,
 };
 
 const ALL_NODES: [&str; 3] = ["n1", "n2", "n3"];
@@ -187,7 +187,9 @@ fn repair_does_not_change_what_was_reported_of_a_node_that_nobody_heard() {
 
     let told = |history: &History| -> Vec<String> {
         let steps = history.incidents.iter().flat_map(|incident| &incident.steps);
-        steps.filter(|step| step.at <= killed_at).map(|step| step.text.to_string()).collect()
+        let past =
+            steps.filter(|step| step.at <= killed_at && step.phase != IncidentPhase::Waiting);
+        past.map(|step| step.text.to_string()).collect()
     };
     assert!(
         told(&before).iter().any(|step| step.contains("killed") && step.contains("Web")),
@@ -522,5 +524,21 @@ fn incident_mentions_a_stall_of_the_computer_that_lengthened_it() {
     lab.wait_for_state("/groups/G", "Online");
     let report = String::from_utf8(run_cli(&test_dir, &["events", "--why"]).stdout).expect("text");
     assert!(report.contains(" s in which the lab's computer was stalled"), "{report}");
+    lab.shutdown();
+}
+
+#[test]
+fn change_that_a_library_stores_is_a_step_without_its_value() {
+    let test_dir = TestDir::new();
+    let lab = start_lab(&test_dir, &[("Web", "n1")]);
+    let change = ["resource", "params", "Web App", "CommandLine=sleep 4711"];
+    let output = run_cli(&test_dir, &[&["--cluster", lab.url()], &change[..]].concat());
+    assert!(output.status.success(), "{output:?}");
+
+    let history = wait_for_history(&lab, |history| {
+        let mut steps = history.incidents.iter().flat_map(|incident| &incident.steps);
+        steps.any(|step| step.text.to_string().contains("CommandLine of Web App was changed"))
+    });
+    assert!(!format!("{history:?}").contains("sleep"), "{history:?}");
     lab.shutdown();
 }

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { parseLab, parseNotice, parseQuorum, parseSteps } from '../src/api/parse-responses';
 import type { Lab, Quorum } from '../src/api/types';
-import { countVotes, divideNodes, isKnownConnected, undrawnCuts } from '../src/picture/sides';
+import { ballotOf, divideNodes, isKnownConnected, undrawnCuts } from '../src/picture/sides';
 import { findPartitions } from '../src/quorum/partitions';
 import { voteTokens, votesAt } from '../src/quorum/votes';
 import { END, historyWith } from './history-fixtures';
@@ -167,20 +167,30 @@ describe('partitions', () => {
 
   const halves = ['n1n3', 'n1n4', 'n2n3', 'n2n4'];
   const Sites = [{ Name: 'A', Nodes: ['n1', 'n4'], Witness: false, Down: false }];
-  // The voters are n1, n2 and the disk, which n1 holds.
   test.each<[string, Lab | null, string[]]>([
-    ['a cluster without a lab', null, ['n1,n2,n3,n4: n1,n2,disk']],
-    ['a dead witness owner', lab([], { n1: 'stopped' }), ['n1,n2,n3,n4: n2']],
-    ['an isolated node', lab(['n2n1', 'n2n3', 'n2n4']), ['n1,n3,n4: n1,disk', 'n2: n2']],
-    ['a dead node beyond a cut', lab(halves, { n4: 'stopped' }), ['n1,n2: n1,n2,disk', 'n3,n4: ']],
-    ['a site and other nodes', { ...lab([]), Sites }, ['n1,n4: n1,n2,disk', 'n2,n3: n1,n2,disk']],
-  ])('the sides and their votes in the picture of %s', (_, labState, expected) => {
-    const sides = divideNodes(['n1', 'n2', 'n3', 'n4'], labState).map(({ nodes }) => {
-      const votes = countVotes(nodes, labState, quorumWith({}))?.votes ?? [];
-      const reachable = votes.filter((vote) => vote.isReachable).map((vote) => vote.label);
-      return `${nodes.join()}: ${reachable.join()}`;
-    });
-    expect(sides).toEqual(expected);
+    ['a cluster without a lab', null, ['n1,n2,n3,n4']],
+    ['a dead node', lab([], { n1: 'stopped' }), ['n1,n2,n3,n4']],
+    ['an isolated node', lab(['n2n1', 'n2n3', 'n2n4']), ['n1,n3,n4', 'n2']],
+    ['a dead node beyond a cut', lab(halves, { n4: 'stopped' }), ['n1,n2', 'n3,n4']],
+    ['a site and other nodes', { ...lab([]), Sites }, ['n1,n4', 'n2,n3']],
+  ])('the sides in the picture of %s', (_, labState, expected) => {
+    const sides = divideNodes(['n1', 'n2', 'n3', 'n4'], labState);
+    expect(sides.map(({ nodes }) => nodes.join())).toEqual(expected);
+  });
+
+  // The voters are n1, n2 and the disk.
+  test.each([
+    [['n1', 'n2'], 'n1,disk'],
+    [['n2', 'n3'], 'n2'],
+    [['n3'], ''],
+  ])('the nodes %j show the votes of their best side', (nodes, expected) => {
+    const sides = [
+      { Nodes: ['n1', 'n4'], Present: ['n1', 'witness'] },
+      { Nodes: ['n2'], Present: ['n2'] },
+    ];
+    const votes = ballotOf(nodes, sides, quorumWith({}))?.votes ?? [];
+    const reachable = votes.filter((vote) => vote.isReachable).map((vote) => vote.label);
+    expect(reachable.join()).toBe(expected);
   });
 
   test.each([
@@ -201,27 +211,24 @@ describe('partitions', () => {
   );
 
   test.each<[string, Lab, string]>([
-    ['nothing cut', lab([]), 'n1+n2+n3+n4 3*'],
-    ['a cut in one direction separates', lab(['n1n4', 'n4n2', 'n3n4']), 'n1+n2+n3 3* | n4 0'],
+    ['nothing cut', lab([]), 'n1+n2+n3+n4'],
+    ['a cut in one direction separates', lab(['n1n4', 'n4n2', 'n3n4']), 'n1+n2+n3 | n4'],
     [
       'nodes connected through a third are one partition',
       lab(['n1n3', 'n1n4', 'n2n4']),
-      'n1+n2+n3+n4 3*',
+      'n1+n2+n3+n4',
     ],
-    ['two and two', lab(['n1n3', 'n1n4', 'n2n3', 'n2n4']), 'n1+n2 3* | n3+n4 0'],
+    ['two and two', lab(['n1n3', 'n1n4', 'n2n3', 'n2n4']), 'n1+n2 | n3+n4'],
     [
       'frozen and stopped nodes are in no partition',
       lab([], { n1: 'frozen', n4: 'stopped' }),
-      'n2+n3 1',
+      'n2+n3',
     ],
     ['nobody runs', lab([], { n1: 'stopped', n2: 'stopped', n3: 'stopped', n4: 'stopped' }), ''],
   ])('%s', (_, labState, expected) =>
     expect(
-      findPartitions(labState, quorumWith({}))
-        .map(
-          (partition) =>
-            `${partition.nodes.join('+')} ${partition.votes}${partition.hasWitness ? '*' : ''}`,
-        )
+      findPartitions(labState)
+        .map((nodes) => nodes.join('+'))
         .join(' | '),
     ).toBe(expected),
   );

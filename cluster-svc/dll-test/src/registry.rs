@@ -168,8 +168,8 @@ impl Registry {
             RegistryAction::Write { command, created } => (command, created),
         };
         let batch = match command {
-            EngineCommand::Client(Operation::Registry { batch }) => batch,
-            EngineCommand::Client(Operation::DeleteRegistryValue { key, name }) => {
+            EngineCommand::Service(Operation::Registry { batch }) => batch,
+            EngineCommand::Service(Operation::DeleteRegistryValue { key, name }) => {
                 Batch::at(key).delete_value(name)
             }
             _ => {

@@ -459,9 +459,7 @@ impl Node {
             Input::Libraries(reply) => self.parts.monitors.send_versions(reply),
             Input::ReloadLibrary(dll_name) => self.parts.monitors.reload_library(&dll_name),
             // The requester may have gone away.
-            Input::Faults { change, reply } => {
-                drop(reply.send(self.parts.monitors.change_faults(change)))
-            }
+            Input::Faults { change, reply } => drop(reply.send(self.change_faults(change))),
             Input::NextSecret { next, reply } => self.accept_next_secret(next, reply),
             Input::PeerConnected { from, address } => {
                 self.parts.peers.on_peer_connected(from, &address);

@@ -561,12 +561,12 @@ fn verdict_is_about_exactly_that_fault_from_exactly_that_state() {
 }
 
 #[test]
-fn verdict_finds_a_fault_that_joins_the_incident_before_it() {
-    for (line, expected) in [("kill n2", Some(VerdictKind::Held)), ("kill n1", None)] {
+fn verdict_finds_an_action_that_joins_the_incident_before_it() {
+    for (line, expected) in [("start n2", Some(VerdictKind::Held)), ("start n1", None)] {
         let mut cluster = Cluster::new(THREE_NODES, "");
-        cluster.play(&["pause n3", "wait 1s"]);
-        let answer = cluster.ask("kill n2");
-        cluster.play(&["wait 500ms", line, "wait 10s"]);
+        cluster.play(&["kill n1 n2", "wait 60s"]);
+        let answer = cluster.ask("start n2");
+        cluster.play(&["wait 500ms", line, "wait 60s"]);
         assert_eq!(cluster.0.history().expect("it is recorded").incidents.len(), 1);
         assert_eq!(cluster.judge(&answer).map(|verdict| verdict.kind), expected, "{line}");
     }
@@ -896,4 +896,12 @@ fn forecast_waits_for_a_terminate_that_is_hanging_already() {
     let cluster = Cluster::new(THREE_NODES, "App hangs Terminate on n2\nfail App");
     let left_out = cluster.ask("move Web to n3").left_out.join(" ");
     assert!(left_out.contains("Changes in progress."), "{left_out}");
+}
+
+#[test]
+fn failback_does_not_interrupt_the_forecast_of_a_start() {
+    let mut cluster = Cluster::new(THREE_NODES, "set AutoFailbackType 1 of Web\nkill n2");
+    let answer = cluster.ask("start n2");
+    cluster.play(&["wait 500ms", "start n2", "wait 30s"]);
+    assert_eq!(cluster.judge(&answer).map(|verdict| verdict.kind), Some(VerdictKind::Held));
 }

@@ -18,7 +18,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use clusreg::VecSet;
 use wolfden_api::call::{MonitorKey, Status};
-use wolfden_api::{Guid, Level, Millis, NodeId, Time};
+use wolfden_api::{Guid, Level, Millis, NodeId, Operation, Time};
 
 use crate::config::{ApplyMode, EngineConfig};
 use crate::consensus::Consensus;
@@ -59,6 +59,8 @@ pub struct Engine {
     arbiter: Arbiter,
     executor: Executor,
     storage_path: StoragePath,
+    /// See [`Engine::applied_operations`].
+    applied_operations: Vec<(u64, Arc<Operation>)>,
     out: Outbox,
 }
 
@@ -98,6 +100,7 @@ impl Engine {
             arbiter: Arbiter::default(),
             executor: Executor::default(),
             storage_path: StoragePath::default(),
+            applied_operations: Vec::new(),
             out: Outbox::new(now),
             cx: Context::new(config, apply_mode, now),
         };
@@ -114,6 +117,7 @@ impl Engine {
         }
 
         self.executor.begin_step();
+        self.applied_operations.clear();
         let contact = self.membership.contact(&self.cx, &self.consensus);
         if hang_detection::detect_hang(contact, self.membership.local(), elapsed, &mut self.out) {
             self.stop();
@@ -388,6 +392,13 @@ impl Engine {
     #[must_use]
     pub fn activity_changes(&self) -> &[ActivityChange] {
         self.executor.changes()
+    }
+
+    /// The operations of clients that the last step has applied, in order, each with the index of
+    /// its log entry. They may hold secrets.
+    #[must_use]
+    pub fn applied_operations(&self) -> &[(u64, Arc<Operation>)] {
+        &self.applied_operations
     }
 
     /// The shared volumes that this node may use. It has none without a lease or grace, even if a
@@ -1053,9 +1064,17 @@ impl Engine {
             self.stop_on_unreadable_log();
             return;
         };
-        let Applied { outcomes, notices, touched, affects_only_owners, updates, panics } =
-            &*applied;
+        let Applied {
+            outcomes,
+            operations,
+            notices,
+            touched,
+            affects_only_owners,
+            updates,
+            panics,
+        } = &*applied;
 
+        self.applied_operations.extend(operations.iter().map(|each| (index, Arc::clone(each))));
         self.out.extend(updates.iter().cloned().map(Effect::Updated));
         self.out.extend(notices.iter().cloned().map(Effect::Notice));
         self.out.extend(

@@ -49,7 +49,7 @@ pub fn evaluate(hive: &Hive, call: RegistryCall) -> RegistryAction {
         ),
         RegistryCall::Delete { path, name } => match (hive.key(&path), hive.value(&path, &name)) {
             (Some(_), Some(_)) => RegistryAction::Write {
-                command: Operation::DeleteRegistryValue { key: path, name }.into(),
+                command: Command::Service(Operation::DeleteRegistryValue { key: path, name }),
                 created: false,
             },
             (Some(_), None) => RegistryAction::Respond(Err(no_value(&path, &name))),
@@ -93,7 +93,7 @@ pub fn write_response(
 }
 
 fn write_action(batch: Batch, created: bool) -> RegistryAction {
-    RegistryAction::Write { command: Operation::Registry { batch }.into(), created }
+    RegistryAction::Write { command: Command::Service(Operation::Registry { batch }), created }
 }
 
 fn no_key(path: &str) -> Refusal {
@@ -165,7 +165,10 @@ mod tests {
         check(
             RegistryCall::Delete { path: path(), name: "port".into() },
             RegistryAction::Write {
-                command: Operation::DeleteRegistryValue { key: path(), name: "port".into() }.into(),
+                command: Command::Service(Operation::DeleteRegistryValue {
+                    key: path(),
+                    name: "port".into(),
+                }),
                 created: false,
             },
         );

@@ -4,8 +4,8 @@
 //! Only this module computes the history; the dashboard, the command line and reports display it.
 //!
 //! 1. Each node has a [`Recorder`], which notes what that node knows: its membership phase, what
-//!    its resources do, and the replicated state. A lab or the simulator notes the faults that it
-//!    injects. These are [`Record`]s.
+//!    its resources do, the replicated state, and the [`Command`]s that have changed it. A lab or
+//!    the simulator notes the faults that it injects. These are [`Record`]s.
 //! 2. A [`HistoryBuilder`] takes the records of all, in any order, and folds them forwards in time
 //!    into a [`History`]. Incidents are built from [`Event`]s and headlines from [`Claim`]s, which
 //!    are put into words last.
@@ -17,6 +17,7 @@
 mod availability;
 mod builder;
 mod claims;
+mod commands;
 mod events;
 mod fold;
 mod headline;
@@ -39,14 +40,15 @@ pub use wolfden_engine::{Activity, MembershipPhase};
 pub use self::availability::Availability;
 pub use self::builder::HistoryBuilder;
 pub use self::claims::{Claim, PlacedRoles, Roles};
-pub use self::events::{Assignment, Event, NodeDelay, Obstacle, Silence, TimedEvent};
+pub use self::commands::{Command, CommandKind};
+pub use self::events::{Assignment, Event, NodeDelay, Silence, TimedEvent};
 pub use self::nodes::Votes;
 pub use self::observer::{NodeObserver, StateObserver};
 pub use self::output::{
     CutSpan, Headline, HeadlineSeverity, History, Incident, IncidentCause, IncidentKind,
     IncidentPhase, IncidentStep, NamedKind, NodeLane, NodeSpan, NodeStatus, Outage, QuorumSpan,
-    QuorumStatus, ResourceLane, RoleLane, RoleSpan, RoleStatus, Text, TextPart, WitnessSpan,
-    WitnessStatus,
+    QuorumStatus, ResourceLane, RoleLane, RoleSpan, RoleStatus, Side, SidesSpan, Text, TextPart,
+    WitnessSpan, WitnessStatus,
 };
 pub use self::record::{
     Cuts, Delay, Fact, FailureDecision, Member, MemberState, Membership, NodeRecords, NodeReport,

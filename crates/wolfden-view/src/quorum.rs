@@ -11,12 +11,15 @@ use clusreg::VecSet;
 use serde::{Deserialize, Serialize};
 use wolfden_api::{Millis, NodeId, Witness};
 use wolfden_engine::quorum::{self, Model, NodeVote, Votes, WitnessVote};
-use wolfden_engine::state::{Node, NodeState, ResourceState, WitnessState};
-use wolfden_engine::{Reach, ReachReport};
+use wolfden_engine::state::{ClusterState, Node, NodeState, ResourceState, WitnessState};
+use wolfden_engine::{Reach, ReachReport, ReachReports};
 
 use super::ViewContext;
 use crate::lookup;
 use crate::states;
+
+/// Why a witness that has failed has no vote.
+const NOT_USABLE: &str = "not usable";
 
 /// The votes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -132,7 +135,8 @@ impl QuorumView {
         let ViewContext { state, local, .. } = context;
         let votes = state.votes_in_force();
         let up = nodes_up(context);
-        let healthy = witness_is_healthy(context);
+        // A node without quorum cannot know.
+        let healthy = local.quorate && witness_is_healthy(state, &local.reach_reports);
 
         let voters: Vec<VoterView> =
             state.nodes.values().map(|n| voter_view(context, &votes, &up, n)).collect();
@@ -206,10 +210,8 @@ fn nodes_up(context: ViewContext<'_>) -> VecSet<NodeId> {
     state.nodes.values().filter(is_up).map(|n| n.id).collect()
 }
 
-/// The witness can be used when its resource is online and the node that hosts it is a member. A
-/// node without quorum cannot know.
-fn witness_is_healthy(context: ViewContext<'_>) -> bool {
-    let ViewContext { state, local, .. } = context;
+/// The witness can be used when its resource is online and the node that hosts it is a member.
+fn witness_is_healthy(state: &ClusterState, reports: &ReachReports) -> bool {
     let is_online = state.quorum_resource().is_some_and(|r| r.state == ResourceState::Online);
     let host = state.quorum.witness.as_ref().and_then(|w| w.host);
     let has_host =
@@ -224,14 +226,49 @@ fn witness_is_healthy(context: ViewContext<'_>) -> bool {
         Reach::OtherDevice => false,
     };
 
-    local.quorate && is_online && has_host && missing_reach(context).iter().all(allows_use)
+    is_online && has_host && missing_reach(state, reports).iter().all(allows_use)
 }
 
 /// The reports of the nodes that have not confirmed the witness, or cannot use it now.
-fn missing_reach(context: ViewContext<'_>) -> Vec<(NodeId, ReachReport)> {
-    let mut reports = context.state.witness_reach(&context.local.reach_reports);
+fn missing_reach(state: &ClusterState, reports: &ReachReports) -> Vec<(NodeId, ReachReport)> {
+    let mut reports = state.witness_reach(reports);
     reports.retain(|(_, report)| report.reach != Reach::Confirmed || report.problem.is_some());
     reports
+}
+
+/// `None` if the node has a vote.
+pub(crate) fn why_node_has_no_vote(votes: &Votes, node: &Node, is_up: bool) -> Option<String> {
+    let has_weight = votes.nodes.get(&node.id).is_some_and(|vote| vote.weight);
+    let reason = if votes.has_vote(node.id) {
+        return None;
+    } else if !has_weight && node.config.weight == 1 {
+        "only the disk has a vote"
+    } else if !has_weight {
+        "NodeWeight 0"
+    } else if !is_up {
+        "not up"
+    } else {
+        "vote removed to keep the total odd"
+    };
+    Some(reason.to_owned())
+}
+
+/// As a node with quorum sees it; `None` if the witness has a vote.
+pub(crate) fn why_witness_has_no_vote(
+    state: &ClusterState,
+    votes: &Votes,
+    reports: &ReachReports,
+) -> Option<String> {
+    let reason = if votes.witness_has_vote() {
+        return None;
+    } else if missing_reach(state, reports).iter().any(|(_, report)| report.problem.is_some()) {
+        "not reachable from every node"
+    } else if witness_is_healthy(state, reports) {
+        "not needed, because the number of node votes is odd"
+    } else {
+        NOT_USABLE
+    };
+    Some(reason.to_owned())
 }
 
 /// Describes a node's vote, with the reason if the vote is inactive. `up` is the result of
@@ -246,17 +283,6 @@ fn voter_view(
     let vote =
         votes.nodes.get(&node.id).copied().unwrap_or(NodeVote { weight: false, dynamic: false });
     let is_up = up.contains(&node.id);
-    let reason = if votes.has_vote(node.id) {
-        None
-    } else if !vote.weight && node.config.weight == 1 {
-        Some("only the disk has a vote")
-    } else if !vote.weight {
-        Some("NodeWeight 0")
-    } else if !is_up {
-        Some("not up")
-    } else {
-        Some("vote removed to keep the total odd")
-    };
 
     let last_heard_ms = || local.last_heard.get(&node.id).map(|at| local.now.since(*at).0);
     VoterView {
@@ -267,7 +293,7 @@ fn voter_view(
         vote: u32::from(votes.has_vote(node.id)),
         up: is_up,
         heard_ms: if node.id == node_info.node { Some(0) } else { last_heard_ms() },
-        why: reason.map(str::to_owned),
+        why: why_node_has_no_vote(votes, node, is_up),
     }
 }
 
@@ -288,16 +314,12 @@ fn witness_view(
         problem: report.problem,
     };
     let not_reached_by: Vec<WitnessProblemView> =
-        missing_reach(context).into_iter().map(problem_view).collect();
+        missing_reach(state, &local.reach_reports).into_iter().map(problem_view).collect();
 
-    let reason = if has_vote {
-        None
-    } else if local.quorate && not_reached_by.iter().any(|node| node.problem.is_some()) {
-        Some("not reachable from every node")
-    } else if healthy {
-        Some("not needed, because the number of node votes is odd")
+    let why = if local.quorate || has_vote {
+        why_witness_has_no_vote(state, votes, &local.reach_reports)
     } else {
-        Some("not usable")
+        Some(NOT_USABLE.to_owned())
     };
 
     WitnessView {
@@ -310,7 +332,7 @@ fn witness_view(
         epoch: witness.host.map(|h| h.epoch),
         since_ms: witness.host.map(|h| local.cluster_time.since(h.since).0),
         healthy,
-        why: reason.map(str::to_owned),
+        why,
         not_reached_by,
     }
 }
@@ -327,7 +349,9 @@ fn explanation(
 
     // Predictions about the next failure assume that the survivors reach the witness, so they are
     // left out if a node does not.
-    let misses_witness = missing_reach(context).iter().any(|(_, report)| report.problem.is_some());
+    let misses_witness = missing_reach(state, &local.reach_reports)
+        .iter()
+        .any(|(_, report)| report.problem.is_some());
     let explain = if misses_witness && votes.witness_has_vote() {
         quorum::explain_present
     } else {
@@ -356,7 +380,7 @@ fn explanation(
         sentences.push(text.to_owned());
     }
 
-    for (node, report) in missing_reach(context) {
+    for (node, report) in missing_reach(state, &local.reach_reports) {
         let name = lookup::node_name(state, node);
         if let Some(problem) = report.problem {
             sentences.push(format!("{name} cannot count on the witness: {problem}."));

@@ -13,7 +13,7 @@
   import ClusterPicture from './ClusterPicture.svelte';
   import { isWitnessCut, nodeFaultMenu, sideLinkMenu, siteMenu, witnessMenu } from './fault-menus';
   import type { Ballot, NodePart, Part, Side } from './picture';
-  import { areSeparated, countVotes, divideNodes, undrawnCuts, type SideMembers } from './sides';
+  import { areSeparated, ballotOf, divideNodes, undrawnCuts, type SideMembers } from './sides';
 
   /** A compact picture appears below the vote meter, and does not repeat it. */
   let { compact = false }: { compact?: boolean } = $props();
@@ -25,6 +25,7 @@
   const isUnknown = $derived(timeline.isUnknown || cluster.areVotesUnknown);
   const quorum = $derived(isUnknown ? null : cluster.quorum);
   const members = $derived(divideNodes(timeline.nodeNames, lab));
+  const votesBySide = $derived(spanAt(timeline.history.Sides, timeline.at)?.Sides ?? []);
   const holder = $derived(quorum?.Witness?.Healthy ? quorum.Witness.HostNode : null);
   const witnessSite = $derived(lab?.Sites?.find((site) => site.Witness));
   const isWitnessLost = $derived(lab !== null && (isWitnessCut() || witnessSite?.Down === true));
@@ -48,7 +49,7 @@
     const parts = { nodes: nodes.map(describeNode), witnessWire: witnessWire(nodes) };
     if (compact && members.length === 1) return parts;
 
-    const ballot = quorum === null ? undefined : countVotes(nodes, lab, quorum);
+    const ballot = quorum === null ? undefined : ballotOf(nodes, votesBySide, quorum);
     const status = site?.Down ? 'no power' : sideStatus(nodes, ballot);
     return {
       ...parts,

@@ -1,7 +1,8 @@
-/** Divides a cluster's nodes into the sides of its picture, and counts the votes of each side. */
+/** Divides a cluster's nodes into the sides of its picture, and shows the votes of each side. */
 import type { Lab, Quorum, Site } from '../api/types';
 import { findPartitions } from '../quorum/partitions';
-import { voteTokens, witnessLabel } from '../quorum/votes';
+import { voteTokens, WITNESS, witnessLabel } from '../quorum/votes';
+import type { QuorumSide } from '../timeline/history';
 import type { Ballot } from './picture';
 
 export interface SideMembers {
@@ -14,11 +15,11 @@ export function divideNodes(names: readonly string[], lab: Lab | null): SideMemb
   if (lab === null) return [{ nodes: [...names] }];
 
   const sites = (lab.Sites ?? []).filter((site) => site.Nodes.length > 0);
-  const partitions = findPartitions(lab, null);
+  const partitions = findPartitions(lab);
   // A node that is not running is drawn with the nodes that it would reach.
   const partitionOf = (name: string) =>
-    partitions.find(({ nodes }) => nodes.includes(name)) ??
-    partitions.find(({ nodes }) => !areSeparated(lab, [name], nodes));
+    partitions.find((nodes) => nodes.includes(name)) ??
+    partitions.find((nodes) => !areSeparated(lab, [name], nodes));
 
   const sides = new Map<object | undefined, SideMembers>();
   for (const name of names) {
@@ -70,23 +71,24 @@ export function undrawnCuts(lab: Lab | null, sides: SideMembers[], name: string)
     .filter((other) => unreachable.includes(other));
 }
 
-/** The votes that the best connected of these nodes reaches. Undefined if they are unknown. */
-export function countVotes(nodes: string[], lab: Lab | null, quorum: Quorum): Ballot | undefined {
-  const [partition] = (lab === null ? [] : findPartitions(lab, quorum))
-    .filter((candidate) => candidate.nodes.some((name) => nodes.includes(name)))
-    .sort((a, b) => b.votes - a.votes);
+/**
+ * The votes that the best connected of these nodes reaches, according to the history's `sides`.
+ * Undefined if they are unknown.
+ */
+export function ballotOf(
+  nodes: string[],
+  sides: readonly QuorumSide[],
+  quorum: Quorum,
+): Ballot | undefined {
+  const side = sides.find(({ Nodes }) => Nodes.some((name) => nodes.includes(name)));
   // Nodes outside a forced quorum keep counting the votes that they had, which are not reported.
-  if (partition?.votes === 0 && quorum.FixQuorum === 1) return undefined;
+  if (side === undefined && quorum.FixQuorum === 1) return undefined;
 
   const votes = voteTokens(quorum)
     .filter((token) => token.counts)
-    .map(({ kind, name, isPresent }) => {
-      const isWitness = kind === 'witness';
-      const isInPartition = isWitness ? partition?.hasWitness : partition?.nodes.includes(name);
-      return {
-        label: isWitness ? witnessLabel(quorum.Witness) : name,
-        isReachable: lab === null ? isPresent : isInPartition === true,
-      };
-    });
+    .map(({ kind, name }) => ({
+      label: kind === 'witness' ? witnessLabel(quorum.Witness) : name,
+      isReachable: side?.Present.includes(kind === 'witness' ? WITNESS : name) ?? false,
+    }));
   return { votes, needed: quorum.Needed };
 }

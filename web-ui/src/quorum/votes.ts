@@ -63,7 +63,7 @@ export function voteTokens(quorum: Quorum): VoteToken[] {
 }
 
 /** How a `QuorumSpan` names the witness. */
-const WITNESS = 'witness';
+export const WITNESS = 'witness';
 
 /**
  * Corrects one node's quorum report with the votes in the history, which combines the views of all

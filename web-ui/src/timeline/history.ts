@@ -7,6 +7,7 @@ import type { components } from '../../generated/openapi';
 
 type Schemas = components['schemas'];
 export type History = Schemas['History'];
+export type QuorumSide = Schemas['QuorumSide'];
 export type NodeLane = Schemas['NodeLane'];
 export type NodeStatus = Schemas['NodeStatus'];
 export type RoleLane = Schemas['RoleLane'];

@@ -107,6 +107,7 @@ export const INCIDENT_ICONS: Record<IncidentKind, string> = {
   Offline: 'minus',
   Policy: 'stop',
   Forced: 'warning',
+  Configured: 'edit',
   Repaired: 'play',
   Unknown: 'question',
 };

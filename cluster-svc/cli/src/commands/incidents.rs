@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use anyhow::Result;
 use wolfden_api::Time;
 use wolfden_api::names::same;
-use wolfden_view::history::{History, Incident};
+use wolfden_view::history::{History, Incident, IncidentPhase};
 use wolfden_view::rfc3339;
 
 use crate::args::Events;
@@ -39,7 +39,7 @@ pub(super) async fn run(session: &Session, options: &Events) -> Result<()> {
 
     // Mark the incidents beyond the limit as printed, so that `--follow` does not show them later.
     printer.printed.extend(older.iter().flat_map(|incident| step_keys(incident)));
-    printer.print_new_steps(latest)?;
+    printer.print_new_steps(latest, true)?;
     if !session.json {
         let since = rfc3339(Time(history.from));
         let about = subject.as_ref().map(|name| format!(" of '{name}'")).unwrap_or_default();
@@ -98,12 +98,14 @@ impl Printer<'_> {
     }
 
     /// With `--json`, the whole incident is printed again on one line whenever it has a new step.
-    fn print_new_steps(&mut self, incidents: &[&Incident]) -> Result<()> {
+    /// What an incident is waiting for changes with every step, so it is printed only `with_waits`.
+    fn print_new_steps(&mut self, incidents: &[&Incident], with_waits: bool) -> Result<()> {
         let mut text = String::new();
         for incident in incidents {
             let mut new_steps = Vec::new();
             for (index, key) in step_keys(incident).into_iter().enumerate() {
-                if self.printed.insert(key) {
+                let is_shown = with_waits || incident.steps[index].phase != IncidentPhase::Waiting;
+                if is_shown && self.printed.insert(key) {
                     new_steps.push(index);
                 }
             }
@@ -141,7 +143,7 @@ impl Printer<'_> {
             if event.kind == "history" {
                 let history: History = stream.decode(&event)?;
                 let incidents = self.matching(&history);
-                self.print_new_steps(&incidents)?;
+                self.print_new_steps(&incidents, false)?;
             }
         }
         Ok(())

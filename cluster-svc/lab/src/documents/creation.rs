@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use wolfden_client::rest;
 use wolfden_config::{CreationStep, Document};
+use wolfden_view::history::Fact;
 use wolfden_view::request::Target;
 use wolfden_view::states::{GroupState, ResourceState};
 use wolfden_view::wait::{Scope, Wait};
@@ -19,6 +20,13 @@ use crate::state::LabState;
 /// Applies the starting document. Every step can be repeated, so this also continues a creation
 /// that was interrupted. The roles may still be starting when this returns.
 pub(crate) async fn configure(lab: &LabState, document: &Document) -> Result<(), LabError> {
+    lab.history.record(Fact::SettingUp(true));
+    let result = apply_document(lab, document).await;
+    lab.history.record(Fact::SettingUp(false));
+    result
+}
+
+async fn apply_document(lab: &LabState, document: &Document) -> Result<(), LabError> {
     let mut contents = document.lab.clone();
     contents.spare_disks.get_or_insert(DEFAULT_DISKS);
     surroundings::create_disks_and_files(lab, &contents)

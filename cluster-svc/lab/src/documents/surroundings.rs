@@ -11,6 +11,7 @@ use wolfden_config::{Document, Lab, SiteLink};
 use wolfden_os::private_files;
 use wolfden_view::DifferenceView;
 use wolfden_view::Sign;
+use wolfden_view::history::{Command, Fact};
 
 use crate::faults::sites;
 use crate::folder::client_file;
@@ -221,6 +222,14 @@ async fn change_sites(
         }
         if state.sites == before {
             return Ok(());
+        }
+
+        let had_link = |link: &(&str, &str, LinkQuality)| before.links().any(|old| old == *link);
+        let is_impaired = |a, b| state.sites.links().any(|(x, y, _)| (x, y) == (a, b));
+        let restored = before.links().filter(|(a, b, _)| !is_impaired(*a, *b));
+        let restored = restored.map(|(a, b, _)| (a, b, LinkQuality::default()));
+        for (a, b, quality) in state.sites.links().filter(|link| !had_link(link)).chain(restored) {
+            lab.history.record(Fact::Command(Command::link(a, b, quality)));
         }
     }
     sites::announce_sites(lab, "the sites and their links are as the file describes".to_owned())

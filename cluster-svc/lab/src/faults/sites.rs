@@ -13,6 +13,7 @@ use wolfden_api::rpc::Kind;
 use wolfden_api::{Refusal, names};
 use wolfden_engine::state::parse_fault_domain;
 use wolfden_engine::state::properties::common::node::FAULT_DOMAIN_ID;
+use wolfden_view::history::{Command, Fact};
 use wolfden_view::lab::SiteAction;
 use wolfden_view::request::ObjectPatch;
 
@@ -42,6 +43,7 @@ pub(crate) async fn change_site(
                 .check()
                 .map_err(|error| Refusal::new(win32::ERROR_INVALID_PARAMETER, error.to_string()))?;
             lab.state().sites.set_quality(&site, &to, quality);
+            lab.history.record(Fact::Command(Command::link(&site, &to, quality)));
             announce_sites(lab, format!("the link between sites {site} and {to} has {quality}"))
                 .await
         }

@@ -183,7 +183,7 @@ pub(crate) async fn kill_service(lab: &LabState, name: &str) -> Result<(), Refus
     if let Some(member) = lab.state().members.get_mut(name) {
         member.is_down_on_purpose = true;
         member.is_killed = true;
-        lab.record_process(name, Process::Killed);
+        lab.record_process(name, Process::ServiceKilledAndFenced);
         member.signal_service(Signal::KILL);
     }
 

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use clusres::storage::cloud_reservation::ACCESS_RESERVATION;
 use resmon::call_record::InterruptedCall;
 use resmon::protocol::{
-    ControlReply, FaultChange, FromMonitor, GuardMode, LogComponent, RegistryCall, RequestId,
-    ToMonitor,
+    ControlReply, FaultChange, FromMonitor, GuardMode, InjectedFault, LogComponent, RegistryCall,
+    RequestId, ToMonitor,
 };
 use tokio::sync::oneshot;
 use wolfden_api::call::{Cause, Status, StatusDetails};
@@ -21,11 +21,11 @@ use wolfden_api::registry::{Batch, Value};
 use wolfden_api::{EntryPointKind, Guid, Level, Operation, Refusal};
 use wolfden_engine::Event;
 use wolfden_engine::state::policy::{arbitration_limits, characteristics};
-use wolfden_engine::state::{NodeCommand, Update};
+use wolfden_engine::state::{Command, NodeCommand, Update};
 use wolfden_resmon_client::cluster_queries::{self, QueryAction};
 use wolfden_resmon_client::registry_calls::{self, RegistryAction};
 use wolfden_resmon_client::{EngineInput, engine_input, log_text};
-use wolfden_view::FindingKind;
+use wolfden_view::{FindingKind, history};
 
 use super::client_requests::ReplyTo;
 use super::input::Input;
@@ -39,6 +39,37 @@ use crate::monitors::{LibraryQuery, ResourceTypeRef, checkpoint_changes};
 use crate::wine::host_selection::MonitorHost;
 
 impl Node {
+    /// Injects or clears entry point faults, and returns those that are in force.
+    pub(super) fn change_faults(
+        &mut self,
+        change: Option<FaultChange>,
+    ) -> Result<Vec<InjectedFault>, Refusal> {
+        let before = self.parts.monitors.change_faults(None)?;
+        let faults = self.parts.monitors.change_faults(change.clone())?;
+
+        let state = self.parts.engine.state();
+        match change {
+            Some(FaultChange::Inject(InjectedFault { resource, entry_point, fault, is_once })) => {
+                let node = &self.parts.identity.name;
+                self.parts.records.record_command(history::Command::entry_point_fault(
+                    state,
+                    resource,
+                    node,
+                    entry_point,
+                    fault,
+                    is_once,
+                ));
+            }
+            Some(FaultChange::Clear { resource }) if faults != before => {
+                self.parts
+                    .records
+                    .record_command(history::Command::faults_cleared(state, resource));
+            }
+            Some(FaultChange::Clear { .. } | FaultChange::Used { .. }) | None => {}
+        }
+        Ok(faults)
+    }
+
     /// Handles one message from a monitor, and passes on to the engine whatever concerns it.
     /// Messages from an earlier incarnation of the monitor are ignored.
     pub(super) fn on_monitor_message(
@@ -424,7 +455,7 @@ impl Node {
         let key = format!("Resources\\{resource}");
         if state.hive.dword(&key, name).unwrap_or(0) != answer {
             let batch = Batch::at(key).set_value(name, Value::dword(answer));
-            self.submit(Operation::Registry { batch }.into(), ReplyTo::Discard);
+            self.submit(Command::Service(Operation::Registry { batch }), ReplyTo::Discard);
         }
     }
 

@@ -18,7 +18,7 @@ use wolfden_api::codes::win32;
 use wolfden_api::{Guid, NodeId, Refusal, RequestError, Time};
 use wolfden_engine::state::{ClusterState, Command, CommandOutput, Update};
 use wolfden_engine::{Engine, Notice};
-use wolfden_view::history::{NodeRecords, RecordCursor};
+use wolfden_view::history::{self, NodeRecords, RecordCursor};
 
 use super::Input;
 use crate::log::history_records::HistoryRecords;
@@ -213,6 +213,11 @@ impl NodeHandle {
     #[must_use]
     pub fn records(&self, cursor: RecordCursor) -> NodeRecords {
         self.inner.records.read(cursor)
+    }
+
+    /// Records a command that does not go through the replicated log.
+    pub fn record_command(&self, command: history::Command) {
+        self.inner.records.record_command(command);
     }
 
     /// Replaces this node's records for the history with the state that they lead to.

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use wolfden_api::{Millis, Time};
 use wolfden_engine::{Effect, Engine};
-use wolfden_view::history::{Delay, NodeRecords, RecordCursor, Recorder};
+use wolfden_view::history::{Command, Delay, NodeRecords, RecordCursor, Recorder};
 
 use crate::clock::Clock;
 
@@ -33,6 +33,11 @@ impl HistoryRecords {
     /// Records a delay that has just ended.
     pub(crate) fn record_delay(&self, delay: Delay, length: Millis) {
         self.recorder().record_delay(self.clock.record_time(), delay, length);
+    }
+
+    /// Records a command that only this node has received.
+    pub(crate) fn record_command(&self, command: Command) {
+        self.recorder().record_command(self.clock.record_time(), command);
     }
 
     pub(crate) fn compact(&self) {

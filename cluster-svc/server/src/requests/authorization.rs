@@ -92,7 +92,7 @@ pub(super) async fn submit(
         return Err(rotated().into());
     }
 
-    let guarded = Command::Batch(vec![Command::Client(rotation_guard), command]);
+    let guarded = Command::Batch(vec![Command::Service(rotation_guard), command]);
     match node.submit(guarded).await {
         // Either the guard or the command was refused. Although `state` is unchanged, `secrets` is
         // a live channel, so `is_retired` now also sees a rotation that happened in between.

@@ -21,7 +21,7 @@ use wolfden_node::monitors::library_findings::FindingRecord;
 use wolfden_node::monitors::traces::StoredRecord;
 use wolfden_node::security::cluster_secret::Secret;
 use wolfden_node::security::resource_encryption::ResourceCipher;
-use wolfden_view::history::{NodeRecords, RecordCursor};
+use wolfden_view::history::{self, NodeRecords, RecordCursor};
 use wolfden_view::{LocalStatus, NodeInfo, NodeProcesses};
 
 /// A boxed future that a backend returns.
@@ -56,6 +56,8 @@ pub trait Backend: Send + Sync + 'static {
     fn history(&self, after: Option<u64>, limit: usize) -> Vec<NumberedNotice>;
     /// What this node has recorded for histories since `cursor`.
     fn records(&self, cursor: RecordCursor) -> NodeRecords;
+    /// Records a command that does not go through the replicated log.
+    fn record_command(&self, _command: history::Command) {}
     /// Rule violations by the resource libraries on this node.
     fn findings(&self) -> Vec<FindingRecord> {
         Vec::new()

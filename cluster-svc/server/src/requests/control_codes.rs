@@ -35,7 +35,7 @@ pub(crate) use wolfden_resmon_client::cluster_api::control_codes::operation;
 use wolfden_resmon_client::cluster_api::control_codes::read_control;
 use wolfden_resmon_client::cluster_api::objects;
 use wolfden_resmon_client::cluster_api::properties::returns_list;
-use wolfden_view::{ViewContext, property_value};
+use wolfden_view::{ViewContext, history, property_value};
 
 use super::backend::{Backend, NodeSnapshot};
 use super::{available_disks, derived_properties, lookup, properties};
@@ -141,6 +141,19 @@ pub(super) async fn control_as(
         }
         (Route::Library(_) | Route::Service, _) => None,
     };
+    // The library has stored the properties with its own registry writes, which are not commands.
+    if let Some(ControlOutcome::Completed(
+        win32::ERROR_SUCCESS | win32::ERROR_RESOURCE_PROPERTIES_STORED,
+        _,
+    )) = &library_outcome
+        && operation(code) == operation::SET_PRIVATE
+        && let Ok(values) = properties::parse_updates(input)
+        && !values.is_empty()
+    {
+        let change = Operation::SetPrivate { object: target.clone(), values };
+        backend.record_command(history::Command::handled_by_library(&snapshot.state, &change));
+    }
+
     let mut outcome = match library_outcome {
         Some(outcome) => outcome,
         None => service_control(backend, &snapshot, target, code, input).await?,

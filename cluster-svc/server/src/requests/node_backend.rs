@@ -13,7 +13,7 @@ use wolfden_node::monitors::traces::StoredRecord;
 use wolfden_node::security::cluster_secret::Secret;
 use wolfden_node::security::resource_encryption::ResourceCipher;
 use wolfden_node::{NodeHandle, NodeStoppedError};
-use wolfden_view::history::{NodeRecords, RecordCursor};
+use wolfden_view::history::{self, NodeRecords, RecordCursor};
 use wolfden_view::{LocalStatus, NodeInfo, NodeProcesses};
 
 use super::backend::{Backend, BoxFuture, NodeSnapshot, NumberedNotice};
@@ -70,6 +70,10 @@ impl Backend for NodeHandle {
 
     fn records(&self, cursor: RecordCursor) -> NodeRecords {
         NodeHandle::records(self, cursor)
+    }
+
+    fn record_command(&self, command: history::Command) {
+        NodeHandle::record_command(self, command);
     }
 
     fn findings(&self) -> Vec<FindingRecord> {

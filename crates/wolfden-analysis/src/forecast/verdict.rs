@@ -294,7 +294,7 @@ fn next_cause(history: &History, incident: &Incident, from: u64, join_ms: u64) -
     // A repair may belong to an earlier incident that still lasts.
     let so_far = history.incidents.iter().filter(|other| other.number <= incident.number);
     let steps = so_far
-        .flat_map(|other| other.steps.iter().filter(move |step| is_deliberate(other, step)))
+        .flat_map(|other| other.steps.iter().filter(|step| step.is_deliberate))
         .filter(is_later);
 
     // Once the incident is over, a later one cannot be its consequence.
@@ -313,19 +313,11 @@ fn next_cause(history: &History, incident: &Incident, from: u64, join_ms: u64) -
 /// Whether an incident may follow from an earlier one, as when a resource fails or a node joins
 /// again.
 pub(super) fn is_consequence(incident: &Incident) -> bool {
-    !incident.steps.iter().any(|step| is_deliberate(incident, step))
+    !incident.steps.iter().any(|step| step.is_deliberate)
 }
 
 fn is_action(step: &IncidentStep) -> bool {
     matches!(step.phase, IncidentPhase::Cause | IncidentPhase::Repair)
-}
-
-/// Whether a step of the incident is an action that cannot follow from another.
-fn is_deliberate(incident: &Incident, step: &IncidentStep) -> bool {
-    let mut causes = incident.causes.iter().filter(|cause| cause.at == step.at);
-    let may_follow =
-        |kind| matches!(kind, IncidentKind::Failed | IncidentKind::Policy | IncidentKind::Unknown);
-    is_action(step) && !causes.any(|cause| may_follow(cause.kind))
 }
 
 /// The sentences of the action at this time, and of the deliberate ones that come with it.
@@ -335,7 +327,7 @@ fn actions(incident: &Incident, from: u64, join_ms: u64) -> Vec<String> {
         .iter()
         .filter(|step| is_action(step) && (from..=from + join_ms).contains(&step.at));
     steps
-        .filter(|step| step.at == from || is_deliberate(incident, step))
+        .filter(|step| step.at == from || step.is_deliberate)
         .map(|step| step.text.to_string())
         .collect()
 }

@@ -5,9 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use wolfden_view::history::{
-    Assignment, Cuts, Event, History, Incident, Obstacle, StopReason, Votes,
-};
+use wolfden_view::history::{Assignment, Cuts, Event, History, Incident, StopReason, Votes};
 
 use super::cuts::CutSet;
 use super::headlines::has_been_offline;
@@ -29,6 +27,9 @@ pub(super) struct EventCheck<'a> {
 impl EventCheck<'_> {
     pub(super) fn is_true(&self, event: &Event) -> bool {
         match event {
+            // A command is recorded from the operation itself, and the ground truth has no other
+            // source for it.
+            Event::Command(_) => true,
             Event::Killed { node, roles, .. } => {
                 self.node_changed(node, has_died) && self.has_hosted(node, roles)
             }
@@ -54,7 +55,7 @@ impl EventCheck<'_> {
             Event::Restored(cuts) => self.were_cut(cuts, Direction::Backwards),
             Event::Failed { resource, role, .. } => self
                 .role_was(role, |role| role.resources.iter().any(|known| known.name == *resource)),
-            Event::Paused { node, roles } => {
+            Event::Paused { node, roles, .. } => {
                 self.node_changed(node, |a, b| !a.is_paused() && b.is_paused())
                     && self.has_hosted(node, roles)
             }
@@ -114,6 +115,11 @@ impl EventCheck<'_> {
                 self.role_was(role, |role| nodes.iter().all(|node| role.up_on.contains(node)))
             }
 
+            Event::Waiting { role, .. } => {
+                self.is_now(|moment| moment.role(role).is_some_and(|role| !role.serves()))
+            }
+            Event::AwaitingQuorum(_) => self.is_now(|moment| !moment.has_quorum()),
+
             Event::Started { node, .. } => {
                 self.node_changed(node, |a, b| a.incarnation != b.incarnation)
             }
@@ -148,6 +154,11 @@ impl EventCheck<'_> {
     /// Whether `condition` held at the time of the event.
     fn was_then(&self, condition: impl Fn(&Moment) -> bool) -> bool {
         self.truth.known_during(self.at, self.at).iter().any(condition)
+    }
+
+    /// Whether `condition` holds at the end of the history.
+    fn is_now(&self, condition: impl Fn(&Moment) -> bool) -> bool {
+        self.truth.known_during(self.history.to, self.history.to).iter().any(condition)
     }
 
     /// Whether `condition` held at some time from the event until the end of its incident.
@@ -222,13 +233,8 @@ impl EventCheck<'_> {
     }
 
     fn was_assigned(&self, assignment: &Assignment) -> bool {
-        let Assignment { role, node, fenced, obstacle, .. } = assignment;
-        let is_obstacle_true = match obstacle {
-            Some(Obstacle::OwnerPaused) => self.node_was(node, Node::is_paused),
-            Some(Obstacle::NoHost) => self.role_was(role, |role| !role.serves()),
-            None => true,
-        };
-        is_obstacle_true
+        let Assignment { role, node, fenced, lacks_host, .. } = assignment;
+        (!lacks_host || self.role_was(role, |role| !role.serves()))
             && self.role_was(role, |role| role.owner == *node)
             && fenced.as_ref().is_none_or(|fenced| self.node_was(fenced, is_removed))
     }

@@ -43,7 +43,10 @@ pub(super) fn check(history: &History, truth: &GroundTruth, since: u64) -> Verdi
 
 /// Whether the incident has [`MAX_STEPS`], counting the causes that are shown as part of another.
 fn is_full(incident: &Incident) -> bool {
-    let others = incident.steps.iter().filter(|step| step.phase != IncidentPhase::Cause);
+    let others = incident
+        .steps
+        .iter()
+        .filter(|step| !matches!(step.phase, IncidentPhase::Cause | IncidentPhase::Waiting));
     incident.causes.len() + others.count() == MAX_STEPS
 }
 

@@ -6,8 +6,8 @@ use wolfden_engine::Effect;
 use wolfden_sim::Replicas;
 use wolfden_sim::scenario::{self, SimRunner};
 use wolfden_view::history::{
-    Fact, Headline, HeadlineSeverity, History, HistoryBuilder, IncidentKind, IncidentStep,
-    NodeStatus, QuorumStatus, Record, RoleStatus, StateObserver,
+    Fact, Headline, HeadlineSeverity, History, HistoryBuilder, Incident, IncidentKind,
+    IncidentStep, NodeStatus, QuorumStatus, Record, RoleStatus, StateObserver,
 };
 
 use super::{Run, describe, play_checked};
@@ -30,7 +30,16 @@ fn titles(history: &History) -> Vec<&str> {
     history.incidents.iter().map(|incident| incident.title.as_str()).collect()
 }
 
-fn steps(history: &History) -> Vec<String> {
+/// Each incident's title and summary.
+pub(super) fn headings(history: &History) -> Vec<String> {
+    let heading = |incident: &Incident| match incident.summary.as_str() {
+        "" => incident.title.clone(),
+        summary => format!("{}: {summary}", incident.title),
+    };
+    history.incidents.iter().map(heading).collect()
+}
+
+pub(super) fn steps(history: &History) -> Vec<String> {
     history
         .incidents
         .iter()
@@ -39,7 +48,7 @@ fn steps(history: &History) -> Vec<String> {
         .collect()
 }
 
-fn assert_has_step(history: &History, step: &str) {
+pub(super) fn assert_has_step(history: &History, step: &str) {
     assert!(
         steps(history).iter().any(|told| told == step),
         "no '{step}' in\n{}",
@@ -110,7 +119,7 @@ fn failover_is_reported_in_four_steps() {
     let Run { history, .. } = play(
         "cluster group owners Web n1 n3\nafter 1s\nkill n1\nuntil Web is Online on n3\nafter 5s",
     );
-    let [incident] = &history.incidents[..] else { panic!("{}", describe(&history)) };
+    let [_, incident] = &history.incidents[..] else { panic!("{}", describe(&history)) };
     let steps: Vec<String> = incident.steps.iter().map(|step| step.text.to_string()).collect();
     assert_eq!(steps.len(), 4, "{steps:#?}");
     assert_eq!(steps[0], "n1 was killed. It hosted Web.");
@@ -182,7 +191,7 @@ fn new_offline_resource_changes_neither_the_past_nor_the_service() {
         (HeadlineSeverity::Warning, "Web is partly online.")
     );
     assert!(!now.text.to_string().contains("Both roles are online"), "{now:?}");
-    assert_eq!(history.incidents, []);
+    assert_eq!(headings(&history), ["Spare was created in Web"]);
 }
 
 #[test]
@@ -260,7 +269,7 @@ fn later_start_of_a_node_that_was_forced_once_forces_nothing() {
     );
     assert!(
         steps(&history)
-            .ends_with(&["n1 was started.", "n1 rejoined the cluster."].map(str::to_owned)),
+            .ends_with(&["n1 was started.", "n1 joined the cluster."].map(str::to_owned)),
         "{}",
         describe(&history)
     );
@@ -297,16 +306,9 @@ fn roles_on_a_paused_node_are_away_although_the_witness_starts() {
         "{}",
         describe(&history)
     );
-    let summary = &history.incidents.last().expect("there is one").summary;
-    assert!(
-        summary.ends_with("Cluster Group cannot start on a paused node"),
-        "{}",
-        describe(&history)
-    );
-    assert!(
-        steps(&history)
-            .iter()
-            .any(|step| step.ends_with("Roles cannot start on n2 during the pause."))
+    assert_eq!(
+        steps(&history).last().map(String::as_str),
+        Some("Cluster Group is still unavailable: its owner 'n2' is paused.")
     );
 }
 
@@ -314,7 +316,7 @@ fn roles_on_a_paused_node_are_away_although_the_witness_starts() {
 fn role_that_was_away_already_is_reported_with_the_fault_that_moves_it() {
     let Run { history, .. } =
         play("set RestartAction 0 of App\nfail App\nafter 10s\nkill n1\nafter 10s");
-    let [failure, death] = &history.incidents[..] else { panic!("{}", describe(&history)) };
+    let [_, failure, death] = &history.incidents[..] else { panic!("{}", describe(&history)) };
     assert_eq!(
         (failure.title.as_str(), failure.summary.as_str()),
         ("App failed", "Web was left failed")
@@ -355,17 +357,23 @@ fn role_that_no_node_can_host_is_not_said_to_have_moved() {
 }
 
 #[test]
-fn repairs_that_come_together_are_reported_together() {
+fn repair_joins_only_the_incident_that_it_ends() {
     // Web can run only on n1, so its outage lasts. The cut comes before the death, or after it.
     let setup = "nodes 3\ngroup Web on n1\nresource App in Web possible n1\nonline Web\nbegin\n";
     for faults in ["cut storage of n2\nafter 5s\nkill n1", "kill n1\nafter 5s\ncut storage of n2"] {
         let Run { history, .. } =
             play_checked(&format!("{setup}{faults}\nafter 5s\nheal\nstart n1\nafter 10s\n"));
-        let latest = history.incidents.last().expect("there is one");
-        let told: Vec<String> = latest.steps.iter().map(|step| step.text.to_string()).collect();
-        for repair in ["n2 was reconnected to the storage.", "n1 was started."] {
-            assert!(told.iter().any(|step| step == repair), "{}", describe(&history));
-        }
+        let title_of = |repair: &str| {
+            let has_repair = |incident: &&Incident| {
+                incident.steps.iter().any(|step| step.text.to_string() == repair)
+            };
+            history.incidents.iter().find(has_repair).map(|incident| incident.title.as_str())
+        };
+        assert_eq!(title_of("n1 was started."), Some("n1 was killed"), "{}", describe(&history));
+        assert_eq!(
+            title_of("n2 was reconnected to the storage."),
+            Some("n2 was reconnected to the storage")
+        );
     }
 }
 
@@ -373,28 +381,30 @@ fn repairs_that_come_together_are_reported_together() {
 fn role_that_is_taken_offline_is_reported_and_has_no_outage() {
     let Run { history, .. } =
         play("move Web to n3\nafter 5s\noffline Web\nafter 18s\nonline Web\nafter 5s");
-    assert_eq!(titles(&history), ["Web moved to n3", "Web was taken offline"]);
+    assert_eq!(
+        titles(&history),
+        ["Web moved to n3", "Web was taken offline", "Web was started manually"]
+    );
     assert_eq!(
         (history.incidents[1].kind, history.incidents[1].longest_outage_ms),
         (IncidentKind::Offline, None)
     );
-    assert_has_step(&history, "Web was brought online on n3. It had been offline for 18.0 s.");
+    assert_has_step(&history, "Web came online on n3. It had been offline for 18.0 s.");
     let now = history.headlines.last().expect("there is one").text.to_string();
     assert!(now.ends_with("Web was offline for 18.0 s."), "{now}");
 }
 
 #[test]
 fn empty_group_is_not_reported_as_offline() {
-    for (group, expected) in
-        [("Available Storage", &[][..]), ("Old", &["Old was taken offline"][..])]
-    {
+    for (group, is_reported) in [("Available Storage", false), ("Old", true)] {
         let Run { history, .. } = play_checked(&format!(
             "nodes 1\ngroup Old on n1\ngroup Files on n1\nresource Data in \"{group}\"\n\
              online Data\nbegin\noffline Data\nafter 2s\n\
              cluster resource move-group Data Files\nafter 5s\n\
              cluster resource move-group Data '{group}'\nonline Data\nafter 5s\n"
         ));
-        assert_eq!(titles(&history), expected);
+        let step = format!("As a result, {group} went offline on n1.");
+        assert_eq!(steps(&history).contains(&step), is_reported, "{}", describe(&history));
         let now = history.headlines.last().expect("there is one").text.to_string();
         assert!(!now.contains("was offline"), "{now}");
     }
@@ -404,7 +414,7 @@ fn empty_group_is_not_reported_as_offline() {
 fn eviction_is_reported_of_a_node_that_is_up_or_down() {
     for (before, expected) in [
         ("", &["n3 was evicted"][..]),
-        ("stop n3\nafter 20s\n", &["n3 was stopped"][..]),
+        ("stop n3\nafter 20s\n", &["n3 was stopped", "n3 was evicted"][..]),
         ("kill n3\nafter 5s\n", &["n3 was killed", "n3 was evicted"][..]),
     ] {
         let Run { history, .. } = play(&format!("{before}evict n3\nafter 10s"));
@@ -532,8 +542,7 @@ fn thaw_is_one_incident() {
     let Run { history, .. } = play("freeze n1\nafter 10s\nthaw n1\nafter 10s");
     assert_eq!(titles(&history), ["n1 was frozen", "n1 was thawed"]);
     assert!(
-        steps(&history)
-            .ends_with(&["n1 was thawed.", "n1 rejoined the cluster."].map(str::to_owned)),
+        steps(&history).ends_with(&["n1 was thawed.", "n1 joined the cluster."].map(str::to_owned)),
         "{}",
         describe(&history)
     );
@@ -543,7 +552,7 @@ fn thaw_is_one_incident() {
 fn service_that_ends_after_a_hang_says_why() {
     let Run { history, .. } =
         play("set ClusSvcHangTimeout 60\nafter 1s\nfreeze n3\nafter 65s\nthaw n3\nafter 10s");
-    assert_eq!(titles(&history), ["n3 was frozen", "n3 was thawed"]);
+    assert_eq!(titles(&history)[1..], ["n3 was frozen", "n3 was thawed"]);
     assert_has_step(
         &history,
         "The Cluster service on n3 shut itself down: it was unresponsive for 65 s \
@@ -558,7 +567,7 @@ fn role_that_loses_a_provider_is_reported_with_it() {
         resource App in Web depends ([A] or [B]) and [Disk]\nonline Web\nbegin\n";
     let Run { history, .. } =
         play_checked(&format!("{setup}cluster resource offline Disk --temporary\nafter 5s\n"));
-    assert_eq!(history.incidents[0].kind, IncidentKind::Policy);
+    assert_eq!(history.incidents[0].kind, IncidentKind::Offline);
     assert_eq!(history.incidents[0].title, "Disk was taken offline");
     assert_has_step(
         &history,
@@ -581,7 +590,15 @@ fn failback_is_attributed_to_the_resume_that_follows_a_start() {
         "drain n1\nafter 5s\nstop n1\nafter 5s\nstart n1\nafter 10s\n\
          cluster node resume n1 --failback Immediate\nafter 5s",
     );
-    assert_eq!(titles(&history).last(), Some(&"n1 was started and resumed"));
+    assert_eq!(
+        headings(&history),
+        [
+            "n1 was paused to drain its roles: Web moved to n3",
+            "n1 was stopped",
+            "n1 was started",
+            "n1 was resumed: Web moved to n1"
+        ]
+    );
 }
 
 #[test]
@@ -615,7 +632,7 @@ fn preemption_is_a_step_of_the_failover_that_needs_it() {
 fn stop_of_the_cluster_removes_nobody() {
     let Run { history, .. } =
         play_checked("nodes 2\ndisk Q\nquorum node and disk Q\nbegin\nstop cluster\nafter 3s\n");
-    assert_eq!(titles(&history), ["n1 and n2 were stopped"]);
+    assert_eq!(titles(&history), ["The cluster was stopped"]);
     // The node that takes the request knows at once that it stops. The other learns that a moment
     // later.
     assert_eq!(
@@ -672,9 +689,12 @@ fn nodes_that_die_together_are_both_reported() {
 /// `at`.
 fn without_lab(run: &Run, lost: &str, at: u64) -> History {
     let is_known = |record: &Record| match &record.fact {
-        Fact::Process { .. } | Fact::NodeDeleted { .. } | Fact::Cuts(_) | Fact::Stalled { .. } => {
-            false
-        }
+        Fact::Process { .. }
+        | Fact::NodeDeleted { .. }
+        | Fact::Cuts(_)
+        | Fact::Command(_)
+        | Fact::SettingUp(_)
+        | Fact::Stalled { .. } => false,
         Fact::Node { node, .. } | Fact::Resource { node, .. } => node != lost || record.at < at,
         Fact::LastHeard { node } | Fact::Delayed { node, .. } => node == lost,
         Fact::RecordsBegin { .. } | Fact::RecordsEnd { .. } | Fact::Replicated { .. } => true,
@@ -822,9 +842,9 @@ fn pulled_cable_is_reported_with_its_network() {
 fn manual_restart_is_called_a_restart_however_slow_the_resource_is() {
     let Run { history, .. } =
         play("App takes 3s offline\nApp takes 3s online\nrestart App\nafter 10s");
-    assert_eq!(titles(&history), ["Web was restarted manually"]);
+    assert_eq!(titles(&history), ["App was restarted manually"]);
     let Run { history, .. } = play("offline App\nafter 5s\nonline App\nafter 10s");
-    assert_eq!(titles(&history), ["Web was taken offline"]);
+    assert_eq!(titles(&history), ["App was taken offline", "App was started manually"]);
 }
 
 #[test]
@@ -840,7 +860,7 @@ fn node_rejoins_before_its_role_fails_back() {
     let policy = "cluster group owners Web n1 n3\nset AutoFailbackType 1 of Web";
     let Run { history, .. } = play(&format!("{policy}\nkill n1\nafter 5s\nstart n1\nafter 5s"));
     let labels: Vec<&str> =
-        history.incidents[1].steps.iter().map(|step| step.label.as_str()).collect();
+        history.incidents[2].steps.iter().map(|step| step.label.as_str()).collect();
     assert_eq!(labels[..3], ["n1 started", "n1 joined", "failback"]);
 }
 

@@ -6,6 +6,7 @@
 //! incidents and headlines are printed.
 
 mod cases;
+mod commands;
 mod reasons;
 mod sabotage;
 

@@ -75,7 +75,13 @@ fn one_cut_link_explains_which_node_had_to_leave() {
 fn loss_of_quorum_explains_the_votes() {
     let witness = "disk Q\nquorum node and disk Q\n";
     for (nodes, quorum, faults, expected) in [
-        (3, witness, "kill n2 n3", "the witness had no vote, because it votes only when"),
+        (3, witness, "kill n2 n3", "the witness had no vote: it was not needed, because the"),
+        (
+            3,
+            witness,
+            "cut witness\nafter 20s\nkill n2\nafter 5s\nkill n3",
+            "no vote: it was not reachable",
+        ),
         (2, witness, "cut storage of n2\nkill n1", "because the witness was unreachable"),
         (4, witness, "kill n2 n3 n4", "n1 has 2 of 5 votes, including the witness's"),
         (4, witness, "kill n1 n2 n3", "the witness's vote would not have been enough"),

@@ -190,7 +190,7 @@ fn reader_with_a_false_incident_is_caught() {
     assert_history_caught("incident", |history| {
         let roles = vec!["Web".to_owned()];
         history.incidents[0].steps[0].events[0].event =
-            Event::Killed { node: "n1".to_owned(), site: None, roles };
+            Event::Killed { node: "n1".to_owned(), site: None, roles, is_service_only: false };
     });
     assert_history_caught("incident", |history| history.incidents[0].is_quorum_lost = true);
     assert_history_caught("incident", |history| {

@@ -300,6 +300,8 @@ impl<'a> Converter<'a> {
                 failure_decision: None,
                 may_run_isolated: false,
                 stop_reason: None,
+                waiting: Vec::new(),
+                moving_to: None,
                 resources: Vec::new(),
             });
             role.resources.push(RoleResource {
@@ -307,6 +309,7 @@ impl<'a> Converter<'a> {
                 name: name.to_owned(),
                 // An excerpt may mention only a provider, so a role serves while everything that it
                 // needs is online.
+                uses_storage: false,
                 is_top_level: !alternatives.contains(name),
                 is_wanted: state != Some("Offline"),
                 activity: state.map(activity_in),

@@ -102,7 +102,11 @@ impl PendingRequests {
 
         let deadline = Some(cx.now() + CLIENT_TIMEOUT.min(cx.state().config.reply_timeout));
         if cx.sabotage().reply_before_commit
-            && matches!(command, Command::Client(Operation::Registry { .. }))
+            && matches!(
+                command,
+                Command::Client(Operation::Registry { .. })
+                    | Command::Service(Operation::Registry { .. })
+            )
         {
             self.insert(command, None, deadline);
             reply(ticket, Ok(CommandOutput::Done), out);

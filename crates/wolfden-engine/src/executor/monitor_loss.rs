@@ -71,7 +71,7 @@ impl MonitorLoss {
                 // The culprit gets a monitor of its own from now on (reference 1.7).
                 let values = vec![("SeparateMonitor".to_owned(), Some(Value::dword(1)))];
                 let object = Object::Resource(*id);
-                requests.add(Command::Client(Operation::SetProperties { object, values }));
+                requests.add(Command::Service(Operation::SetProperties { object, values }));
             }
         }
 

@@ -20,6 +20,8 @@ use crate::{Notice, RequestId};
 pub struct Applied {
     /// Outcomes of the requests in it, first or repeated.
     pub outcomes: Vec<(RequestId, Result<CommandOutput, Refusal>)>,
+    /// The operations of clients that it has carried out, in order.
+    pub operations: Vec<Arc<Operation>>,
     /// What happened.
     pub notices: Vec<Arc<Notice>>,
     /// The groups that may have changed. `None`: all of them.
@@ -42,15 +44,16 @@ fn is_group_local(command: &Command) -> bool {
             NodeCommand::Report { .. }
                 | NodeCommand::SetStatusDetails { .. }
                 | NodeCommand::RaiseTypeNotification { .. }
-        ) | Command::Client(
-            Operation::Registry { .. }
-                | Operation::DeleteRegistryValue { .. }
-                | Operation::OnlineGroup { .. }
-                | Operation::OfflineGroup { .. }
-                | Operation::MoveGroup { .. }
-                | Operation::OnlineResource { .. }
-                | Operation::OfflineResource { .. }
-        )
+        ) | Command::Service(Operation::Registry { .. } | Operation::DeleteRegistryValue { .. })
+            | Command::Client(
+                Operation::Registry { .. }
+                    | Operation::DeleteRegistryValue { .. }
+                    | Operation::OnlineGroup { .. }
+                    | Operation::OfflineGroup { .. }
+                    | Operation::MoveGroup { .. }
+                    | Operation::OnlineResource { .. }
+                    | Operation::OfflineResource { .. }
+            )
     )
 }
 
@@ -90,6 +93,7 @@ impl ClusterState {
                 let notices = notices.into_iter().map(Arc::new).collect();
                 Applied {
                     outcomes: Vec::new(),
+                    operations: Vec::new(),
                     notices,
                     touched,
                     affects_only_owners: false,
@@ -175,6 +179,7 @@ impl ClusterState {
         };
         Applied {
             outcomes,
+            operations: effects.operations,
             notices: effects.notices.into_iter().map(Arc::new).collect(),
             touched,
             affects_only_owners: false,
@@ -244,8 +249,12 @@ impl ClusterState {
         } else {
             let volumes = self.volumes_before();
             let outcome = self.execute(node, &proposal.command, effects);
-            if outcome.is_ok() && !is_group_local(&proposal.command) {
-                self.touch_groups_awaiting_host(effects);
+            if outcome.is_ok() {
+                let operations = proposal.command.client_operations();
+                effects.operations.extend(operations.into_iter().cloned().map(Arc::new));
+                if !is_group_local(&proposal.command) {
+                    self.touch_groups_awaiting_host(effects);
+                }
             }
             self.end_forced_quorum(effects);
             self.finish_evictions(effects);

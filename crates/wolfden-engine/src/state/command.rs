@@ -44,6 +44,9 @@ pub enum Command {
     Node(NodeCommand),
     /// Applies all of these in order, or none: a refusal rolls back earlier ones.
     Batch(Vec<Command>),
+    /// An operation that no administrator has asked for, such as a library's write to its registry
+    /// key. It has the same effect as a client's, but the history does not record it.
+    Service(Operation),
 }
 
 /// A change that only the service of a node proposes.
@@ -164,11 +167,20 @@ impl Command {
         Command::Batch(commands.into_iter().map(Into::into).collect())
     }
 
+    /// The operations in it that a client has asked for, in order.
+    pub(super) fn client_operations(&self) -> Vec<&Operation> {
+        match self {
+            Command::Client(operation) => vec![operation],
+            Command::Batch(commands) => commands.iter().flat_map(Self::client_operations).collect(),
+            Command::Node(_) | Command::Service(_) => Vec::new(),
+        }
+    }
+
     /// The name of its operation or node command, such as `MoveGroup`, or `Batch`.
     #[must_use]
     pub fn name(&self) -> String {
         let text = match self {
-            Command::Client(operation) => format!("{operation:?}"),
+            Command::Client(operation) | Command::Service(operation) => format!("{operation:?}"),
             Command::Node(command) => format!("{command:?}"),
             Command::Batch(_) => return "Batch".to_owned(),
         };

@@ -1,8 +1,10 @@
 //! What one entry of the log did besides changing the state: the notices it made and the groups it
 //! touched.
 
+use std::sync::Arc;
+
 use clusreg::VecSet;
-use wolfden_api::{Guid, Level, Time};
+use wolfden_api::{Guid, Level, Operation, Time};
 
 use crate::{Component, Notice, NoticePosition, Subject};
 
@@ -13,6 +15,8 @@ pub(super) struct Effects {
     pub(super) at: Time,
     pub(super) index: u64,
     pub(super) notices: Vec<Notice>,
+    /// The operations of clients that have been carried out.
+    pub(super) operations: Vec<Arc<Operation>>,
     /// Groups that still have to be reconciled.
     pub(super) touched: VecSet<Guid>,
     /// Groups that were touched and have been reconciled since.
@@ -30,6 +34,7 @@ impl Effects {
             at,
             index,
             notices: Vec::new(),
+            operations: Vec::new(),
             touched: VecSet::new(),
             settled: VecSet::new(),
             freed_capacity: false,

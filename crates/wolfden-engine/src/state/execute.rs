@@ -46,7 +46,9 @@ impl ClusterState {
         effects: &mut Effects,
     ) -> Result<CommandOutput, Refusal> {
         match command {
-            Command::Client(operation) => self.execute_operation(proposer, operation, effects),
+            Command::Client(operation) | Command::Service(operation) => {
+                self.execute_operation(proposer, operation, effects)
+            }
             Command::Node(command) => self.execute_node_command(proposer, command, effects),
             // The output is that of the last command.
             Command::Batch(commands) => {
@@ -415,7 +417,7 @@ impl ClusterState {
 /// report, which must not be refused. Those are spared the copy of the state.
 fn changes_configuration(command: &Command) -> bool {
     match command {
-        Command::Client(operation) => !matches!(
+        Command::Client(operation) | Command::Service(operation) => !matches!(
             operation,
             Operation::OnlineGroup { .. }
                 | Operation::OfflineGroup { .. }

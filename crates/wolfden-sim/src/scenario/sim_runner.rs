@@ -265,7 +265,7 @@ impl Runner for SimRunner {
         let now = self.world()?.now();
         self.record_action(now, text);
 
-        let command = Operation::Registry { batch }.into();
+        let command = Command::Service(Operation::Registry { batch });
         let outcome = match self.submit_tracked(command, Some(node), Some(name))? {
             Ok(_) => WriteOutcome::Acknowledged,
             Err(RequestError::Refused(refusal)) => WriteOutcome::Refused(Some(refusal.code)),

@@ -9,9 +9,11 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use wolfden_api::{Guid, NodeId, Time};
+use wolfden_engine::state::ClusterState;
 use wolfden_engine::{Activity, Effect, Lineage};
 use wolfden_view::history::{
-    Cuts, Fact, History, HistoryBuilder, NodeObserver, Process, Record, ResourceLane, StateObserver,
+    Command, Cuts, Fact, History, HistoryBuilder, NodeObserver, Process, Record, ResourceLane,
+    StateObserver,
 };
 
 use super::{Faults, World};
@@ -117,6 +119,15 @@ impl World {
     pub(super) fn record_faults(&self) {
         if let Some(recorder) = &self.recorders.history {
             recorder.borrow_mut().observe_faults(self);
+        }
+    }
+
+    /// Records a command that does not go through the replicated log.
+    pub(super) fn record_command(&self, describe: impl FnOnce(&ClusterState) -> Command) {
+        if let Some(recorder) = &self.recorders.history
+            && let Ok(state) = self.current_state()
+        {
+            recorder.borrow_mut().add(self.now, Fact::Command(describe(state)));
         }
     }
 

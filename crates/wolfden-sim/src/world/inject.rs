@@ -1,11 +1,12 @@
 //! Applies a [`Fault`] to the world.
 
 use wolfden_api::call::MonitorKey;
+use wolfden_api::object::Object;
 use wolfden_api::{Guid, NodeId, names};
 use wolfden_engine::Engine;
 use wolfden_engine::Event;
 use wolfden_engine::state::ClusterState;
-use wolfden_view::history::Process;
+use wolfden_view::history::{Command, Process};
 
 use super::behaviours::InjectedFault;
 use super::monitor::can_simulate;
@@ -63,7 +64,8 @@ impl World {
                     }
                     SiteFault::Cut { other, cut } => self.cut_site(site, other.as_deref(), *cut),
                     SiteFault::Distance { other, quality } => {
-                        self.sites.set_quality(site, other, *quality)
+                        self.sites.set_quality(site, other, *quality);
+                        self.record_command(|_| Command::link(site, other, *quality));
                     }
                 }
             }
@@ -100,9 +102,33 @@ impl World {
                     DeviceFault::LosesData => device.wipe(),
                     DeviceFault::Slow(latency) => device.max_latency_ms = latency.0,
                 }
+
+                let predicate = match fault {
+                    // The history records this as a cut.
+                    DeviceFault::Broken(_) => return Ok(()),
+                    DeviceFault::Full(true) => "ran out of space",
+                    DeviceFault::Full(false) => "was given space",
+                    DeviceFault::LosesReservation => "lost its reservation",
+                    DeviceFault::LosesData => "lost its data",
+                    DeviceFault::Slow(_) => "was given a new latency",
+                };
+                self.record_command(|state| {
+                    Command::hardware_fault(state, &Object::Resource(id), predicate)
+                });
             }
             Fault::Store { node, fault } => {
                 let id = self.find_node(node)?;
+                let predicate = match fault {
+                    StoreFault::Broken(true) => "was given a failing disk",
+                    StoreFault::Broken(false) => "was given a working disk",
+                    StoreFault::Slow(_) => "was given a new disk latency",
+                    StoreFault::BackUp => "was backed up",
+                    StoreFault::RollBack => "was rolled back to its backup",
+                };
+                self.record_command(|state| {
+                    Command::hardware_fault(state, &Object::Node(id), predicate)
+                });
+
                 let machine = self.machines.get_mut(&id).expect("it was just found");
                 match *fault {
                     StoreFault::Broken(fails) => machine.disk_fails = fails,
@@ -144,8 +170,13 @@ impl World {
                 if !can_simulate(entry, fault) || self.is_custom_witness(id) {
                     return Err(SimError::FaultNeedsLibrary { resource: resource.clone() });
                 }
-                let nodes =
+                let nodes: Vec<NodeId> =
                     nodes.iter().map(|name| self.find_node(name)).collect::<Result<_, _>>()?;
+                for node in self.running_among(&nodes) {
+                    self.record_command(|state| {
+                        Command::entry_point_fault(state, id, node, entry, fault, once)
+                    });
+                }
                 self.inject_entry_point_fault(id, InjectedFault { entry, fault, once, nodes });
             }
             Fault::Crash(name) => {
@@ -169,6 +200,9 @@ impl World {
                 let nodes: Vec<NodeId> =
                     nodes.iter().map(|name| self.find_node(name)).collect::<Result<_, _>>()?;
                 if *behaviour == Behaviour::Works {
+                    if self.behaviours.injected.contains_key(&resource) {
+                        self.record_command(|state| Command::faults_cleared(state, resource));
+                    }
                     self.clear_entry_point_faults(resource, &nodes);
                 }
                 let default = machine::Behaviour::healthy();
@@ -249,6 +283,13 @@ impl World {
             machine.disk_fails = false;
             machine.extra_disk_latency_ms = 0;
         }
+    }
+
+    /// The names of the running nodes among `nodes`, or of all running nodes if `nodes` is empty.
+    fn running_among(&self, nodes: &[NodeId]) -> Vec<&str> {
+        let running = self.machines.values().filter(|machine| machine.engine.is_some());
+        let selected = running.filter(|machine| nodes.is_empty() || nodes.contains(&machine.id));
+        selected.map(|machine| machine.name.as_str()).collect()
     }
 
     /// The state of the nodes that have quorum, or else the newest one.

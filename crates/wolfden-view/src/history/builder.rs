@@ -46,9 +46,16 @@ pub struct HistoryBuilder {
     /// The fold of all records at the time of the last request. `None`: it must be rebuilt.
     current: Option<Progress>,
     sources: BTreeMap<String, Source>,
-    /// The position of each version of a role or, with `None`, of the membership. Every node
-    /// records each version, and the earliest record counts.
-    versions: BTreeMap<(Version, Option<Guid>), Position>,
+    /// The position of each version of each part of the replicated state. Every node records each
+    /// version, and the earliest record counts.
+    versions: BTreeMap<(Version, Part), Position>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Part {
+    Role(Guid),
+    Membership,
+    Commands,
 }
 
 /// A fold, and the last record in it.
@@ -86,10 +93,13 @@ impl HistoryBuilder {
 
         let key = match &record.fact {
             Fact::Replicated { version, object: Replicated::Role(role) } => {
-                Some((*version, Some(role.id)))
+                Some((*version, Part::Role(role.id)))
             }
             Fact::Replicated { version, object: Replicated::Membership(_) } => {
-                Some((*version, None))
+                Some((*version, Part::Membership))
+            }
+            Fact::Replicated { version, object: Replicated::Commands(_) } => {
+                Some((*version, Part::Commands))
             }
             _others => None,
         };

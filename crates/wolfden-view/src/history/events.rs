@@ -4,6 +4,7 @@
 //! name. The `sentences` module renders events as text, and the simulator's checker compares them
 //! with what really happened.
 
+use super::commands::{Command, CommandKind};
 use super::nodes::Votes;
 use super::output::{IncidentKind, IncidentPhase, NamedKind, Outage};
 use super::record::{Cuts, Delay, StopReason};
@@ -11,11 +12,16 @@ use super::record::{Cuts, Delay, StopReason};
 /// One thing that happened. In a cause that concerns a node, `roles` lists what the node hosted.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Event {
+    /// A cause or a repair. If another event reports what the command did, that event replaces it.
+    Command(Box<Command>),
+
     // ---- causes ----
     Killed {
         node: String,
         site: Option<String>,
         roles: Vec<String>,
+        /// Only the Cluster service was killed, and not the node's resources.
+        is_service_only: bool,
     },
     Crashed {
         node: String,
@@ -60,10 +66,13 @@ pub enum Event {
         role: String,
         node: String,
         reason: String,
+        /// An administrator has simulated the failure.
+        is_requested: bool,
     },
     Paused {
         node: String,
         roles: Vec<String>,
+        is_drain: bool,
     },
     MoveAsked {
         role: String,
@@ -77,6 +86,8 @@ pub enum Event {
     OfflineAsked {
         role: String,
         node: String,
+        /// The command was given for something else, such as one of the role's resources.
+        is_indirect: bool,
     },
     /// A rule of the cluster stopped a role that is wanted online.
     StoppedByPolicy {
@@ -136,6 +147,8 @@ pub enum Event {
     StartedAgain {
         role: String,
         node: String,
+        /// If a part of the role has stayed online: the resources that are started.
+        resources: Vec<String>,
     },
     LeftFailed {
         role: String,
@@ -194,19 +207,27 @@ pub enum Event {
         /// A part of the role kept serving throughout the outage.
         is_partial: bool,
     },
-    /// A role serves again after `OfflineAsked`.
+    /// A role serves again after an administrator has taken it offline or restarted it.
     BroughtOnline {
         role: String,
         node: String,
         offline_ms: u64,
-        /// The role was brought online right after it was taken offline.
-        is_restart: bool,
     },
     /// A role was taken offline during an outage.
     TakenOffline {
         role: String,
         node: String,
     },
+
+    // ---- waiting ----
+    /// A role does not serve at the end of the history.
+    Waiting {
+        role: String,
+        /// What it is waiting for, as a clause.
+        reason: String,
+    },
+    /// There is no quorum at the end of the history.
+    AwaitingQuorum(Votes),
 }
 
 /// An event, and when it was recorded.
@@ -227,15 +248,8 @@ pub struct Assignment {
     pub is_preferred: bool,
     /// The previous owner, if the role was taken from a fenced node.
     pub fenced: Option<String>,
-    pub obstacle: Option<Obstacle>,
-}
-
-/// Why a role does not start on its new owner.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Obstacle {
-    OwnerPaused,
-    /// Neither the owner nor any other node can host the role.
-    NoHost,
+    /// Neither the new owner nor any other node can host the role, so it has not really moved.
+    pub lacks_host: bool,
 }
 
 /// How long the other nodes had received no heartbeat from a node when they removed it.
@@ -262,7 +276,11 @@ impl Event {
     #[must_use]
     pub fn phase(&self) -> IncidentPhase {
         match self {
-            Self::Killed { .. }
+            Self::Command(_) if self.incident_kind() == IncidentKind::Repaired => {
+                IncidentPhase::Repair
+            }
+            Self::Command(_)
+            | Self::Killed { .. }
             | Self::Crashed { .. }
             | Self::Restarted { .. }
             | Self::Frozen { .. }
@@ -293,6 +311,7 @@ impl Event {
             | Self::Evicted { .. }
             | Self::Quarantined { .. }
             | Self::RanTwice { .. } => IncidentPhase::Decision,
+            Self::Waiting { .. } | Self::AwaitingQuorum(_) => IncidentPhase::Waiting,
             Self::Started { .. }
             | Self::Thawed { .. }
             | Self::Discarded { .. }
@@ -310,6 +329,19 @@ impl Event {
     /// The kind of an incident that begins with this event.
     pub(super) fn incident_kind(&self) -> IncidentKind {
         match self {
+            Self::Command(command) => match command.kind {
+                CommandKind::Configure
+                | CommandKind::InjectFault { .. }
+                | CommandKind::ClearFaults => IncidentKind::Configured,
+                CommandKind::Online | CommandKind::Resume => IncidentKind::Repaired,
+                CommandKind::Link { quality, .. } if quality.is_ideal() => IncidentKind::Repaired,
+                CommandKind::Offline | CommandKind::Restart => IncidentKind::Offline,
+                CommandKind::Move => IncidentKind::Moved,
+                CommandKind::Fail => IncidentKind::Failed,
+                CommandKind::Pause { .. } => IncidentKind::Paused,
+                CommandKind::Stop => IncidentKind::Stopped,
+                CommandKind::Link { .. } => IncidentKind::Cut,
+            },
             Self::Killed { .. } => IncidentKind::Killed,
             Self::Crashed { .. } | Self::Restarted { .. } => IncidentKind::Crashed,
             Self::Frozen { .. } => IncidentKind::Frozen,
@@ -345,6 +377,8 @@ impl Event {
             | Self::LeftFailed { .. }
             | Self::Quarantined { .. }
             | Self::RanTwice { .. }
+            | Self::Waiting { .. }
+            | Self::AwaitingQuorum(_)
             | Self::QuorumBack
             | Self::Back { .. }
             | Self::BroughtOnline { .. }
@@ -357,14 +391,71 @@ impl Event {
         matches!(self.phase(), IncidentPhase::Cause | IncidentPhase::Repair)
     }
 
+    /// Whether somebody has done this on purpose, or it cannot follow from another action.
+    pub(super) fn is_deliberate(&self) -> bool {
+        match self {
+            Self::Failed { is_requested, .. } => *is_requested,
+            Self::ShutDown { .. }
+            | Self::LostContact { .. }
+            | Self::FailingBack { .. }
+            | Self::StoppedByPolicy { .. }
+            | Self::Interrupted { .. }
+            | Self::Discarded { .. } => false,
+            others => others.is_action(),
+        }
+    }
+
+    /// Whether both events are losses of nodes, or cuts of links that share a node.
+    pub(super) fn adds_to(&self, other: &Event) -> bool {
+        use IncidentKind::{Crashed, Frozen, Killed, Silent};
+        if let (Self::Cut(a), Self::Cut(b)) = (self, other) {
+            let touches = |node| b.faults.links.iter().any(|(from, to)| from == node || to == node);
+            return a.faults.links.iter().any(|(from, to)| touches(from) || touches(to));
+        }
+        [self, other]
+            .iter()
+            .all(|event| matches!(event.incident_kind(), Killed | Crashed | Frozen | Silent))
+    }
+
+    /// Whether this is a fault or a command that can change which nodes are members.
+    pub(super) fn affects_membership(&self) -> bool {
+        use IncidentKind::{Crashed, Cut, Forced, Frozen, Killed, Silent, Stopped};
+        matches!(self, Self::LostContact { .. })
+            || matches!(
+                self.incident_kind(),
+                Killed | Crashed | Frozen | Stopped | Silent | Cut | Forced
+            )
+    }
+
+    pub(super) fn command(&self) -> Option<&Command> {
+        if let Self::Command(command) = self { Some(command) } else { None }
+    }
+
+    /// Whether this event shows that `command` was carried out, and says more about it.
+    pub(super) fn reports(&self, command: &Command) -> bool {
+        let is_same_action = matches!(
+            (&command.kind, self),
+            (CommandKind::Pause { .. }, Self::Paused { .. })
+                | (CommandKind::Resume, Self::Resumed { .. })
+                | (CommandKind::Stop, Self::Evicted { .. })
+                | (CommandKind::Move, Self::MoveAsked { .. })
+                | (CommandKind::Offline, Self::OfflineAsked { .. } | Self::TakenOffline { .. })
+                | (CommandKind::Fail, Self::Failed { .. })
+        );
+        is_same_action
+            && self.subject() == command.subject.as_ref().map(|(kind, name)| (*kind, name))
+    }
+
     pub(super) fn is_same_kind(&self, other: &Event) -> bool {
         std::mem::discriminant(self) == std::mem::discriminant(other)
+            && self.incident_kind() == other.incident_kind()
     }
 
     /// The object that the event happened to; `None` for the cluster as a whole.
     #[must_use]
     pub fn subject(&self) -> Option<(NamedKind, &String)> {
         match self {
+            Self::Command(command) => command.subject.as_ref().map(|(kind, name)| (*kind, name)),
             Self::Killed { node, .. }
             | Self::Crashed { node, .. }
             | Self::Restarted { node, .. }
@@ -399,6 +490,7 @@ impl Event {
             | Self::StartedAgain { role, .. }
             | Self::LeftFailed { role, .. }
             | Self::RanTwice { role, .. }
+            | Self::Waiting { role, .. }
             | Self::Back { role, .. }
             | Self::BroughtOnline { role, .. }
             | Self::TakenOffline { role, .. } => Some((NamedKind::Role, role)),
@@ -407,6 +499,7 @@ impl Event {
             | Self::Cut(_)
             | Self::Restored(_)
             | Self::QuorumLost(_)
+            | Self::AwaitingQuorum(_)
             | Self::QuorumBack => None,
         }
     }
@@ -433,11 +526,16 @@ impl Event {
             | Self::Back { node, .. }
             | Self::BroughtOnline { node, .. }
             | Self::TakenOffline { node, .. } => vec![node],
-            about_a_node => about_a_node.name().into_iter().collect(),
+            others => match others.subject() {
+                Some((NamedKind::Node, node)) => vec![node],
+                _ => {
+                    others.command().and_then(|command| command.node.as_ref()).into_iter().collect()
+                }
+            },
         }
     }
 
-    /// The roles that a node's event affects, or the role of a failed resource.
+    /// The roles that a node's event affects, or the role of a command or a failed resource.
     pub(super) fn roles(&self) -> &[String] {
         match self {
             Self::Killed { roles, .. }
@@ -450,6 +548,7 @@ impl Event {
             | Self::Isolated { roles, .. }
             | Self::DrainFailed { roles, .. } => roles,
             Self::Failed { role, .. } => std::slice::from_ref(role),
+            Self::Command(command) => command.role.as_slice(),
             _others => &[],
         }
     }

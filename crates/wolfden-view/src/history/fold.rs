@@ -11,13 +11,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use wolfden_api::{Guid, names};
 use wolfden_engine::{Activity, Lineage};
 
+use super::commands::{Command, CommandKind};
 use super::events::{Event, NodeDelay};
 use super::headline::HeadlineContent;
 use super::incidents::{ActiveCut, Incidents};
 use super::nodes::{NodeTrack, Votes};
 use super::output::{
-    CutSpan, Headline, History, NodeLane, NodeSpan, QuorumSpan, ResourceLane, RoleStatus,
-    WitnessSpan, WitnessStatus,
+    CutSpan, Headline, History, NamedKind, NodeLane, NodeSpan, QuorumSpan, ResourceLane,
+    RoleStatus, Side, SidesSpan, WitnessSpan, WitnessStatus,
 };
 use super::record::{Cuts, Fact, Membership, Record, Replicated, Role, Version};
 use super::roles::{RoleCounts, RoleTrack};
@@ -26,6 +27,9 @@ use super::text::{CutStatus, SystemNames, sort_key};
 
 /// How many lineages are remembered. There is more than one only after a forced quorum.
 const MAX_LINEAGES: usize = 8;
+/// A link is taken for the cause of a lost contact only if it loses this much (5 %), or if its round
+/// trip takes half of the detection time.
+const HARMFUL_LOSS_PPM: u32 = 50_000;
 /// How many deleted roles are remembered.
 const MAX_DELETED_ROLES: usize = 200;
 
@@ -54,8 +58,13 @@ pub(super) struct HistoryState {
     pub(super) role_of: BTreeMap<Guid, Guid>,
     pub(super) cuts: Spans<Cuts>,
     pub(super) votes: Spans<Votes>,
+    pub(super) sides: Spans<Vec<Side>>,
     pub(super) witness: Spans<(WitnessStatus, Option<String>)>,
     pub(super) incidents: Incidents,
+    /// When the last command was given, and its incident.
+    pub(super) last_command: Option<(u64, u64)>,
+    /// See [`Fact::SettingUp`].
+    is_setting_up: bool,
     pub(super) headlines: Spans<HeadlineContent>,
     /// Whether anything about nodes has changed since the last update.
     pub(super) are_nodes_dirty: bool,
@@ -71,6 +80,8 @@ pub(super) struct AgreedState {
     roles: BTreeMap<Guid, (u64, Option<Role>)>,
     /// A role that is not in `roles` did not exist at this index.
     complete_at: u64,
+    /// The greatest index of any record.
+    latest_index: u64,
 }
 
 impl AgreedState {
@@ -126,6 +137,8 @@ impl HistoryState {
             Fact::Process { node, state } => self.on_process(node, *state),
             Fact::NodeDeleted { node } => self.on_node_deleted(node),
             Fact::Cuts(cuts) => self.on_cuts(cuts),
+            Fact::Command(command) => self.on_command(command),
+            Fact::SettingUp(is_setting_up) => self.is_setting_up = *is_setting_up,
             Fact::Stalled { length_ms } => {
                 self.incidents.add_stall(record.at.saturating_sub(*length_ms), record.at)
             }
@@ -175,8 +188,17 @@ impl HistoryState {
     /// shown.
     fn on_replicated(&mut self, Version { lineage, index }: Version, object: &Replicated) {
         let state = self.states.entry(lineage).or_default();
+        let is_newest = index > state.latest_index;
+        state.latest_index = state.latest_index.max(index);
+
         let mut changed = Vec::new();
         match object {
+            // A node that starts or catches up applies commands that are long over.
+            Replicated::Commands(commands) => {
+                if is_newest && self.has_had_quorum && lineage == self.lineage {
+                    commands.iter().for_each(|command| self.on_command(command));
+                }
+            }
             Replicated::Membership(membership) => {
                 if state.membership.as_ref().is_none_or(|(known, _)| index > *known) {
                     state.membership = Some((index, membership.clone()));
@@ -218,6 +240,48 @@ impl HistoryState {
         {
             self.states.remove(&oldest);
         }
+    }
+
+    /// Adds a command to an incident, to which the node or role that it concerns then attributes
+    /// what follows.
+    fn on_command(&mut self, command: &Command) {
+        if self.is_setting_up || self.from.is_none() {
+            return;
+        }
+
+        let now = self.now;
+        let event = Event::Command(Box::new(command.clone()));
+        let node = match &command.subject {
+            Some((NamedKind::Node, name)) => Some(name),
+            _ => None,
+        };
+        let number = match (&command.kind, node) {
+            (CommandKind::Link { sites, quality }, _) if quality.is_ideal() => {
+                let impaired_in = self.incidents.impaired_links.remove(sites);
+                let number =
+                    self.incidents.add_repair(now, event, self.incidents.if_open(impaired_in));
+                self.credit_repair(number, |_, node| !node.is_ended() && !node.is_up());
+                number
+            }
+            (CommandKind::Link { sites, quality }, _) => {
+                let number = self.incidents.add_cause(now, event);
+                let delay_ms = quality.latency_ms + quality.jitter_ms;
+                if quality.loss_ppm >= HARMFUL_LOSS_PPM
+                    || 4 * delay_ms >= self.incidents.detection_ms
+                {
+                    self.incidents.impaired_links.insert(sites.clone(), number);
+                } else {
+                    self.incidents.impaired_links.remove(sites);
+                }
+                number
+            }
+            (CommandKind::Resume, Some(name)) => self.add_repair_of(name, event),
+            (CommandKind::Pause { .. } | CommandKind::Stop, _) => {
+                self.add_node_command(node, event)
+            }
+            _ => self.add_role_command(command),
+        };
+        self.last_command = Some((now, number));
     }
 
     fn forget_deleted_lanes(&mut self) {
@@ -275,9 +339,15 @@ impl HistoryState {
                 .active_cuts
                 .iter()
                 .rfind(|cut| cut.cuts.without(&restored) != cut.cuts);
-            let number = self.incidents.for_repair(self.now, repaired_cut.map(|cut| cut.incident));
-            let event = Event::Restored(self.cuts_to_report(restored));
-            self.incidents.add(number, self.now, event);
+            let awaited_by = self.incidents.if_open(repaired_cut.map(|cut| cut.incident));
+            let event = Event::Restored(self.cuts_to_report(restored.clone()));
+            let number = self.incidents.add_repair(self.now, event, awaited_by);
+
+            let reconnected = restored.nodes();
+            self.credit_repair(number, |name, node| {
+                let has_power_again = node.site().is_some_and(|site| restored.sites.contains(site));
+                has_power_again || reconnected.contains(name) && !node.is_ended() && !node.is_up()
+            });
         }
 
         // Reduce each active cut to the parts that are still in force.
@@ -337,6 +407,9 @@ impl HistoryState {
             present: votes.present.clone(),
         });
 
+        let sides = self.sides.iter(to);
+        let sides = sides.map(|(from, to, sides)| SidesSpan { from, to, sides: sides.clone() });
+
         let witness = || {
             self.witness.iter(to).map(|(from, to, (state, node))| WitnessSpan {
                 from,
@@ -369,11 +442,22 @@ impl HistoryState {
             nodes,
             roles,
             quorum: quorum.collect(),
+            sides: sides.collect(),
             witness: if has_witness { witness().collect() } else { Vec::new() },
             cuts: cuts.collect(),
-            incidents: self.incidents.describe(to, &self.system_names),
+            incidents: self.incidents.describe(to, &self.system_names, self.waits()),
             headlines,
             not_answering: not_answering.collect(),
+        }
+    }
+
+    /// What each unfinished incident is waiting for.
+    fn waits(&self) -> BTreeMap<u64, Vec<Event>> {
+        match (self.incidents.quorum_incident, self.votes.last()) {
+            (Some(number), Some(votes)) => {
+                BTreeMap::from([(number, vec![Event::AwaitingQuorum(votes.clone())])])
+            }
+            _ => self.waiting_roles(),
         }
     }
 

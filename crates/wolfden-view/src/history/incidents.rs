@@ -5,14 +5,15 @@
 //! *actions*, and a *consequence* is the cluster's reaction to an action.
 //!
 //! A consequence is added to the incident of the node or role that it concerns, however late it
-//! occurs. Time decides only whether two actions are reported as one incident. An incident is
-//! *open* while one of its outages, or its loss of quorum, continues.
+//! occurs. Two actions share an incident only if they are parts of one command, or if their effects
+//! overlap. An incident is *open* while one of its outages, or its loss of quorum, continues.
 
 use std::collections::{BTreeMap, VecDeque};
 
+use super::commands::{Command, CommandKind};
 use super::events::{Event, NodeDelay};
 use super::nodes::Votes;
-use super::output::{Incident, IncidentPhase, Outage};
+use super::output::{Incident, IncidentKind, IncidentPhase, Outage};
 use super::record::{Cuts, Delay};
 use super::text::SystemNames;
 
@@ -20,14 +21,12 @@ use super::text::SystemNames;
 const MAX_INCIDENTS: usize = 100;
 /// How many steps of an incident are kept. Beyond that, steps in the middle are dropped.
 const MAX_STEPS: usize = 40;
-/// A cause joins the one before it if that was at most this long ago and nothing has followed from
-/// it yet.
-pub(super) const SAME_INCIDENT_MS: u64 = 3_000;
+/// The cluster's immediate reactions to an action are recorded within this time.
+pub(super) const REACTION_MS: u64 = 3_000;
+/// A lab carries out the parts of one command, such as `lab kill n1 n2`, within this time.
+const SAME_COMMAND_MS: u64 = 1_000;
 /// Causes of one kind that are this close together are reported in one sentence.
 const SAME_STEP_MS: u64 = 200;
-/// A repair joins the one before it if that was at most this long ago, and no fault lies between
-/// them.
-const SAME_REPAIR_MS: u64 = 30_000;
 /// A change of the votes is attributed to a stop for this long after the incident's last step.
 const VOTE_ADJUSTMENT_MS: u64 = 10_000;
 /// A step keeps the reasons of at most this many of its items.
@@ -43,8 +42,10 @@ pub(super) struct Incidents {
     pub(super) active_cuts: Vec<ActiveCut>,
     /// The incident in which quorum was last forced.
     pub(super) forcing_incident: Option<u64>,
-    /// The time and the incident of the last action, if that was a repair.
-    last_repair: Option<(u64, u64)>,
+    /// The incident in which each link between two sites was given a harmful delay or loss.
+    pub(super) impaired_links: BTreeMap<[String; 2], u64>,
+    /// How long the cluster takes to notice the loss of a node; 0 if that is not known.
+    pub(super) detection_ms: u64,
     /// The delays that may explain a step that is still to come.
     recent_delays: Vec<NodeDelay>,
 }
@@ -74,8 +75,8 @@ impl NodeDelay {
         };
 
         // A silence is dated from the last heartbeat before the delay.
-        let from = self.until.saturating_sub(self.length_ms + SAME_INCIDENT_MS);
-        let is_near = (from..=self.until + SAME_INCIDENT_MS).contains(&at);
+        let from = self.until.saturating_sub(self.length_ms + REACTION_MS);
+        let is_near = (from..=self.until + REACTION_MS).contains(&at);
 
         // A slow flush does not delay heartbeats, so a late wake-up is the likelier cause.
         let likelihood = |delay: &NodeDelay| (delay.delay == Delay::LateWakeUp, delay.length_ms);
@@ -105,6 +106,28 @@ impl Draft {
     /// The events of all steps, oldest step first.
     pub(super) fn events(&self) -> impl Iterator<Item = &Event> {
         self.steps.iter().flat_map(Step::events)
+    }
+
+    /// Removes the command whose effect `item` reports, and gives `item` what only the command knows.
+    fn absorb_command(&mut self, item: &mut Item) {
+        let is_replaced = |known: &Item| known.is_replaced_by(item.at, &item.event);
+        let mut steps = self.steps.iter_mut().rev();
+        let Some(replaced) = steps.find_map(|step| {
+            let index = step.items.iter().position(is_replaced)?;
+            Some(step.items.remove(index))
+        }) else {
+            return;
+        };
+        self.steps.retain(|step| !step.items.is_empty());
+
+        match (&mut item.event, replaced.event.command().map(|command| &command.kind)) {
+            (Event::Paused { is_drain, .. }, Some(CommandKind::Pause { is_drain: is_asked })) => {
+                *is_drain = *is_asked;
+            }
+            (Event::Failed { is_requested, .. }, _) => *is_requested = true,
+            (Event::OfflineAsked { is_indirect, .. }, _) => *is_indirect = false,
+            _others => {}
+        }
     }
 }
 
@@ -148,6 +171,11 @@ impl Item {
         Item { at, event, reasons: Vec::new(), why: Vec::new() }
     }
 
+    /// A command and its direct effect are in the same log entry, and so are recorded together.
+    fn is_replaced_by(&self, at: u64, event: &Event) -> bool {
+        self.at == at && self.event.command().is_some_and(|command| event.reports(command))
+    }
+
     pub(super) fn because(self, reasons: impl IntoIterator<Item = String>) -> Item {
         Item { reasons: reasons.into_iter().collect(), ..self }
     }
@@ -172,11 +200,39 @@ impl Incidents {
         matches!(last, Some(Event::Thawed { .. }))
     }
 
-    /// Whether the last step of an incident is a kill, from which nothing has followed yet.
-    pub(super) fn ends_with_kill(&self, number: u64) -> bool {
+    /// Whether an incident ends with an action of this kind, from which nothing has followed yet.
+    pub(super) fn ends_with(&self, number: u64, kind: IncidentKind) -> bool {
         self.get(number)
             .and_then(|draft| draft.steps.last())
-            .is_some_and(|step| matches!(step.first(), Event::Killed { .. }))
+            .is_some_and(|step| step.first().incident_kind() == kind)
+    }
+
+    /// Whether an incident began with something that happened to this node, has let it join, or has
+    /// cost quorum.
+    pub(super) fn concerns(&self, number: u64, node: &String) -> bool {
+        self.get(number).is_some_and(|draft| {
+            let mut leading = draft.events().take_while(|event| event.is_action());
+            let has_joined = draft
+                .events()
+                .any(|event| matches!(event, Event::Joined { node: name } if name == node));
+            draft.is_quorum_lost || has_joined || leading.any(|event| event.nodes().contains(&node))
+        })
+    }
+
+    /// The time of an incident's last repair.
+    pub(super) fn last_repair_at(&self, number: u64) -> Option<u64> {
+        let mut steps = self.get(number)?.steps.iter();
+        steps.rfind(|step| step.first().phase() == IncidentPhase::Repair).map(|step| step.at)
+    }
+
+    /// `number`, if that incident has not been dropped.
+    pub(super) fn if_kept(&self, number: Option<u64>) -> Option<u64> {
+        number.filter(|number| self.get(*number).is_some())
+    }
+
+    /// `number`, if that incident is open.
+    pub(super) fn if_open(&self, number: Option<u64>) -> Option<u64> {
+        number.filter(|number| self.get(*number).is_some_and(|draft| self.is_open(draft)))
     }
 
     fn is_open(&self, draft: &Draft) -> bool {
@@ -184,7 +240,7 @@ impl Incidents {
     }
 
     /// Begins an incident, whose first step the caller adds.
-    fn begin(&mut self) -> u64 {
+    pub(super) fn begin(&mut self) -> u64 {
         let number = self.list.back().map_or(1, |last| last.number + 1);
         if self.list.len() == MAX_INCIDENTS {
             self.list.pop_front();
@@ -193,35 +249,58 @@ impl Incidents {
         number
     }
 
-    /// Whether this is the latest incident, its last cause has come just now, and nothing has
-    /// followed yet.
-    pub(super) fn is_fresh(&self, number: u64, now: u64) -> bool {
-        self.list.back().is_some_and(|draft| {
-            draft.number == number
-                && now <= draft.last_at + SAME_INCIDENT_MS
-                && draft.steps.iter().all(|step| step.first().phase() == IncidentPhase::Cause)
-        })
+    /// The latest incident, if nothing has followed from its actions yet, and `event` belongs with
+    /// them.
+    fn simultaneous_with(&self, now: u64, event: &Event) -> Option<u64> {
+        let draft = self.list.back()?;
+        let belongs = |other: &Event| {
+            let is_alike = other.incident_kind() == event.incident_kind()
+                || other.affects_membership() && event.affects_membership();
+            let is_same_command = is_alike && now <= draft.last_at + SAME_COMMAND_MS;
+            // The cluster has not noticed the earlier fault yet, and will deal with both at once.
+            let overlaps = event.adds_to(other) && now <= draft.last_at + self.detection_ms;
+            other.is_action() && (is_same_command || overlaps)
+        };
+        draft.events().all(belongs).then_some(draft.number)
+    }
+
+    /// The incident of the command that was given just now, and whose effect `event` reports.
+    pub(super) fn of_command(&self, now: u64, event: &Event) -> Option<u64> {
+        let has_command = |draft: &&Draft| {
+            let mut items = draft.steps.iter().flat_map(|step| &step.items);
+            draft.last_at == now && items.any(|item| item.is_replaced_by(now, event))
+        };
+        self.list.iter().rfind(has_command).map(|draft| draft.number)
     }
 
     /// Adds a cause, and returns the number of its incident.
     pub(super) fn add_cause(&mut self, now: u64, event: Event) -> u64 {
-        // Moves, requests to go offline and faults are kept apart.
-        let is_move =
-            |event: &Event| matches!(event, Event::MoveAsked { .. } | Event::FailingBack { .. });
-        let is_offline = |event: &Event| matches!(event, Event::OfflineAsked { .. });
-        let is_alike = |other: &Event| {
-            is_move(other) == is_move(&event) && is_offline(other) == is_offline(&event)
-        };
-        let is_fresh = |draft: &&Draft| {
-            self.is_fresh(draft.number, now) && draft.steps.iter().map(Step::first).all(is_alike)
-        };
-        let fresh = self.list.back().filter(is_fresh).map(|draft| draft.number);
-
-        let is_failback = matches!(event, Event::FailingBack { .. });
-        let repair = if is_failback { self.recent_repair(now) } else { None };
-        let number = self.quorum_incident.or(fresh).or(repair).unwrap_or_else(|| self.begin());
+        let number = self
+            .of_command(now, &event)
+            .or(self.quorum_incident)
+            .or_else(|| self.simultaneous_with(now, &event))
+            .unwrap_or_else(|| self.begin());
         self.add(number, now, event);
         number
+    }
+
+    /// Like [`Incidents::add_cause`], but uses `incident` if there is one.
+    pub(super) fn add_cause_to(&mut self, incident: Option<u64>, now: u64, event: Event) -> u64 {
+        let Some(number) = self.of_command(now, &event).or(self.if_kept(incident)) else {
+            return self.add_cause(now, event);
+        };
+        self.add(number, now, event);
+        number
+    }
+
+    /// The incident for a change of the configuration. A series of changes from which nothing has
+    /// followed is one incident, so that it does not crowd out the others.
+    pub(super) fn for_preparation(&mut self) -> u64 {
+        let is_preparation = |event: &Event| event.command().is_some_and(Command::is_preparation);
+        match self.list.back() {
+            Some(draft) if draft.events().all(is_preparation) => draft.number,
+            _ => self.begin(),
+        }
     }
 
     /// Adds a delay. A node reports a delay only when it is over, so the steps that the delay
@@ -233,7 +312,7 @@ impl Incidents {
             }
         }
 
-        self.recent_delays.retain(|earlier| earlier.until + SAME_INCIDENT_MS >= delay.until);
+        self.recent_delays.retain(|earlier| earlier.until + REACTION_MS >= delay.until);
         self.recent_delays.push(delay);
     }
 
@@ -264,54 +343,26 @@ impl Incidents {
         self.add_cause(now, forced)
     }
 
-    /// Chooses the incident under which to report a repair of `fault_incident`. Repairs that are
-    /// close in time share an incident, preferably one whose outage they may end.
-    pub(super) fn for_repair(&mut self, now: u64, fault_incident: Option<u64>) -> u64 {
-        let simultaneous_repair = self
-            .last_repair
-            .filter(|(at, _)| now <= at + SAME_INCIDENT_MS)
-            .map(|(_, number)| number);
-        let is_open = |draft: &&Draft| self.is_open(draft);
-        let fault = fault_incident.and_then(|number| self.get(number)).filter(is_open);
-        let latest = self.list.back().filter(is_open);
-        let open = fault.or(latest).map(|draft| draft.number);
-        self.quorum_incident.or(simultaneous_repair).unwrap_or_else(|| self.for_recovery(now, open))
-    }
-
-    /// The incident for the end of a problem that began with incident `fault_incident`. Prefers
-    /// `fault_incident` while it is open.
-    pub(super) fn for_recovery(&mut self, now: u64, fault_incident: Option<u64>) -> u64 {
-        let open = fault_incident
-            .filter(|number| self.get(*number).is_some_and(|draft| self.is_open(draft)));
-        // Without a repair, the recovery follows from the fault that is being dealt with, as when a
-        // node joins because its rival has died.
-        let latest = self.list.back().filter(|draft| self.is_open(draft)).map(|draft| draft.number);
-        self.quorum_incident
-            .or(open)
-            .or_else(|| self.recent_repair(now))
-            .or(latest)
-            .unwrap_or_else(|| self.begin())
+    /// Adds a repair, and returns the number of its incident. `awaited_by` is an incident that the
+    /// repair may end.
+    pub(super) fn add_repair(&mut self, now: u64, event: Event, awaited_by: Option<u64>) -> u64 {
+        let number = self
+            .of_command(now, &event)
+            .or(self.quorum_incident)
+            .or(self.if_kept(awaited_by))
+            .or_else(|| self.simultaneous_with(now, &event))
+            .unwrap_or_else(|| self.begin());
+        self.add(number, now, event);
+        number
     }
 
     /// The latest incident, if it has had a repair just now.
     pub(super) fn just_repaired(&self, now: u64) -> Option<u64> {
         let is_recent = |step: &Step| {
-            step.first().phase() == IncidentPhase::Repair && now <= step.at + SAME_INCIDENT_MS
+            let is_repair = step.first().phase() == IncidentPhase::Repair;
+            is_repair && step.first().command().is_none() && now <= step.at + REACTION_MS
         };
         self.list.back().filter(|draft| draft.steps.iter().any(is_recent)).map(|draft| draft.number)
-    }
-
-    /// The latest incident, if its last action was a repair within [`SAME_REPAIR_MS`]. A join, a
-    /// forced quorum, a failback and the end of a quarantine count as repairs here.
-    fn recent_repair(&self, now: u64) -> Option<u64> {
-        let draft = self.list.back()?;
-        let last = draft.steps.iter().rfind(|step| {
-            step.first().is_action()
-                || matches!(step.first(), Event::Joined { .. } | Event::LeftQuarantine { .. })
-        })?;
-        let is_repair = last.first().phase() != IncidentPhase::Cause
-            || matches!(last.first(), Event::Forced { .. } | Event::FailingBack { .. });
-        (is_repair && now <= last.at + SAME_REPAIR_MS).then_some(draft.number)
     }
 
     /// Adds an event that needs no reasons.
@@ -326,12 +377,10 @@ impl Incidents {
         for delay in &self.recent_delays {
             delay.explain(now, &mut item.event);
         }
-        let event = &item.event;
-        if event.is_action() {
-            self.last_repair = (event.phase() == IncidentPhase::Repair).then_some((now, number));
-        }
 
         let Some(draft) = self.get_mut(number) else { return };
+        draft.absorb_command(&mut item);
+        let event = &item.event;
         draft.last_at = now;
         draft.is_quorum_lost |= matches!(event, Event::QuorumLost(_));
 
@@ -347,7 +396,7 @@ impl Incidents {
                 .rev()
                 .take_while(|step| !step.first().is_action() && !step.has_subject_of(event))
                 .find(|step| step.first().is_same_kind(event))
-                .filter(|step| now <= step.at + SAME_INCIDENT_MS)
+                .filter(|step| now <= step.at + REACTION_MS)
         };
 
         let Some(step) = merge_into else {
@@ -374,7 +423,7 @@ impl Incidents {
             return;
         }
 
-        if event.is_action() && step.has_subject_of(event) {
+        if event.is_action() && event.command().is_none() && step.has_subject_of(event) {
             return;
         }
         if step.items.len() >= MAX_EXPLAINED {
@@ -384,15 +433,20 @@ impl Incidents {
     }
 
     /// Adds a join. A node learns of its admission a moment after the other nodes, so the join is
-    /// listed ahead of a failback that they have begun since `admitted_at`.
+    /// listed ahead of a move to it that they have begun since `admitted_at`.
     pub(super) fn add_join(&mut self, number: u64, now: u64, node: &str, admitted_at: u64) {
-        let since = admitted_at.max(now.saturating_sub(SAME_INCIDENT_MS));
+        let since = admitted_at.max(now.saturating_sub(REACTION_MS));
         let item = Item::new(now, Event::Joined { node: node.to_owned() });
+        let is_consequence = |step: &Step| {
+            let is_move_there = match step.first() {
+                Event::FailingBack { .. } => true,
+                other => other.assignment().is_some_and(|assignment| assignment.node == node),
+            };
+            is_move_there && step.at >= since
+        };
         if let Some(draft) = self.get_mut(number)
             && draft.steps.len() < MAX_STEPS
-            && let Some(index) = draft.steps.iter().rposition(|step| step.first().is_action())
-            && matches!(draft.steps[index].first(), Event::FailingBack { .. })
-            && draft.steps[index].at >= since
+            && let Some(index) = draft.steps.iter().position(is_consequence)
         {
             let at = draft.steps[index].at;
             draft.steps.insert(index, Step { at, items: vec![item] });
@@ -458,10 +512,25 @@ impl Incidents {
         }
     }
 
-    pub(super) fn describe(&self, now: u64, system: &SystemNames) -> Vec<Incident> {
-        self.list
-            .iter()
-            .filter_map(|draft| draft.describe(self.is_open(draft), now, system))
-            .collect()
+    /// `waits` has what each unfinished incident is waiting for, which becomes its last step.
+    pub(super) fn describe(
+        &self,
+        now: u64,
+        system: &SystemNames,
+        mut waits: BTreeMap<u64, Vec<Event>>,
+    ) -> Vec<Incident> {
+        let describe = |draft: &Draft| {
+            let is_open = self.is_open(draft);
+            let Some(events) = waits.remove(&draft.number) else {
+                return draft.describe(is_open, now, system);
+            };
+
+            let mut draft = draft.clone();
+            let at = draft.last_at;
+            let items = events.into_iter().map(|event| Item::new(at, event)).collect();
+            draft.steps.push(Step { at, items });
+            draft.describe(is_open, now, system)
+        };
+        self.list.iter().filter_map(describe).collect()
     }
 }

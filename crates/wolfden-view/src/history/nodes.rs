@@ -5,6 +5,7 @@
 //! one branch of the replicated state; forcing quorum starts a new lineage. A *lab* runs the nodes'
 //! processes, so it can report that a node was killed or frozen.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use wolfden_engine::{Lineage, MembershipPhase};
@@ -12,11 +13,11 @@ use wolfden_engine::{Lineage, MembershipPhase};
 use super::WITNESS;
 use super::events::{Event, Silence};
 use super::fold::HistoryState;
-use super::incidents::{ActiveCut, Item, Step};
-use super::output::{NodeStatus, QuorumStatus, WitnessStatus};
+use super::incidents::{ActiveCut, Item, REACTION_MS, Step};
+use super::output::{IncidentKind, NodeStatus, QuorumStatus, Side, WitnessStatus};
 use super::record::{Cuts, Member, MemberState, Membership, NodeReport, Process};
 use super::spans::Spans;
-use super::text::{format_duration, nodes, plural};
+use super::text::{format_duration, nodes};
 
 /// A shorter wait for fencing, as with a lab's timing, is not mentioned.
 pub const NOTABLE_FENCE_WAIT_MS: u64 = 400;
@@ -45,6 +46,11 @@ pub(super) struct NodeTrack {
     was_member: bool,
     /// The incident that has made the node unhealthy, or has paused it.
     pub(super) incident: Option<u64>,
+    /// The incident whose repair lets the node come back, until its next fault. Its join and the
+    /// failbacks to it follow from that repair.
+    pub(super) repair: Option<u64>,
+    /// The incident of a command that makes the node stop, until it is started again.
+    pub(super) stop_request: Option<u64>,
     pub(super) evidence: Evidence,
     pub(super) spans: Spans<NodeStatus>,
     /// Its service is stopping, and an incident already reports that.
@@ -112,7 +118,7 @@ impl NodeTrack {
         self.spans.last().copied()
     }
 
-    fn site(&self) -> Option<&String> {
+    pub(super) fn site(&self) -> Option<&String> {
         self.member.as_ref()?.site.as_ref()
     }
 
@@ -129,6 +135,13 @@ impl NodeTrack {
         !self.is_up() || self.is_leaving
     }
 
+    /// The incident that has made the node unhealthy. A node in its grace period has none yet; it may
+    /// only have been paused before.
+    pub(super) fn fault_incident(&self) -> Option<u64> {
+        let is_only_in_grace = self.status() == Some(NodeStatus::InGrace) && !self.is_leaving;
+        self.incident.filter(|_| self.is_unhealthy() && !(is_only_in_grace && self.is_paused()))
+    }
+
     pub(super) fn is_not_answering(&self) -> bool {
         self.coverage == Coverage::Ended
             && !self.is_ended()
@@ -138,7 +151,13 @@ impl NodeTrack {
     pub(super) fn is_ended(&self) -> bool {
         matches!(
             self.process,
-            Some(Process::Killed | Process::ServiceKilled | Process::Crashed | Process::Stopped)
+            Some(
+                Process::Killed
+                    | Process::ServiceKilled
+                    | Process::ServiceKilledAndFenced
+                    | Process::Crashed
+                    | Process::Stopped
+            )
         )
     }
 
@@ -233,7 +252,9 @@ impl NodeTrack {
         let is_removed = member.is_some_and(|member| member.state != MemberState::Up)
             && self.report.as_ref().is_some_and(|report| report.lineage == lineage);
         let (status, evidence) = match (self.process, self.coverage) {
-            (Some(Process::Killed), _) => (NodeStatus::Down, Evidence::NothingRuns),
+            (Some(Process::Killed | Process::ServiceKilledAndFenced), _) => {
+                (NodeStatus::Down, Evidence::NothingRuns)
+            }
             (Some(Process::Crashed), _) => (NodeStatus::Down, Evidence::ServiceGone),
             (Some(Process::ServiceKilled), _) => (NodeStatus::Down, Evidence::OwnRecords),
             (Some(Process::Stopped), _) => (NodeStatus::Down, Evidence::NothingRuns),
@@ -299,6 +320,7 @@ impl NodeChange {
 
 impl HistoryState {
     pub(super) fn on_records_begin(&mut self, name: &str) {
+        self.forget_injected_faults(name);
         self.forget_activities(name, |_| true);
         for missed in self.node(name).report.take().into_iter().flat_map(|report| report.unheard) {
             self.node(&missed).is_missed = false;
@@ -417,6 +439,7 @@ impl HistoryState {
     pub(super) fn update_nodes(&mut self) {
         let Some(membership) = self.membership().cloned() else { return };
         self.from.get_or_insert(self.now);
+        self.incidents.detection_ms = membership.detection_ms;
         let is_state_old = self.lineage_of_nodes != self.lineage || !self.has_had_quorum;
         self.lineage_of_nodes = self.lineage;
 
@@ -500,6 +523,94 @@ impl HistoryState {
 
     // ---- incidents ----
 
+    /// Adds a command that pauses or stops a node, or stops all nodes for `None`. Returns the number
+    /// of its incident.
+    pub(super) fn add_node_command(&mut self, name: Option<&String>, event: Event) -> u64 {
+        let is_stop = event.incident_kind() == IncidentKind::Stopped;
+        let number = self.incidents.add_cause(self.now, event);
+        for (other, node) in &mut self.nodes {
+            if !node.is_up() || name.is_some_and(|name| name != other) {
+                continue;
+            }
+            if is_stop {
+                node.stop_request = Some(number);
+            } else {
+                node.incident = Some(number);
+            }
+        }
+        number
+    }
+
+    /// Adds the start, thaw or resumption of a node, and returns the number of its incident.
+    pub(super) fn add_repair_of(&mut self, name: &String, event: Event) -> u64 {
+        let Some(node) = self.nodes.get(name) else {
+            return self.incidents.add_repair(self.now, event, None);
+        };
+
+        let is_start = matches!(event, Event::Started { .. });
+        let lacks_quorum =
+            self.votes.last().is_some_and(|votes| votes.status == QuorumStatus::Lost);
+        let is_same_action = |number: &u64| {
+            let was_killed = self.incidents.ends_with(*number, IncidentKind::Killed);
+            let was_stopped = self.incidents.ends_with(*number, IncidentKind::Stopped);
+            // To force quorum, a node is stopped and started again.
+            let is_restart = lacks_quorum && (was_killed || was_stopped);
+            // A new service ends the roles that the killed one has left running. The kill is the
+            // cause of that outage.
+            let ends_roles = was_killed && !self.roles_up_on(name).is_empty();
+            is_start && (is_restart || ends_roles)
+        };
+        // A node that is down has a repair if its site has regained power, or it has discarded its
+        // store.
+        let earlier_repair = if is_start { node.repair } else { None };
+        let awaited_by = earlier_repair
+            .or(node.incident.filter(is_same_action))
+            .or(self.incidents.if_open(node.incident))
+            .or_else(|| self.incident_waiting_for(name));
+
+        let number = self.incidents.add_repair(self.now, event, awaited_by);
+        self.credit_repair(number, |other, _| other == name);
+        number
+    }
+
+    /// Attributes the return of the selected nodes to an incident.
+    pub(super) fn credit_repair(
+        &mut self,
+        number: u64,
+        is_selected: impl Fn(&String, &NodeTrack) -> bool,
+    ) {
+        for (name, node) in &mut self.nodes {
+            if is_selected(name, node) {
+                node.repair = Some(number);
+                node.stop_request = None;
+            }
+        }
+    }
+
+    /// The incident for a node's return to the cluster.
+    fn incident_of_return(&mut self, name: &str) -> u64 {
+        let node = &self.nodes[name];
+        // Without a repair, the return may follow from a later fault, as when its rival has died.
+        let later_fault = self.latest_fault_in_force().filter(|fault| Some(*fault) > node.incident);
+        // A node that has stayed out after its repair was let in by whatever happened since.
+        let has_stayed_out = node
+            .repair
+            .and_then(|number| self.incidents.last_repair_at(number))
+            .is_some_and(|at| self.now > at + REACTION_MS);
+        let since_repair = later_fault
+            .filter(|fault| has_stayed_out && node.repair.is_some_and(|repair| *fault > repair));
+        let number = self
+            .incidents
+            .quorum_incident
+            .or(since_repair)
+            .or(self.incidents.if_kept(node.repair))
+            .or(self.incidents.if_open(node.incident))
+            .or(self.incidents.if_open(later_fault))
+            .unwrap_or_else(|| self.incidents.begin());
+        self.credit_repair(number, |other, _| other == name);
+        number
+    }
+
     /// Adds the causes and repairs that concern a node itself, such as a kill, a pause or a start.
     fn add_own_steps(&mut self, change: &NodeChange) {
         let name = &change.name;
@@ -518,41 +629,28 @@ impl HistoryState {
         let cause = self.own_cause(change);
         let mut incident = node.incident;
         if let Some(repair) = self.own_repair(change) {
-            let lacks_quorum =
-                self.votes.last().is_some_and(|votes| votes.status == QuorumStatus::Lost);
-            // To force quorum, a node is stopped and started again. Both belong to one incident.
-            let stop_incident = incident
-                .filter(|number| lacks_quorum && self.incidents.is_fresh(*number, self.now));
-            // A new service ends the roles that the killed one has left running. The kill is the
-            // cause of that outage.
-            let ends_roles =
-                matches!(repair, Event::Started { .. }) && !self.roles_up_on(name).is_empty();
-            let kill_incident =
-                incident.filter(|number| ends_roles && self.incidents.ends_with_kill(*number));
-
-            let number = stop_incident
-                .or(kill_incident)
-                .unwrap_or_else(|| self.incidents.for_repair(self.now, incident));
-            self.incidents.add(number, self.now, repair);
-            incident = Some(number);
+            incident = Some(self.add_repair_of(name, repair));
         }
 
         if let Some(cause) = cause {
-            // A service notices that it has hung when it is thawed.
-            if matches!(cause, Event::ShutDown { .. })
-                && let Some(number) = self.incidents.just_repaired(self.now)
-            {
-                incident = Some(number);
-                self.incidents.add(number, self.now, cause);
-            } else {
-                incident = Some(self.incidents.add_cause(self.now, cause));
-            }
+            let node = self.nodes.entry(name.clone()).or_default();
+            let repair = node.repair.take();
+            let known_cause = match &cause {
+                // A service notices that it has hung when it is thawed.
+                Event::ShutDown { .. } => {
+                    repair.filter(|number| self.incidents.ends_with_thaw(*number, name))
+                }
+                Event::Stopped { .. } => node.stop_request,
+                _others => None,
+            };
+            incident = Some(self.incidents.add_cause_to(known_cause, self.now, cause));
         }
 
         if is_newly_forced {
             let number = self.incidents.add_forced(self.now, name, incident);
             incident = Some(number);
             self.incidents.forcing_incident = Some(number);
+            self.credit_repair(number, |_, node| !node.is_ended() && !node.is_frozen());
         }
 
         if let Some(node) = self.nodes.get_mut(name) {
@@ -590,10 +688,18 @@ impl HistoryState {
                 Some(error) => Event::ShutDown { node, error },
                 None => Event::Stopped { node, roles: roles(), adjusted_votes: None },
             },
-            _ if is_newly_paused => Event::Paused { node, roles: roles() },
+            _ if is_newly_paused => Event::Paused { node, roles: roles(), is_drain: false },
             _ if before == after || *before == NodeStatus::Evicted => return None,
-            (NodeStatus::Down, Some(Process::Killed | Process::ServiceKilled)) => {
-                Event::Killed { node, site: track.site().cloned(), roles: roles() }
+            (
+                NodeStatus::Down,
+                Some(
+                    process @ (Process::Killed
+                    | Process::ServiceKilled
+                    | Process::ServiceKilledAndFenced),
+                ),
+            ) => {
+                let is_service_only = process != Process::Killed;
+                Event::Killed { node, site: track.site().cloned(), roles: roles(), is_service_only }
             }
             (NodeStatus::Down, Some(Process::Crashed)) if !(has_shut_down && track.is_leaving) => {
                 Event::Crashed { node, roles: roles() }
@@ -704,8 +810,9 @@ impl HistoryState {
             // A node whose quorum is forced joins nobody.
             && !(node.is_forced && *before == NodeStatus::Joining)
         {
-            let number = self.incidents.for_recovery(self.now, node.incident);
-            self.incidents.add_join(number, self.now, name, node.member_since);
+            let admitted_at = node.member_since;
+            let number = self.incident_of_return(name);
+            self.incidents.add_join(number, self.now, name, admitted_at);
         }
 
         if *after == NodeStatus::Up
@@ -729,7 +836,7 @@ impl HistoryState {
             }
             // If the node is up already, its join has been reported instead.
             Some(false) if !node.is_up() => {
-                let number = self.incidents.for_recovery(self.now, node.incident);
+                let number = self.incident_of_return(name);
                 self.incidents.add(number, self.now, Event::LeftQuarantine { node: name.clone() });
             }
             Some(false) | None => {}
@@ -755,10 +862,8 @@ impl HistoryState {
         let Some(node) = self.nodes.get_mut(name) else { return };
         let event = Event::Evicted { node: name.clone() };
         // A running node stops before it is evicted, and both belong to one incident.
-        match node.incident {
-            Some(number) if node.is_leaving => self.incidents.add(number, self.now, event),
-            _ => node.incident = Some(self.incidents.add_cause(self.now, event)),
-        }
+        let stop = node.stop_request.or(node.incident.filter(|_| node.is_leaving));
+        node.incident = Some(self.incidents.add_cause_to(stop, self.now, event));
     }
 
     /// Adds the step for a node's removal, if some side is known to have had the quorum to decide
@@ -850,20 +955,15 @@ impl HistoryState {
         let (_, witness_host) = self.witness.last()?;
 
         // The votes of the losing side count as present until its grace period ends.
-        let side_of = |(name, node): (&String, &NodeTrack)| -> Option<Vec<String>> {
-            let report = node.current_report()?;
-            let reaches = |other: &String| {
-                let link = (other.clone(), name.clone());
-                let is_cut = self.cuts.last().is_some_and(|cuts| cuts.faults.links.contains(&link));
-                other != removed && !is_cut && !report.unheard.contains(other)
-            };
-            let is_on_side = |voter: &&String| match witness_host {
-                Some(host) if *voter == WITNESS => reaches(host),
-                _ => reaches(voter),
-            };
-            Some(votes.present.iter().filter(is_on_side).cloned().collect())
+        let is_remaining = |voter: &String| match witness_host {
+            Some(host) if voter == WITNESS => host != removed,
+            _ => voter != removed,
         };
-        let present = self.nodes.iter().filter_map(side_of).max_by_key(Vec::len)?;
+        let remaining = self.sides.last()?.iter().map(|side| {
+            let present = side.present.iter().filter(|voter| votes.present.contains(voter));
+            present.filter(|voter| is_remaining(voter)).cloned().collect::<Vec<_>>()
+        });
+        let present = remaining.max_by_key(Vec::len)?;
 
         let is_contested = draft
             .steps
@@ -980,6 +1080,9 @@ impl HistoryState {
 
         if let Some(node) = self.nodes.get_mut(name) {
             node.incident = Some(number);
+            if !has_own_fault {
+                node.repair = None;
+            }
         }
         number
     }
@@ -1028,7 +1131,9 @@ impl HistoryState {
         let node_incidents = self.nodes.values().filter(is_faulty).filter_map(|node| node.incident);
         let cuts =
             self.incidents.active_cuts.iter().filter(|cut| self.can_affect_quorum(&cut.cuts));
-        node_incidents.chain(cuts.map(|cut| cut.incident)).max()
+        let links = self.incidents.impaired_links.values().copied();
+        self.incidents
+            .if_kept(node_incidents.chain(cuts.map(|cut| cut.incident)).chain(links).max())
     }
 
     fn can_affect_quorum(&self, cuts: &Cuts) -> bool {
@@ -1082,9 +1187,11 @@ impl HistoryState {
         } else if votes.status != QuorumStatus::Lost
             && let Some(number) = self.incidents.quorum_incident.take()
             && is_quorate(votes.status)
-            && self.incidents.forcing_incident != Some(number)
         {
-            self.incidents.add(number, self.now, Event::QuorumBack);
+            self.credit_repair(number, |_, node| !node.is_ended() && !node.is_frozen());
+            if self.incidents.forcing_incident != Some(number) {
+                self.incidents.add(number, self.now, Event::QuorumBack);
+            }
         }
 
         if self.votes.last().is_some_and(|last| last.voters != votes.voters) {
@@ -1097,6 +1204,7 @@ impl HistoryState {
         }
 
         self.has_had_quorum |= votes.status != QuorumStatus::Lost;
+        self.sides.set(self.now, self.assess_sides(&votes, &witness));
         self.witness.set(self.now, witness);
         self.votes.set(self.now, votes);
     }
@@ -1118,11 +1226,10 @@ impl HistoryState {
         }
 
         let mut reasons = Vec::new();
-        let voteless: Vec<&String> =
-            survivors.iter().filter(|member| !member.has_vote).map(|member| &member.name).collect();
-        if !voteless.is_empty() {
-            let verb = plural(voteless.len(), "was", "were");
-            reasons.push(format!("{} {verb} running but had no vote", nodes(&voteless)));
+        for member in survivors.iter().filter(|member| !member.has_vote) {
+            let why = member.why_no_vote.as_ref().map(|why| format!(" ({why})"));
+            let why = why.unwrap_or_default();
+            reasons.push(format!("{} was running but had no vote{why}", member.name));
         }
         let is_cut_off = self.is_witness_cut_off(votes);
         reasons.extend(explain_witness_vote(membership, votes, witness, is_cut_off));
@@ -1169,6 +1276,50 @@ impl HistoryState {
                 (WitnessStatus::Free, None)
             }
         }
+    }
+
+    /// Groups the running nodes by the votes that they reach. A cut counts at once, before the
+    /// nodes notice it.
+    fn assess_sides(&self, votes: &Votes, witness: &(WitnessStatus, Option<String>)) -> Vec<Side> {
+        let cut_links = self.cuts.last().map(|cuts| &cuts.faults.links);
+        let is_cut = |a: &String, b: &String| {
+            cut_links.filter(|links| !links.is_empty()).is_some_and(|links| {
+                links.contains(&(a.clone(), b.clone())) || links.contains(&(b.clone(), a.clone()))
+            })
+        };
+        let has_quorum = matches!(votes.status, QuorumStatus::Kept | QuorumStatus::Forced);
+        let is_member =
+            |node: &NodeTrack| node.is_up() || node.status() == Some(NodeStatus::InGrace);
+
+        let mut sides: Vec<Side> = Vec::new();
+        for (name, node) in self.nodes.iter().filter(|(_, node)| node.member.is_some()) {
+            let report = node.current_report();
+            if !report.map_or(node.is_up(), |report| report.lineage == self.lineage) {
+                continue;
+            }
+
+            // A node that the members have removed does not get their votes, even if it still hears
+            // some of their heartbeats.
+            let reaches = |other: &String| {
+                let Some(track) = self.nodes.get(other) else { return false };
+                let is_running = track.is_up() || track.current_report().is_some();
+                let is_heard = report.is_none_or(|report| !report.unheard.contains(other));
+                let is_on_side = !has_quorum || is_member(track) == is_member(node);
+                other == name || is_running && is_heard && is_on_side && !is_cut(name, other)
+            };
+            let is_present = |voter: &&String| match witness {
+                (WitnessStatus::Held, Some(host)) if *voter == WITNESS => reaches(host),
+                _ => reaches(voter),
+            };
+            let present: Vec<String> = votes.voters.iter().filter(is_present).cloned().collect();
+
+            match sides.iter_mut().find(|side| side.present == present) {
+                Some(side) => side.nodes.push(name.clone()),
+                None => sides.push(Side { nodes: vec![name.clone()], present }),
+            }
+        }
+        sides.sort_by_key(|side| Reverse(side.present.len()));
+        sides
     }
 
     /// Decides the quorum status and which votes are present; `witness` is the result of
@@ -1267,15 +1418,10 @@ fn explain_witness_vote(
     (status, host): &(WitnessStatus, Option<String>),
     is_cut_off: bool,
 ) -> Option<String> {
-    if !membership.witness.as_ref()?.has_vote {
-        // The total is also odd if the witness has failed, and a node has given up its vote.
-        let mut members = membership.nodes.iter().filter(|member| member.state == MemberState::Up);
-        let reason = if votes.total % 2 == 1 && members.all(|member| member.has_vote) {
-            "the witness had no vote, because it votes only when the number of node votes is even"
-        } else {
-            "the witness had no vote, and cannot be given one without quorum"
-        };
-        return Some(reason.to_owned());
+    let witness = membership.witness.as_ref()?;
+    if !witness.has_vote {
+        let why = witness.why_no_vote.as_ref().map(|why| format!(": it was {why}"));
+        return Some(format!("the witness had no vote{}", why.unwrap_or_default()));
     }
 
     if votes.has_witness() {

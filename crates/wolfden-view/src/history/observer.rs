@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use wolfden_api::built_in_types::Class;
 use wolfden_api::call::Cause;
 use wolfden_api::codes::events::{
     RCM_EVENT_GROUP_FAILED_ONLINE_OFFLINE, RCM_GROUP_TERMINAL_FAILURE,
@@ -16,16 +17,23 @@ use wolfden_engine::state::{
     ClusterState, DrainStatus, Group, InterfaceState, Network, NetworkState, Node, NodeState,
     RemovalCause, Resource, ResourceState,
 };
-use wolfden_engine::{Activity, Change, Effect, Engine, MembershipPhase, Notice, Subject};
+use wolfden_engine::{
+    Activity, Change, Effect, Engine, MembershipPhase, Notice, ReachReports, Subject,
+};
 
+use super::commands::Lookup;
 use super::record::{
     Fact, FailureDecision, Member, MemberState, Membership, NodeReport, Record, Replicated, Role,
     RoleResource, StopReason, Version, Witness,
 };
 use crate::lookup::node_name;
+use crate::quorum::{why_node_has_no_vote, why_witness_has_no_vote};
 
 /// How often a node checks which nodes it can hear, unless its membership phase changes.
 const HEARING_INTERVAL: Millis = Millis(50);
+/// If more roles wait, their reasons are not checked again whenever another role changes, because each
+/// check may scan all groups.
+const MAX_FOLLOWED_WAITS: usize = 50;
 /// The most reasons that are recorded for a decision; there is one for each node.
 const MAX_REASONS: usize = 8;
 
@@ -190,6 +198,8 @@ pub struct StateObserver {
     /// Each node's `Node::down_at` when the node was last seen up.
     down_at: BTreeMap<NodeId, u64>,
     roles: BTreeMap<Guid, Role>,
+    /// The roles with a reason to wait. It may end through a change of any other object.
+    waiting: BTreeSet<Guid>,
 }
 
 impl StateObserver {
@@ -219,17 +229,31 @@ impl StateObserver {
             });
         };
 
-        if before.is_none() {
+        if let Some(before) = before {
+            let lookup = Lookup { before, after: state };
+            for entry in engine.applied_operations().chunk_by(|(a, _), (b, _)| a == b) {
+                let (index, _) = entry[0];
+                if index > before.applied {
+                    let operations = entry.iter().map(|(_, operation)| operation.as_ref());
+                    push(index, Replicated::Commands(lookup.describe_all(operations)));
+                }
+            }
+        } else {
             push(state.applied, Replicated::Roles(state.groups.keys().copied().collect()));
         }
 
         // If log entries were skipped, another node may have recorded an intermediate state. A new
         // record must supersede that state, even if nothing seems to have changed on this node.
         let has_skipped = before.is_none_or(|before| before.applied + 1 < state.applied);
-        if before.is_none_or(|before| has_membership_changed(before, state)) {
+        let mut changed = changed_groups(before, state);
+        let is_new_membership = before.is_none_or(|before| has_membership_changed(before, state));
+        if is_new_membership {
+            let is_owner_lost = |group: &&Group| !is_up(state, group.owner);
+            changed.extend(state.groups.values().filter(is_owner_lost).map(|group| group.id));
+
             let up = state.nodes.values().filter(|node| node.state == NodeState::Up);
             self.down_at.extend(up.map(|node| (node.id, node.down_at)));
-            let membership = membership(state, &self.down_at);
+            let membership = membership(state, &self.down_at, engine.reach_reports());
             if has_skipped || self.membership.as_ref() != Some(&membership) {
                 self.membership = Some(membership.clone());
                 push(state.applied, Replicated::Membership(membership));
@@ -238,7 +262,16 @@ impl StateObserver {
 
         let move_notices = move_notices(effects);
         let policy_notices = policy_notices(effects);
-        for id in changed_groups(before, state) {
+        let has_new_reasons = |id: &&Guid| {
+            let known = self.roles.get(*id).map(|role| role.waiting.clone());
+            known != state.groups.get(*id).map(|group| waiting_reasons(state, group))
+        };
+        if is_new_membership || !changed.is_empty() && self.waiting.len() <= MAX_FOLLOWED_WAITS {
+            changed.extend(self.waiting.iter().filter(has_new_reasons));
+        }
+
+        for id in changed {
+            self.waiting.remove(&id);
             let Some(group) = state.groups.get(&id) else {
                 self.roles.remove(&id);
                 push(state.applied, Replicated::RoleDeleted(id));
@@ -246,6 +279,9 @@ impl StateObserver {
             };
 
             let mut role = role(state, group);
+            if !role.waiting.is_empty() {
+                self.waiting.insert(id);
+            }
             let is_unchanged = self.roles.insert(id, role.clone()).as_ref() == Some(&role);
             // A role looks the same before and after a terminated resource's restart is scheduled.
             role.failure_decision = failure_decision(&role, &policy_notices);
@@ -341,8 +377,17 @@ fn policy_notices(effects: &[Effect]) -> Vec<&Notice> {
 fn has_membership_changed(before: &ClusterState, after: &ClusterState) -> bool {
     before.nodes.diff(&after.nodes).iter().any(|(old, new)| old != new)
         || before.quorum != after.quorum
+        || witness_state(before) != witness_state(after)
         || (&before.lost_links, &before.disconnected) != (&after.lost_links, &after.disconnected)
         || has_config_changed(before, after)
+}
+
+fn witness_state(state: &ClusterState) -> Option<ResourceState> {
+    state.quorum_resource().map(|resource| resource.state)
+}
+
+fn is_up(state: &ClusterState, node: NodeId) -> bool {
+    state.nodes.get(&node).is_some_and(|node| node.state == NodeState::Up)
 }
 
 fn has_config_changed(before: &ClusterState, after: &ClusterState) -> bool {
@@ -371,7 +416,12 @@ fn changed_groups(before: Option<&ClusterState>, after: &ClusterState) -> BTreeS
 }
 
 /// `down_at` has each node's `Node::down_at` from when the node was last seen up.
-fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membership {
+fn membership(
+    state: &ClusterState,
+    down_at: &BTreeMap<NodeId, u64>,
+    reach_reports: &ReachReports,
+) -> Membership {
+    let votes = state.votes_in_force();
     let voters = &state.quorum.voters.voters;
     // Only a removal changes `Node::down_at`, so an unchanged value means a voluntary departure.
     let has_left = |node: &Node| node.down_at == down_at.get(&node.id).copied().unwrap_or(0);
@@ -401,6 +451,7 @@ fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membersh
         has_drain_failed: node.paused && node.drain == DrainStatus::Failed,
         is_superseded: state.needs_prevent_quorum(node),
         has_vote: voters.contains(&node.voter),
+        why_no_vote: why_node_has_no_vote(&votes, node, node.state == NodeState::Up),
     };
 
     let is_impaired = |network: &&Network| {
@@ -426,6 +477,7 @@ fn membership(state: &ClusterState, down_at: &BTreeMap<NodeId, u64>) -> Membersh
             name: Some(state.resource_name(witness.resource)),
             host: witness.host.map(|host| node_name(state, host.node)),
             has_vote: voters.contains(&witness.voter),
+            why_no_vote: why_witness_has_no_vote(state, &votes, reach_reports),
         }),
         orphaned_votes: voters.iter().filter(|voter| !is_owned(**voter)).count(),
         detection_ms: state.config.detection_time().0,
@@ -462,10 +514,12 @@ fn role(state: &ClusterState, group: &Group) -> Role {
             ResourceState::Failed | ResourceState::DelayRestartingResource
         );
         let last_failure = if has_failed { resource.last_cause.as_ref() } else { None };
+        let class = Class::of(&resource.config.type_name);
         RoleResource {
             id: resource.id,
             name: resource.config.name.clone(),
             is_top_level,
+            uses_storage: class.witness().is_some() || class == Class::Pool,
             is_wanted: state.is_wanted_now(resource) && !group.deleting,
             activity: Some(activity(resource.state)),
             failure: describe(resource.failing.as_ref().or(last_failure)),
@@ -480,11 +534,36 @@ fn role(state: &ClusterState, group: &Group) -> Role {
         owner: Some(node_name(state, group.owner)),
         is_owner_preferred: group.config.preferred_owners.contains(&group.owner),
         moving: group.moving.as_ref().map(|moving| moving.kind),
+        moving_to: group.moving.as_ref().map(|moving| node_name(state, moving.to)),
         reasons: Vec::new(),
         failure_decision: None,
         may_run_isolated: state.resilience_period(group).0 > 0,
         stop_reason: stop_reason(state, group),
+        waiting: waiting_reasons(state, group),
         resources: state.with_top_level(group.id).map(resource).collect(),
+    }
+}
+
+/// See [`Role::waiting`].
+fn waiting_reasons(state: &ClusterState, group: &Group) -> Vec<String> {
+    let wanted = || state.resources_of(group.id).filter(|resource| state.is_wanted(resource));
+    let is_stalled = |resource: &Resource| {
+        activity(resource.state) == Activity::Stopped || !is_up(state, group.owner)
+    };
+    if !wanted().any(is_stalled) {
+        return Vec::new();
+    }
+
+    let reasons = state.group_offline_reasons(group.id);
+    let is_held_up = |resource: &&Resource| {
+        matches!(resource.state, ResourceState::Failed | ResourceState::Terminating)
+    };
+    match wanted().find(is_held_up) {
+        Some(resource) if reasons.is_empty() => {
+            let name = &resource.config.name;
+            vec![format!("{name}: {}", state.waiting_reasons(resource).join("; "))]
+        }
+        _ => reasons,
     }
 }
 

@@ -26,6 +26,9 @@ pub struct History {
     /// By name.
     pub roles: Vec<RoleLane>,
     pub quorum: Vec<QuorumSpan>,
+    /// The votes that each node can reach.
+    #[serde(default)]
+    pub sides: Vec<SidesSpan>,
     /// Empty if there never was a witness.
     pub witness: Vec<WitnessSpan>,
     /// The times during which a lab or the simulator had cut something, oldest first. Not
@@ -244,6 +247,28 @@ pub struct QuorumSpan {
     pub present: Vec<String>,
 }
 
+/// A time during which every node reached the same votes.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
+#[serde(rename_all = "PascalCase")]
+pub struct SidesSpan {
+    pub from: u64,
+    pub to: u64,
+    /// The side with the most votes is first.
+    pub sides: Vec<Side>,
+}
+
+/// Running nodes that reach the same votes. Nodes that a forced quorum has left out count votes
+/// that are not recorded, and are on no side.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "schema", derive(utoipa::ToSchema), schema(as = QuorumSide))]
+#[serde(rename_all = "PascalCase")]
+pub struct Side {
+    pub nodes: Vec<String>,
+    /// The voters that they reach, named as in [`QuorumSpan::voters`].
+    pub present: Vec<String>,
+}
+
 /// Whether the cluster as a whole has quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "schema", derive(utoipa::ToSchema))]
@@ -313,7 +338,7 @@ pub struct Incident {
     pub summary: String,
     /// The nodes that the title is about.
     pub nodes: Vec<String>,
-    /// The roles that had an outage, or were taken offline.
+    /// The roles that had an outage, or that a command was given for.
     pub roles: Vec<String>,
     /// The longest outage so far; null if there was none.
     pub longest_outage_ms: Option<u64>,
@@ -335,9 +360,9 @@ pub struct IncidentCause {
     /// The nodes that it hit; for a cut, the ends of the links and the nodes whose cables or
     /// storage paths were cut.
     pub nodes: Vec<String>,
-    /// The roles that failed or were moved.
+    /// The roles that failed, or that a command was given for.
     pub roles: Vec<String>,
-    /// The resources that failed.
+    /// The resources that failed, or that a command was given for.
     pub resources: Vec<String>,
     /// Only storage paths were cut.
     pub is_storage: bool,
@@ -368,7 +393,9 @@ pub enum IncidentKind {
     /// The cluster stopped a role by one of its rules, such as preemption or a dependency.
     Policy,
     Forced,
-    /// A node came back, or something that was cut was restored.
+    /// An administrator changed the configuration, or prepared a fault.
+    Configured,
+    /// A node came back, a role was started, or something that was cut was restored.
     Repaired,
     /// The cause was not recorded.
     Unknown,
@@ -381,6 +408,8 @@ pub enum IncidentKind {
 pub struct IncidentStep {
     pub at: u64,
     pub phase: IncidentPhase,
+    /// It is a command or a fault, and cannot have followed from another step.
+    pub is_deliberate: bool,
     /// A few words for a time axis, such as `n1 killed`.
     pub label: String,
     pub text: Text,
@@ -403,6 +432,9 @@ pub enum IncidentPhase {
     Decision,
     Repair,
     Recovery,
+    /// What an unfinished incident is waiting for. This step is last, and disappears when the wait
+    /// is over.
+    Waiting,
 }
 
 /// A summary of the cluster's state, which is valid until the next headline.

@@ -9,6 +9,7 @@ use wolfden_api::Guid;
 use wolfden_engine::state::MoveKind;
 use wolfden_engine::{Activity, Lineage, MembershipPhase};
 
+use super::commands::Command;
 use crate::active_faults::ActiveFaults;
 use crate::lab::LabView;
 
@@ -30,6 +31,7 @@ impl Record {
             Fact::Replicated { object: Replicated::Role(role), .. } => {
                 1 + role.resources.len() / RESOURCES_PER_UNIT
             }
+            Fact::Replicated { object: Replicated::Commands(commands), .. } => commands.len(),
             _plain => 1,
         }
     }
@@ -60,6 +62,10 @@ pub enum Fact {
     NodeDeleted { node: String },
     /// From a lab or the simulator: all that is cut now.
     Cuts(Cuts),
+    /// From a node, a lab or the simulator: a command that does not go through the replicated log.
+    Command(Command),
+    /// From a lab: whether it is applying its starting configuration, which is not an incident.
+    SettingUp(bool),
     /// From a node: it was held up for this long, until the time of the record.
     Delayed { node: String, delay: Delay, length_ms: u64 },
     /// From a lab: its computer was paused or overloaded for this long, until about the time of the
@@ -125,6 +131,8 @@ pub enum Replicated {
     Role(Role),
     RoleDeleted(Guid),
     Membership(Membership),
+    /// The commands in one log entry. Precedes the records of what they have changed.
+    Commands(Vec<Command>),
 }
 
 /// The nodes and their votes, as the cluster has agreed on them.
@@ -178,6 +186,8 @@ pub struct Member {
     /// Quorum was forced without this node, and it has not joined since.
     pub is_superseded: bool,
     pub has_vote: bool,
+    /// As `Why` in a [`VoterView`](crate::quorum::VoterView).
+    pub why_no_vote: Option<String>,
 }
 
 /// Whether a node is a member, and if not, why.
@@ -203,6 +213,8 @@ pub struct Witness {
     pub name: Option<String>,
     pub host: Option<String>,
     pub has_vote: bool,
+    /// As `Why` in a [`WitnessView`](crate::quorum::WitnessView).
+    pub why_no_vote: Option<String>,
 }
 
 /// A group in the replicated state.
@@ -219,6 +231,8 @@ pub struct Role {
     pub is_owner_preferred: bool,
     /// Why it is going offline in order to move, or has just changed its owner.
     pub moving: Option<MoveKind>,
+    /// The node that it is going offline in order to move to.
+    pub moving_to: Option<String>,
     /// What the cluster considered, if it has just chosen a node.
     pub reasons: Vec<String>,
     /// What the restart policy has just decided about a failed resource.
@@ -226,6 +240,8 @@ pub struct Role {
     /// It may keep running on a node whose service is gone (ResiliencyPeriod).
     pub may_run_isolated: bool,
     pub stop_reason: Option<StopReason>,
+    /// Why the cluster does not start it although it should be online, one clause each.
+    pub waiting: Vec<String>,
     pub resources: Vec<RoleResource>,
 }
 
@@ -259,6 +275,8 @@ pub struct RoleResource {
     pub name: String,
     /// No resource depends on it.
     pub is_top_level: bool,
+    /// It is a disk or a witness, and so needs the path from its node to the storage.
+    pub uses_storage: bool,
     /// It should be online.
     pub is_wanted: bool,
     /// Its activity as last reported by the owner; `None`: not known.
@@ -283,6 +301,8 @@ pub enum Process {
     Killed,
     /// Only the service was killed. Its resources keep running, as with `ServiceFrozen`.
     ServiceKilled,
+    /// Only the service was killed, and its watchdog stops the resources at once.
+    ServiceKilledAndFenced,
     /// The service has exited unexpectedly.
     Crashed,
     /// The service has exited on request, or in order to restart.

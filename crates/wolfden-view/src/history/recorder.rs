@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 use wolfden_api::{Guid, Millis, Time};
 use wolfden_engine::{Activity, Effect, Engine};
 
+use super::commands::Command;
 use super::observer::{NodeObserver, StateObserver};
 use super::record::{
     Delay, Fact, Membership, NodeRecords, Record, RecordCursor, Replicated, Role, Version,
@@ -69,6 +70,11 @@ impl Recorder {
     pub fn record_delay(&mut self, at: Time, delay: Delay, length: Millis) {
         let fact = Fact::Delayed { node: self.node.clone(), delay, length_ms: length.0 };
         self.append(vec![Record { at: at.0, fact }]);
+    }
+
+    /// Records a command that only this node has received.
+    pub fn record_command(&mut self, at: Time, command: Command) {
+        self.append(vec![Record { at: at.0, fact: Fact::Command(command) }]);
     }
 
     pub(super) fn append(&mut self, records: Vec<Record>) {
@@ -140,6 +146,7 @@ impl CompactedState {
                     Replicated::Role(role) => _ = self.roles.insert(role.id, role),
                     Replicated::RoleDeleted(id) => _ = self.roles.remove(&id),
                     Replicated::Membership(membership) => self.membership = Some(membership),
+                    Replicated::Commands(_) => {}
                 }
             }
             Fact::RecordsBegin { .. }
@@ -149,6 +156,8 @@ impl CompactedState {
             | Fact::Stalled { .. }
             | Fact::Process { .. }
             | Fact::NodeDeleted { .. }
+            | Fact::Command(_)
+            | Fact::SettingUp(_)
             | Fact::Cuts(_) => {}
         }
     }
@@ -198,6 +207,7 @@ mod tests {
             id: APP,
             name: "App".to_owned(),
             is_top_level: true,
+            uses_storage: false,
             is_wanted: true,
             activity: Some(Activity::Online),
             failure: None,
@@ -210,10 +220,12 @@ mod tests {
             owner: Some("n1".to_owned()),
             is_owner_preferred: false,
             moving: None,
+            moving_to: None,
             reasons: Vec::new(),
             failure_decision: None,
             may_run_isolated: false,
             stop_reason: None,
+            waiting: Vec::new(),
             resources: vec![app],
         };
         let nodes = vec![Member { name: "n1".to_owned(), has_vote: true, ..Member::default() }];

@@ -11,15 +11,16 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use wolfden_api::Guid;
+use wolfden_api::{EntryPointKind, Guid};
 use wolfden_engine::state::MoveKind;
 use wolfden_engine::{Activity, MembershipPhase};
 
-use super::events::{Assignment, Event, Obstacle};
+use super::commands::{Command, CommandKind};
+use super::events::{Assignment, Event};
 use super::fold::HistoryState;
 use super::incidents::Item;
 use super::nodes::{Evidence, NodeTrack};
-use super::output::{NodeStatus, Outage, ResourceLane, RoleLane, RoleSpan, RoleStatus};
+use super::output::{NamedKind, NodeStatus, Outage, ResourceLane, RoleLane, RoleSpan, RoleStatus};
 use super::record::{FailureDecision, Member, MemberState, Role, RoleResource, StopReason};
 use super::spans::Spans;
 use super::text::format_duration;
@@ -42,13 +43,17 @@ pub(super) struct RoleTrack {
     outages: VecDeque<Outage>,
     /// During an outage: the role has been seen not to serve, rather than just being `Unknown`.
     is_outage_certain: bool,
-    /// During an outage: the role has been given to another node, and has not started there yet.
-    is_reassigned: bool,
+    /// During an outage: a move or a command already accounts for the role's next start.
+    is_start_reported: bool,
     /// The incident that is stopping the role, or has stopped it.
     incident: Option<u64>,
     /// During an outage: the later incident that has moved the role, and reports the further
     /// attempts to start it.
     later_incident: Option<u64>,
+    /// The incident of the command that has changed the role last, until the role has settled.
+    command: Option<u64>,
+    /// During an outage: what has last kept the role from starting on an owner that was up.
+    waited_for: Vec<String>,
     /// Set from the request to take a serving role offline until the role serves again.
     offline: Option<OfflineRequest>,
     /// The reasons for a move that has begun.
@@ -59,19 +64,11 @@ pub(super) struct RoleTrack {
     stop_reason: Option<StopReason>,
 }
 
-/// PowerShell restarts a resource with two requests. They count as one if the role is offline for
-/// less than this in between.
-const RESTART_GAP_MS: u64 = 1_000;
-
 #[derive(Clone, Debug)]
 struct OfflineRequest {
     incident: u64,
     /// When the role stopped serving; `None` while it still does.
     stopped_at: Option<u64>,
-    /// When all of its resources had stopped.
-    offline_at: Option<u64>,
-    /// The role was started again at once, as `cluster resource restart` does.
-    is_restart: bool,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -87,6 +84,40 @@ struct ResourceTrack {
     is_failure_reported: bool,
     /// The replicated state has a failure.
     has_failure: bool,
+    uses_storage: bool,
+    /// The faults that are in force, oldest first.
+    injected_faults: Vec<InjectedFault>,
+}
+
+/// A [`CommandKind::InjectFault`] for a resource.
+#[derive(Clone, Debug)]
+struct InjectedFault {
+    incident: u64,
+    /// `None`: every node.
+    node: Option<String>,
+    entry_point: Option<EntryPointKind>,
+    is_once: bool,
+}
+
+impl ResourceTrack {
+    /// The incident of the injected fault that explains a failure on this node at this time.
+    fn take_injected_fault(&mut self, node: &str) -> Option<u64> {
+        let calls = match self.spans.last().map(|placement| placement.status) {
+            Some(RoleStatus::Online) => &[EntryPointKind::LooksAlive, EntryPointKind::IsAlive][..],
+            Some(RoleStatus::Stopping) => &[EntryPointKind::Offline],
+            _starting => &[EntryPointKind::Open, EntryPointKind::Online],
+        };
+        let index = self.injected_faults.iter().rposition(|fault| {
+            fault.node.as_deref().is_none_or(|only| only == node)
+                && fault.entry_point.is_none_or(|call| calls.contains(&call))
+        })?;
+
+        let InjectedFault { incident, is_once, .. } = self.injected_faults[index];
+        if is_once {
+            self.injected_faults.remove(index);
+        }
+        Some(incident)
+    }
 }
 
 /// The state of a role or a resource, and where it is.
@@ -177,6 +208,26 @@ impl RoleTrack {
                 .any(has_stayed_online)
     }
 
+    /// Whether it has served at any time that is still remembered.
+    fn has_served(&self, now: u64) -> bool {
+        self.spans.iter(now).any(|(_, _, placement)| placement.status.is_serving())
+    }
+
+    /// The resources that a restart concerns; empty if none of the role has stayed online.
+    fn restarted_resources(&self, since: u64) -> Vec<String> {
+        let is_unchanged =
+            |resource: &&ResourceTrack| resource.spans.changed_at().is_some_and(|at| at < since);
+        let is_online = |resource: &&ResourceTrack| {
+            resource.spans.last().is_some_and(|last| last.status == RoleStatus::Online)
+        };
+        let wanted = self.resources.values().filter(|resource| resource.is_wanted);
+        let (unchanged, restarted): (Vec<_>, Vec<_>) = wanted.partition(is_unchanged);
+        if !unchanged.iter().any(is_online) {
+            return Vec::new();
+        }
+        restarted.into_iter().map(|resource| resource.name.clone()).collect()
+    }
+
     /// Whether the role should serve.
     fn is_wanted(&self, role: &Role) -> bool {
         role.resources.iter().any(|resource| resource.is_wanted && self.affects_status(resource))
@@ -219,18 +270,26 @@ impl RoleTrack {
             for (from, to, placement) in
                 resource.spans.iter(now).filter(|(from, ..)| *from >= since)
             {
-                if placement.status == RoleStatus::Starting {
-                    transitions.push((to - from, &resource.name, "starting"));
-                } else if placement.status == RoleStatus::Stopping {
-                    transitions.push((to - from, &resource.name, "stopping"));
+                if matches!(placement.status, RoleStatus::Starting | RoleStatus::Stopping) {
+                    transitions.push((to - from, resource, placement));
                 }
             }
         }
 
-        let (ms, name, activity) =
-            transitions.into_iter().max().filter(|(ms, ..)| *ms >= MIN_SLOW_RESOURCE_MS)?;
+        let slowest = transitions.into_iter().max_by_key(|(ms, resource, _)| (*ms, &resource.name));
+        let (ms, resource, placement) = slowest.filter(|(ms, ..)| *ms >= MIN_SLOW_RESOURCE_MS)?;
+        let name = &resource.name;
+        let (activity, call) = match placement.status {
+            RoleStatus::Starting => ("starting", EntryPointKind::Online),
+            _stopping => ("stopping", EntryPointKind::Offline),
+        };
+        let mut faults = resource.injected_faults.iter();
+        let fault =
+            faults.rfind(|fault| fault.entry_point == Some(call) && fault.node == placement.node);
+        let fault = fault.map(|fault| format!(" with the fault from incident {}", fault.incident));
+        let fault = fault.unwrap_or_default();
         Some(format!(
-            "the slowest resource in {} was {name}, which spent {} {activity}",
+            "the slowest resource in {} was {name}, which spent {} {activity}{fault}",
             self.name,
             format_duration(ms)
         ))
@@ -447,6 +506,13 @@ impl HistoryState {
         is_other_side || (is_owner && is_allowed)
     }
 
+    /// A service that starts has no entry point faults.
+    pub(super) fn forget_injected_faults(&mut self, node: &str) {
+        for resource in self.roles.values_mut().flat_map(|track| track.resources.values_mut()) {
+            resource.injected_faults.retain(|fault| fault.node.as_deref() != Some(node));
+        }
+    }
+
     /// Marks the roles that these nodes own or run as needing an update.
     pub(super) fn mark_roles_on(&mut self, nodes: &BTreeSet<String>) {
         if nodes.is_empty() {
@@ -506,6 +572,134 @@ impl HistoryState {
         self.roles_up_on(node).into_iter().filter(|name| !is_moving(name)).collect()
     }
 
+    /// The incident of a role that cannot start until this node, its owner, is available.
+    pub(super) fn incident_waiting_for(&self, node: &String) -> Option<u64> {
+        let tracks = self.counts.with_outage.iter().filter_map(|id| self.roles.get(id));
+        let waiting = tracks.filter(|track| {
+            track.status() == Some(RoleStatus::Unavailable)
+                && !track.has_no_host()
+                && track.owner.as_ref() == Some(node)
+        });
+        waiting.filter_map(RoleTrack::current_incident).max()
+    }
+
+    /// By incident, the roles that should serve and do not, with what they are waiting for.
+    pub(super) fn waiting_roles(&self) -> BTreeMap<u64, Vec<Event>> {
+        let mut waits: BTreeMap<u64, Vec<Event>> = BTreeMap::new();
+        for (id, track) in &self.roles {
+            let outage = track.open_outage().map(|outage| outage.incident);
+            let incidents: BTreeSet<u64> =
+                outage.into_iter().chain(track.current_incident()).collect();
+            if incidents.is_empty() {
+                continue;
+            }
+            let Some(reason) = self.waiting_reason(*id, track) else { continue };
+            for number in incidents {
+                let event = Event::Waiting { role: track.name.clone(), reason: reason.clone() };
+                waits.entry(number).or_default().push(event);
+            }
+        }
+
+        for events in waits.values_mut() {
+            events.sort_by(|a, b| a.name().cmp(&b.name()));
+        }
+        waits
+    }
+
+    /// `None` if the role serves, or is not meant to.
+    fn waiting_reason(&self, id: Guid, track: &RoleTrack) -> Option<String> {
+        let recorded = &self.agreed_role(id)?.waiting;
+        let node = track.node()?;
+        let has_outage = track.open_outage().is_some();
+        let is_undetected = self.nodes.get(node).is_some_and(|node| {
+            !node.is_up() && node.member.as_ref().is_some_and(|m| m.state == MemberState::Up)
+        });
+
+        Some(match track.status()? {
+            RoleStatus::Starting if has_outage => format!("it is starting on {node}"),
+            RoleStatus::Stopping if has_outage => format!("it is stopping on {node}"),
+            RoleStatus::Unreachable if has_outage => format!("clients cannot reach {node}"),
+            RoleStatus::Unavailable | RoleStatus::Unknown if has_outage && is_undetected => {
+                format!("the other nodes have not removed {node} yet")
+            }
+            RoleStatus::Unavailable | RoleStatus::Failed | RoleStatus::Unknown
+                if !recorded.is_empty() =>
+            {
+                recorded.join("; ")
+            }
+            _ => return None,
+        })
+    }
+
+    /// Adds a command that concerns a role, a resource or the configuration, and returns the number
+    /// of its incident.
+    pub(super) fn add_role_command(&mut self, command: &Command) -> u64 {
+        let is_named = |(_, track): &(&Guid, &RoleTrack)| {
+            command.role.as_ref() == Some(&track.name)
+                && track.status() != Some(RoleStatus::Deleted)
+        };
+        let role = self.roles.iter().find(is_named);
+        let id = role.map(|(id, _)| *id);
+        let outage = role.and_then(|(_, track)| track.open_outage().and(track.current_incident()));
+
+        // The first start of a role is a part of setting it up.
+        let kind = &command.kind;
+        let mut reported = command.clone();
+        if *kind == CommandKind::Online
+            && outage.is_none()
+            && role.is_none_or(|(_, track)| !track.has_served(self.now))
+        {
+            reported.kind = CommandKind::Configure;
+        }
+
+        // Clearing a fault releases a call that hangs. Other preparations do not end an outage.
+        let is_in_call = role
+            .and_then(|(_, track)| track.status())
+            .is_some_and(|status| matches!(status, RoleStatus::Starting | RoleStatus::Stopping));
+        let incident = match kind {
+            CommandKind::ClearFaults if is_in_call && outage.is_some() => outage,
+            _ if reported.is_preparation() => Some(self.incidents.for_preparation()),
+            CommandKind::Move => None,
+            _others => outage,
+        };
+        let event = Event::Command(Box::new(reported));
+        let number = self.incidents.add_cause_to(incident, self.now, event);
+
+        let Some((id, track)) = id.and_then(|id| Some((id, self.roles.get_mut(&id)?))) else {
+            return number;
+        };
+        self.dirty_roles.insert(id);
+        track.command = Some(number);
+        let is_subject = |resource: &&mut ResourceTrack| matches!(&command.subject, Some((NamedKind::Resource, name)) if *name == resource.name);
+        match kind {
+            // It has its own incident, which `on_owner_changed` uses if the role does move.
+            CommandKind::Move if outage.is_some() => {}
+            CommandKind::Move | CommandKind::Fail => track.incident = Some(number),
+            CommandKind::Online => {
+                track.incident = Some(number);
+                track.is_start_reported |= track.status() == Some(RoleStatus::Failed);
+                if let Some(request) = &mut track.offline {
+                    request.incident = number;
+                }
+            }
+            &CommandKind::InjectFault { entry_point, is_once } => {
+                if let Some(resource) = track.resources.values_mut().find(is_subject) {
+                    let node = command.node.clone();
+                    let faults = &mut resource.injected_faults;
+                    faults.retain(|old| (&old.node, old.entry_point) != (&node, entry_point));
+                    faults.push(InjectedFault { incident: number, node, entry_point, is_once });
+                }
+            }
+            CommandKind::ClearFaults => {
+                if let Some(resource) = track.resources.values_mut().find(is_subject) {
+                    resource.injected_faults.clear();
+                }
+            }
+            _others => {}
+        }
+        number
+    }
+
     /// Updates a role's track from the replicated state, and adds the changes to incidents.
     /// `is_state_old` means that the state is being replayed or is of another lineage, so the
     /// differences are not new events.
@@ -547,6 +741,7 @@ impl HistoryState {
             self.role_of.insert(resource.id, id);
             let tracked = track.resources.entry(resource.id).or_default();
             tracked.name.clone_from(&resource.name);
+            tracked.uses_storage = resource.uses_storage;
             tracked.is_essential &= resource.is_wanted;
 
             has_offline_request |= tracked.is_wanted && !resource.is_wanted;
@@ -562,6 +757,21 @@ impl HistoryState {
 
         track.failure_decision = role.failure_decision.clone().or(track.failure_decision.take());
         track.stop_reason = role.stop_reason.clone().or(track.stop_reason.take());
+        if let Some((at, number)) = self.last_command
+            && at == self.now
+        {
+            track.command = Some(number);
+        }
+        let has_owner = role
+            .owner
+            .as_ref()
+            .and_then(|owner| self.nodes.get(owner))
+            .is_some_and(|node| !node.is_unhealthy());
+        let has_failure = role.resources.iter().any(|resource| resource.failure.is_some());
+        if has_owner && !has_failure && role.moving.is_none() && !role.waiting.is_empty() {
+            track.waited_for.clone_from(&role.waiting);
+        }
+
         let previous_owner = std::mem::replace(&mut track.owner, role.owner.clone());
         let is_new_move = std::mem::replace(&mut track.moving, role.moving) != role.moving;
         let Some(previous_owner) = previous_owner else { return };
@@ -610,7 +820,7 @@ impl HistoryState {
     }
 
     /// Adds a resource's failure to an incident, unless the failure has already been reported. Uses
-    /// the incident of the role, of its unhealthy node or of a disconnected device, in that order,
+    /// the incident of the role, of its unhealthy node or of a fault of the resource, in that order,
     /// and otherwise records the failure as a new cause.
     fn add_failure(&mut self, role: Guid, resource: Guid, node: &str, failure: &str) {
         let Some(track) = self.roles.get_mut(&role) else { return };
@@ -630,26 +840,34 @@ impl HistoryState {
             return;
         }
 
-        let node_incident =
-            self.nodes.get(node).filter(|node| node.is_unhealthy()).and_then(|node| node.incident);
-        let device_cut = self
-            .incidents
-            .active_cuts
-            .iter()
-            .find(|cut| cut.cuts.faults.devices.contains(&failed.name));
+        let node_incident = self.nodes.get(node).and_then(NodeTrack::fault_incident);
+        let storage_cut = self.incidents.active_cuts.iter().rfind(|cut| {
+            let faults = &cut.cuts.faults;
+            faults.devices.contains(&failed.name)
+                || failed.uses_storage && faults.storage.contains(node)
+        });
         let event = Event::Failed {
             resource: failed.name.clone(),
             role: track.name.clone(),
             node: node.to_owned(),
             reason: failure.to_owned(),
+            is_requested: false,
         };
-        match track.current_incident().or(node_incident).or(device_cut.map(|cut| cut.incident)) {
-            Some(number) => {
-                track.incident = Some(number);
-                self.incidents.add(number, self.now, event);
-            }
-            None => track.incident = Some(self.incidents.add_cause(self.now, event)),
-        }
+        let fault = match self.incidents.of_command(self.now, &event) {
+            Some(_) => None,
+            None => storage_cut.map(|cut| cut.incident).max(failed.take_injected_fault(node)),
+        };
+        let fault = self.incidents.if_kept(fault);
+
+        let Some(number) = track.current_incident().or(node_incident).or(fault) else {
+            track.incident = Some(self.incidents.add_cause(self.now, event));
+            return;
+        };
+        track.incident = Some(number);
+        let other_incident = fault.filter(|fault| *fault != number);
+        let reason =
+            other_incident.map(|fault| format!("the fault from incident {fault} was in force"));
+        self.incidents.add_item(number, Item::new(self.now, event).because(reason));
     }
 
     /// Called when a resource is no longer wanted online. If that takes the whole role offline,
@@ -669,14 +887,10 @@ impl HistoryState {
         }
 
         let node = track.node().cloned().unwrap_or_default();
-        let event = Event::OfflineAsked { role: role.name.clone(), node };
-        let incident = self.incidents.add_cause(self.now, event);
-        track.offline = Some(OfflineRequest {
-            incident,
-            stopped_at: None,
-            offline_at: None,
-            is_restart: false,
-        });
+        let is_indirect = track.command.is_some();
+        let event = Event::OfflineAsked { role: role.name.clone(), node, is_indirect };
+        let incident = self.incidents.add_cause_to(track.command, self.now, event);
+        track.offline = Some(OfflineRequest { incident, stopped_at: None });
         self.counts.last_offline = None;
     }
 
@@ -688,14 +902,26 @@ impl HistoryState {
         }
 
         let from = from.to_owned();
-        let event = match kind {
-            MoveKind::Manual => Event::MoveAsked { role: role.name.clone(), from },
-            MoveKind::Failback => Event::FailingBack { role: role.name.clone(), from },
+        let role_name = role.name.clone();
+        track.incident = Some(match kind {
+            MoveKind::Manual => {
+                let event = Event::MoveAsked { role: role_name, from };
+                self.incidents.add_cause_to(track.command, self.now, event)
+            }
+            MoveKind::Failback => {
+                // The repair may be a step of an incident that has nothing to do with this role.
+                let target = role.moving_to.as_ref().or(role.owner.as_ref());
+                let repair = target.and_then(|name| {
+                    let number = self.nodes.get(name)?.repair?;
+                    self.incidents.concerns(number, name).then_some(number)
+                });
+                let event = Event::FailingBack { role: role_name, from };
+                self.incidents.add_cause_to(repair, self.now, event)
+            }
             // These moves are not causes themselves: they follow from a resource failure, or from
             // what happened to the node.
             MoveKind::Failure | MoveKind::Drain | MoveKind::NodeDown => return,
-        };
-        track.incident = Some(self.incidents.add_cause(self.now, event));
+        });
     }
 
     /// Adds an `Assigned` step, with the reasons for the move, if the role is part of an incident.
@@ -709,19 +935,9 @@ impl HistoryState {
         );
 
         let Some(number) = track.current_incident() else { return };
-        track.is_reassigned = true;
-        let is_paused = role
-            .owner
-            .as_ref()
-            .and_then(|owner| self.nodes.get(owner))
-            .is_some_and(NodeTrack::is_paused);
-        let has_no_host =
+        track.is_start_reported = true;
+        let lacks_host =
             role.stop_reason == Some(StopReason::NoHost) && track.open_outage().is_some();
-        let obstacle = if is_paused {
-            Some(Obstacle::OwnerPaused)
-        } else {
-            has_no_host.then_some(Obstacle::NoHost)
-        };
 
         // A role that was already unavailable may be moved because of a later fault or drain.
         let node_incident = self
@@ -729,7 +945,12 @@ impl HistoryState {
             .get(from)
             .filter(|node| node.is_unhealthy() || node.is_paused())
             .and_then(|node| node.incident);
-        let later = node_incident.filter(|later| *later > number && track.open_outage().is_some());
+        // So may a command, or the return of a node that can host it.
+        let new_owner = role.owner.as_ref().and_then(|owner| self.nodes.get(owner));
+        let repair =
+            new_owner.and_then(|node| node.repair).filter(|_| track.has_no_host() && !lacks_host);
+        let latest = node_incident.max(track.command).max(repair);
+        let later = latest.filter(|later| *later > number && track.open_outage().is_some());
         track.later_incident = later.or(track.later_incident);
 
         // Do not mention the fence while the role is still stopping on the old owner: a Terminate
@@ -751,7 +972,7 @@ impl HistoryState {
             node: role.owner.clone().unwrap_or_default(),
             is_preferred: role.is_owner_preferred,
             fenced,
-            obstacle,
+            lacks_host,
         });
         let item = Item { why, ..Item::new(self.now, event).because(fence_wait) };
         self.incidents.add_item(later.unwrap_or(number), item);
@@ -860,6 +1081,9 @@ impl HistoryState {
         }
 
         self.follow_offline_request(id, &mut track, &placement);
+        if stop_reason.is_none() && track.moving.is_none() {
+            track.command = None;
+        }
         track.stop_reason = stop_reason;
         let is_settled = matches!(placement.status, RoleStatus::Online | RoleStatus::Partial)
             && track.moving.is_none()
@@ -867,6 +1091,7 @@ impl HistoryState {
         if is_settled || placement.status == RoleStatus::Offline {
             track.incident = None;
             track.failure_decision = None;
+            track.waited_for.clear();
         }
 
         if placement.status != RoleStatus::Deleted {
@@ -887,15 +1112,6 @@ impl HistoryState {
         }
 
         let is_wanted = self.agreed_role(id).is_some_and(|role| track.is_wanted(role));
-        if let Some(request) = &mut track.offline {
-            if is_wanted {
-                request.is_restart |=
-                    request.offline_at.is_none_or(|at| self.now < at + RESTART_GAP_MS);
-            } else if placement.status == RoleStatus::Offline {
-                request.offline_at.get_or_insert(self.now);
-            }
-        }
-
         if !placement.status.is_serving() {
             if let Some(request) = &mut track.offline {
                 request.stopped_at.get_or_insert(self.now);
@@ -906,15 +1122,13 @@ impl HistoryState {
         if !is_wanted {
             return;
         }
-        let Some(OfflineRequest { incident, stopped_at: Some(at), is_restart, .. }) =
-            track.offline.take()
-        else {
+        let Some(OfflineRequest { incident, stopped_at: Some(at) }) = track.offline.take() else {
             return;
         };
 
         let node = placement.node.clone().unwrap_or_default();
         let offline_ms = self.now - at;
-        let event = Event::BroughtOnline { role: track.name.clone(), node, offline_ms, is_restart };
+        let event = Event::BroughtOnline { role: track.name.clone(), node, offline_ms };
         self.incidents.add(incident, self.now, event);
         self.counts.last_offline = Some((track.name.clone(), offline_ms));
     }
@@ -944,11 +1158,9 @@ impl HistoryState {
 
         let from_node = before.node.clone().unwrap_or_default();
         let is_drained = track.moving == Some(MoveKind::Drain);
-        let node_incident = self
-            .nodes
-            .get(&from_node)
-            .filter(|node| node.is_unhealthy() || is_drained)
-            .and_then(|node| node.incident);
+        let node_incident = self.nodes.get(&from_node).and_then(|node| {
+            node.fault_incident().or(node.incident.filter(|_| is_drained)).or(node.stop_request)
+        });
         if after.status == RoleStatus::Stopping {
             track.incident = track.incident.or(node_incident);
         }
@@ -974,6 +1186,10 @@ impl HistoryState {
                 incident,
             });
             track.is_outage_certain = false;
+            // The policy's reasons belong to the failure that they were given for.
+            if track.resources.values().all(|resource| !resource.is_failure_reported) {
+                track.failure_decision = None;
+            }
         }
 
         let role = track.name.clone();
@@ -989,6 +1205,7 @@ impl HistoryState {
         };
 
         let number = track.later_incident.unwrap_or(outage.incident);
+        let began_at = outage.from;
         if is_in_outage {
             if after.status == RoleStatus::Unknown {
                 outage.is_exact = false;
@@ -1000,9 +1217,11 @@ impl HistoryState {
                 let item = track.explain_decision(self.now, Event::LeftFailed { role, node });
                 self.incidents.add_item(number, item);
             } else if after.status == RoleStatus::Starting
-                && !std::mem::take(&mut track.is_reassigned)
+                && !std::mem::take(&mut track.is_start_reported)
             {
-                let item = track.explain_decision(self.now, Event::StartedAgain { role, node });
+                let resources = track.restarted_resources(began_at);
+                let event = Event::StartedAgain { role, node, resources };
+                let item = track.explain_decision(self.now, event);
                 self.incidents.add_item(number, item);
             }
             return;
@@ -1012,7 +1231,8 @@ impl HistoryState {
         outage.to_node = if after.status.is_serving() { after.node.clone() } else { None };
         track.incident = None;
         track.later_incident = None;
-        track.is_reassigned = false;
+        track.failure_decision = None;
+        track.is_start_reported = false;
 
         let may_have_served =
             !track.is_outage_certain && outage.to_node.as_ref() == Some(&outage.from_node);
@@ -1030,8 +1250,15 @@ impl HistoryState {
         } else {
             Event::TakenOffline { role, node }
         };
-        let slowest = track.describe_slowest_resource(outage.from, self.now);
-        self.incidents.add_item(outage.incident, Item::new(self.now, event).because(slowest));
+        let mut reasons = Vec::new();
+        if number != outage.incident {
+            reasons.push(format!("{} was moved in incident {number}", track.name));
+        }
+        if !track.waited_for.is_empty() {
+            reasons.push(format!("{} had waited: {}", track.name, track.waited_for.join("; ")));
+        }
+        reasons.extend(track.describe_slowest_resource(outage.from, self.now));
+        self.incidents.add_item(outage.incident, Item::new(self.now, event).because(reasons));
 
         self.counts.last_outage = Some((track.name.clone(), outage));
         self.counts.last_offline = None;
@@ -1055,13 +1282,9 @@ impl HistoryState {
                 matches!(&track.stop_reason, Some(StopReason::Preempted { by })
                     if *by == other.name)
             };
-            let preemptor_outage =
-                self.roles.values().find(is_preemptor).and_then(RoleTrack::open_outage);
-            let Some(number) = preemptor_outage.map(|outage| outage.incident) else {
-                return self.incidents.add_cause(self.now, event);
-            };
-            self.incidents.add(number, self.now, event);
-            return number;
+            let preemptor = self.roles.values().find(is_preemptor);
+            let cause = preemptor.and_then(RoleTrack::current_incident).or(track.command);
+            return self.incidents.add_cause_to(cause, self.now, event);
         }
 
         // A role that stops without a request or a failure has reached the end of its node's lease.

@@ -9,11 +9,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use wolfden_engine::wording::join_list;
 
 use super::WITNESS;
-use super::events::{Assignment, Event, Obstacle, TimedEvent};
-use super::incidents::{Draft, Item, SAME_INCIDENT_MS, Step};
+use super::commands::{Command, CommandKind};
+use super::events::{Assignment, Event, TimedEvent};
+use super::incidents::{Draft, Item, REACTION_MS, Step};
 use super::nodes::Votes;
 use super::output::{
-    Incident, IncidentCause, IncidentPhase, IncidentStep, NamedKind, Outage, QuorumStatus, Text,
+    Incident, IncidentCause, IncidentKind, IncidentPhase, IncidentStep, NamedKind, Outage,
+    QuorumStatus, Text,
 };
 use super::record::{Cuts, Delay, StopReason};
 use super::text::{
@@ -40,7 +42,9 @@ impl Draft {
 
         let leading = self.leading_steps(first, &steps[1..]);
         let moves = self.moves();
-        let is_move = matches!(first.first(), Event::MoveAsked { .. }) && !moves.is_empty();
+        let is_move = first.first().incident_kind() == IncidentKind::Moved
+            && first.first().is_deliberate()
+            && !moves.is_empty();
         let title =
             if is_move { describe_moves(&moves, system) } else { self.title(&leading, system) };
 
@@ -51,8 +55,9 @@ impl Draft {
             .chain(self.unavailable.values().map(|from| now - from));
         let causes = self.steps.iter().filter(|step| step.first().phase() == IncidentPhase::Cause);
         let taken_offline = self.subjects(|event| matches!(event, Event::OfflineAsked { .. }));
-        let affected: BTreeSet<&String> =
+        let mut affected: BTreeSet<&String> =
             self.unavailable.keys().chain(self.ended.keys()).chain(taken_offline).collect();
+        affected.extend(self.events().filter_map(|event| event.command()?.role.as_ref()));
 
         Some(Incident {
             number: self.number,
@@ -103,6 +108,22 @@ impl Draft {
     /// The steps that the title reports: the actions up to the first consequence, merged into one
     /// step for each kind.
     fn leading_steps(&self, first: &Step, later: &[Step]) -> Vec<Step> {
+        if first.first().command().is_some_and(Command::is_preparation) {
+            return vec![self.decisive_preparations(first.at)];
+        }
+
+        // The stop of a running node, and what goes offline with a resource, are parts of the command.
+        let eviction = self.steps.iter().find(|step| matches!(step.first(), Event::Evicted { .. }));
+        match (first.first().command(), eviction) {
+            (Some(command), Some(eviction)) if eviction.first().reports(command) => {
+                return vec![eviction.clone()];
+            }
+            (Some(command), _) if !matches!(command.kind, CommandKind::Link { .. }) => {
+                return vec![first.clone()];
+            }
+            _ => {}
+        }
+
         let phase = first.first().phase();
         let mut leading = vec![first.clone()];
         for step in later {
@@ -128,60 +149,48 @@ impl Draft {
                 }
             }
         }
-
-        if let [stop] = leading.as_mut_slice()
-            && let Some(eviction) = self.eviction_after(stop)
-        {
-            stop.items.clone_from(&eviction.items);
-        }
-        let has_resume = leading.iter().any(|step| matches!(step.first(), Event::Resumed { .. }));
-        if phase == IncidentPhase::Repair && !has_resume {
-            leading.extend(self.resume_with_failback().cloned());
-        }
         leading
     }
 
-    /// The eviction that begins with this step, which is the case if the step stops a running node.
-    fn eviction_after(&self, stop: &Step) -> Option<&Step> {
-        if !matches!(stop.first(), Event::Stopped { .. }) {
-            return None;
-        }
-        let is_prompt_eviction = |pair: &&[Step]| {
-            matches!(pair[1].first(), Event::Evicted { .. })
-                && pair[1].at <= pair[0].at + SAME_INCIDENT_MS
-                && pair[1].names().eq(stop.names())
-        };
-        self.steps.windows(2).find(is_prompt_eviction).map(|pair| &pair[1])
-    }
+    /// Of the changes with which the incident begins, the one that has had consequences: the fault
+    /// that was injected into a failed resource, the last change of an affected role, or else the last
+    /// of all. Without consequences, all changes.
+    fn decisive_preparations(&self, at: u64) -> Step {
+        let items = || self.steps.iter().flat_map(|step| &step.items);
+        let is_preparation =
+            |item: &&Item| item.event.command().is_some_and(Command::is_preparation);
+        let mut changes: Vec<Item> = items().take_while(is_preparation).cloned().collect();
 
-    /// The step in which a node was resumed, if that made roles fail back.
-    fn resume_with_failback(&self) -> Option<&Step> {
-        let failback =
-            self.steps.iter().position(|step| matches!(step.first(), Event::FailingBack { .. }))?;
-        self.steps[..failback].last().filter(|step| matches!(step.first(), Event::Resumed { .. }))
+        if let Some(consequence) = items().nth(changes.len()) {
+            let event = &consequence.event;
+            let is_affected =
+                |role: &String| event.name() == Some(role) || event.roles().contains(role);
+            let of_role = changes.iter().rfind(|item| item.event.roles().iter().any(is_affected));
+            let injected = changes.iter().rfind(|item| {
+                let kind = item.event.command().map(|command| &command.kind);
+                matches!(kind, Some(CommandKind::InjectFault { .. }))
+                    && item.event.subject() == event.subject()
+            });
+            let decisive =
+                injected.or(of_role).or(changes.last()).and_then(|item| item.event.command());
+            let text = decisive.map(|command| command.text.clone());
+            changes
+                .retain(|item| item.event.command().map(|command| &command.text) == text.as_ref());
+        }
+        Step { at, items: changes }
     }
 
     /// Describes the `leading` steps, of which there is at least one.
     fn title(&self, leading: &[Step], system: &SystemNames) -> Text {
-        let first = &leading[0];
-        let restarted =
-            self.subjects(|event| matches!(event, Event::BroughtOnline { is_restart: true, .. }));
-        if matches!(first.first(), Event::OfflineAsked { .. })
-            && first.names().all(|role| restarted.contains(role))
+        if let [changes] = leading
+            && let Some(first) = changes.first().command().filter(|first| first.is_preparation())
+            && changes.events().filter_map(Event::command).any(|other| other.text != first.text)
         {
-            let was = first.word("was", "were");
-            return text!("{} {} restarted manually", first.subject(system), was);
-        }
-
-        if let [start, resume] = leading
-            && let (Event::Started { .. }, Event::Resumed { .. }) = (start.first(), resume.first())
-            && start.subject(system) == resume.subject(system)
-        {
-            return text!("{} and resumed", start.title(system));
+            return text!("the configuration was changed");
         }
 
         let is_separate = |step: &&Step| !leading.iter().any(|other| step.is_part_of(other));
-        list(leading.iter().filter(is_separate).map(|step| step.title(system)).collect())
+        list(leading.iter().filter(is_separate).map(|step| step.clause(system)).collect())
     }
 
     fn describe_steps(
@@ -224,7 +233,7 @@ impl Draft {
         let is_move = |assignment: &&Assignment| {
             let outage = self.ended.get(&assignment.role);
             let is_back_home = outage.is_some_and(|outage| outage.from_node == assignment.node);
-            !is_back_home && assignment.obstacle != Some(Obstacle::NoHost)
+            !is_back_home && !assignment.lacks_host
         };
         last.into_values().filter(is_move).collect()
     }
@@ -233,8 +242,11 @@ impl Draft {
     fn summary(&self, leading: &[Step], moves: &[&Assignment], system: &SystemNames) -> String {
         let moved: BTreeSet<&String> = self.moves().into_iter().map(|last| &last.role).collect();
         // A role that was only frozen or unreachable returns without being started.
-        let started =
+        let mut started =
             self.subjects(|event| matches!(event, Event::StartedAgain { .. } | Event::Assigned(_)));
+        let starts = self.events().filter_map(Event::command);
+        let starts = starts.filter(|command| command.kind == CommandKind::Online);
+        started.extend(starts.filter_map(|command| command.role.as_ref()));
         let is_restarted = |(name, outage): &(&String, &Outage)| {
             outage.to_node.as_ref() == Some(&outage.from_node)
                 && started.contains(name)
@@ -256,19 +268,36 @@ impl Draft {
             self.ended.iter().filter(is_restarted).map(|(name, _)| name).partition(is_partial);
 
         let was_elsewhere = |name: &&String| {
-            self.assignments().any(|Assignment { role, node, obstacle, .. }| {
-                role == *name
-                    && *node != self.ended[role].from_node
-                    && *obstacle != Some(Obstacle::NoHost)
+            self.assignments().any(|Assignment { role, node, lacks_host, .. }| {
+                role == *name && *node != self.ended[role].from_node && !lacks_host
             })
         };
         let (returned, restarted): (Vec<&String>, Vec<&String>) =
             restarted.into_iter().partition(was_elsewhere);
 
-        let mut waiting = roles_facing(Obstacle::OwnerPaused, moves.iter().copied());
-        waiting.retain(|role| self.unavailable.contains_key(*role));
-        let mut hostless = roles_facing(Obstacle::NoHost, self.assignments());
-        hostless.retain(|role| self.unavailable.contains_key(*role));
+        // Where a part of a role has stayed online, only its other resources were restarted.
+        let whole = self.subjects(|event| match event {
+            Event::StartedAgain { resources, .. } => resources.is_empty(),
+            others => others.assignment().is_some(),
+        });
+        let (restarted, partly_restarted): (BTreeSet<&String>, BTreeSet<&String>) =
+            restarted.into_iter().partition(|role| whole.contains(role));
+        let mut restarted_resources = BTreeSet::new();
+        for event in self.events() {
+            if let Event::StartedAgain { role, resources, .. } = event
+                && partly_restarted.contains(&role)
+            {
+                restarted_resources.extend(resources);
+            }
+        }
+
+        let mut waiting = self.subjects(|event| matches!(event, Event::Waiting { .. }));
+        waiting.retain(|role| !failed.contains(role));
+        let last: BTreeMap<&String, &Assignment> =
+            self.assignments().map(|assignment| (&assignment.role, assignment)).collect();
+        let lacks_host = |role: &&String| last.get(role).is_some_and(|last| last.lacks_host);
+        let (hostless, waiting): (BTreeSet<&String>, BTreeSet<&String>) =
+            waiting.into_iter().partition(lacks_host);
 
         let is_detected =
             self.steps.iter().any(|step| step.first().phase() == IncidentPhase::Detection);
@@ -292,7 +321,10 @@ impl Draft {
             failed_drain.map(|step| step.clause(system)),
             quarantine.map(|step| step.clause(system)),
             eviction.map(|step| step.clause(system)),
-            self.is_quorum_lost.then(|| text!("quorum was lost")),
+            self.is_quorum_lost.then(|| {
+                let is_regained = self.events().any(|event| *event == Event::QuorumBack);
+                text!("quorum was lost{}", if is_regained { " and regained" } else { "" })
+            }),
             forcing.map(|_| text!("quorum was forced")),
             double_run.map(|step| text!("{} ran twice", step.subject(system))),
             (!moves.is_empty()).then(|| describe_moves(moves, system)),
@@ -303,10 +335,6 @@ impl Draft {
                     plural(failed.len(), "was", "were")
                 )
             }),
-            (!hostless.is_empty())
-                .then(|| text!("no node could host {}", roles(&hostless, system))),
-            (!waiting.is_empty())
-                .then(|| text!("{} cannot start on a paused node", roles(&waiting, system))),
             (!partly_down.is_empty())
                 .then(|| text!("only part of {} was down", roles(&partly_down, system))),
             (!returned.is_empty())
@@ -318,6 +346,10 @@ impl Draft {
                     plural(restarted.len(), "was", "were")
                 )
             }),
+            (!restarted_resources.is_empty()).then(|| describe_restart(&restarted_resources)),
+            (!hostless.is_empty())
+                .then(|| text!("no node could host {}", roles(&hostless, system))),
+            (!waiting.is_empty()).then(|| describe_wait(&waiting, system)),
         ];
 
         clauses
@@ -329,13 +361,13 @@ impl Draft {
     }
 }
 
-/// The roles that `obstacle` keeps from starting on their new owners.
-fn roles_facing<'a>(
-    obstacle: Obstacle,
-    assignments: impl Iterator<Item = &'a Assignment>,
-) -> BTreeSet<&'a String> {
-    let hindered = assignments.filter(|assignment| assignment.obstacle == Some(obstacle));
-    hindered.map(|assignment| &assignment.role).collect()
+fn describe_restart(resources: &BTreeSet<&String>) -> Text {
+    let names = names_or_count(NamedKind::Resource, "resources", resources);
+    text!("{} {} restarted", names, plural(resources.len(), "was", "were"))
+}
+
+fn describe_wait(waiting: &BTreeSet<&String>, system: &SystemNames) -> Text {
+    text!("{} {} still unavailable", roles(waiting, system), plural(waiting.len(), "is", "are"))
 }
 
 /// `Web moved to n1 and Hello to n2`.
@@ -412,6 +444,7 @@ pub(super) fn describe_missing_votes(votes: &Votes) -> Text {
 fn describe_reason(event: &Event) -> Option<String> {
     Some(match event {
         Event::Failed { reason, .. } | Event::ShutDown { error: reason, .. } => reason.clone(),
+        Event::Waiting { reason, .. } => reason.clone(),
         Event::StoppedByPolicy { reason, .. } => match reason {
             Some(StopReason::Preempted { by }) => {
                 format!("{by} has a higher priority and needs the memory")
@@ -428,6 +461,18 @@ fn describe_reason(event: &Event) -> Option<String> {
         },
         _others => return None,
     })
+}
+
+/// Whether a kill or a freeze has hit only the Cluster service, and not the node's resources.
+fn is_service_only(event: &Event) -> bool {
+    matches!(
+        event,
+        Event::Killed { is_service_only: true, .. } | Event::Frozen { is_service_only: true, .. }
+    )
+}
+
+fn is_drain(event: &Event) -> bool {
+    matches!(event, Event::Paused { is_drain: true, .. })
 }
 
 /// How long a role that was brought online had been offline.
@@ -465,7 +510,7 @@ impl Step {
 
     /// Whether the action `whole` implies this one.
     fn is_part_of(&self, whole: &Step) -> bool {
-        if self.at.abs_diff(whole.at) > SAME_INCIDENT_MS {
+        if self.at.abs_diff(whole.at) > REACTION_MS {
             return false;
         }
         match (self.first(), whole.first()) {
@@ -540,22 +585,40 @@ impl Step {
         plural(self.items.len(), one, many)
     }
 
-    /// The step's clause in an incident's title. If roles stopped because an administrator took
-    /// their providers offline, the title names that request.
-    fn title(&self, system: &SystemNames) -> Text {
-        let mut names = Vec::new();
-        for event in self.events() {
-            match event {
-                Event::StoppedByPolicy {
-                    reason: Some(StopReason::NoProvider { providers, .. }),
-                    ..
-                } if !providers.is_empty() => names.extend(providers),
-                _others => return self.clause(system),
+    /// One clause for each command. A command that several nodes have received is listed once.
+    fn commands(&self) -> Vec<Text> {
+        let mut commands: Vec<(&Text, BTreeSet<&String>)> = Vec::new();
+        let mut positions: BTreeMap<String, usize> = BTreeMap::new();
+        for command in self.events().filter_map(Event::command) {
+            let position = *positions.entry(command.text.to_string()).or_insert(commands.len());
+            if position == commands.len() {
+                commands.push((&command.text, BTreeSet::new()));
             }
+            commands[position].1.extend(&command.node);
         }
 
-        let providers = names_or_count(NamedKind::Resource, "resources", &names);
-        text!("{} {} taken offline", providers, plural(names.len(), "was", "were"))
+        let describe = |(text, places): (&Text, BTreeSet<&String>)| {
+            if places.is_empty() {
+                text.clone()
+            } else {
+                text!("{} on {}", text.clone(), nodes(places))
+            }
+        };
+        commands.into_iter().map(describe).collect()
+    }
+
+    /// The resources of roles that are restarted only in part.
+    fn restarted_resources(&self) -> BTreeSet<&String> {
+        let mut all = BTreeSet::new();
+        for event in self.events() {
+            match event {
+                Event::StartedAgain { resources, .. } if !resources.is_empty() => {
+                    all.extend(resources)
+                }
+                _whole_role => return BTreeSet::new(),
+            }
+        }
+        all
     }
 
     /// The gist, without a full stop.
@@ -563,6 +626,17 @@ impl Step {
         let subject = self.subject(system);
         let was = self.word("was", "were");
         match self.first() {
+            Event::Command(_) => {
+                let mut commands = self.commands();
+                if commands.len() > MAX_NAMES {
+                    let left_out = commands.split_off(MAX_NAMES - 1).len();
+                    commands.push(format!("{left_out} more changes were made").into());
+                }
+                list(commands)
+            }
+            Event::Killed { .. } if self.events().all(is_service_only) => {
+                text!("the Cluster service on {} was killed", subject)
+            }
             Event::Killed { .. } => text!("{} {} killed", subject, was),
             Event::Crashed { .. } => text!("the Cluster service on {} crashed", subject),
             Event::Restarted { .. } => text!("the Cluster service on {} restarted", subject),
@@ -574,11 +648,14 @@ impl Step {
             Event::LostContact { .. } => text!("{} lost contact", subject),
             Event::Cut(_) => self.cuts().describe(CutStatus::Made),
             Event::Failed { .. } => text!("{} failed", subject),
+            Event::Paused { .. } if self.events().all(is_drain) => {
+                text!("{} {} paused to drain {} roles", subject, was, self.word("its", "their"))
+            }
             Event::Paused { .. } => text!("{} {} paused", subject, was),
             Event::MoveAsked { .. } => text!("{} began to move", subject),
             Event::FailingBack { .. } => text!("{} began to fail back", subject),
             Event::OfflineAsked { .. } => text!("{} {} taken offline", subject, was),
-            Event::BroughtOnline { .. } => text!("{} {} brought online", subject, was),
+            Event::BroughtOnline { .. } => text!("{} came online", subject),
             Event::DrainFailed { .. } => text!("{} could not be drained", subject),
             Event::Evicted { .. } => text!("{} {} evicted", subject, was),
             Event::Quarantined { .. } => text!("{} {} quarantined", subject, was),
@@ -595,8 +672,23 @@ impl Step {
             Event::QuorumLost(_) => text!("quorum was lost"),
             Event::WitnessWon { .. } => text!("{} won the witness", subject),
             Event::ChallengeLost { .. } => text!("{} challenged for the witness", subject),
+            Event::Assigned(_) if self.assignments().all(|each| each.lacks_host) => {
+                let they = self.word("it", "they");
+                text!(
+                    "no node could host {}, so {} {} parked offline on {}",
+                    subject,
+                    they,
+                    was,
+                    nodes(self.nodes())
+                )
+            }
             Event::Assigned(_) => describe_moves(&self.assignments().collect::<Vec<_>>(), system),
-            Event::StartedAgain { .. } => text!("{} {} restarted", subject, was),
+            Event::StartedAgain { .. } if self.restarted_resources().is_empty() => {
+                text!("{} {} restarted", subject, was)
+            }
+            Event::StartedAgain { .. } => describe_restart(&self.restarted_resources()),
+            Event::Waiting { .. } => describe_wait(&self.names().collect(), system),
+            Event::AwaitingQuorum(_) => text!("the cluster is waiting for quorum"),
             Event::LeftFailed { .. } => text!("{} {} left failed", subject, was),
             Event::RanTwice { .. } => text!("{} began running twice", subject),
             Event::Started { .. } => text!("{} {} started", subject, was),
@@ -610,7 +702,7 @@ impl Step {
             }
             Event::Resumed { .. } => text!("{} {} resumed", subject, was),
             Event::Restored(_) => self.cuts().describe(CutStatus::Restored),
-            Event::Joined { .. } => text!("{} rejoined the cluster", subject),
+            Event::Joined { .. } => text!("{} joined the cluster", subject),
             Event::QuorumBack => text!("quorum was regained"),
             Event::Back { .. } => text!("{} {} online again", subject, was),
             Event::TakenOffline { .. } => {
@@ -626,6 +718,21 @@ impl Step {
             Some(_) | None => words.to_owned(),
         };
         match self.first() {
+            Event::Command(command) => match command.kind {
+                CommandKind::Configure => about("changed"),
+                CommandKind::Online => about("started"),
+                CommandKind::Offline => about("offline"),
+                CommandKind::Move => "move".to_owned(),
+                CommandKind::Fail => about("failed"),
+                CommandKind::Restart => about("restarts"),
+                CommandKind::Pause { .. } => about("paused"),
+                CommandKind::Resume => about("resumed"),
+                CommandKind::Stop => about("stops"),
+                CommandKind::InjectFault { .. } => "fault injected".to_owned(),
+                CommandKind::ClearFaults => "faults cleared".to_owned(),
+                CommandKind::Link { .. } => "link changed".to_owned(),
+            },
+            Event::Waiting { .. } | Event::AwaitingQuorum(_) => "waiting".to_owned(),
             Event::Killed { .. } => about("killed"),
             Event::Crashed { .. } => about("crashed"),
             Event::Restarted { .. } | Event::StartedAgain { .. } => about("restarts"),
@@ -679,6 +786,13 @@ impl Step {
 
         let mut reasons: Vec<String> =
             self.items.iter().flat_map(|item| item.reasons.clone()).collect();
+        if self.items.len() > 1 {
+            for event in self.events() {
+                if let Event::Waiting { role, reason } = event {
+                    reasons.push(format!("{role}: {reason}"));
+                }
+            }
+        }
         reasons.dedup();
         reasons.truncate(MAX_REASONS);
         reasons.extend(self.explain_votes());
@@ -697,6 +811,7 @@ impl Step {
         IncidentStep {
             at,
             phase: self.first().phase(),
+            is_deliberate: self.events().any(Event::is_deliberate),
             label: self.label(),
             text,
             reasons,
@@ -778,8 +893,20 @@ impl Step {
     /// Splits the step into one step per place, because two lists in a sentence would be read as
     /// pairs.
     fn by_place(&self) -> Vec<Step> {
+        if let Event::Assigned(_) = self.first() {
+            let lacks_host =
+                |item: &Item| item.event.assignment().is_some_and(|each| each.lacks_host);
+            let (stranded, moved): (Vec<Item>, Vec<Item>) =
+                self.items.iter().cloned().partition(lacks_host);
+            let parts = [moved, stranded].into_iter().filter(|items| !items.is_empty());
+            return parts.map(|items| Step { at: self.at, items }).collect();
+        }
+
         let is_whole = self.subject_kind() == NamedKind::Node
-            || matches!(self.first(), Event::Assigned(_) | Event::Back { .. });
+            || matches!(
+                self.first(),
+                Event::Command(_) | Event::Back { .. } | Event::Waiting { .. }
+            );
         if is_whole || self.items.len() > MAX_NAMES {
             return vec![self.clone()];
         }
@@ -792,6 +919,7 @@ impl Step {
                 event.roles(),
                 describe_reason(event),
                 describe_offline_time(event),
+                matches!(event, Event::StartedAgain { resources, .. } if resources.is_empty()),
             );
             places.entry(key).or_default().push(item.clone());
         }
@@ -814,9 +942,6 @@ impl Step {
         } else {
             text!("{} hosted {}.", they, roles(self.roles(), system))
         };
-
-        let is_service_only =
-            |event: &Event| matches!(event, Event::Frozen { is_service_only: true, .. });
 
         match self.first() {
             Event::Frozen { .. }
@@ -895,10 +1020,23 @@ impl Step {
             Event::ChallengeLost { holder, .. } => {
                 vec![text!("*{}* and lost to {}.", clause, node(holder))]
             }
-            Event::Assigned(_) => {
-                let mut sentences = vec![self.describe_assignment(clause)];
-                sentences.extend(self.describe_obstacles(system));
+            Event::Assigned(_) => vec![self.describe_assignment(clause)],
+            Event::Waiting { .. } if self.items.len() == 1 => {
+                vec![text!("*{}*{}.", clause, reason)]
+            }
+            Event::AwaitingQuorum(votes) => {
+                let mut sentences = vec![text!("*{}.*", clause)];
+                let is_missing =
+                    |voter: &&String| *voter != WITNESS && !votes.present.contains(voter);
+                let missing: Vec<&String> = votes.voters.iter().filter(is_missing).collect();
+                if !missing.is_empty() {
+                    let verb = plural(missing.len(), "is", "are");
+                    sentences.push(text!("{} {} missing.", nodes(missing), verb));
+                }
                 sentences
+            }
+            Event::OfflineAsked { is_indirect: true, .. } => {
+                vec![text!("As a result, *{} went offline* on {}.", self.subject(system), places())]
             }
             Event::OfflineAsked { .. } | Event::StartedAgain { .. } | Event::LeftFailed { .. } => {
                 vec![text!("*{}* on {}.", clause, places())]
@@ -930,7 +1068,9 @@ impl Step {
                 sentences.extend(limitations);
                 sentences
             }
-            Event::Isolated { .. }
+            Event::Command(_)
+            | Event::Waiting { .. }
+            | Event::Isolated { .. }
             | Event::Evicted { .. }
             | Event::Quarantined { .. }
             | Event::LeftQuarantine { .. }
@@ -956,25 +1096,6 @@ impl Step {
             Some(fenced) => text!("With {} fenced, *{}*{}.", nodes(fenced), clause, preference),
             None => text!("*{}*{}.", clause, preference),
         }
-    }
-
-    /// Why roles do not start on the nodes that they were given to.
-    fn describe_obstacles(&self, system: &SystemNames) -> Vec<Text> {
-        let paused: BTreeSet<&String> = self
-            .assignments()
-            .filter(|assignment| assignment.obstacle == Some(Obstacle::OwnerPaused))
-            .map(|assignment| &assignment.node)
-            .collect();
-        let hostless = roles_facing(Obstacle::NoHost, self.assignments());
-
-        let mut sentences = Vec::new();
-        if !paused.is_empty() {
-            sentences.push(text!("Roles cannot start on {} during the pause.", nodes(&paused)));
-        }
-        if !hostless.is_empty() {
-            sentences.push(text!("No node can host {}.", roles(&hostless, system)));
-        }
-        sentences
     }
 
     /// Which roles are back, and how long they were unavailable.

@@ -120,6 +120,7 @@ fn web() -> Fact {
     let app = RoleResource {
         id: APP,
         name: "App".to_owned(),
+        uses_storage: false,
         is_top_level: true,
         is_wanted: true,
         activity: Some(Activity::Online),
@@ -137,6 +138,8 @@ fn web() -> Fact {
         failure_decision: None,
         may_run_isolated: false,
         stop_reason: None,
+        waiting: Vec::new(),
+        moving_to: None,
         resources: vec![app],
     };
     replicated(1, Replicated::Role(role))
@@ -289,7 +292,7 @@ fn thawed_node_that_is_slow_to_catch_up_makes_one_incident() {
     let history = lab.history();
     assert_eq!(titles(&unanswered), ["n1 was frozen"]);
     let told = steps(&history);
-    assert_eq!(told[2..], ["n1 was thawed.", "n1 rejoined the cluster."], "{told:#?}");
+    assert_eq!(told[2..], ["n1 was thawed.", "n1 joined the cluster."], "{told:#?}");
 }
 
 #[test]
@@ -307,8 +310,8 @@ fn thawed_node_has_no_lease_from_before_its_freeze() {
     lab.answer("n1", 1, 10_000, facts);
     let history = lab.history();
     assert_eq!(
-        steps(&history).last().map(String::as_str),
-        Some("n1 was thawed."),
+        steps(&history)[2..],
+        ["n1 was thawed.", "The cluster is waiting for quorum. n2 and n3 are missing."],
         "{:#?}",
         steps(&history)
     );
@@ -363,7 +366,7 @@ fn node_that_joins_under_the_name_of_a_deleted_one_has_not_died() {
     let history = lab.history();
     assert_eq!(
         steps(&history)[2..],
-        ["n1 was evicted.", "n1 rejoined the cluster."],
+        ["n1 was evicted.", "n1 joined the cluster."],
         "{:#?}",
         steps(&history)
     );
