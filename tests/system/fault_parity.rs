@@ -7,6 +7,7 @@
 //! The cases below cover every kind of fault once. [`sequences`] combines commands and faults at
 //! random.
 
+mod displays;
 mod forecasts;
 pub(crate) mod generator;
 mod sequences;

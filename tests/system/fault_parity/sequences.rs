@@ -1,11 +1,12 @@
 //! The differential test: generated sequences of commands and faults, each with `--wait`.
 //!
 //! Most disagreements need two or three commands in a row. A sequence runs in a lab, through the
-//! command line, and is checked in three ways:
+//! command line, and is checked in four ways:
 //!
 //! 1. Nothing changes after a command has returned.
 //! 2. The same lines, as a scenario, fail in the same places and pass through the same states.
 //! 3. `what-if`, asked before each command, predicts its result.
+//! 4. After each command, all displays agree with each other and with the real processes.
 //!
 //! If a file can express a command, the lab gets it as `cluster apply` half of the time, and the
 //! scenario keeps the command.
@@ -18,16 +19,17 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use wolfden_analysis::forecast::{ClusterCopy, Forecast, Question, forecast};
-use wolfden_api::Millis;
+use wolfden_api::{Millis, Time};
 use wolfden_sim::World;
 use wolfden_test_wait::wait_for;
 use wolfden_tests::artifacts;
 use wolfden_tests::lab::{Lab, run_cli};
 use wolfden_tests::test_dir::TestDir;
 use wolfden_view::history::History;
+use wolfden_view::rfc3339;
 
-use super::forecasts;
 use super::generator::{CLUSTER_FILE, Design, Generator, Timing, equivalent_file};
+use super::{displays, forecasts};
 
 const COMMANDS: usize = 12;
 /// The limit of each `--wait` in a lab. Only a role that waits for an offline role reaches it.
@@ -123,6 +125,7 @@ fn compare_sequence(seed: u64) -> Result<(), String> {
         }
         let forecast = ask_what_if(&test_dir, &lab, &line);
         let began = fetch_history(&lab).to;
+        println!("seed {seed}, {}: {line}", rfc3339(Time(began)));
         let output = run_cli(&test_dir, &[&["--cluster", lab.url()], &words[..]].concat());
         let facts = observe(&lab, design);
 
@@ -146,9 +149,14 @@ fn compare_sequence(seed: u64) -> Result<(), String> {
             break;
         }
 
+        let is_at_rest = is_at_rest(&lab) != Some(false);
+        let history = fetch_history(&lab);
+        if is_at_rest {
+            let found = displays::disagreements(&test_dir, &lab, &history);
+            problems.extend(found.iter().map(|problem| format!("line {number}: {problem}")));
+        }
         if let Some(forecast) = forecast {
-            let is_at_rest = is_at_rest(&lab) != Some(false);
-            let mistakes = forecasts::mistakes(&forecast, &fetch_history(&lab), began, is_at_rest);
+            let mistakes = forecasts::mistakes(&forecast, &history, began, is_at_rest);
             println!("seed {seed}, line {number}: at rest: {is_at_rest}, mistakes: {mistakes:?}");
             if !mistakes.is_empty() {
                 problems
@@ -156,6 +164,8 @@ fn compare_sequence(seed: u64) -> Result<(), String> {
             }
         }
     }
+    let words = ["--cluster", lab.url(), "events", "--why", "--limit", "100"];
+    println!("seed {seed}:\n{}", String::from_utf8_lossy(&run_cli(&test_dir, &words).stdout));
     lab.shutdown();
 
     for (number, text) in super::run(&test_dir, &scenario.join("\n"), &[]).failures {
