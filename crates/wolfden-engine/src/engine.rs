@@ -429,7 +429,11 @@ impl Engine {
         // A new lease does not postpone the deadline until the resources of the old one have
         // stopped.
         let right_ends_at = self.membership.local().lapsed_at().unwrap_or(runs_until);
-        right_ends_at + self.isolation_period(monitor) + self.terminate_timeout()
+        let isolation_ends_at = right_ends_at + self.isolation_period(monitor);
+        // A node whose store must not be used may run nothing, not even in isolation.
+        let rejoining_since = self.membership.lineage().rejoining_since();
+        rejoining_since.map_or(isolation_ends_at, |since| since.min(isolation_ends_at))
+            + self.terminate_timeout()
     }
 
     /// The monitors that may still run a resource although this node has lost its lease and its

@@ -9,8 +9,8 @@
 //! A node started with prevent quorum can join a cluster but not form one: it neither votes nor
 //! leads until it is a member.
 
-use wolfden_api::NodeId;
 use wolfden_api::codes::events::{CS_EVENT_INCONSISTENCY_HALT, TWO_PARTITIONS_HAVE_QUORUM};
+use wolfden_api::{NodeId, Time};
 
 use crate::Lineage;
 use crate::config::EngineConfig;
@@ -40,6 +40,8 @@ struct Rejoining {
     lineage: Lineage,
     /// The lineage of the last `Effect::Rejoin`, if one has been emitted.
     announced: Option<Lineage>,
+    /// When this node learned that it has to rejoin.
+    since: Time,
 }
 
 impl LineageStatus {
@@ -53,6 +55,10 @@ impl LineageStatus {
 
     pub(crate) fn is_rejoining(&self) -> bool {
         self.rejoining.is_some()
+    }
+
+    pub(crate) fn rejoining_since(&self) -> Option<Time> {
+        self.rejoining.map(|rejoining| rejoining.since)
     }
 
     pub(crate) fn is_quorum_prevented(&self) -> bool {
@@ -75,7 +81,9 @@ impl LineageStatus {
         if lineage <= self.newest(cx) {
             return;
         }
-        self.rejoining.get_or_insert(Rejoining { lineage, announced: None }).lineage = lineage;
+        self.rejoining
+            .get_or_insert(Rejoining { lineage, announced: None, since: cx.now() })
+            .lineage = lineage;
 
         let reporter = reporter.map_or("another node".to_owned(), |name| format!("'{name}'"));
         let own_lineage = cx.config().lineage;
@@ -96,7 +104,8 @@ impl LineageStatus {
             return false;
         }
 
-        self.rejoining = Some(Rejoining { lineage: cx.config().lineage, announced: None });
+        self.rejoining =
+            Some(Rejoining { lineage: cx.config().lineage, announced: None, since: cx.now() });
         let name = cx.state().node_name(via);
         let error = format!("'{name}' has seen it at a later log position");
         out.notice(cx.event_notice::<CS_EVENT_INCONSISTENCY_HALT>(&[&error]));
@@ -115,7 +124,7 @@ impl LineageStatus {
 
     /// Emits `Effect::Rejoin`. Nothing may be running any more.
     pub(super) fn rejoin(&mut self, out: &mut Outbox) {
-        if let Some(Rejoining { lineage, announced }) = &mut self.rejoining {
+        if let Some(Rejoining { lineage, announced, .. }) = &mut self.rejoining {
             *announced = Some(*lineage);
             out.push(Effect::Rejoin { lineage: *lineage });
         }
