@@ -1061,6 +1061,7 @@ impl Engine {
             self.membership.on_vote_change(&self.cx, index);
         }
 
+        let witness_host = self.state().quorum.witness.as_ref().and_then(|witness| witness.host);
         let heartbeat_delay = self.state().heartbeat_delay();
         let grace_timeout = self.cx.grace_timeout();
         let prepared = self.prepared.take(index, term, &payload);
@@ -1095,6 +1096,13 @@ impl Engine {
         );
         if is_change_of_voters {
             self.membership.invalidate_earned_lease();
+        }
+        // A witness without a vote gets an empty store if its device has lost the old one.
+        if let Some(witness) = &self.cx.state().quorum.witness
+            && witness.host.is_some_and(|host| Some(host) != witness_host)
+            && let Some(leader) = self.consensus.replicas_mut().leading_mut()
+        {
+            leader.forget_progress_of_learner(witness.voter);
         }
         self.membership.on_entry_applied(&self.cx);
         if self.cx.grace_timeout() > grace_timeout {

@@ -410,11 +410,16 @@ impl Device {
         })
     }
 
+    /// If the device is emptied, its epochs start again at 1. The last heartbeat of the previous host
+    /// may arrive after that, and must not hide those of the new one.
     fn newest_heartbeat(&self, names: &[String]) -> Option<DeviceRecord> {
-        let epoch = |name: &String| {
-            name.strip_prefix("heartbeat-")?.strip_suffix(".json")?.parse::<u64>().ok()
+        let epochs = |prefix: &'static str| {
+            names.iter().filter_map(move |name| {
+                name.strip_prefix(prefix)?.strip_suffix(".json")?.parse::<u64>().ok()
+            })
         };
-        self.heartbeat(names.iter().filter_map(epoch).max()?)
+        let owned = epochs("owner-").max()?;
+        self.heartbeat(epochs("heartbeat-").filter(|epoch| *epoch <= owned).max()?)
     }
 
     /// Copies the newest complete store of `voter` to a staging folder, and opens the copy to

@@ -449,6 +449,20 @@ impl Replica {
         }
     }
 
+    /// Makes a leader find out again which entries a learner has. Does nothing for a voter, whose
+    /// entries count towards commits.
+    pub fn forget_progress_of_learner(&mut self, learner: VoterId) {
+        let next_index = self.last_index() + 1;
+        if self.voters.learners.contains(&learner)
+            && let Some(progress) = self.raw.raft.mut_prs().get_mut(learner.0)
+            && progress.matched > 0
+        {
+            progress.matched = 0;
+            progress.become_probe();
+            progress.next_idx = next_index;
+        }
+    }
+
     /// Campaigns although this replica is a learner, because its log may hold entries that no voter
     /// able to lead has. Raft's safety rests on who votes, not on who campaigns. The winner serves
     /// no requests: it replicates its log and resigns (rule 2).

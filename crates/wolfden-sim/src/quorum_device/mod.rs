@@ -178,6 +178,14 @@ impl Device {
 }
 
 impl Folder {
+    /// As on a real device, ignores a heartbeat from before the device was wiped, whose epoch may be
+    /// greater than the present one.
+    pub(crate) fn newest_heartbeat(&self) -> Option<DeviceRecord> {
+        let owned = self.epoch.as_ref()?.number;
+        let mut heartbeats = self.host_heartbeats.iter().rev();
+        heartbeats.find(|(number, _)| **number <= owned).map(|(_, heartbeat)| *heartbeat)
+    }
+
     /// Raises the ownership epoch, which fences the previous host of the witness.
     pub fn raise_epoch(&mut self, node: NodeId, incarnation: u64, lineage: Lineage) -> u64 {
         self.lineage = lineage;

@@ -194,8 +194,7 @@ impl World {
                     (record.incarnation, record.stamp)
                 });
             }
-            let host_heartbeat =
-                if has_store { folder.host_heartbeats.values().next_back().copied() } else { None };
+            let host_heartbeat = if has_store { folder.newest_heartbeat() } else { None };
             DeviceRecords {
                 host_heartbeat,
                 grace_requests: folder.grace_requests.values().copied().collect(),

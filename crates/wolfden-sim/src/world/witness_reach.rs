@@ -113,7 +113,7 @@ impl World {
                 Err("a cluster in which quorum was forced later has used the witness".to_owned())
             }
             Some((_, folder)) if folder.stores.contains_key(&(lineage, witness.voter)) => {
-                let host_heartbeat = folder.host_heartbeats.values().next_back().copied();
+                let host_heartbeat = folder.newest_heartbeat();
                 Ok(WitnessObservation::Store { host_heartbeat })
             }
             Some(_) | None => Ok(WitnessObservation::NoStore),

@@ -3,6 +3,8 @@
 
 use wolfden_engine::replica::{EntryBody, HardState, LogEntry, RaftSnapshot, Voters, Write};
 
+use wolfden_api::Time;
+
 use super::*;
 
 const VOTER: VoterId = VoterId(9);
@@ -301,4 +303,23 @@ fn older_lineage_neither_claims_the_device_nor_gets_grace() {
 
     host(&of_lineage(7, 9)).expect("another cluster");
     assert!(matches!(host(&old), Err(DeviceError::Superseded(_))), "the force is remembered");
+}
+
+#[test]
+fn heartbeat_from_before_the_device_was_emptied_is_ignored() {
+    let (_folder, device) = temp_device();
+    let claim = device.claim(NODE).expect("claimed");
+    let heartbeat = DeviceRecord {
+        node: NODE,
+        voter: VOTER,
+        incarnation: 1,
+        stamp: Time(5),
+        lacks_majority: false,
+    };
+    device.write_heartbeat(&claim, heartbeat).expect("written");
+    let stale = DeviceRecord { stamp: Time(1), ..heartbeat };
+    fs::write(device.heartbeat_path(claim.epoch + 7), to_json(&stale)).expect("written");
+
+    let names = names_in(&device.folder).expect("the folder exists");
+    assert_eq!(device.newest_heartbeat(&names), Some(heartbeat));
 }
