@@ -100,6 +100,8 @@ const MOVE_TEXTS: Record<string, string> = {
 /** The text of a notice, without the wording that imitates the Windows cluster log. */
 export function plainText({ Change, Subject, Text }: Notice): string {
   if (Change?.What === 'Move') return `${MOVE_TEXTS[Change.To] ?? 'It is moving'}.`;
+  if (Change?.What === 'Owner' && Subject?.Kind === 'Group')
+    return `${Subject.Name} moved from ${Change.From} to ${Change.To}.`;
   if (Change?.What === 'State' && Subject !== null)
     return `${Subject.Name} changed from ${Change.From} to ${Change.To}.`;
   return Text;
