@@ -1,6 +1,6 @@
 //! The Resource Monitors of simulated resources.
 //!
-//! What a monitor makes of calls and their results is decided by [`InstanceState`], as in a real one.
+//! What a monitor makes of calls and their results is decided by `InstanceState`, as in a real one.
 //! This module plays the library, according to its [`Behaviour`] and the injected faults, and executes
 //! the state machine's steps. A *stray* report goes to the service without the monitor's consent.
 
