@@ -104,11 +104,17 @@ async fn serve(
         }
         HandshakeRequest::Start(request) => {
             let response = answer_while_running(&request, &context.identity, &handle).await;
-            let sent = send_response(stream, &response).await.map(drop);
             let should_restart =
                 matches!(response, HandshakeResponse::Start { outcome: StartOutcome::Started, .. });
-            if sent.is_ok() && should_restart {
+            // A normal restart is queued first, so that the caller never finds the service still
+            // stopped. The other modes end this process, so the caller must get its answer first.
+            let is_normal = request.mode == StartMode::Normal;
+            if should_restart && is_normal {
                 // Ignored if the node has stopped.
+                let _ = inbox.send(Input::Restart(request.mode)).await;
+            }
+            let sent = send_response(stream, &response).await.map(drop);
+            if should_restart && !is_normal && sent.is_ok() {
                 let _ = inbox.send(Input::Restart(request.mode)).await;
             }
             sent
