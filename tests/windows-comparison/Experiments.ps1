@@ -62,6 +62,8 @@ Experiment Terminating 'Which state is reported to clients while a failure is pr
     Block-Call A.Terminate
     Add-Fault A.IsAlive.fail, A.LooksAlive.fail
     Wait-Call 'A\.Terminate'
+    # The monitor's report of the failure takes a moment to reach the clients.
+    Start-Sleep -Seconds 2
     "A was $((Get-Probe A).State) during Terminate"
     Unblock-Call A.Terminate
     Wait-Call 'A\.Online' 2

@@ -25,7 +25,12 @@ const EXPECTED: [[&str; 4]; 16] = [
         "A=Online B=Online",
         "B came online while A was OnlinePending",
     ],
-    ["Terminating", "A.Online A.Terminate A.Online", "A=Online", "A was Online during Terminate"],
+    [
+        "Terminating",
+        "A.Online A.Terminate A.Online",
+        "A=Online",
+        "A was OfflinePending during Terminate",
+    ],
     ["Signal", "A.IsAlive", "A=Online Sender=Online", ""],
     [
         "SharedEvent",
