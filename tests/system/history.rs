@@ -537,7 +537,12 @@ fn change_that_a_library_stores_is_a_step_without_its_value() {
 
     let history = wait_for_history(&lab, |history| {
         let mut steps = history.incidents.iter().flat_map(|incident| &incident.steps);
-        steps.any(|step| step.text.to_string().contains("CommandLine of Web App was changed"))
+        // On a fast computer, the change is part of the series that created the role.
+        let change = "CommandLine of Web App was changed";
+        steps.any(|step| {
+            step.text.to_string().contains(change)
+                || step.why.iter().any(|why| why.contains(change))
+        })
     });
     assert!(!format!("{history:?}").contains("sleep"), "{history:?}");
     lab.shutdown();

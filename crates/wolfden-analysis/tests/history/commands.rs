@@ -110,6 +110,23 @@ fn series_of_changes_is_one_incident() {
 }
 
 #[test]
+fn commands_that_a_step_only_counts_are_in_its_details() {
+    let changes: String =
+        (1..=6).map(|count| format!("set FailoverThreshold {count} of Web\n")).collect();
+    let Run { history, .. } = play(&format!("{changes}set private Password x of App\nafter 1s"));
+    let [incident] = &history.incidents[..] else { panic!("{:?}", history.incidents) };
+
+    let step = &incident.steps[0];
+    assert!(step.text.to_string().contains("more changes were made"), "{step:?}");
+    assert_eq!(step.why.last().map(String::as_str), Some("Password of App was changed"));
+    let cause = &incident.causes[0];
+    assert_eq!(
+        (&cause.roles[..], &cause.resources[..]),
+        (&["Web".into()][..], &["App".into()][..])
+    );
+}
+
+#[test]
 fn records_hold_no_private_value_and_no_write_of_a_library() {
     let Run { history, world, .. } =
         play("set private Password hunter2 of App\nafter 1s\nwrite at n1\nafter 1s");

@@ -416,7 +416,8 @@ pub struct IncidentStep {
     /// The deciding reasons: a property with its value, a rule, or the slowest resource. One clause
     /// each.
     pub reasons: Vec<String>,
-    /// For a decision: what the cluster considered, one sentence each.
+    /// For a decision: what the cluster considered, one sentence each. For a long series of
+    /// commands: the first 50 of them.
     pub why: Vec<String>,
     /// What `text` was rendered from. It is not sent to clients.
     #[serde(skip)]

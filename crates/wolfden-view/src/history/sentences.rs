@@ -25,6 +25,8 @@ use super::text::{
 
 /// A step shows at most this many deciding reasons.
 const MAX_REASONS: usize = 6;
+/// The most commands that the details of one step list.
+const MAX_LISTED_COMMANDS: usize = 50;
 pub(super) const NO_AGREEMENT: &str =
     "Enough votes are present, but the nodes have not agreed on a membership.";
 
@@ -550,12 +552,27 @@ impl Step {
     }
 
     fn cause(&self) -> IncidentCause {
-        let names = self.names().cloned().collect();
-        let (roles, resources) = match self.subject_kind() {
-            NamedKind::Node => (Vec::new(), Vec::new()),
-            NamedKind::Role => (names, Vec::new()),
-            NamedKind::Resource => (self.roles().into_iter().cloned().collect(), names),
+        // A series of commands can have subjects of several kinds, and the same one several times.
+        let mut roles = Vec::new();
+        let mut resources = Vec::new();
+        let add = |names: &mut Vec<String>, name: &String| {
+            if !names.contains(name) {
+                names.push(name.clone());
+            }
         };
+        for event in self.events() {
+            match event.subject() {
+                Some((NamedKind::Role, name)) => add(&mut roles, name),
+                Some((NamedKind::Resource, name)) => {
+                    add(&mut resources, name);
+                    for role in event.roles() {
+                        add(&mut roles, role);
+                    }
+                }
+                Some((NamedKind::Node, _)) | None => {}
+            }
+        }
+
         let mut other_cuts = self.cuts();
         let storage = std::mem::take(&mut other_cuts.faults.storage);
         let is_storage = !storage.is_empty() && other_cuts.is_empty();
@@ -844,10 +861,17 @@ impl Step {
         }
     }
 
-    /// Why each role went to its node. Roles with the same reasons are explained together.
+    /// Why each role went to its node, or the commands of a series. Roles with the same reasons are
+    /// explained together.
     fn explain_decisions(&self, system: &SystemNames) -> Vec<String> {
         if let [only] = self.items.as_slice() {
             return only.why.clone();
+        }
+
+        // The step's text only counts the last commands of a long series.
+        let commands = self.commands();
+        if commands.len() > MAX_NAMES {
+            return commands.iter().take(MAX_LISTED_COMMANDS).map(Text::to_string).collect();
         }
 
         // Groups of equal priority are placed in this order, so the numbers of roles add up.
