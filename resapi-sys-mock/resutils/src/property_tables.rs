@@ -378,7 +378,8 @@ exports! {
         let table = Table::read(table)?;
         // On entry, `*returned` is the size of the list that the buffer already holds.
         const EMPTY_LIST: &[u8] = &[0; 4];
-        let existing = optional_list(buffer, read_in(returned)?.min(capacity))?
+        let size = read_in(returned)?.min(capacity);
+        let existing = optional_list(buffer, size)?
             .filter(|list| !list.is_empty())
             .unwrap_or(EMPTY_LIST);
 
@@ -388,7 +389,10 @@ exports! {
         }
 
         values.extend(table.unknown(&Key(key))?);
-        write_list(&property_list::build(values), buffer.cast(), capacity, returned, required)
+        let list = property_list::build(values);
+        // A buffer that is too short keeps its list, so that the caller can enlarge it and retry.
+        write_list(&list, buffer.cast(), capacity, returned, required)
+            .inspect_err(|_| write_out(returned, size))
     }
 
     fn ResUtilSetPrivatePropertyList(key: HKEY, input: *const c_void, size: DWORD) -> Code {
