@@ -48,6 +48,8 @@ use crate::wine::error::WineError;
 use crate::wine::host_selection::{HostingError, MonitorHost, MonitorKind, WineHosting};
 use crate::wine::session::{self, WineEvent, WineSession, WineSessionConfig};
 
+/// In the cluster log, precedes each line that a Resource Monitor or its programs have printed.
+pub const MONITOR_OUTPUT_PREFIX: &str = "output: ";
 /// How many control calls wait for an answer before new ones are refused.
 const MAX_CONTROLS: usize = 256;
 

@@ -191,7 +191,7 @@ impl NodeEnvironment {
 }
 
 /// The folder of a cluster's disks.
-pub(crate) fn disks_dir(shared_dir: &Path) -> PathBuf {
+pub fn disks_dir(shared_dir: &Path) -> PathBuf {
     shared_dir.join("disks")
 }
 

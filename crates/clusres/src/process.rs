@@ -3,6 +3,7 @@
 
 pub(crate) mod command_line;
 pub mod guarded_application;
+pub(crate) mod last_output;
 pub mod process_guard;
 pub(crate) mod resource_program;
 pub(crate) mod service_unit;

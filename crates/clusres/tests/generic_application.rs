@@ -39,6 +39,24 @@ fn online_starts_the_process_and_offline_stops_it() {
 }
 
 #[test]
+fn offline_waits_for_a_server_behind_a_wrapper() {
+    let cluster = TestCluster::new();
+    let saved = cluster.path("saved");
+    let body = format!(
+        "trap \"sleep 0.3; touch '{}'; exit\" TERM\necho ready\nwhile :; do sleep 0.05; done",
+        saved.display()
+    );
+    let server = cluster.write_script("server", &body);
+    let wrapper = cluster.write_script("wrapper", &format!("'{server}'\necho done"));
+    let app = open_application(&cluster, &wrapper, &[]);
+
+    assert_eq!(app.online(), Outcome::Online);
+    assert_logged(&app, &["ready"]);
+    assert_eq!(app.offline(), Outcome::Offline);
+    assert!(saved.exists(), "{}", common::log_text(&app));
+}
+
+#[test]
 fn start_failures_are_logged_with_their_cause() {
     let cluster = TestCluster::new();
     let check = |command: &str, extra: &[(&str, Value)], expected: &[&str]| {

@@ -109,6 +109,15 @@ fn nonzero_exit_status_fails_the_entry_point() {
 }
 
 #[test]
+fn failure_quotes_the_last_output_of_its_own_entry_point() {
+    let cluster = TestCluster::new();
+    let body = "echo \"this is $1\"; echo; test $1 != Online";
+    let resource = open_script(&cluster, body, &[]);
+    assert_eq!(resource.online(), Outcome::Failed);
+    assert_logged(&resource, &["0 means success; its last output: this is Online"]);
+}
+
+#[test]
 fn terminate_calls_the_script_only_while_it_is_open() {
     let cluster = TestCluster::new();
     let resource = open_script(&cluster, "", &[]);

@@ -24,6 +24,12 @@ pub const NETWORK_NAME_VARIABLE: &str = "_CLUSTER_NETWORK_NAME_";
 pub const NETWORK_NAME_VARIABLES: [&str; 4] =
     ["COMPUTERNAME", NETWORK_NAME_VARIABLE, "_CLUSTER_NETWORK_HOSTNAME_", "_CLUSTER_NETWORK_FQDN_"];
 
+/// The environment variables that tell a Resource Monitor and its programs which node they run on.
+#[must_use]
+pub fn node_variables(node: &str) -> [(&'static str, &str); 2] {
+    [("WOLFDEN_NODE", node), ("COMPUTERNAME", node)]
+}
+
 /// The folded form of a name or path, used for comparison, for ordering and as a lookup key.
 #[must_use]
 pub fn fold(name: &str) -> String {

@@ -172,7 +172,7 @@ impl MonitorProcess {
                 NodeMounts::for_node(&config.shared_dir, &config.node).folder(),
             )
             .env(protocol::TOKEN_VARIABLE, &token)
-            .env("WOLFDEN_NODE", &config.node)
+            .envs(wolfden_api::names::node_variables(&config.node))
             .env("WOLFDEN_SHARED_DIR", &config.shared_dir)
             .env("WOLFDEN_RUN_DIR", &config.run_dir)
             .env("WOLFDEN_GUARD", &config.executable)
@@ -527,7 +527,7 @@ fn capture_output(
                 process_id,
                 level,
                 component: "RHS",
-                text: format!("output: {text}"),
+                text: format!("{}{text}", super::MONITOR_OUTPUT_PREFIX),
             });
         })
         .await;

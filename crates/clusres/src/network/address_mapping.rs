@@ -62,13 +62,13 @@ pub(crate) fn is_dhcp_lease(instance: &Instance, address: IpAddr) -> bool {
 #[derive(Debug, Default)]
 pub(crate) struct ProgramAddresses {
     online: Vec<AddressRecord>,
-    /// The effective address that the resource depends on, directly or through a Network Name.
+    /// The effective address that the resource depends on, directly or indirectly.
     provided: Option<String>,
 }
 
 impl ProgramAddresses {
     /// Reads the addresses that are online now.
-    pub(crate) fn read(instance: &Instance) -> ProgramAddresses {
+    pub(crate) fn read(instance: &Instance, cx: &resapi::Worker) -> ProgramAddresses {
         let env = &instance.env;
         let references = instance.providers();
         if references.is_empty() && !env.is_lab {
@@ -85,6 +85,8 @@ impl ProgramAddresses {
             Some(record) => Some(record.effective_address().to_owned()),
             None => instance.provider_name().and_then(|name| name.addresses.into_iter().next()),
         };
+        // The second tier of a role reaches the address through another program.
+        let provided = provided.or_else(|| Some(cx.address().ok()?.to_string()));
         ProgramAddresses { online, provided }
     }
 

@@ -18,7 +18,8 @@
 //!
 //! Processes that outlive the program are its *orphans* (see `orphans`). They are killed before the
 //! exit is reported: to the cluster, a program that daemonizes has failed (reference 09.2: alive =
-//! the process exists). With `--keep` they keep running under the same guard, as a script's
+//! the process exists). After `stop`, the guard first waits for the program's whole process group,
+//! because a wrapper script exits before the server that it has started. With `--keep` they keep running under the same guard, as a script's
 //! background jobs must, and `stop` and `kill` then apply to them. With `--spare-daemons` only the
 //! program's process group belongs to it: the first Windows program on a node may start the Wine
 //! server, which others share.
@@ -29,6 +30,7 @@ use std::io::{self, BufRead, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
@@ -156,6 +158,8 @@ struct GuardedProgram {
     keeps_orphans: bool,
     orphans: Orphans,
     target: Arc<Mutex<SignalTarget>>,
+    /// The monitor has sent `stop`.
+    is_stopping: Arc<AtomicBool>,
 }
 
 /// The processes that `stop` and `kill` signal.
@@ -203,6 +207,7 @@ impl GuardedProgram {
             keeps_orphans: options.keeps_orphans,
             orphans,
             target,
+            is_stopping: Arc::default(),
         };
 
         if let Err(error) = write_pid_file(&guarded.pid_file, program) {
@@ -222,14 +227,19 @@ impl GuardedProgram {
     /// commands. Returns the exit code.
     fn supervise(self) -> i32 {
         let target = Arc::clone(&self.target);
-        let listener =
-            thread::Builder::new().name("commands".into()).spawn(move || read_commands(&target));
+        let is_stopping = Arc::clone(&self.is_stopping);
+        let listener = thread::Builder::new()
+            .name("commands".into())
+            .spawn(move || read_commands(&target, &is_stopping));
         if listener.is_err() {
             send_signal(&self.target, Signal::KILL);
         }
 
         let status = self.reap_program();
         if !self.keeps_orphans {
+            if self.waits_for_group() {
+                self.wait_for_group();
+            }
             self.kill_orphans();
         }
         remove_pid_file(&self.pid_file);
@@ -252,7 +262,8 @@ impl GuardedProgram {
     /// Waits for the program to exit, and reaps it:
     ///
     /// 1. Waits until a child has exited, without reaping it, so that its pid cannot be reused.
-    /// 2. If it is the program, kills the rest of its process group, unless orphans are kept.
+    /// 2. If it is the program, kills the rest of its process group, unless orphans are kept or
+    ///    awaited.
     /// 3. Reaps it under the lock, because from then on its pid must not be signalled.
     fn reap_program(&self) -> WaitStatus {
         loop {
@@ -263,7 +274,7 @@ impl GuardedProgram {
             let reaped = if let Ok(Some(status)) = waitid(WaitId::Pid(self.program), peek_options)
                 && !status.stopped()
             {
-                if !self.keeps_orphans {
+                if !self.keeps_orphans && !self.waits_for_group() {
                     let _ = kill_process_group(self.program, Signal::KILL);
                 }
                 waitpid(Some(self.program), WaitOptions::empty())
@@ -280,6 +291,25 @@ impl GuardedProgram {
                 }
                 Ok(_) | Err(_) => {}
             }
+        }
+    }
+
+    /// Whether the rest of the process group has been asked to stop, and gets time for that. The
+    /// group of a Windows program may also contain helpers of Wine, which need not exit.
+    fn waits_for_group(&self) -> bool {
+        self.is_stopping.load(Ordering::SeqCst) && !matches!(self.orphans, Orphans::Group(_))
+    }
+
+    /// Waits until the program's process group is empty. The monitor limits the time, with `kill`.
+    fn wait_for_group(&self) {
+        loop {
+            // The lock keeps a pid from being signalled while it is reaped.
+            let target = lock_target(&self.target);
+            if !self.orphans.reap() || !Orphans::Group(self.program).reap() {
+                return;
+            }
+            drop(target);
+            thread::sleep(KILL_INTERVAL);
         }
     }
 
@@ -302,10 +332,13 @@ impl GuardedProgram {
 }
 
 /// Executes the monitor's commands from standard input, and kills the target at end of file.
-fn read_commands(target: &Mutex<SignalTarget>) {
+fn read_commands(target: &Mutex<SignalTarget>, is_stopping: &AtomicBool) {
     for line in io::stdin().lock().lines() {
         match line.as_deref() {
-            Ok("stop") => send_signal(target, Signal::TERM),
+            Ok("stop") => {
+                is_stopping.store(true, Ordering::SeqCst);
+                send_signal(target, Signal::TERM);
+            }
             Ok("kill") | Err(_) => send_signal(target, Signal::KILL),
             Ok(line) => {
                 let signal = line

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError, mpsc};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use resapi::codes::win32;
@@ -18,14 +18,12 @@ use wolfden_os::lab_clock::Instant;
 use wolfden_os::process_identity::{self, LeftOver};
 
 use crate::process::guarded_application::{Application, LaunchOptions, ProgramExit};
+use crate::process::last_output::LastOutput;
 use crate::resource_instance::Instance;
 use crate::storage::mounts::MOUNT_DIR_VARIABLE;
 
 /// How often a running Offline reports progress.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(1);
-/// How long the report of a failure waits for the end of the output, which another process may keep
-/// open.
-const LAST_OUTPUT_TIMEOUT: Duration = Duration::from_millis(200);
 /// How often a wait for the program checks whether it has been cancelled.
 const CANCEL_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a killed program may take to exit.
@@ -59,6 +57,7 @@ struct Running {
     application: Application,
     /// Set before the program is stopped on purpose, so that its exit is not reported as a failure.
     is_stopping: Arc<AtomicBool>,
+    last_output: Arc<LastOutput>,
 }
 
 impl Program {
@@ -123,7 +122,7 @@ impl Program {
         match running.application.wait(Duration::ZERO) {
             Some(exit) => Err(Error::new(
                 win32::ERROR_PROCESS_ABORTED,
-                format!("the {noun} {exit} right after its start"),
+                format!("the {noun} {exit} right after its start{}", running.last_output.quote()),
             )),
             None => Ok(RunningProgram { running, noun }),
         }
@@ -177,24 +176,18 @@ impl Program {
         let noun = self.noun;
         let exit_event = self.exit_event;
         let notice = self.instance.context.failure_notice();
-        let last_line = Arc::new(Mutex::new(String::new()));
-        // Nothing is sent: the sender is dropped when the output ends.
-        let (output_open, output_closed) = mpsc::channel::<()>();
 
-        let on_line = {
-            let last_line = Arc::clone(&last_line);
-            let output_log = Arc::clone(&self.output_log);
-            move |line: &str| {
-                let _ = &output_open;
-                line.clone_into(&mut last_line.lock().unwrap_or_else(PoisonError::into_inner));
-                if let Some(log) = &*output_log.lock().unwrap_or_else(PoisonError::into_inner) {
-                    log.info(line);
-                }
+        let output_log = Arc::clone(&self.output_log);
+        let (last_output, on_line) = LastOutput::watch(move |line| {
+            if let Some(log) = &*output_log.lock().unwrap_or_else(PoisonError::into_inner) {
+                log.info(line);
             }
-        };
+        });
+        let last_output = Arc::new(last_output);
 
         let on_end = {
             let is_stopping = Arc::clone(&is_stopping);
+            let last_output = Arc::clone(&last_output);
             move |exit| {
                 if is_stopping.load(Ordering::SeqCst) {
                     return;
@@ -206,11 +199,7 @@ impl Program {
                 let mut text = format!("the {noun} {exit}");
                 // A program that fails has usually printed the reason.
                 if matches!(exit, ProgramExit::Exited(code) if code != 0) {
-                    let _ = output_closed.recv_timeout(LAST_OUTPUT_TIMEOUT);
-                    let line = last_line.lock().unwrap_or_else(PoisonError::into_inner);
-                    if !line.is_empty() {
-                        text = format!("{text}; its last output: {line}");
-                    }
+                    text += &last_output.quote();
                 }
 
                 if !is_stopping.load(Ordering::SeqCst) {
@@ -223,7 +212,7 @@ impl Program {
         if let Some(group) = application.process_group() {
             self.instance.context.log().info(format_args!("the {noun} runs as process {group}"));
         }
-        Ok(Running { application, is_stopping })
+        Ok(Running { application, is_stopping, last_output })
     }
 }
 

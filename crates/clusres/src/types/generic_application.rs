@@ -61,7 +61,7 @@ impl ResourceType for GenericApplication {
     }
 
     fn online(&self, settings: Settings, cx: &Worker) -> Result<RunningProgram> {
-        self.program.start(&self.launch_options(&settings)?, cx, |failure| {
+        self.program.start(&self.launch_options(&settings, cx)?, cx, |failure| {
             let message = format!(
                 "the process of generic application {} could not be created: {}",
                 self.instance.name(),
@@ -84,7 +84,7 @@ impl ResourceType for GenericApplication {
 impl GenericApplication {
     /// Builds the program's environment first, because the command line and the working directory
     /// may refer to its variables. A Windows program is started through Wine.
-    fn launch_options(&self, settings: &Settings) -> Result<LaunchOptions> {
+    fn launch_options(&self, settings: &Settings, cx: &Worker) -> Result<LaunchOptions> {
         let configured = command_line::parse_environment(&settings.environment)?;
         let mut environment: BTreeMap<String, String> = configured.into_iter().collect();
         if settings.use_network_name {
@@ -93,7 +93,7 @@ impl GenericApplication {
                 .extend(NETWORK_NAME_VARIABLES.map(|variable| (variable.to_owned(), name.clone())));
         }
 
-        let addresses = ProgramAddresses::read(&self.instance);
+        let addresses = ProgramAddresses::read(&self.instance, cx);
         addresses.apply_to(&mut environment);
 
         // The folder of the mount points is filled in after the line is split, since its path may

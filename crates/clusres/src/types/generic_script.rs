@@ -32,6 +32,7 @@ use wolfden_os::process_identity;
 
 use crate::network::address_mapping::ProgramAddresses;
 use crate::process::guarded_application::{Application, LaunchOptions, ProgramExit};
+use crate::process::last_output::LastOutput;
 use crate::resource_instance::Instance;
 use script_engine::{EngineError, FunctionResult, HostListener, ScriptEngine};
 
@@ -59,13 +60,14 @@ pub struct GenericScript {
     /// This outlives `Running`, because the script's own Terminate needs its engine and its
     /// background processes.
     state: Arc<Mutex<State>>,
-    last_output_line: Arc<Mutex<String>>,
 }
 
 #[derive(Default)]
 struct State {
     /// The engine with the script loaded, while no function of it is running.
     engine: Option<ScriptEngine>,
+    /// What the latest engine has printed.
+    engine_output: Option<LastOutput>,
     /// Scripts that have exited and left processes running.
     background: Vec<Arc<Application>>,
     /// The entry point that hung.
@@ -119,15 +121,11 @@ impl ResourceType for GenericScript {
     type Running = ();
 
     fn open(cx: &Context) -> Result<Self> {
-        Ok(GenericScript {
-            instance: Instance::open(cx)?,
-            state: Arc::default(),
-            last_output_line: Arc::default(),
-        })
+        Ok(GenericScript { instance: Instance::open(cx)?, state: Arc::default() })
     }
 
     fn online(&self, _: Settings, cx: &Worker) -> Result {
-        let addresses = ProgramAddresses::read(&self.instance);
+        let addresses = ProgramAddresses::read(&self.instance, cx);
         self.state().addresses = addresses;
         let should_continue = || cx.checkpoint().is_ok();
         self.call(ScriptEntryPoint::Open, self.pending_timeout(), should_continue)?;
@@ -267,7 +265,7 @@ impl GenericScript {
 
         let launch = self.launch_options(&settings, entry)?;
         process_identity::kill_left_over(&launch.pid_file);
-        let script = self.start(entry, &launch)?;
+        let (script, last_output) = self.start(entry, &launch)?;
 
         let kill_guard = self.kill_on_terminate(&script)?;
         let exit = wait_for_script(&script, timeout, should_continue);
@@ -281,9 +279,10 @@ impl GenericScript {
             WaitResult::Ended(exit) => Err(Error::new(
                 win32::ERROR_RESOURCE_FAILED,
                 format!(
-                    "{} of the script {} {exit}; 0 means success",
+                    "{} of the script {} {exit}; 0 means success{}",
                     entry.name(),
-                    launch.command[0]
+                    launch.command[0],
+                    last_output.quote()
                 ),
             )),
             WaitResult::Stopped => Err(Error::cancelled()),
@@ -317,7 +316,8 @@ impl GenericScript {
                 let listener = HostListener::bind()?;
                 let launch = listener.launch_options(&self.instance, script)?;
                 process_identity::kill_left_over(&launch.pid_file);
-                let application = self.start(entry, &launch)?;
+                let (application, last_output) = self.start(entry, &launch)?;
+                self.state().engine_output = Some(last_output);
                 kill_guard = self.kill_on_terminate(&application)?;
                 let accepted = listener.accept_host(&application, deadline, &mut should_continue);
                 let loaded = accepted.and_then(|mut engine| {
@@ -370,8 +370,6 @@ impl GenericScript {
         let exit = application.wait(Duration::ZERO);
         application.kill_and_wait(KILL_TIMEOUT);
 
-        let last_output =
-            self.last_output_line.lock().unwrap_or_else(PoisonError::into_inner).clone();
         match error {
             EngineError::Stopped => Error::cancelled(),
             EngineError::TimedOut => {
@@ -383,10 +381,9 @@ impl GenericScript {
                     || "has closed its connection".to_owned(),
                     |exit| exit.to_string(),
                 );
-                let text = format!(
-                    "the script engine {cause} during {}; last output: {last_output}",
-                    entry.name()
-                );
+                let output = self.state().engine_output.take();
+                let output = output.map(|output| output.quote()).unwrap_or_default();
+                let text = format!("the script engine {cause} during {}{output}", entry.name());
                 Error::new(win32::ERROR_PROCESS_ABORTED, text)
             }
         }
@@ -430,13 +427,13 @@ impl GenericScript {
         state.background.retain(|script| script.has_orphans());
     }
 
-    fn start(&self, entry: ScriptEntryPoint, launch: &LaunchOptions) -> Result<Arc<Application>> {
+    fn start(
+        &self,
+        entry: ScriptEntryPoint,
+        launch: &LaunchOptions,
+    ) -> Result<(Arc<Application>, LastOutput)> {
         let log = self.instance.context.log();
-        let last_output = Arc::clone(&self.last_output_line);
-        let on_line = move |line: &str| {
-            line.clone_into(&mut last_output.lock().unwrap_or_else(PoisonError::into_inner));
-            log.info(line);
-        };
+        let (last_output, on_line) = LastOutput::watch(move |line| log.info(line));
 
         let script = Application::start(launch, || true, on_line, |_| {}).map_err(|failure| {
             let message = format!(
@@ -447,7 +444,7 @@ impl GenericScript {
             );
             Error::new(failure.code, message)
         })?;
-        Ok(Arc::new(script))
+        Ok((Arc::new(script), last_output))
     }
 
     fn check_hang_mode(&self, entry: ScriptEntryPoint) -> Result {

@@ -56,7 +56,7 @@ impl ResourceType for GenericService {
     }
 
     fn online(&self, settings: Settings, cx: &Worker) -> Result<RunningProgram> {
-        let launch = self.launch_options(&settings)?;
+        let launch = self.launch_options(&settings, cx)?;
         self.program.start(&launch, cx, |failure| {
             let name = &settings.service_name;
             let program = &launch.command[0];
@@ -80,7 +80,7 @@ impl GenericService {
     /// Reads the command, environment and working directory from the service's unit file, and
     /// appends StartupParameters to the command. A missing or invalid file is reported as a failure
     /// to open the service.
-    fn launch_options(&self, settings: &Settings) -> Result<LaunchOptions> {
+    fn launch_options(&self, settings: &Settings, cx: &Worker) -> Result<LaunchOptions> {
         let name = &settings.service_name;
         let shared_dir = &self.instance.env.shared_dir;
         let open_failure = |code: u32, reason: String| {
@@ -116,7 +116,7 @@ impl GenericService {
             environment
                 .extend(NETWORK_NAME_VARIABLES.map(|variable| (variable.to_owned(), name.clone())));
         }
-        let addresses = ProgramAddresses::read(&self.instance);
+        let addresses = ProgramAddresses::read(&self.instance, cx);
         addresses.apply_to(&mut environment);
 
         let full_line = format!("{} {}", service.command, settings.startup_parameters);

@@ -179,6 +179,11 @@ impl Running {
         Error::new(ERROR_PROCESS_ABORTED, self.shared.describe(exit))
     }
 
+    /// A clause with the last lines of output, to append to an error. Empty if there are none.
+    pub(super) fn quote_output(&self) -> String {
+        self.shared.quote_output()
+    }
+
     /// Whether the program has exited, but neither with success nor as the stop signal requires.
     pub(super) fn has_failed_to_stop_cleanly(&self) -> bool {
         self.exit().is_some_and(|exit| !exit.is_success() && !exit.is_caused_by(self.stop_signal))
@@ -311,6 +316,10 @@ impl Shared {
     }
 
     fn describe(&self, exit: Exit) -> String {
+        format!("{} {exit}{}", self.name, self.quote_output())
+    }
+
+    fn quote_output(&self) -> String {
         let output = self.lock().output.text();
         let newest_first = output.lines().rev().map(str::trim).filter(|line| !line.is_empty());
 
@@ -324,11 +333,10 @@ impl Shared {
             lines.insert(0, line);
         }
 
-        let name = &self.name;
         match lines[..] {
-            [] => format!("{name} {exit}"),
-            [line] => format!("{name} {exit}; its last line was: {line}"),
-            _ => format!("{name} {exit}; its last lines were: {}", lines.join(" | ")),
+            [] => String::new(),
+            [line] => format!("; its last line was: {line}"),
+            _ => format!("; its last lines were: {}", lines.join(" | ")),
         }
     }
 

@@ -36,7 +36,8 @@ impl Process {
     ///
     /// # Errors
     /// 1460 with the last error of `check` once `limit` has passed, so that a hung start fails
-    /// over. 1067 with the server's last lines of output if it exits. 995 if the call is cancelled.
+    /// over. 1067 if the server exits. Both quote the server's last lines of output. 995 if the call
+    /// is cancelled.
     pub fn wait_until_ready(
         &self,
         limit: Duration,
@@ -54,9 +55,10 @@ impl Process {
         }
         last_check.map_err(|error| {
             let name = self.running.name();
+            let output = self.running.quote_output();
             Error::new(
                 ERROR_TIMEOUT,
-                format!("{name} was not ready within {limit:?}: {}", error.message),
+                format!("{name} was not ready within {limit:?}: {}{output}", error.message),
             )
         })
     }
